@@ -87,7 +87,9 @@ func zoneOps(t *testing.T) []record.Op {
 func createZone() []record.Op {
 	soa := append([]byte("\x02ns\x04zone\x04test\x00\x01h\x04zone\x04test\x00"), make([]byte, 20)...)
 	soa[len(soa)-17] = 1
-	return []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName("zone.test."), TTL: 60, Data: [][]byte{soa, []byte("\x02ns\x04zone\x04test\x00")}}}
+	return []record.Op{{
+		Kind: record.OpZoneCreate, Owner: record.MustName("zone.test."), TTL: 60, Data: [][]byte{soa, []byte("\x02ns\x04zone\x04test\x00")},
+	}}
 }
 
 // fill applies a configuration, a zone and a record. The last index is 3.
@@ -229,7 +231,8 @@ func TestSnapshotIsTheCheckpoint(t *testing.T) {
 	m.fill(t)
 	takeSnapshot(t, m, 7) // after the last entry: barriers and the first entry of a term are not passed to the state machine
 	list, err := m.Snapshots().List()
-	if err != nil || len(list) != 1 || list[0].Index != 7 || list[0].Term != 1 || list[0].ConfigurationIndex != 1 || len(list[0].Configuration.Servers) != 1 {
+	if err != nil || len(list) != 1 || list[0].Index != 7 || list[0].Term != 1 ||
+		list[0].ConfigurationIndex != 1 || len(list[0].Configuration.Servers) != 1 {
 		t.Fatalf("list: %+v %v", list, err)
 	}
 	if m.Durable() != 7 {
@@ -560,7 +563,9 @@ func TestApplyingContinuesOnFullDisk(t *testing.T) {
 		for index := range uint64(maxUnwritten/each + 2) {
 			e := record.Entry{Time: 1, Level: 1}
 			for i := range each {
-				c := record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: 1000, Data: [][]byte{{byte(i), byte(i >> 8), byte(index)}}}}}
+				c := record.Change{
+					Ops: []record.Op{{Kind: record.OpSetting, Type: 1000, Data: [][]byte{{byte(i), byte(i >> 8), byte(index)}}}},
+				}
 				b, err := c.AppendBinary(nil)
 				if err != nil {
 					t.Error(err)

@@ -103,9 +103,19 @@ func TestSignaturesAreAddedToEntries(t *testing.T) {
 	})
 	for _, zone := range []string{"signed.test.", "plain.test."} {
 		soa := slices.Concat([]byte(record.MustName("ns."+zone)), []byte(record.MustName("admin."+zone)), make([]byte, 20))
-		propose(0, record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(zone), TTL: 60, Data: [][]byte{soa, []byte(record.MustName("ns.test."))}})
+		propose(0, record.Op{
+			Kind:  record.OpZoneCreate,
+			Owner: record.MustName(zone),
+			TTL:   60,
+			Data:  [][]byte{soa, []byte(record.MustName("ns.test."))},
+		})
 	}
-	propose(1, record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("signed.test."), Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}})
+	propose(1, record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: record.MustName("signed.test."),
+		Type:  record.ZoneDNSSEC,
+		Data:  [][]byte{[]byte("on")},
+	})
 	add := func(owner string) record.Op {
 		return record.Op{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
 	}

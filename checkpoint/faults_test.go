@@ -60,7 +60,8 @@ func TestDiskErrorsDuringInstall(t *testing.T) {
 		if digest(to.store.Store) != want || to.Applied() != applied || err == nil && applied == 0 {
 			t.Errorf("call %d, %s: neither the old nor the new state: applied %d, %v", n, failed, to.Applied(), err)
 		}
-		if err := send(from, to); err != nil || to.Applied() != 3 || to.Durable() != 3 || digest(to.store.Store) != digest(from.store.Store) {
+		err = send(from, to)
+		if err != nil || to.Applied() != 3 || to.Durable() != 3 || digest(to.store.Store) != digest(from.store.Store) {
 			t.Errorf("call %d, %s: next attempt: applied %d, durable %d: %v", n, failed, to.Applied(), to.Durable(), err)
 		}
 		if name, ok := strings.CutPrefix(failed, "remove "); ok { // removed at the next start

@@ -84,10 +84,12 @@ func (f *FSM) rewrite(reason error) {
 	})
 	if err != nil {
 		f.reportFailure(err) // may free space by removing quarantined files
-		f.log.Error("failed to rewrite the damaged file of the store; the node keeps answering queries from memory", slog.Any("err", errors.Join(reason, err)))
+		f.log.Error("failed to rewrite the damaged file of the store; the node keeps answering queries from memory",
+			slog.Any("err", errors.Join(reason, err)))
 		return
 	}
 	f.notifyWritten(nil)
 	f.stats.rewrites.Add(1)
-	f.log.Error("rewrote the damaged file of the store from memory", slog.Any("err", reason), slog.Uint64("index", f.store.Durable().Index), slog.Duration("took", time.Since(start)))
+	f.log.Error("rewrote the damaged file of the store from memory",
+		slog.Any("err", reason), slog.Uint64("index", f.store.Durable().Index), slog.Duration("took", time.Since(start)))
 }

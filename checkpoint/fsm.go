@@ -50,7 +50,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 					cluster = e.Cluster
 				}
 				if e.Cluster != cluster && e.Cluster != ([16]byte{}) {
-					err = fmt.Errorf("the entry belongs to cluster %.4x, but the state of this node to another cluster (%.4x)", e.Cluster, cluster)
+					err = fmt.Errorf("the entry belongs to cluster %.4x, but the state of this node to another cluster (%.4x)",
+						e.Cluster, cluster)
 				}
 			}
 			if err != nil {
@@ -58,7 +59,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 				answers[i] = f.halt(l.Index, err)
 				continue
 			}
-			entries = append(entries, store.Entry{Index: l.Index, Term: l.Term, Cluster: e.Cluster, Time: e.Time, Level: e.Level, Changes: e.Changes})
+			entries = append(entries,
+				store.Entry{Index: l.Index, Term: l.Term, Cluster: e.Cluster, Time: e.Time, Level: e.Level, Changes: e.Changes})
 			positions = append(positions, i)
 			f.stats.entries.Add(1)
 			for _, c := range e.Changes {
@@ -118,9 +120,12 @@ func truncateZones(answers []any) {
 // halt stops applying entries. An unreadable entry must not be skipped, since this node would have
 // a different state than the others at the same index.
 func (f *FSM) halt(index uint64, reason error) error {
-	err := fmt.Errorf("%w before log index %d: %w; install a release that supports it, or move the data directory away to let this node rejoin", ErrStopped, index, reason)
+	err := fmt.Errorf("%w before log index %d: %w; "+
+		"install a release that supports it, or move the data directory away to let this node rejoin",
+		ErrStopped, index, reason)
 	if f.halted.CompareAndSwap(nil, &haltError{err}) {
-		f.log.Error("state machine stopped; the node keeps answering queries from its last state", slog.Uint64("index", index), slog.Any("err", reason))
+		f.log.Error("state machine stopped; the node keeps answering queries from its last state",
+			slog.Uint64("index", index), slog.Any("err", reason))
 	}
 	return err
 }
@@ -130,7 +135,9 @@ func (f *FSM) halt(index uint64, reason error) error {
 func (f *FSM) checkLevel() {
 	current := f.store.Current()
 	if current.Level > Level {
-		_ = f.halt(current.Index+1, fmt.Errorf("the state in the data directory uses feature level %d; this release supports up to %d", current.Level, Level)) // Halted returns it
+		// Halted returns it.
+		_ = f.halt(current.Index+1,
+			fmt.Errorf("the state in the data directory uses feature level %d; this release supports up to %d", current.Level, Level))
 	}
 }
 

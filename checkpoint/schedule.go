@@ -91,7 +91,8 @@ func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 		return err
 	}
 	f.stats.writes.Add(1)
-	f.log.Debug("checkpoint written", slog.Uint64("index", f.store.Durable().Index), slog.Int("changes", changes), slog.Duration("took", took))
+	f.log.Debug("checkpoint written",
+		slog.Uint64("index", f.store.Durable().Index), slog.Int("changes", changes), slog.Duration("took", took))
 	return nil
 }
 

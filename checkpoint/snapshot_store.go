@@ -107,7 +107,9 @@ func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 
 // Create starts a snapshot. For a snapshot of this node, Persist writes the checkpoint and nothing
 // to the sink. For one from another node, its data is written to the sink.
-func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s *Snapshots) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
 	return &snapshotSink{fsm: s.fsm, id: fmt.Sprintf("%s%d-%d", receivedPrefix, term, index), meta: raft.SnapshotMeta{
 		Version: version, Index: index, Term: term, Configuration: c, ConfigurationIndex: configIndex,
 	}}, nil

@@ -62,15 +62,21 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c raft.Configuration, peer peerInfo) error {
 	n, server := m.node, findServer(c, peer.ID)
 	local := n.identity.Get()
-	if isMember := peer.State == helloRunning || peer.State == helloFresh; isMember && (peer.Cluster != local.Cluster || peer.Epoch != local.Epoch || peer.Recovery != local.Recovery) {
-		return fmt.Errorf("node %s belongs to cluster %.8s at epoch %d, and this is cluster %.8s at epoch %d; to let it join, move its data directory away", peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
+	sameHistory := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery == local.Recovery
+	if peer.isMember() && !sameHistory {
+		return fmt.Errorf("node %s belongs to cluster %.8s at epoch %d, and this is cluster %.8s at epoch %d; "+
+			"to let it join, move its data directory away",
+			peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
 	}
 	if level := n.ClusterLevel(); peer.Level < level {
-		return fmt.Errorf("node %s supports feature level %d, and the cluster is at %d; install the release of the other nodes (see `eider cluster status`)", peer.ID, max(peer.Level, 1), level)
+		return fmt.Errorf("node %s supports feature level %d, and the cluster is at %d; "+
+			"install the release of the other nodes (see `eider cluster status`)",
+			peer.ID, max(peer.Level, 1), level)
 	}
 	for _, s := range c.Servers {
 		if string(s.ID) != peer.ID && string(s.Address) == peer.Address {
-			return fmt.Errorf("the address %s belongs to node %s; give node %s another address, or remove node %s first", peer.Address, s.ID, peer.ID, s.ID)
+			return fmt.Errorf("the address %s belongs to node %s; give node %s another address, or remove node %s first",
+				peer.Address, s.ID, peer.ID, s.ID)
 		}
 	}
 	_, hasSettings := n.fsm.sm.(settingReader)
@@ -84,7 +90,9 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 			return err
 		}
 	} else if peer.State == helloWaiting && peer.Founding == (datadir.Token{}) && local.Epoch > 0 {
-		return fmt.Errorf("node %s may have data from before the recovery of the cluster; move its data directory away to let it join as a new node", peer.ID)
+		return fmt.Errorf("node %s may have data from before the recovery of the cluster; "+
+			"move its data directory away to let it join as a new node",
+			peer.ID)
 	} else if err := t.checkAdmission(peer); errors.Is(err, errNotExpected) && n.autoJoin.Load() {
 		if err := m.autoExpect(ctx, r, peer.ID); err != nil {
 			return err
@@ -100,8 +108,10 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	if server != nil && known != (datadir.Token{}) {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		if answer, err := n.sendHello(ctx, string(server.Address), callHello, n.peerInfo()); err == nil && answer.ID == peer.ID && answer.Incarnation == known && answer.Process != peer.Process {
-			return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory", peer.ID, server.Address)
+		answer, err := n.sendHello(ctx, string(server.Address), callHello, n.peerInfo())
+		if err == nil && answer.ID == peer.ID && answer.Incarnation == known && answer.Process != peer.Process {
+			return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory",
+				peer.ID, server.Address)
 		}
 	}
 	return nil
@@ -110,10 +120,15 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 // checkAdmission returns an error if the table of members excludes a node.
 func (t *appliedTable) checkAdmission(peer peerInfo) error {
 	if peer.Founding != (datadir.Token{}) && peer.Founding != t.table.Founding {
-		return fmt.Errorf("node %s belongs to another cluster that was started from the same list of nodes (founding %.8s, here %.8s): a majority lost its disks and started again, or this cluster was recovered without it; see \"When a majority is lost\" in docs/recovery.md", peer.ID, peer.Founding, t.table.Founding)
+		return fmt.Errorf("node %s belongs to another cluster that was started from the same list of nodes (founding %.8s, here %.8s): "+
+			"a majority lost its disks and started again, or this cluster was recovered without it; "+
+			"see \"When a majority is lost\" in docs/recovery.md",
+			peer.ID, peer.Founding, t.table.Founding)
 	}
 	if t.table.fenced(peer.Incarnation) {
-		return fmt.Errorf("the disk of node %s was permanently removed from the cluster; move its data directory away to let it join as a new node", peer.ID)
+		return fmt.Errorf("the disk of node %s was permanently removed from the cluster; "+
+			"move its data directory away to let it join as a new node",
+			peer.ID)
 	}
 	if _, ok := t.table.Nodes[peer.ID]; !ok {
 		return fmt.Errorf("node %s is %w; to admit it, run: eider cluster join %s", peer.ID, errNotExpected, peer.ID)
@@ -154,13 +169,16 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, peerTimeout)
 	defer cancel()
-	if answer, err := m.node.sendHello(ctx, string(server.Address), callHello, m.node.peerInfo()); err == nil && answer.ID == peer.ID && answer.Incarnation == peer.Incarnation && answer.Process != peer.Process {
-		m.node.log.Error("rejected a second process with the same identity; its data directory is a copy", slog.String("peer", peer.ID), slog.String("at", string(server.Address)), slog.String("and", peer.Address))
+	answer, err := m.node.sendHello(ctx, string(server.Address), callHello, m.node.peerInfo())
+	if err == nil && answer.ID == peer.ID && answer.Incarnation == peer.Incarnation && answer.Process != peer.Process {
+		m.node.log.Error("rejected a second process with the same identity; its data directory is a copy",
+			slog.String("peer", peer.ID), slog.String("at", string(server.Address)), slog.String("and", peer.Address))
 		return false
 	}
 	for _, s := range c.Servers {
 		if s.ID != server.ID && string(s.Address) == peer.Address {
-			m.node.log.Warn("new address of a node rejected: another node uses it", slog.String("peer", peer.ID), slog.String("address", peer.Address))
+			m.node.log.Warn("new address of a node rejected: another node uses it",
+				slog.String("peer", peer.ID), slog.String("address", peer.Address))
 			return true
 		}
 	}

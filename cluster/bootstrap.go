@@ -92,7 +92,8 @@ func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[s
 	list := n.identity.Get().BootstrapList
 	if list == nil {
 		var reason string
-		if list, reason = n.chooseBootstrapList(local, answers); list == nil {
+		list, reason = n.chooseBootstrapList(local, answers)
+		if list == nil {
 			n.setState(stateJoining, reason)
 			return false, nil
 		}
@@ -115,7 +116,7 @@ func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[s
 			continue
 		}
 		agreed++
-		started = started || peer.State == helloFresh || peer.State == helloRunning
+		started = started || peer.isMember()
 	}
 	first := list.Nodes[0]
 	switch {
@@ -127,7 +128,8 @@ func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[s
 		n.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
 		return false, n.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(n.config) })
 	}
-	n.setState(stateJoining, fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
+	n.setState(stateJoining,
+		fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
 	return false, nil
 }
 
@@ -135,7 +137,10 @@ func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[s
 // and that includes this node, or its own if this node has the lowest ID of enough nodes.
 // Otherwise, it returns the reason for waiting.
 func (n *Node) chooseBootstrapList(local peerInfo, answers map[string]peerInfo) (*datadir.BootstrapList, string) {
-	list := &datadir.BootstrapList{Name: local.Name, Nodes: []datadir.BootstrapNode{{ID: local.ID, Address: local.Address, Voter: local.Voter, Incarnation: local.Incarnation}}}
+	list := &datadir.BootstrapList{
+		Name:  local.Name,
+		Nodes: []datadir.BootstrapNode{{ID: local.ID, Address: local.Address, Voter: local.Voter, Incarnation: local.Incarnation}},
+	}
 	mismatch := ""
 	for id, peer := range answers {
 		switch {
@@ -147,11 +152,13 @@ func (n *Node) chooseBootstrapList(local peerInfo, answers map[string]peerInfo) 
 		case peer.Expect != local.Expect:
 			mismatch = fmt.Sprintf("; node %s expects %d nodes, this one %d", id, peer.Expect, local.Expect)
 		default:
-			list.Nodes = append(list.Nodes, datadir.BootstrapNode{ID: peer.ID, Address: peer.Address, Voter: peer.Voter, Incarnation: peer.Incarnation})
+			list.Nodes = append(list.Nodes,
+				datadir.BootstrapNode{ID: peer.ID, Address: peer.Address, Voter: peer.Voter, Incarnation: peer.Incarnation})
 		}
 	}
 	if len(list.Nodes) < local.Expect {
-		return nil, fmt.Sprintf("found %d of %d nodes; all are required to bootstrap the cluster%s", len(list.Nodes), local.Expect, mismatch)
+		return nil, fmt.Sprintf("found %d of %d nodes; all are required to bootstrap the cluster%s",
+			len(list.Nodes), local.Expect, mismatch)
 	}
 	ids := make([]string, len(list.Nodes))
 	byID := map[string]datadir.BootstrapNode{}

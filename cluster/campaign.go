@@ -133,7 +133,9 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 // canWin reports whether a majority of the voters has lost contact with the leader and would vote
 // for a node with the local log. yields reports whether another voter should start the election
 // instead.
-func canWin(id string, local leaderSilence, voters int, list []silentVoter, now time.Time, timeout, roundTrip time.Duration) (hasMajority, yields bool) {
+func canWin(
+	id string, local leaderSilence, voters int, list []silentVoter, now time.Time, timeout, roundTrip time.Duration,
+) (hasMajority, yields bool) {
 	votes := 1
 	for _, voter := range list {
 		if now.Sub(voter.since) < time.Duration(silentFraction*float64(timeout)) {

@@ -28,7 +28,11 @@ func TestCanWin(t *testing.T) {
 		{"two others are required", 5, []silentVoter{voter("c", timeout, 3, 30)}, false, false},
 		{"the other voter has recent contact", 3, []silentVoter{voter("c", timeout/2, 3, 30)}, false, false},
 		{"the other voter has a longer log", 3, []silentVoter{voter("c", timeout, 3, 31)}, false, true},
-		{"another voter has a later term", 5, []silentVoter{voter("c", timeout, 4, 2), voter("d", timeout, 3, 30), voter("e", timeout, 3, 1)}, true, true},
+		{
+			"another voter has a later term", 5,
+			[]silentVoter{voter("c", timeout, 4, 2), voter("d", timeout, 3, 30), voter("e", timeout, 3, 1)},
+			true, true,
+		},
 		{"same log and lower ID", 3, []silentVoter{voter("a", timeout, 3, 30)}, true, true},
 		{"same log and lower ID, but a much later timeout", 3, []silentVoter{voter("a", timeout-far-campaignSpacing, 3, 30)}, true, false},
 	} {
@@ -54,7 +58,8 @@ func TestWitnessYieldsElection(t *testing.T) {
 		{"a", priorityFull, 0, true},
 	} {
 		other := silentVoter{leaderSilence{SilentMS: 1000, Priority: tt.otherPriority}, tt.other, now.Add(-time.Second)}
-		if wins, yields := canWin("b", leaderSilence{Priority: tt.localPriority}, 3, []silentVoter{other}, now, time.Second, 0); !wins || yields != tt.yields {
+		wins, yields := canWin("b", leaderSilence{Priority: tt.localPriority}, 3, []silentVoter{other}, now, time.Second, 0)
+		if !wins || yields != tt.yields {
 			t.Errorf("%+v: majority %t, yields %t", tt, wins, yields)
 		}
 	}

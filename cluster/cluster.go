@@ -69,9 +69,10 @@ type Options struct {
 	Dir          string                                // data directory; default: that of Config
 	Told         func(note []byte) error               // handles messages to the leader (Node.Tell); nil: they are rejected
 	Asked        func(question []byte) ([]byte, error) // handles requests from other nodes (Node.Ask); nil: they are rejected
-	Report       func() []byte                         // returns data to include in the status for other nodes, called at any time; may be nil
-	Log          *slog.Logger                          // nil: no logging
-	Keys         *pki.Keeper                           // certificates for mutual TLS; required if the configuration has "tls"
+	// Returns data to include in the status for other nodes, called at any time; may be nil.
+	Report func() []byte
+	Log    *slog.Logger // nil: no logging
+	Keys   *pki.Keeper  // certificates for mutual TLS; required if the configuration has "tls"
 
 	// MayLead reports whether a witness may transfer its leadership to the node that returned this
 	// Report. If it is nil, it may.

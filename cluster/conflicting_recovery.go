@@ -38,8 +38,9 @@ func (e *conflictingRecoveryError) Unwrap() error { return e.error }
 // has not yielded.
 func (n *Node) isConflictingRecovery(peer peerInfo) bool {
 	local := n.identity.Get()
-	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery && peer.YieldedTo == (datadir.Token{}) && local.YieldedTo == (datadir.Token{}) &&
-		(peer.State == helloRunning || peer.State == helloFresh)
+	otherRecovery := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery
+	yielded := peer.YieldedTo != (datadir.Token{}) || local.YieldedTo != (datadir.Token{})
+	return otherRecovery && !yielded && peer.isMember()
 }
 
 // resolveConflict returns an error if this node yields to a conflicting recovery, and nil if the
@@ -71,14 +72,21 @@ func (n *Node) resolveConflict(peer peerInfo) error {
 // did not reach it.
 func (n *Node) yieldedToUs(peer peerInfo) bool {
 	local := n.identity.Get()
-	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.YieldedTo != (datadir.Token{}) && peer.YieldedTo == local.Recovery
+	sameEpoch := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch
+	return sameEpoch && peer.YieldedTo != (datadir.Token{}) && peer.YieldedTo == local.Recovery
 }
 
 // yieldedError returns the error for a disk whose recovery yielded.
 func (n *Node) yieldedError(id string, winner datadir.Token) error {
 	epoch := n.identity.Get().Epoch
-	return &conflictingRecoveryError{winner, fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; the other recovery is active, and the two cannot be merged. To keep the other one, save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, stop the other cluster and run: eider cluster recover --yes %s",
-		errConflictingRecovery, id, epoch, n.dir, n.dir)}
+	return &conflictingRecoveryError{
+		winner,
+		fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; "+
+			"the other recovery is active, and the two cannot be merged. "+
+			"To keep the other one, save what only this node has (`eider zone dump`), move its data directory %s away and start it. "+
+			"To keep this one, stop the other cluster and run: eider cluster recover --yes %s",
+			errConflictingRecovery, id, epoch, n.dir, n.dir),
+	}
 }
 
 func (n *Node) saveYielded(winner datadir.Token) {
@@ -128,7 +136,8 @@ func (n *Node) checkConflict(peer peerInfo) {
 func (m *memberManager) findConflictingRecovery(ctx context.Context, r *raftInstance) {
 	n := m.node
 	id := n.identity.Get()
-	if id.Recovery == (datadir.Token{}) || time.Since(m.lastConflictCheck) < conflictCheckInterval || !m.checkingConflict.CompareAndSwap(false, true) {
+	if id.Recovery == (datadir.Token{}) || time.Since(m.lastConflictCheck) < conflictCheckInterval ||
+		!m.checkingConflict.CompareAndSwap(false, true) {
 		return
 	}
 	m.lastConflictCheck = time.Now()
@@ -164,7 +173,8 @@ type conflictReport struct {
 
 // reportConflict records a node that yields to this recovery.
 func (n *Node) reportConflict(peer peerInfo) {
-	text := fmt.Sprintf("node %s was recovered independently to epoch %d, like this cluster; the two histories cannot be merged. This cluster stays active. Save what only node %s has (`eider zone dump` there), move its data directory away and start it",
+	text := fmt.Sprintf("node %s was recovered independently to epoch %d, like this cluster; the two histories cannot be merged. "+
+		"This cluster stays active. Save what only node %s has (`eider zone dump` there), move its data directory away and start it",
 		peer.ID, peer.Epoch, peer.ID)
 	if before := n.lastConflict.Swap(&conflictReport{text, time.Now()}); before == nil || before.text != text {
 		n.log.Error("found a conflicting recovery of the cluster", slog.String("err", text))

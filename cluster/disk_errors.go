@@ -18,16 +18,21 @@ func (n *Node) diskErrors() []string {
 	if r := n.running.Load(); r != nil {
 		switch file, since, hangs := r.logs.Hanging(); {
 		case hangs:
-			out = append(out, fmt.Sprintf("a write to %s has been blocked for %v; until it completes, this node cannot be the leader or accept entries", file, time.Since(since).Round(100*time.Millisecond)))
+			out = append(out,
+				fmt.Sprintf("a write to %s has been blocked for %v; until it completes, this node cannot be the leader or accept entries",
+					file, time.Since(since).Round(100*time.Millisecond)))
 		case r.logs.Broken():
 			out = append(out, "the last write to "+r.logs.Target()+" failed; the node retries it")
 		}
 	}
 	if err := n.identity.WriteError(); err != nil {
-		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected", datadir.IdentityFile, err))
+		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected",
+			datadir.IdentityFile, err))
 	}
 	if err := n.fsm.hint.Trouble(); err != nil {
-		out = append(out, fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint", raftlog.HintFile, err))
+		out = append(out,
+			fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint",
+				raftlog.HintFile, err))
 	}
 	return out
 }
@@ -55,7 +60,8 @@ func (n *Node) retryWrites() {
 		case len(diskErrs) == 0 && hadErrors:
 			n.log.Info("disk errors resolved")
 		}
-		if hadErrors = len(diskErrs) > 0; hadErrors {
+		hadErrors = len(diskErrs) > 0
+		if hadErrors {
 			n.identity.RetryWrite()
 			n.fsm.hint.Again()
 		}

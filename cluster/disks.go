@@ -16,14 +16,16 @@ import (
 
 // Disk describes the cluster state in one data directory.
 type Disk struct {
-	ID         string `json:"id"`
-	Where      string `json:"where"` // directory, or address of the cluster port
-	Error      string `json:"error,omitempty"`
-	Cluster    string `json:"cluster"`
-	ClusterID  string `json:"cluster_id"`
-	Epoch      uint64 `json:"epoch"`
-	Recovery   string `json:"recovery,omitempty"` // ID of the recovery that started the epoch; two recoveries with the same epoch have separate histories
-	LastTerm   uint64 `json:"last_term"`          // term of the last entry in the log or checkpoint
+	ID        string `json:"id"`
+	Where     string `json:"where"` // directory, or address of the cluster port
+	Error     string `json:"error,omitempty"`
+	Cluster   string `json:"cluster"`
+	ClusterID string `json:"cluster_id"`
+	Epoch     uint64 `json:"epoch"`
+	// ID of the recovery that started the epoch; two recoveries with the same epoch have separate
+	// histories.
+	Recovery   string `json:"recovery,omitempty"`
+	LastTerm   uint64 `json:"last_term"` // term of the last entry in the log or checkpoint
 	LastIndex  uint64 `json:"last_index"`
 	Applied    uint64 `json:"applied"`    // according to the commit hint
 	Checkpoint uint64 `json:"checkpoint"` // index of the last command or configuration in the checkpoint
@@ -49,9 +51,13 @@ func BestDisk(disks []Disk) (int, error) {
 		case d.Error != "":
 			continue
 		case best >= 0 && d.Epoch == disks[best].Epoch && d.Recovery != disks[best].Recovery:
-			return -1, fmt.Errorf("%s and %s were recovered independently, both to epoch %d, and have different histories; select one by naming only that one, and move the other data directory away", d.Where, disks[best].Where, d.Epoch)
+			return -1,
+				fmt.Errorf("%s and %s were recovered independently, both to epoch %d, and have different histories; "+
+					"select one by naming only that one, and move the other data directory away",
+					d.Where, disks[best].Where, d.Epoch)
 		case best >= 0 && d.ClusterID != disks[best].ClusterID:
-			return -1, fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s; only disks of the same cluster can be compared", d.Where, d.ClusterID, disks[best].Where, disks[best].ClusterID)
+			return -1, fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s; only disks of the same cluster can be compared",
+				d.Where, d.ClusterID, disks[best].Where, disks[best].ClusterID)
 		}
 		if best < 0 || d.compare(&disks[best]) > 0 {
 			best = i
@@ -99,8 +105,20 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 		if s.Reachable {
 			st := s.Status
 			d = Disk{
-				ID: s.ID, Where: s.Address, Cluster: st.Cluster, ClusterID: st.ClusterID, Epoch: st.Epoch, Recovery: st.Recovery, LastTerm: st.LastTerm, LastIndex: st.LastIndex,
-				Applied: st.Applied, Checkpoint: min(st.Durable, st.Applied), StateSum: st.StateSum, Voter: st.Voter, Leader: st.Leader, Voters: countVoters(n.servers()),
+				ID:         s.ID,
+				Where:      s.Address,
+				Cluster:    st.Cluster,
+				ClusterID:  st.ClusterID,
+				Epoch:      st.Epoch,
+				Recovery:   st.Recovery,
+				LastTerm:   st.LastTerm,
+				LastIndex:  st.LastIndex,
+				Applied:    st.Applied,
+				Checkpoint: min(st.Durable, st.Applied),
+				StateSum:   st.StateSum,
+				Voter:      st.Voter,
+				Leader:     st.Leader,
+				Voters:     countVoters(n.servers()),
 			}
 		}
 		out = append(out, d)
@@ -110,7 +128,14 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 
 // InspectDisk reads the data directory of a stopped node without changing it.
 func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
-	d := Disk{Where: dir, Checkpoint: checkpoint.Applied, LastTerm: checkpoint.Term, LastIndex: checkpoint.Index, Applied: max(raftlog.AppliedBefore(dir), checkpoint.Applied), StateSum: checkpoint.Sum}
+	d := Disk{
+		Where:      dir,
+		Checkpoint: checkpoint.Applied,
+		LastTerm:   checkpoint.Term,
+		LastIndex:  checkpoint.Index,
+		Applied:    max(raftlog.AppliedBefore(dir), checkpoint.Applied),
+		StateSum:   checkpoint.Sum,
+	}
 	id, err := readIdentityOf(dir)
 	if err != nil {
 		return d, err
@@ -180,7 +205,8 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 	facts, err := raftlog.ReadFacts(id.LogDir(dir))
 	switch {
 	case errors.Is(err, boltfile.ErrLocked):
-		return false, fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
+		return false,
+			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	case err != nil:
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
 	case !facts.There || facts.ID == (datadir.Token{}) && facts.Last == 0:

@@ -67,7 +67,8 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 	m.stateMu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(after)) {
 		if _, known := before[id]; !known {
-			m.node.log.Error("state of a node differs from that of the other nodes; wipe its data directory to let it rejoin", slog.String("peer", id), slog.Uint64("index", after[id]), slog.String("as", reference))
+			m.node.log.Error("state of a node differs from that of the other nodes; wipe its data directory to let it rejoin",
+				slog.String("peer", id), slog.Uint64("index", after[id]), slog.String("as", reference))
 		}
 	}
 	for id := range before {
@@ -119,7 +120,9 @@ func (n *Node) setDiverged(index uint64) {
 	switch {
 	case index != 0 && previous == 0:
 		n.divergedAt.Store(time.Now().UnixNano())
-		n.log.Error("state of this node differs from that of the other nodes, so its answers may be wrong; wipe its data directory to let it rejoin", slog.Uint64("index", index))
+		n.log.Error("state of this node differs from that of the other nodes, so its answers may be wrong; "+
+			"wipe its data directory to let it rejoin",
+			slog.Uint64("index", index))
 	case index == 0 && previous != 0:
 		n.divergedAt.Store(0)
 	}

@@ -41,7 +41,8 @@ func TestDivergedNodeIsDetectedAndRejoins(t *testing.T) {
 	}
 	leader := f
 	c.Until("a node that has not diverged is the leader", func() error {
-		if leader = c.WaitLeader(); leader == f {
+		leader = c.WaitLeader()
+		if leader == f {
 			return fmt.Errorf("node %d is the leader", f)
 		}
 		return nil

@@ -59,7 +59,8 @@ func (r *raftInstance) runElectionTimer() {
 		r.setTimeouts(timeout, failed.timeout(r, state), state == raft.Candidate)
 		if state != raft.Follower {
 			if state == raft.Leader {
-				if timer.Reset(idleCheckInterval); len(r.servers()) == 1 {
+				timer.Reset(idleCheckInterval)
+				if len(r.servers()) == 1 {
 					timer.Reset(singleNodeCheckInterval)
 					continue
 				}

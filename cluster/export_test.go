@@ -25,7 +25,8 @@ func TermOnly(dir string, c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	l, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
+	l, err := raftlog.Open(context.Background(),
+		raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
@@ -69,12 +70,18 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 	return func(to *Node) error {
 		r := n.running.Load()
 		args := &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.self.RaftLoc)},
-			SnapshotVersion: meta.Version, Term: r.raft.CurrentTerm(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: int64(len(data)),
-			Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
+			RPCHeader:          raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.self.RaftLoc)},
+			SnapshotVersion:    meta.Version,
+			Term:               r.raft.CurrentTerm(),
+			LastLogIndex:       meta.Index,
+			LastLogTerm:        meta.Term,
+			Size:               int64(len(data)),
+			Configuration:      raft.EncodeConfiguration(meta.Configuration),
+			ConfigurationIndex: meta.ConfigurationIndex,
 		}
 		var resp raft.InstallSnapshotResponse
-		if err := r.trans.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data)); err != nil {
+		err := r.trans.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data))
+		if err != nil {
 			return err
 		}
 		if !resp.Success {

@@ -13,7 +13,10 @@ import (
 )
 
 func TestForwardEncoding(t *testing.T) {
-	o := proposeResult{batch.Outcome{Results: []record.Result{{Status: record.OK, Index: 7}}, Index: 7, Err: port.RemoteError("x"), Unsure: 2}, leader{"1", "127.0.0.1:1"}}
+	o := proposeResult{
+		batch.Outcome{Results: []record.Result{{Status: record.OK, Index: 7}}, Index: 7, Err: port.RemoteError("x"), Unsure: 2},
+		leader{"1", "127.0.0.1:1"},
+	}
 	got, err := parseForwardResult(appendForwardResult(nil, o), 3)
 	if err != nil || !reflect.DeepEqual(got, o) {
 		t.Errorf("got %+v, %v, want %+v", got, err, o)
@@ -29,7 +32,8 @@ func FuzzCall(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		n := &Node{identity: &datadir.IdentityStore{}}
 		n.handleCall(t.Context(), port.Hello{Service: port.ServiceJoin, ID: "x"}, port.Method('?'), data)
-		if timeout, _, changes, err := parseForward(data); err == nil && !bytes.Equal(appendForward(nil, timeout, 0, changes)[4:], data[4:]) {
+		timeout, _, changes, err := parseForward(data)
+		if err == nil && !bytes.Equal(appendForward(nil, timeout, 0, changes)[4:], data[4:]) {
 			t.Fatalf("encoding of forwarded changes is not canonical: %x", data)
 		}
 		if o, err := parseForwardResult(data, maxForwardChanges); err == nil && len(o.Results) > maxForwardChanges {

@@ -133,7 +133,8 @@ func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
 	var last uint64
 	c.Until("the log contains the first entry of the new leader", func() error {
 		s := c.Node(next).Status()
-		if last = s.LastIndex; s.LastTerm != s.Term {
+		last = s.LastIndex
+		if s.LastTerm != s.Term {
 			return fmt.Errorf("the last entry has term %d, the current term is %d", s.LastTerm, s.Term)
 		}
 		return nil

@@ -85,7 +85,9 @@ func (n *Node) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	case len(n.config.Join) > 0:
 		reason := fmt.Sprintf("no node of a running cluster responds at %s", strings.Join(n.config.Join, ", "))
 		for id, peer := range answers {
-			reason = fmt.Sprintf("node %s responds, but is not a running member of cluster %q (state %s, cluster %q); with --join or \"join\", this node only joins a running cluster", id, local.Name, peer.State, peer.Name)
+			reason = fmt.Sprintf("node %s responds, but is not a running member of cluster %q (state %s, cluster %q); "+
+				"with --join or \"join\", this node only joins a running cluster",
+				id, local.Name, peer.State, peer.Name)
 		}
 		n.setState(stateJoining, reason)
 		return false, nil
@@ -105,7 +107,9 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 	}
 	latest := list[0]
 	if s := latest.Configuration.Servers; len(s) != 1 || string(s[0].ID) != n.id || s[0].Suffrage != raft.Voter {
-		return fmt.Errorf("the checkpoint belongs to a cluster of %d nodes, but the configuration lists only this one; add the others, so that they can readmit this node", len(s))
+		return fmt.Errorf("the checkpoint belongs to a cluster of %d nodes, but the configuration lists only this one; "+
+			"add the others, so that they can readmit this node",
+			len(s))
 	}
 	if err := r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), latest.Term); err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
@@ -116,7 +120,13 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 	}
 	entry, err := serialJumpEntry(id)
 	if err == nil {
-		err = r.logs.StoreLog(&raft.Log{Index: latest.Index + 1, Term: latest.Term, Type: raft.LogCommand, Data: entry, AppendedAt: time.Now()})
+		err = r.logs.StoreLog(&raft.Log{
+			Index:      latest.Index + 1,
+			Term:       latest.Term,
+			Type:       raft.LogCommand,
+			Data:       entry,
+			AppendedAt: time.Now(),
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
@@ -158,7 +168,9 @@ func (n *Node) requestAdmissionFrom(leaderAddress string) error {
 		return fmt.Errorf("not admitted yet: %w", err)
 	}
 	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
-		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; move the data directory away to let this node join", n.dir, stateCluster, leader.Cluster)
+		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; "+
+			"move the data directory away to let this node join",
+			n.dir, stateCluster, leader.Cluster)
 	}
 	n.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
 	n.fsm.setHasVote(false)
@@ -201,7 +213,8 @@ func (n *Node) contactPeers() {
 // the cluster.
 func (n *Node) acceptLeaderDisk(leader peerInfo) {
 	local := n.peerInfo()
-	if leader.Founding == (datadir.Token{}) || leader.Founding != local.Founding || leader.Cluster != local.Cluster || leader.Epoch != local.Epoch || leader.Recovery != local.Recovery || n.identity.Get().Nodes[leader.ID] == leader.Incarnation {
+	sameFounding := leader.Founding != (datadir.Token{}) && leader.Founding == local.Founding
+	if !sameFounding || !leader.sharesHistory(local) || n.identity.Get().Nodes[leader.ID] == leader.Incarnation {
 		return
 	}
 	if err := n.identity.Change(func(i *datadir.Identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {

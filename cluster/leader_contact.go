@@ -38,11 +38,13 @@ func (r *raftInstance) saveContactTimes() {
 	failed := false
 	var saved time.Time
 	for {
-		if s := r.node.stalenessMS(r, r.raft.State()); s >= 0 && time.Duration(s)*time.Millisecond < contactInterval && time.Since(saved) >= contactInterval {
+		s := r.node.stalenessMS(r, r.raft.State())
+		if s >= 0 && time.Duration(s)*time.Millisecond < contactInterval && time.Since(saved) >= contactInterval {
 			saved = time.Now()
 			err := touch(filepath.Join(r.node.dir, contactFile), saved.Add(-time.Duration(s)*time.Millisecond))
 			if err != nil && !failed {
-				r.node.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is", slog.Any("err", err))
+				r.node.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
+					slog.Any("err", err))
 			}
 			failed = err != nil
 		}

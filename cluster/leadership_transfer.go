@@ -86,7 +86,8 @@ func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 		case server == nil:
 			return nil, unknownMemberError(to)
 		case server.Suffrage != raft.Voter:
-			return nil, fmt.Errorf("node %s is not a voter and cannot become the leader; to make it a voter, run: eider cluster promote %s", to, to)
+			return nil, fmt.Errorf("node %s is not a voter and cannot become the leader; to make it a voter, run: eider cluster promote %s",
+				to, to)
 		case isFenced(server.ID):
 			return nil, fmt.Errorf("node %s is being removed from the cluster", to)
 		}
@@ -98,7 +99,8 @@ func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 	if len(successors) == 0 {
 		return nil, errors.New("there is no other voter")
 	}
-	if healthy := slices.DeleteFunc(slices.Clone(successors), func(s raft.Server) bool { return m.hasProblem(string(s.ID)) }); len(healthy) > 0 {
+	healthy := slices.DeleteFunc(slices.Clone(successors), func(s raft.Server) bool { return m.hasProblem(string(s.ID)) })
+	if len(healthy) > 0 {
 		successors = healthy
 	}
 	return r.preferFullNodes(successors), nil
@@ -166,7 +168,9 @@ func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) 
 	hasAnswered := func(s raft.Server) bool { return r.trans.AnsweredSince(s.ID, start) }
 	at := -1
 	err := r.pollUntil(ctx, func() bool {
-		at = slices.IndexFunc(successors, func(s raft.Server) bool { return hasAnswered(s) && r.trans.Notifier.HasEntries(s.ID, term, last) })
+		at = slices.IndexFunc(successors, func(s raft.Server) bool {
+			return hasAnswered(s) && r.trans.Notifier.HasEntries(s.ID, term, last)
+		})
 		return at >= 0
 	})
 	switch {

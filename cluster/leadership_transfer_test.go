@@ -119,7 +119,8 @@ func TestTransferToRemovedNode(t *testing.T) {
 		err := c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[removed].ID)
 		t.Logf("transfer: %v", err)
 	})
-	if _, err := c.Node(other).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberRemove, ID: c.Config.Nodes[removed].ID}); err != nil {
+	_, err := c.Node(other).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberRemove, ID: c.Config.Nodes[removed].ID})
+	if err != nil {
 		t.Fatal(err)
 	}
 	order.Wait()

@@ -36,7 +36,9 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op MemberO
 		return m.finishUpgrade(ctx, r)
 	case MemberCleanup:
 		if op.For != 0 && (op.For < MinCleanup || op.For > MaxCleanup) {
-			return 0, fmt.Errorf("the time before removing an unreachable node is %v; it must be between %v and %v, or 0 to disable removal", op.For, MinCleanup, MaxCleanup)
+			return 0,
+				fmt.Errorf("the time before removing an unreachable node is %v; it must be between %v and %v, or 0 to disable removal",
+					op.For, MinCleanup, MaxCleanup)
 		}
 		return m.updateTable(ctx, r, func(t *memberTable) error { t.Cleanup = op.For; return nil })
 	}
@@ -90,9 +92,11 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op Me
 	c := r.raft.GetConfiguration().Configuration()
 	switch {
 	case op.By == "" && findServer(c, op.ID) != nil:
-		return 0, fmt.Errorf("node %q is already a member; if its disk was lost, start it with an empty one, which needs no approval", op.ID)
+		return 0, fmt.Errorf("node %q is already a member; if its disk was lost, start it with an empty one, which needs no approval",
+			op.ID)
 	case op.By == op.ID:
-		return 0, fmt.Errorf("node %q cannot replace itself; if its disk was lost, start it with an empty one, which needs no approval", op.ID)
+		return 0, fmt.Errorf("node %q cannot replace itself; if its disk was lost, start it with an empty one, which needs no approval",
+			op.ID)
 	case op.By != "" && findServer(c, op.By) == nil:
 		return 0, unknownMemberError(op.By)
 	case op.By != "" && m.node.isWitness(op.ID):

@@ -195,7 +195,14 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 			witnesses = append(witnesses, string(s.ID))
 		}
 	}
-	return json.Marshal(leaderUpdate{Term: r.raft.CurrentTerm(), Safe: m.node.safe.Load(), Nodes: m.incarnations(), Diverged: diverged, Voteless: voteless, Witnesses: witnesses})
+	return json.Marshal(leaderUpdate{
+		Term:      r.raft.CurrentTerm(),
+		Safe:      m.node.safe.Load(),
+		Nodes:     m.incarnations(),
+		Diverged:  diverged,
+		Voteless:  voteless,
+		Witnesses: witnesses,
+	})
 }
 
 // incarnations returns the incarnations of all nodes, including this one.

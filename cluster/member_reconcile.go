@@ -81,7 +81,8 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 			return "", "nodes are missing from the member list"
 		}
 	}
-	if id, reason = m.expiredMember(c, t.table.Cleanup); reason == "" || m.checkFullNodeRemains(c, id) != nil {
+	id, reason = m.expiredMember(c, t.table.Cleanup)
+	if reason == "" || m.checkFullNodeRemains(c, id) != nil {
 		return "", ""
 	}
 	return id, reason

@@ -114,7 +114,8 @@ func (t *memberTable) encode(serial uint64) ([][]byte, error) {
 	b = append(b, body...)
 	parts := slices.Collect(slices.Chunk(b, record.MaxSetting))
 	if len(parts) > record.MaxMemberParts {
-		return nil, fmt.Errorf("the table of members has %d bytes; the limit is %d; use shorter node IDs", len(b), record.MaxMemberParts*record.MaxSetting)
+		return nil, fmt.Errorf("the table of members has %d bytes; the limit is %d; use shorter node IDs",
+			len(b), record.MaxMemberParts*record.MaxSetting)
 	}
 	parts[0][1] = byte(len(parts))
 	return parts, nil

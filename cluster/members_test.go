@@ -143,7 +143,13 @@ func TestCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	duplicate, err := cluster.Open(context.Background(), cluster.Options{ID: duplicateConfig.Nodes[original].ID, Config: &duplicateConfig, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: dir})
+	duplicate, err := cluster.Open(context.Background(), cluster.Options{
+		ID:           duplicateConfig.Nodes[original].ID,
+		Config:       &duplicateConfig,
+		StateMachine: m.StateMachine,
+		Snapshots:    m.Snapshots,
+		Dir:          dir,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,9 @@ func (n *Node) ensureLogUsable(r *raftInstance) (*raftInstance, error) {
 		return r, err
 	}
 	if n.Alone() {
-		return r, fmt.Errorf("%w; this is the only node of its cluster, so no other node can replace the lost entries: stop it and move %s away to continue from the checkpoint, or load a backup with `eider restore`", err, raftlog.File)
+		return r, fmt.Errorf("%w; this is the only node of its cluster, so no other node can replace the lost entries: "+
+			"stop it and move %s away to continue from the checkpoint, or load a backup with `eider restore`",
+			err, raftlog.File)
 	}
 	if closeErr := r.close(); closeErr != nil {
 		n.log.Warn("failed to close the log", slog.Any("err", closeErr))
@@ -54,7 +56,9 @@ func (n *Node) replaceDamagedLog(r *raftInstance, err error) (*raftInstance, err
 		return r, err
 	}
 	if n.Alone() {
-		return nil, fmt.Errorf("%w: %w; this is the only node of its cluster, so no other node can replace the log; load a backup with `eider restore`, or move %s away to continue from the checkpoint without later changes", ErrDamaged, err, raftlog.File)
+		return nil, fmt.Errorf("%w: %w; this is the only node of its cluster, so no other node can replace the log; "+
+			"load a backup with `eider restore`, or move %s away to continue from the checkpoint without later changes",
+			ErrDamaged, err, raftlog.File)
 	}
 	if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
 		return nil, err
@@ -77,7 +81,9 @@ func (n *Node) reopenLog() (*raftInstance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, hasID := r.logs.ID(); hasID { // Raft needs a writable log; otherwise it would fail again, possibly after a vote that it could not store
+	// Raft needs a writable log; otherwise it would fail again, possibly after a vote that it could
+	// not store.
+	if _, hasID := r.logs.ID(); hasID {
 		mark := n.identity.Get().StartMark
 		if err := r.logs.Mark(mark, mark); err != nil {
 			return nil, errors.Join(fmt.Errorf("the log is not writable: %w", err), r.close())
@@ -99,7 +105,9 @@ func (n *Node) markStart(r *raftInstance) (*raftInstance, error) {
 	mark, prior := datadir.NewToken(), n.identity.Get().StartMark
 	err := r.logs.Mark(mark, prior)
 	if err == nil {
-		if err := n.identity.Change(func(i *datadir.Identity) { i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(n.dir, n.raftDir) }); err != nil {
+		if err := n.identity.Change(func(i *datadir.Identity) {
+			i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(n.dir, n.raftDir)
+		}); err != nil {
 			n.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
 			return r, nil
 		}
@@ -121,8 +129,15 @@ func (n *Node) openLog() (*raftInstance, error) {
 	r := &raftInstance{node: n, ctx: ctx, cancel: func() { cancel(ErrStopped) }}
 	var err error
 	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
-		Dir: n.raftDir, Kind: n.self.LogEngine(), KeepEntries: n.tuning.KeepEntries, HeldBytes: n.tuning.HeldBytes, CacheBytes: n.tuning.CacheBytes, StallAfter: n.tuning.StallAfter,
-		Log: n.log, Safe: n.safe.Load, Snapshot: n.lastSnapshot,
+		Dir:         n.raftDir,
+		Kind:        n.self.LogEngine(),
+		KeepEntries: n.tuning.KeepEntries,
+		HeldBytes:   n.tuning.HeldBytes,
+		CacheBytes:  n.tuning.CacheBytes,
+		StallAfter:  n.tuning.StallAfter,
+		Log:         n.log,
+		Safe:        n.safe.Load,
+		Snapshot:    n.lastSnapshot,
 	}); err != nil {
 		r.cancel()
 		return nil, err
@@ -143,7 +158,8 @@ func (n *Node) claimLog(logs *raftlog.Store, sm StateMachine) (datadir.Token, er
 		return logID, err
 	}
 	if hasID && id.LogID != (datadir.Token{}) {
-		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin", ErrForeign, n.raftDir, datadir.IdentityFile)
+		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin",
+			ErrForeign, n.raftDir, datadir.IdentityFile)
 	}
 	if !hasID {
 		last, err := logs.LastIndex()
@@ -184,7 +200,8 @@ func (n *Node) preflight(logs *raftlog.Store) error {
 		return fmt.Errorf("remove a log that ends before the checkpoint: %w", err)
 	}
 	if err := logs.DropDamaged(n.durable()); err != nil {
-		n.log.Warn("failed to remove damaged entries that the checkpoint includes; they cannot be sent to other nodes", slog.Any("err", err))
+		n.log.Warn("failed to remove damaged entries that the checkpoint includes; they cannot be sent to other nodes",
+			slog.Any("err", err))
 	}
 	first, err := logs.FirstIndex()
 	if err != nil {

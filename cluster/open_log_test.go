@@ -17,8 +17,14 @@ import (
 // After a clean shutdown, damage is only found when the log is opened. The log is then replaced.
 func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 	dir, c := t.TempDir(), config.Default()
-	c.Nodes = []config.Node{{ID: "0", RaftLoc: "127.0.0.1:1000", Voter: true, LogStore: config.LogWAL}, {ID: "1", RaftLoc: "127.0.0.1:1001", Voter: true}}
-	n := &Node{id: "0", dir: dir, raftDir: dir, config: c, snaps: raft.NewDiscardSnapshotStore(), self: c.Nodes[0], log: slog.New(slog.DiscardHandler)}
+	c.Nodes = []config.Node{
+		{ID: "0", RaftLoc: "127.0.0.1:1000", Voter: true, LogStore: config.LogWAL},
+		{ID: "1", RaftLoc: "127.0.0.1:1001", Voter: true},
+	}
+	n := &Node{
+		id: "0", dir: dir, raftDir: dir, config: c, snaps: raft.NewDiscardSnapshotStore(), self: c.Nodes[0],
+		log: slog.New(slog.DiscardHandler),
+	}
 	var err error
 	n.identity, err = datadir.OpenIdentity(dir, dir, "0", c)
 	must(t, err)
@@ -45,7 +51,9 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 // openLog opens the log of a stopped node. kind is the storage of new entries.
 func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	t.Helper()
-	l, err := raftlog.Open(t.Context(), raftlog.Options{Dir: dir, Kind: kind, KeepEntries: DefaultKeepEntries, StallAfter: DefaultStallAfter, Log: slog.New(slog.DiscardHandler)})
+	l, err := raftlog.Open(t.Context(), raftlog.Options{
+		Dir: dir, Kind: kind, KeepEntries: DefaultKeepEntries, StallAfter: DefaultStallAfter, Log: slog.New(slog.DiscardHandler),
+	})
 	must(t, err)
 	return l
 }

@@ -40,7 +40,8 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 		return fmt.Errorf("different clusters: this node belongs to %.8s, and yours to %.8s", id.Cluster, datadir.Token(peer.Cluster))
 	case datadir.EpochFromHandshake(peer.Epoch) != id.Epoch:
 		g.warnLaterEpoch(&id, peer)
-		return fmt.Errorf("different epochs: this node is at %d, and yours at %d; the cluster was recovered without one of them", id.Epoch, datadir.EpochFromHandshake(peer.Epoch))
+		return fmt.Errorf("different epochs: this node is at %d, and yours at %d; the cluster was recovered without one of them",
+			id.Epoch, datadir.EpochFromHandshake(peer.Epoch))
 	case peer.Epoch != id.HandshakeEpoch():
 		return fmt.Errorf("%w: both nodes are at epoch %d, but of different recoveries", errConflictingRecovery, id.Epoch)
 	}
@@ -58,7 +59,8 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 // there while this one was running. The operator must decide which one to keep. A node that starts
 // or looks for its leader yields automatically (checkDiskValid).
 func (g *peerAdmission) warnLaterEpoch(id *datadir.Identity, peer *port.Hello) {
-	if datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || peer.Cluster != id.Cluster || id.Nodes[peer.ID] != peer.Incarnation || !g.logLimit.Allow() {
+	isKnown := peer.Cluster == id.Cluster && id.Nodes[peer.ID] == peer.Incarnation
+	if !isKnown || datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || !g.logLimit.Allow() {
 		return
 	}
 	g.log.Error("the cluster was recovered on another node while this one is running; changes of one of them will be lost, so stop one",

@@ -22,7 +22,9 @@ func testPort(t *testing.T, id string) (*port.Port, *datadir.IdentityStore) {
 		for os.RemoveAll(dir) != nil { // a handshake in progress may store the other node's incarnation
 		}
 	})
-	s := datadir.NewIdentityStore(dir, datadir.Identity{ID: id, Incarnation: datadir.NewToken(), Name: "test", Admitted: true, Nodes: map[string]datadir.Token{}})
+	s := datadir.NewIdentityStore(dir, datadir.Identity{
+		ID: id, Incarnation: datadir.NewToken(), Name: "test", Admitted: true, Nodes: map[string]datadir.Token{},
+	})
 	log := slog.New(slog.DiscardHandler)
 	p := port.New(port.Options{
 		Listener: l, Advertise: l.Addr().String(), Log: log,
@@ -66,7 +68,12 @@ func TestHandshakeRefusals(t *testing.T) {
 func TestAdmittedPeersAreMeasured(t *testing.T) {
 	_, s := testPort(t, "a")
 	n := &Node{measureRequests: make(chan struct{}, 1)}
-	g := peerAdmission{identity: s, log: slog.New(slog.DiscardHandler), isFenced: func(datadir.Token) bool { return false }, onConnect: n.requestMeasurement}
+	g := peerAdmission{
+		identity:  s,
+		log:       slog.New(slog.DiscardHandler),
+		isFenced:  func(datadir.Token) bool { return false },
+		onConnect: n.requestMeasurement,
+	}
 	for _, tt := range []struct {
 		rule     string
 		cluster  datadir.Token

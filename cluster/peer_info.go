@@ -23,14 +23,15 @@ const (
 
 // peerInfo is the request and response of callHello, and the request of callAdmit.
 type peerInfo struct {
-	ID            string                 `json:"id"`
-	Name          string                 `json:"name"` // name of the cluster
-	Cluster       datadir.Token          `json:"cluster"`
-	Epoch         uint64                 `json:"epoch"`
-	Recovery      datadir.Token          `json:"recovery,omitzero"` // ID of the recovery that started the epoch
-	YieldedTo     datadir.Token          `json:"gave_way,omitzero"` // ID of the recovery to which this disk yielded
-	Level         uint16                 `json:"level,omitempty"`   // highest supported feature level; 0: level 1, or a release without levels
-	Voters        int                    `json:"voters,omitempty"`  // number of voters in its cluster, if known
+	ID        string        `json:"id"`
+	Name      string        `json:"name"` // name of the cluster
+	Cluster   datadir.Token `json:"cluster"`
+	Epoch     uint64        `json:"epoch"`
+	Recovery  datadir.Token `json:"recovery,omitzero"` // ID of the recovery that started the epoch
+	YieldedTo datadir.Token `json:"gave_way,omitzero"` // ID of the recovery to which this disk yielded
+	// Highest supported feature level; 0: level 1, or a release without levels.
+	Level         uint16                 `json:"level,omitempty"`
+	Voters        int                    `json:"voters,omitempty"` // number of voters in its cluster, if known
 	Incarnation   datadir.Token          `json:"incarnation"`
 	State         string                 `json:"state"`
 	Process       datadir.Token          `json:"process"`           // random ID of the process
@@ -50,6 +51,14 @@ type peerInfo struct {
 	Known         bool   `json:"known,omitempty"`   // the responder is the leader, and the caller is a member with this incarnation
 	YourAddress   string `json:"yours,omitempty"`   // address of the caller in the cluster configuration
 	Removed       bool   `json:"removed,omitempty"` // the caller's disk was permanently removed from the cluster
+}
+
+// isMember reports whether the node has bootstrapped or joined a cluster and still has its log.
+func (p *peerInfo) isMember() bool { return p.State == helloRunning || p.State == helloFresh }
+
+// sharesHistory reports whether two nodes belong to the same cluster, epoch and recovery.
+func (p *peerInfo) sharesHistory(other peerInfo) bool {
+	return p.Cluster == other.Cluster && p.Epoch == other.Epoch && p.Recovery == other.Recovery
 }
 
 // peerInfo returns the information about this node.
@@ -141,7 +150,8 @@ func (n *Node) onHello(peer peerInfo) peerInfo {
 			answer.YourAddress = string(s.Address)
 		}
 	}
-	if r := n.running.Load(); r != nil && answer.Leads && (peer.State == helloRunning || peer.State == helloFresh) && peer.Cluster == answer.Cluster && peer.Epoch == answer.Epoch && peer.Recovery == answer.Recovery {
+	r := n.running.Load()
+	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {
 		answer.Known = n.members.confirmMember(r, peer)
 	}
 	return answer

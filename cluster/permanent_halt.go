@@ -29,12 +29,18 @@ var (
 // isPermanentHalt reports whether Raft must not run on this disk until the operator has resolved
 // err.
 func isPermanentHalt(err error) bool {
-	return errors.Is(err, ErrRemoved) || errors.Is(err, errSuperseded) || errors.Is(err, errConflictingRecovery) || errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster)
+	return errors.Is(err, ErrRemoved) || errors.Is(err, errSuperseded) || errors.Is(err, errConflictingRecovery) ||
+		errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster)
 }
 
 // supersededError returns the error for a disk without which the cluster was recovered.
 func (n *Node) supersededError(id string, epoch uint64) error {
-	return &supersededError{epoch, fmt.Errorf("%w: node %s is at epoch %d and this disk at epoch %d; this node accepts no changes and answers from its old state until it rejoins automatically, which requires contact with a leader of that cluster", errSuperseded, id, epoch, n.identity.Get().Epoch)}
+	return &supersededError{
+		epoch,
+		fmt.Errorf("%w: node %s is at epoch %d and this disk at epoch %d; this node accepts no changes and answers "+
+			"from its old state until it rejoins automatically, which requires contact with a leader of that cluster",
+			errSuperseded, id, epoch, n.identity.Get().Epoch),
+	}
 }
 
 // supersededError wraps errSuperseded.
@@ -53,9 +59,11 @@ func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		switch {
-		case peer.Cluster != local.Cluster && n.Alone() && len(n.config.Join) > 0 && (peer.State == helloRunning || peer.State == helloFresh):
-			return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join", errSeparateCluster, n.dir, local.Cluster, id, peer.Cluster)
-		case peer.Cluster != local.Cluster || peer.State != helloRunning && peer.State != helloFresh:
+		case peer.Cluster != local.Cluster && n.Alone() && len(n.config.Join) > 0 && peer.isMember():
+			return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, "+
+				"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
+				errSeparateCluster, n.dir, local.Cluster, id, peer.Cluster)
+		case peer.Cluster != local.Cluster || !peer.isMember():
 		case peer.Epoch >= local.Epoch && peer.Removed: // a recovery preserves the removals
 			return n.removedError(id)
 		case peer.Epoch > local.Epoch:
@@ -65,7 +73,9 @@ func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
 				return err
 			}
 		case peer.YourAddress != "" && peer.YourAddress != n.self.RaftLoc && n.isRunningAt(peer.YourAddress, local):
-			return fmt.Errorf("%w: a node %q with the same identity is running at %s; use an empty data directory and another ID for this node", errDuplicateIdentity, n.id, peer.YourAddress)
+			return fmt.Errorf("%w: a node %q with the same identity is running at %s; "+
+				"use an empty data directory and another ID for this node",
+				errDuplicateIdentity, n.id, peer.YourAddress)
 		}
 	}
 	return nil
@@ -73,7 +83,9 @@ func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
 
 // removedError returns ErrRemoved as reported by another node.
 func (n *Node) removedError(id string) error {
-	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, move its data directory %s away and run: eider cluster join %s", ErrRemoved, id, n.dir, n.id)
+	return fmt.Errorf("%w, as reported by node %s; "+
+		"to let this node join as a new one, move its data directory %s away and run: eider cluster join %s",
+		ErrRemoved, id, n.dir, n.id)
 }
 
 // isRunningAt reports whether another process responds at an address with the identity of this

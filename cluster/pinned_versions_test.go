@@ -31,6 +31,7 @@ func TestPinnedVersions(t *testing.T) {
 	}
 	var minor int
 	if _, err := fmt.Sscanf(versions["github.com/hashicorp/go-metrics"], "v0.%d.", &minor); err != nil || minor > 6 {
-		t.Errorf("go-metrics is %q, want at most v0.6: later versions lack what raft-boltdb imports", versions["github.com/hashicorp/go-metrics"])
+		t.Errorf("go-metrics is %q, want at most v0.6: later versions lack what raft-boltdb imports",
+			versions["github.com/hashicorp/go-metrics"])
 	}
 }

@@ -188,5 +188,6 @@ func (r *raftInstance) await(f raft.Future) error {
 // isReplicating reports whether this node is the leader of a term and replicates to a node.
 func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
 	return r.ctx.Err() == nil && r.node.running.Load() == r && // r.raft may not be set yet
-		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term && findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
+		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
+		findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
 }

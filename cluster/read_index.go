@@ -155,7 +155,8 @@ func (r *raftInstance) serveReads() {
 		if b == nil {
 			continue
 		}
-		if b.err = r.mayAppend(); b.err == nil { // may have changed while the previous barrier was being committed
+		b.err = r.mayAppend()
+		if b.err == nil { // may have changed while the previous barrier was being committed
 			b.err = r.await(r.raft.Barrier(batch.EnqueueTimeout))
 		}
 		if b.err == nil {

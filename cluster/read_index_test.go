@@ -53,7 +53,8 @@ func TestReadIndexCoversAcknowledgedChanges(t *testing.T) {
 						return
 					}
 					if index < want || c.Ledger(i).Applied() < want {
-						t.Errorf("node %d confirmed index %d and applied %d, but %d was acknowledged before", i, index, c.Ledger(i).Applied(), want)
+						t.Errorf("node %d confirmed index %d and applied %d, but %d was acknowledged before",
+							i, index, c.Ledger(i).Applied(), want)
 					}
 					reads.Add(1)
 				}
@@ -128,7 +129,10 @@ func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
 func TestBarrierEntriesAreTruncated(t *testing.T) {
 	t.Parallel()
 	const most = 10
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, Tuning: cluster.Tuning{SnapshotEntries: most, TrailingEntries: most, KeepEntries: most}})
+	c := clustertest.Start(t, clustertest.Options{
+		Nodes:  1,
+		Tuning: cluster.Tuning{SnapshotEntries: most, TrailingEntries: most, KeepEntries: most},
+	})
 	node := c.Node(c.WaitLeader())
 	if _, err := node.Propose(t.Context(), []record.Change{newChange()}); err != nil {
 		t.Fatal(err)

@@ -47,7 +47,8 @@ func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) er
 		return err
 	}
 	if lost && id.LogID != (datadir.Token{}) { // keep the ID: the lost votes belong to an epoch that ends
-		if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // it refers to the lost log
+		// It refers to the lost log.
+		if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return errors.Join(fmt.Errorf("remove the commit hint: %w", err), logs.Close())
 		}
 		if err := errors.Join(logs.SetID(id.LogID), logs.Mark(id.StartMark, id.StartMark)); err != nil {
@@ -94,7 +95,9 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	id := s.Get()
 	self := findServer(c, id.ID)
 	if self == nil {
-		return fmt.Errorf("the configuration at index %d does not contain node %s, so its address is unknown; this disk was never a member of the cluster", last, id.ID)
+		return fmt.Errorf("the configuration at index %d does not contain node %s, so its address is unknown; "+
+			"this disk was never a member of the cluster",
+			last, id.ID)
 	}
 	current, err := logs.GetUint64([]byte(raftlog.KeyCurrentTerm))
 	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() {
@@ -111,10 +114,16 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: string(server.Address)})
 		}
 	}
-	point := datadir.RecoveryPoint{FromEpoch: id.Epoch, FromRecovery: id.Recovery, Index: last, Committed: max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.Path), id.LogID))}
+	point := datadir.RecoveryPoint{
+		FromEpoch:    id.Epoch,
+		FromRecovery: id.Recovery,
+		Index:        last,
+		Committed:    max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.Path), id.LogID)),
+	}
 	err = s.Change(func(i *datadir.Identity) {
 		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, datadir.NewToken(), datadir.Token{}
-		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs, formerPeers, map[string]datadir.Token{}
+		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
+			formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
 		i.RecoveryPoint = &point
 	})
@@ -184,7 +193,8 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	case err != nil:
 		return 0, err
 	case !force && best >= 0 && disks[best].compare(&disks[self]) > 0:
-		return 0, fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead", disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
+		return 0, fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead",
+			disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
 	}
 	request := recoveryRequest{done: make(chan error, 1)}
 	select {
@@ -235,7 +245,8 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
 	n.port.CloseConns()
 	if err == nil {
-		n.log.Warn("cluster recovered: this node is its only voter", slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))
+		n.log.Warn("cluster recovered: this node is its only voter",
+			slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))
 	}
 	request.done <- err
 	return next, nil

@@ -37,7 +37,8 @@ func TestRecoverWithLogBehindCheckpoint(t *testing.T) {
 				must(t, l.StoreLog(&raft.Log{Index: i, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}))
 			}
 			must(t, l.Close())
-			must(t, RecoverDisk(dir, datadir.Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)}, slog.New(slog.DiscardHandler)))
+			must(t, RecoverDisk(dir, datadir.Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)},
+				slog.New(slog.DiscardHandler)))
 			l = open()
 			defer l.Close()
 			if first, last, err := raftlog.Span(l); err != nil || first != 101 || last != 102 {

@@ -113,7 +113,8 @@ func TestSupersededNodesStayHaltedAfterRestart(t *testing.T) {
 	}
 	allSuperseded := func() error {
 		for _, i := range others {
-			if s := c.Node(i).Status(); s.State != "failed" || s.LeftBehind != 1 || !strings.Contains(s.Reason, "left behind by a recovery") {
+			s := c.Node(i).Status()
+			if s.State != "failed" || s.LeftBehind != 1 || !strings.Contains(s.Reason, "left behind by a recovery") {
 				return fmt.Errorf("node %d is %s: %s", i, s.State, s.Reason)
 			}
 		}
@@ -241,7 +242,9 @@ func TestRecoverRejectsDamagedFiles(t *testing.T) {
 		rule, file, want string
 		do               func(b []byte)
 	}{
-		{"identity with a wrong checksum", "identity.json", "checksum", func(b []byte) { b[strings.Index(string(b), `"epoch": `)+9] = '7' }},
+		{"identity with a wrong checksum", "identity.json", "checksum", func(b []byte) {
+			b[strings.Index(string(b), `"epoch": `)+9] = '7'
+		}},
 		{"log with damaged pages", "raft.db", "move it away", func(b []byte) { clear(b[2*os.Getpagesize():]) }},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {

@@ -28,7 +28,8 @@ func TestRestartWithoutQuorumRestoresAppliedState(t *testing.T) {
 	if n := c.Ledger(at).Count(); n != len(changes) {
 		t.Errorf("after the crash, the node has %d of the %d changes it had acknowledged", n, len(changes))
 	}
-	if s := c.Node(at).Status(); s.Leader != "" || s.Applied == 0 || s.StalenessMS == 0 { // -1 if it was killed before it stored its last contact
+	// -1 if it was killed before it stored its last contact
+	if s := c.Node(at).Status(); s.Leader != "" || s.Applied == 0 || s.StalenessMS == 0 {
 		t.Errorf("status %+v", s)
 	}
 	c.Restart((at + 1) % 3)
@@ -124,7 +125,8 @@ func TestSecondProcessOnSameDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = cluster.Open(context.Background(), cluster.Options{ID: "0", Config: c.Config, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: c.Dir(0)})
+	_, err = cluster.Open(context.Background(),
+		cluster.Options{ID: "0", Config: c.Config, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: c.Dir(0)})
 	if err == nil {
 		t.Fatal("started two nodes with the same directory")
 	}
@@ -146,7 +148,9 @@ func TestNodeWithLostLogRejoins(t *testing.T) {
 	}
 	c.Restart(at)
 	c.Until("the node is a voter", func() error {
-		if st := c.Node(at).Status(); st.Voter && !slices.ContainsFunc(c.Node(at).Members(t.Context()).Nodes, func(m cluster.Member) bool { return m.ID == st.ID && m.Voter }) {
+		st := c.Node(at).Status()
+		if st.Voter &&
+			!slices.ContainsFunc(c.Node(at).Members(t.Context()).Nodes, func(m cluster.Member) bool { return m.ID == st.ID && m.Voter }) {
 			t.Error("the node reports that it is a voter, but the leader does not")
 		} else if !st.Voter {
 			return errors.New("it is a non-voter")
@@ -198,7 +202,8 @@ func TestGapBetweenCheckpointAndLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Restart(at)
-	if s := c.Node(at).Status(); len(s.Aside) != 1 || s.Aside[0].File != "raft.db" || !strings.Contains(s.Aside[0].Why, "does not match the checkpoint") {
+	s := c.Node(at).Status()
+	if len(s.Aside) != 1 || s.Aside[0].File != "raft.db" || !strings.Contains(s.Aside[0].Why, "does not match the checkpoint") {
 		t.Errorf("status %+v", s)
 	}
 	c.WaitVoters(3)

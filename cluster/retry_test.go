@@ -98,7 +98,8 @@ func TestForgottenRequestsAreNotRetried(t *testing.T) {
 			}
 			c.WaitEqual()
 			if retried := lastRequest.Load() > lastOther; retried != tt.known {
-				t.Errorf("proposed again: %t; its last entry is at index %d, the last other change at %d", retried, lastRequest.Load(), lastOther)
+				t.Errorf("proposed again: %t; its last entry is at index %d, the last other change at %d",
+					retried, lastRequest.Load(), lastOther)
 			}
 		})
 	}

@@ -161,12 +161,24 @@ func TestTLSRefusals(t *testing.T) {
 		{"certificate of a node with the same ID", issue(t, c.CA(), good, time.Hour), nil, true, ""},
 		{"different CA", issue(t, foreign, good, time.Hour), nil, false, "certificate"},
 		{"expired", issue(t, c.CA(), good, -time.Minute), nil, false, "certificate"},
-		{"certificate of an operator", issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "9"}, time.Hour), nil, false, "certificate"},
-		{"certificate of another node", issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "8"}, time.Hour), nil, false, "hello"},
-		{"certificate of another cluster with the same CA", issue(t, c.CA(), pki.Name{Cluster: "other", Role: pki.RoleNode, ID: "9"}, time.Hour), nil, false, "certificate"},
+		{
+			"certificate of an operator",
+			issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "9"}, time.Hour), nil, false, "certificate",
+		},
+		{
+			"certificate of another node",
+			issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "8"}, time.Hour), nil, false, "hello",
+		},
+		{
+			"certificate of another cluster with the same CA",
+			issue(t, c.CA(), pki.Name{Cluster: "other", Role: pki.RoleNode, ID: "9"}, time.Hour), nil, false, "certificate",
+		},
 		{"none", nil, nil, false, "tls"},
 		{"TLS 1.2", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }, false, "tls"},
-		{"different protocol", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} }, false, "tls"},
+		{
+			"different protocol", issue(t, c.CA(), good, time.Hour),
+			func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} }, false, "tls",
+		},
 		{"no protocol", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.NextProtos = nil }, false, "certificate"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -230,7 +242,9 @@ func TestTLSConfigRequiresKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.Open(t.Context(), cluster.Options{ID: "0", Config: c, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: t.TempDir()}); err == nil {
+	_, err = cluster.Open(t.Context(),
+		cluster.Options{ID: "0", Config: c, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: t.TempDir()})
+	if err == nil {
 		t.Error("opened")
 	}
 }

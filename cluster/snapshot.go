@@ -66,7 +66,8 @@ func (r *raftInstance) runSnapshots() {
 		case <-r.ctx.Done():
 			return
 		}
-		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex()) // the state machine does not see the entries of reads
+		// The state machine does not see the entries of reads.
+		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex())
 		r.trimLog(durable)
 		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {
 			disputed = 0
@@ -76,7 +77,8 @@ func (r *raftInstance) runSnapshots() {
 			continue
 		}
 		t := r.node.tuning
-		if last-durable < t.SnapshotEntries && r.logs.Bytes.Load() < t.SnapshotBytes && time.Since(time.Unix(0, r.oldestEntry.Load())) < t.SnapshotAge {
+		if last-durable < t.SnapshotEntries && r.logs.Bytes.Load() < t.SnapshotBytes &&
+			time.Since(time.Unix(0, r.oldestEntry.Load())) < t.SnapshotAge {
 			continue
 		}
 		if time.Now().Before(retry) {

@@ -22,7 +22,8 @@ func (r *raftInstance) yieldStalledLeadership() {
 		}
 		err := r.trans.TriggerElection(ctx, successor)
 		if err == nil {
-			r.node.log.Warn("disk stalled: leadership transferred", slog.String("file", r.logs.Target()), slog.String("to", string(successor.ID)))
+			r.node.log.Warn("disk stalled: leadership transferred",
+				slog.String("file", r.logs.Target()), slog.String("to", string(successor.ID)))
 			return
 		}
 		r.node.log.Warn("disk stalled: failed to transfer leadership", slog.String("to", string(successor.ID)), slog.Any("err", err))

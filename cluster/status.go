@@ -104,9 +104,26 @@ func (n *Node) status() Status {
 	l, _ := n.knownLeader()
 	n.mu.Lock()
 	s := Status{
-		ID: n.id, Address: n.self.RaftLoc, Cluster: id.Name, ClusterID: id.Cluster.String(), Incarnation: id.Incarnation.String(),
-		State: n.state, Reason: n.reason, Leader: l.id, LeaderAddr: l.address, WantsVote: n.self.Voter, Witness: n.self.Witness, Epoch: id.Epoch, Recovery: id.RecoveryText(),
-		Applied: n.fsm.waiters.applied.Load(), Safe: n.safe.Load(), StalenessMS: -1, Level: FeatureLevel, ClusterLevel: n.ClusterLevel(), Aside: slices.Clone(n.quarantined), Diverged: n.diverged.Load(),
+		ID:           n.id,
+		Address:      n.self.RaftLoc,
+		Cluster:      id.Name,
+		ClusterID:    id.Cluster.String(),
+		Incarnation:  id.Incarnation.String(),
+		State:        n.state,
+		Reason:       n.reason,
+		Leader:       l.id,
+		LeaderAddr:   l.address,
+		WantsVote:    n.self.Voter,
+		Witness:      n.self.Witness,
+		Epoch:        id.Epoch,
+		Recovery:     id.RecoveryText(),
+		Applied:      n.fsm.waiters.applied.Load(),
+		Safe:         n.safe.Load(),
+		StalenessMS:  -1,
+		Level:        FeatureLevel,
+		ClusterLevel: n.ClusterLevel(),
+		Aside:        slices.Clone(n.quarantined),
+		Diverged:     n.diverged.Load(),
 	}
 	n.mu.Unlock()
 	s.ToVote = n.shouldVote(n.id, n.self.Voter)

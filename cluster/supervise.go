@@ -25,7 +25,8 @@ func (n *Node) supervise(r *raftInstance) {
 				<-n.ctx.Done()
 				break
 			}
-			if r = n.rejoinAfterRecovery(); r == nil {
+			r = n.rejoinAfterRecovery()
+			if r == nil {
 				break
 			}
 			failed = false

@@ -71,17 +71,24 @@ func decodeUpgradeMark(value []byte) *upgradeMark {
 func FeatureLevelError(required uint16, setting func(record.Setting) []byte, olderNodes func() string) error {
 	level := max(decodeLevel(setting(record.SettingLevel)), 1)
 	if u := UpgradeOf(setting); u != nil && required <= u.To {
-		return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until the upgrade is finished; to finish it now, run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s; it is finished automatically at %s",
+		return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until the upgrade is finished; "+
+			"to finish it now, run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s; "+
+			"it is finished automatically at %s",
 			ErrLevel, required, level, u.Back(), u.Ends.Format(time.RFC3339))
 	}
 	nodes := ""
 	if olderNodes != nil {
-		if nodes = olderNodes(); nodes == "" && decodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
+		nodes = olderNodes()
+		if nodes == "" && decodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
 			u := Upgrade{From: level, BackTo: record.Release(level)}
-			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s", ErrLevel, required, level, u.Back())
+			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; "+
+				"run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s",
+				ErrLevel, required, level, u.Back())
 		}
 	}
-	return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until every node runs a release that supports it%s; see `eider cluster status`", ErrLevel, required, level, nodes)
+	return fmt.Errorf("%w: the change needs feature level %d, "+
+		"and the cluster is at %d until every node runs a release that supports it%s; see `eider cluster status`",
+		ErrLevel, required, level, nodes)
 }
 
 // UndeleteLevelError returns an error if a change undeletes a zone, and nil for any other change. It is called
@@ -93,7 +100,9 @@ func UndeleteLevelError(c record.Change) error {
 		return nil
 	}
 	apex := strings.TrimSuffix(c.Ops[i].Owner.String(), ".")
-	return fmt.Errorf("%w: zones deleted before the upgrade is finished cannot be undeleted; restore %s from a backup: eider restore --zone %s FILE", ErrLevel, apex, apex)
+	return fmt.Errorf("%w: zones deleted before the upgrade is finished cannot be undeleted; "+
+		"restore %s from a backup: eider restore --zone %s FILE",
+		ErrLevel, apex, apex)
 }
 
 // maxClockError is the number of seconds after which an overdue upgrade indicates a wrong clock.
@@ -148,10 +157,12 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	case mark == nil || *mark != next:
 		var value []byte
 		if value, err = json.Marshal(next); err == nil {
-			_, err = n.proposeSetting(ctx, record.SettingUpgrade, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade, Data: [][]byte{value}})
+			_, err = n.proposeSetting(ctx, record.SettingUpgrade,
+				record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade, Data: [][]byte{value}})
 		}
 		if err == nil && mark == nil {
-			n.log.Info("all nodes run a new release; new features are available when the upgrade is finished", slog.Int("level", int(level)), slog.Int("to", int(common)), slog.Duration("after", n.config.UpgradeAfter))
+			n.log.Info("all nodes run a new release; new features are available when the upgrade is finished",
+				slog.Int("level", int(level)), slog.Int("to", int(common)), slog.Duration("after", n.config.UpgradeAfter))
 		}
 	}
 	if err != nil {
@@ -175,7 +186,9 @@ func (n *Node) clearUpgrade(ctx context.Context) error {
 // node becomes the next leader, its release does not know that the upgrade must start again.
 func (m *memberManager) noteOlderRelease(peer peerInfo) {
 	local := m.node.identity.Get()
-	if mark := m.node.upgradeMark(); mark != nil && peer.Level < mark.Level && peer.State == helloRunning && peer.Cluster == local.Cluster && peer.Epoch == local.Epoch {
+	mark := m.node.upgradeMark()
+	runsInCluster := peer.State == helloRunning && peer.Cluster == local.Cluster && peer.Epoch == local.Epoch
+	if mark != nil && peer.Level < mark.Level && runsInCluster {
 		m.sawOlderRelease.Store(true)
 	}
 }

@@ -92,7 +92,9 @@ func (m *memberManager) demote(ctx context.Context, r *raftInstance, id string) 
 // and a majority of them is reachable. If the node is the leader, it first transfers leadership.
 func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c raft.Configuration, server *raft.Server) error {
 	if server.Suffrage == raft.Voter {
-		rest := raft.Configuration{Servers: slices.DeleteFunc(slices.Clone(c.Servers), func(s raft.Server) bool { return s.ID == server.ID })}
+		rest := raft.Configuration{Servers: slices.DeleteFunc(slices.Clone(c.Servers), func(s raft.Server) bool {
+			return s.ID == server.ID
+		})}
 		voters := countVoters(rest.Servers)
 		if voters == 0 {
 			return fmt.Errorf("node %s is the only voter; make another node a voter first", server.ID)
@@ -102,7 +104,9 @@ func (m *memberManager) checkRemovable(ctx context.Context, r *raftInstance, c r
 			self = "" // the vote of this node is not counted
 		}
 		if !r.waitQuorum(ctx, rest, self) {
-			return fmt.Errorf("without the vote of node %s, a majority of the %d other voters is not reachable; restart them, or remove failed nodes first", server.ID, voters)
+			return fmt.Errorf("without the vote of node %s, a majority of the %d other voters is not reachable; "+
+				"restart them, or remove failed nodes first",
+				server.ID, voters)
 		}
 	}
 	if string(server.ID) != m.node.id {

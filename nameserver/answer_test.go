@@ -86,8 +86,12 @@ func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 	w := newScratch(s.stats.addWorker(), s.policy.Load())
 	for _, from := range []string{"192.0.2.1", "2001:db8::1", "127.0.0.1", "203.0.113.1"} {
 		good := cookieOf(askFrom(t, s, cookieQuery("0102030405060708"), from, UDP))
-		for _, name := range []string{"www.example.org.", "a.wild.example.org.", "nothere.example.org.", "x.sub.example.org.", "x.old.example.org.", "example.net."} {
-			for _, m := range []*dns.Msg{cookieQuery(), cookieQuery("0102030405060708"), cookieQuery("0102030405060708" + good[16:46] + "00"), cookieQuery(good)} {
+		for _, name := range []string{
+			"www.example.org.", "a.wild.example.org.", "nothere.example.org.", "x.sub.example.org.", "x.old.example.org.", "example.net.",
+		} {
+			for _, m := range []*dns.Msg{
+				cookieQuery(), cookieQuery("0102030405060708"), cookieQuery("0102030405060708" + good[16:46] + "00"), cookieQuery(good),
+			} {
 				m.Question[0].Name = name
 				p, err := m.Pack()
 				if err != nil {
@@ -237,7 +241,11 @@ func BenchmarkAnswer(b *testing.B) {
 // prefixes, without a cookie, with a client cookie and with a valid one.
 func BenchmarkAnswerDefended(b *testing.B) {
 	zones, _ := goldenZones(b, "basic", "nsec", "dname")
-	s, err := New(Options{View: fixed(zones), Deny: cidrs("203.0.113.0/24"), RateLimit: RateLimit{Rate: 200, Slip: 2, Exempt: cidrs("127.0.0.0/8", "::1/128")}})
+	s, err := New(Options{
+		View:      fixed(zones),
+		Deny:      cidrs("203.0.113.0/24"),
+		RateLimit: RateLimit{Rate: 200, Slip: 2, Exempt: cidrs("127.0.0.0/8", "::1/128")},
+	})
 	if err != nil {
 		b.Fatal(err)
 	}

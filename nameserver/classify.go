@@ -28,7 +28,8 @@ func (k messageKind) isSlow() bool { return k == msgSigned || k == msgNotify || 
 func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 	m := &w.query
 	if !m.ParseHeader(p) {
-		if w.drop = dropReply; len(p) < message.HeaderSize {
+		w.drop = dropReply
+		if len(p) < message.HeaderSize {
 			w.drop = dropShort
 		}
 		return msgNone
@@ -50,7 +51,8 @@ func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 			return msgNotify // signed or not
 		case m.Signed || tsig.Present(p): // the answer must be signed, whatever else is wrong
 			return msgSigned
-		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil: // unsupported EDNS version: the slow path parses the whole message, which may be FORMERR
+		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil:
+			// Unsupported EDNS version: the slow path parses the whole message, which may be FORMERR.
 			return msgSigned
 		}
 		return msgOther

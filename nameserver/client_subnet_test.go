@@ -20,16 +20,22 @@ import (
 func geoServer(tb testing.TB) *Server {
 	tb.Helper()
 	s := storetest.Open(tb)
-	s.LoadText("$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\nwww A 192.0.2.1\nplain A 192.0.2.1\n")
+	s.LoadText("$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n" +
+		"www A 192.0.2.1\nplain A 192.0.2.1\n")
 	list := []record.ClientView{
 		{Name: "office", Prefixes: cidrs("10.0.0.0/8", "203.0.113.128/25")},
 		{Name: "dach", Countries: []string{"DE", "AT"}},
 		{Name: "europe", Continents: []string{"EU"}},
 	}
 	for i, v := range list {
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(`{"name":"` + v.Name + `"}`)}})
+		s.Must(record.Op{
+			Kind: record.OpSetting,
+			Type: record.SettingView + record.Setting(i),
+			Data: [][]byte{[]byte(`{"name":"` + v.Name + `"}`)},
+		})
 	}
-	s.Must(storetest.Add(tb, "www.example.org.@office A 10.0.0.1", "www.example.org.@dach A 192.0.2.2", "www.example.org.@europe A 192.0.2.3",
+	s.Must(storetest.Add(tb, "www.example.org.@office A 10.0.0.1", "www.example.org.@dach A 192.0.2.2",
+		"www.example.org.@europe A 192.0.2.3",
 		"inside.example.org.@office A 10.0.0.1", "deep.only.example.org.@europe A 192.0.2.3")...)
 	var b countries.Builder
 	for _, n := range []struct{ prefix, country, continent string }{
@@ -66,7 +72,8 @@ func subnetQuery(tb testing.TB, qname, client string) []byte {
 		if p.Addr().Is6() {
 			family = 2
 		}
-		m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(p.Bits()), Address: net.IP(p.Addr().AsSlice())})
+		m.IsEdns0().Option = append(m.IsEdns0().Option,
+			&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(p.Bits()), Address: net.IP(p.Addr().AsSlice())})
 	}
 	packet, err := m.Pack()
 	if err != nil {
@@ -88,7 +95,10 @@ func TestClientSubnet(t *testing.T) {
 		{"not in the GeoIP database", "233.252.0.1", "", "www.example.org.", "192.0.2.1", -1},
 		{"a prefix takes precedence over countries", "203.0.113.200", "", "www.example.org.", "10.0.0.1", -1},
 
-		{"RFC 7871 section 7.2.1: the client's address, and the scope of the answer", "192.0.2.9", "198.51.100.128/25", "www.example.org.", "192.0.2.2", 25},
+		{
+			"RFC 7871 section 7.2.1: the client's address, and the scope of the answer", "192.0.2.9",
+			"198.51.100.128/25", "www.example.org.", "192.0.2.2", 25,
+		},
 		{"the scope is at most the length sent by the resolver", "192.0.2.9", "198.51.100.0/24", "www.example.org.", "192.0.2.3", 24},
 		{"the scope is the length of the database entry", "192.0.2.9", "2001:db8:1::/56", "www.example.org.", "192.0.2.2", 33},
 		{"the default answer has a scope, too", "198.51.100.1", "192.0.2.0/24", "www.example.org.", "192.0.2.1", 6},
@@ -111,7 +121,8 @@ func TestClientSubnet(t *testing.T) {
 		for _, o := range reply.IsEdns0().Option {
 			if e, ok := o.(*dns.EDNS0_SUBNET); ok {
 				scope = int(e.SourceScope)
-				if sent := netip.MustParsePrefix(tt.client); int(e.SourceNetmask) != sent.Bits() || !e.Address.Equal(net.IP(sent.Addr().AsSlice())) {
+				sent := netip.MustParsePrefix(tt.client)
+				if int(e.SourceNetmask) != sent.Bits() || !e.Address.Equal(net.IP(sent.Addr().AsSlice())) {
 					t.Errorf("%s: the reply has client %v/%d", tt.rule, e.Address, e.SourceNetmask)
 				}
 			}

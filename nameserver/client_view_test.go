@@ -17,7 +17,8 @@ const manyViews = 8
 func clientViewServer(tb testing.TB, withViews bool) *Server {
 	tb.Helper()
 	s := storetest.Open(tb)
-	zone := "$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n*.wild A 192.0.2.2\nalias CNAME www0\n"
+	zone := "$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n" +
+		"*.wild A 192.0.2.2\nalias CNAME www0\n"
 	for i := range 1000 {
 		zone += fmt.Sprintf("www%d A 192.0.2.3\n", i)
 	}
@@ -26,10 +27,18 @@ func clientViewServer(tb testing.TB, withViews bool) *Server {
 	if withViews {
 		var list []record.ClientView
 		for i := range manyViews {
-			v := record.ClientView{Name: fmt.Sprintf("v%d", i), Prefixes: cidrs(fmt.Sprintf("10.%d.0.0/16", i), fmt.Sprintf("2001:db8:%d::/48", i))}
+			v := record.ClientView{
+				Name:     fmt.Sprintf("v%d", i),
+				Prefixes: cidrs(fmt.Sprintf("10.%d.0.0/16", i), fmt.Sprintf("2001:db8:%d::/48", i)),
+			}
 			list = append(list, v)
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(`{"name":"` + v.Name + `"}`)}})
-			s.Must(storetest.Add(tb, fmt.Sprintf("www%d.example.org.@%s A 10.0.0.1", i, v.Name), fmt.Sprintf("only%d.example.org.@%s A 10.0.0.2", i, v.Name))...)
+			s.Must(record.Op{
+				Kind: record.OpSetting,
+				Type: record.SettingView + record.Setting(i),
+				Data: [][]byte{[]byte(`{"name":"` + v.Name + `"}`)},
+			})
+			s.Must(storetest.Add(tb, fmt.Sprintf("www%d.example.org.@%s A 10.0.0.1", i, v.Name),
+				fmt.Sprintf("only%d.example.org.@%s A 10.0.0.2", i, v.Name))...)
 		}
 		table := views.New(list, nil)
 		o.Views = func(View) *views.Table { return table }

@@ -120,26 +120,53 @@ func TestCookies(t *testing.T) {
 		valid                   bool
 	}{
 		{rule: "RFC 9018 A.1: a first cookie", current: secretA, at: atA, from: fromA, cookies: []string{clientA}, want: madeA},
-		{rule: "RFC 9018 A.2: a cookie of 40 minutes is replaced", current: secretA, at: 1559734385, from: fromA, cookies: []string{madeA}, want: clientA + "010000005cf7a871d4a564a1442aca77", valid: true},
+		{
+			rule: "RFC 9018 A.2: a cookie of 40 minutes is replaced", current: secretA, at: 1559734385,
+			from: fromA, cookies: []string{madeA}, want: clientA + "010000005cf7a871d4a564a1442aca77", valid: true,
+		},
 		{
 			rule: "RFC 9018 A.3: the hash covers reserved bytes", current: secretA, at: 0x5cf78f71 + 1900, from: "203.0.113.203",
 			cookies: []string{"fc93fc62807ddb8601abcdef5cf78f71a314227b6679ebf5"}, valid: true,
 		},
-		{rule: "RFC 9018 A.3: another client, later", current: secretA, at: 1559734700, from: "203.0.113.203", cookies: []string{"fc93fc62807ddb86"}, want: "fc93fc62807ddb86010000005cf7a9acf73a7810aca2381e"},
-		{rule: "RFC 9018 A.4: IPv6, made with the previous secret", previous: secretOld, current: secretNew, at: atB, from: fromB, cookies: []string{madeB}, want: renewed, valid: true},
-		{rule: "a recent cookie is returned unchanged", current: secretA, at: atA + 1800, from: fromA, cookies: []string{madeA}, want: madeA, valid: true},
-		{rule: "a cookie made with the next secret", current: secretOld, next: secretNew, at: atB + 1, from: fromB, cookies: []string{renewed}, want: renewed, valid: true},
+		{
+			rule: "RFC 9018 A.3: another client, later", current: secretA, at: 1559734700, from: "203.0.113.203",
+			cookies: []string{"fc93fc62807ddb86"}, want: "fc93fc62807ddb86010000005cf7a9acf73a7810aca2381e",
+		},
+		{
+			rule: "RFC 9018 A.4: IPv6, made with the previous secret", previous: secretOld, current: secretNew,
+			at: atB, from: fromB, cookies: []string{madeB}, want: renewed, valid: true,
+		},
+		{
+			rule: "a recent cookie is returned unchanged", current: secretA, at: atA + 1800, from: fromA,
+			cookies: []string{madeA}, want: madeA, valid: true,
+		},
+		{
+			rule: "a cookie made with the next secret", current: secretOld, next: secretNew, at: atB + 1,
+			from: fromB, cookies: []string{renewed}, want: renewed, valid: true,
+		},
 		{rule: "RFC 9018 4.3: valid for an hour", current: secretA, at: atA + 3600, from: fromA, cookies: []string{madeA}, valid: true},
 		{rule: "RFC 9018 4.3: not for longer", current: secretA, at: atA + 3601, from: fromA, cookies: []string{madeA}},
-		{rule: "RFC 9018 4.3: from up to five minutes ahead", current: secretA, at: atA - 300, from: fromA, cookies: []string{madeA}, want: madeA, valid: true},
+		{
+			rule: "RFC 9018 4.3: from up to five minutes ahead", current: secretA, at: atA - 300, from: fromA,
+			cookies: []string{madeA}, want: madeA, valid: true,
+		},
 		{rule: "RFC 9018 4.3: not from further ahead", current: secretA, at: atA - 301, from: fromA, cookies: []string{madeA}},
 		{rule: "another address", current: secretA, at: atA, from: "198.51.100.101", cookies: []string{madeA}},
 		{rule: "another client cookie", current: secretA, at: atA, from: fromA, cookies: []string{"3464c4abcf10c957" + madeA[16:]}},
 		{rule: "another secret", current: secretNew, at: atA, from: fromA, cookies: []string{madeA}},
 		{rule: "another version", current: secretA, at: atA, from: fromA, cookies: []string{clientA + "02" + madeA[18:]}},
-		{rule: "a server cookie of another length", current: secretA, at: atA, from: fromA, cookies: []string{clientA + "0102030405060708"}, want: madeA},
-		{rule: "an all-zero key is unset", current: secretA, at: atA, from: fromA, cookies: []string{clientA + "010000005cf79f11" + "0000000000000000"}, want: madeA},
-		{rule: "RFC 7873 5.2: the first of two cookies is used", current: secretA, at: atA, from: fromA, cookies: []string{clientA, clientB}, want: madeA},
+		{
+			rule: "a server cookie of another length", current: secretA, at: atA, from: fromA,
+			cookies: []string{clientA + "0102030405060708"}, want: madeA,
+		},
+		{
+			rule: "an all-zero key is unset", current: secretA, at: atA, from: fromA,
+			cookies: []string{clientA + "010000005cf79f11" + "0000000000000000"}, want: madeA,
+		},
+		{
+			rule: "RFC 7873 5.2: the first of two cookies is used", current: secretA, at: atA, from: fromA,
+			cookies: []string{clientA, clientB}, want: madeA,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := cookieServer(t, Options{}, tt.at, tt.previous, tt.current, tt.next)
@@ -165,12 +192,14 @@ func TestCookieForms(t *testing.T) {
 	s := cookieServer(t, Options{}, 1559731985, "", secretA, "")
 	const from = "198.51.100.100"
 	for _, size := range []int{0, 1, 7, 9, 15, 41, 64} {
-		if r := askFrom(t, s, cookieQuery(hex.EncodeToString(make([]byte, size))), from, UDP); r.Rcode != dns.RcodeFormatError || cookieOf(r) != "" {
+		r := askFrom(t, s, cookieQuery(hex.EncodeToString(make([]byte, size))), from, UDP)
+		if r.Rcode != dns.RcodeFormatError || cookieOf(r) != "" {
 			t.Errorf("RFC 7873 5.2.2: %d bytes: %v", size, r)
 		}
 	}
 	for _, size := range []int{8, 16, 40} {
-		if r := askFrom(t, s, cookieQuery(hex.EncodeToString(make([]byte, size))), from, UDP); r.Rcode != dns.RcodeSuccess || cookieOf(r) == "" {
+		r := askFrom(t, s, cookieQuery(hex.EncodeToString(make([]byte, size))), from, UDP)
+		if r.Rcode != dns.RcodeSuccess || cookieOf(r) == "" {
 			t.Errorf("%d bytes: %v", size, r)
 		}
 	}
@@ -184,9 +213,11 @@ func TestCookieForms(t *testing.T) {
 	}
 	good := cookieOf(askFrom(t, s, bare, from, UDP))
 	for cookie, want := range map[string]int{good: dns.RcodeSuccess, good[:47] + "x": dns.RcodeBadCookie} {
-		query := cookieQuery(strings.ReplaceAll(cookie, "x", string("0123456789abcdef"[(strings.IndexByte("0123456789abcdef", good[47])+1)%16])))
+		query := cookieQuery(strings.ReplaceAll(cookie, "x",
+			string("0123456789abcdef"[(strings.IndexByte("0123456789abcdef", good[47])+1)%16])))
 		query.Question = nil
-		if r := askFrom(t, s, query, from, UDP); r.IsEdns0() == nil || r.IsEdns0().ExtendedRcode()&^0xf|r.Rcode&0xf != want || len(cookieOf(r)) != 48 {
+		r := askFrom(t, s, query, from, UDP)
+		if r.IsEdns0() == nil || r.IsEdns0().ExtendedRcode()&^0xf|r.Rcode&0xf != want || len(cookieOf(r)) != 48 {
 			t.Errorf("RFC 7873 5.4: query with only the cookie %s: %v", cookie, r)
 		}
 	}
@@ -213,7 +244,8 @@ func TestCookiesAcrossNodes(t *testing.T) {
 	after := [3]string{secretA, secretOld, secretNew}
 	for _, a := range [][3]string{before, after} {
 		for _, b := range [][3]string{before, after} {
-			cookie := cookieOf(askFrom(t, cookieServer(t, Options{}, now, a[0], a[1], a[2]), cookieQuery("0102030405060708"), "192.0.2.1", UDP))
+			cookie := cookieOf(askFrom(t, cookieServer(t, Options{}, now, a[0], a[1], a[2]),
+				cookieQuery("0102030405060708"), "192.0.2.1", UDP))
 			other := cookieServer(t, Options{}, now+10, b[0], b[1], b[2])
 			askFrom(t, other, cookieQuery(cookie), "192.0.2.1", UDP)
 			if other.Stats().Cookies != 1 {

@@ -84,7 +84,8 @@ func compare(t *testing.T, s *Server, addr, other string, zones map[string]strin
 		if reason := known(other, &ours, theirs, kind); reason != "" {
 			kind = "known: " + reason
 		}
-		if kinds[kind]++; kinds[kind] <= 3 && !strings.HasPrefix(kind, "known") {
+		kinds[kind]++
+		if kinds[kind] <= 3 && !strings.HasPrefix(kind, "known") {
 			t.Errorf("%s: %s\nours:\n%s\ntheirs:\n%s", kind, strings.TrimSpace(m.Question[0].String()), render(&ours), render(theirs))
 		}
 	}
@@ -169,7 +170,8 @@ func known(other string, ours, theirs *dns.Msg, kind string) string {
 		return "they use the parent's glue for a name in a separate zone"
 	case other == "nsd" && under("occluded.child.example."):
 		return "nsd: data of the parent below the zone cut exists in the child"
-	case other == "nsd" && kind == "authority" && ours.Rcode == dns.RcodeNameError && hasType(ours.Answer, dns.TypeDNAME) && len(theirs.Ns) < len(ours.Ns):
+	case other == "nsd" && kind == "authority" && ours.Rcode == dns.RcodeNameError &&
+		hasType(ours.Answer, dns.TypeDNAME) && len(theirs.Ns) < len(ours.Ns):
 		return "nsd: no denial of existence for the target of a DNAME"
 	case other == "nsd" && strings.HasPrefix(q.Name, "*.") && kind == "authority" && subset(ours.Ns, theirs.Ns):
 		return "nsd: denies the closest encloser, too, if the question is the wildcard itself"
@@ -181,7 +183,8 @@ func known(other string, ours, theirs *dns.Msg, kind string) string {
 		return "knot: uses another owner for the DNAME of *.wd"
 	case under("grow.example."):
 		return "a DNAME that points below itself is followed further"
-	case other == "nsd" && q.Name == "undelegated.example." || other == "knot" && strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS:
+	case other == "nsd" && q.Name == "undelegated.example." ||
+		other == "knot" && strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS:
 		return "DS of a zone that the parent does not delegate"
 	case other == "knot" && hasType(ours.Answer, dns.TypeCNAME) && len(theirs.Answer) <= len(ours.Answer) && len(ours.Answer) > 0:
 		if last, ok := ours.Answer[0].(*dns.CNAME); ok && crosses(last) {
@@ -202,7 +205,8 @@ func subset(some, all []dns.RR) bool {
 
 // crosses reports whether the target of a CNAME in the nested zones is in another zone.
 func crosses(c *dns.CNAME) bool {
-	return slices.Contains([]string{"tochild.example.", "toother.example.", "tomissing.example.", "www.other.test.", "up.child.example."}, strings.ToLower(c.Hdr.Name))
+	return slices.Contains([]string{"tochild.example.", "toother.example.", "tomissing.example.", "www.other.test.", "up.child.example."},
+		strings.ToLower(c.Hdr.Name))
 }
 
 // startOther starts another nameserver with these zones until the end of the test.

@@ -51,7 +51,10 @@ func TestAliasIntoExpiredZone(t *testing.T) {
 		}
 		for name, want := range map[string][2]int{"alias.example.org.": {dns.RcodeSuccess, 2}, "www.partner.test.": {dns.RcodeSuccess, 1}} {
 			if down {
-				want = map[string][2]int{"alias.example.org.": {dns.RcodeSuccess, 1}, "www.partner.test.": {dns.RcodeServerFailure, 0}}[name]
+				want = map[string][2]int{
+					"alias.example.org.": {dns.RcodeSuccess, 1},
+					"www.partner.test.":  {dns.RcodeServerFailure, 0},
+				}[name]
 			}
 			packet, err := addressQuery(name).Pack()
 			if err != nil {

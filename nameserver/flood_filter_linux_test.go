@@ -39,7 +39,11 @@ func TestFloodFilterInKernel(t *testing.T) {
 				t.Fatal(err)
 			}
 			from := ratelimit.ClientPrefix(netip.MustParseAddr(tt.from))
-			filtered := []uint64{from, ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.1")), ratelimit.ClientPrefix(netip.MustParseAddr("2001:db8::1"))}
+			filtered := []uint64{
+				from,
+				ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.1")),
+				ratelimit.ClientPrefix(netip.MustParseAddr("2001:db8::1")),
+			}
 			if err := s.filterSources(filtered); err != nil {
 				t.Fatal(err)
 			}
@@ -60,7 +64,8 @@ func TestFloodFilterInKernel(t *testing.T) {
 					// time.
 					for deadline := time.Now().Add(testTimeout); i%100 == 99; runtime.Gosched() {
 						after, _ := s.kernelDrops()
-						if dropped = after - before; dropped+total()-answered == i+1 {
+						dropped = after - before
+						if dropped+total()-answered == i+1 {
 							break
 						}
 						if time.Now().After(deadline) {

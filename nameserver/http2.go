@@ -186,7 +186,8 @@ func (h *http2Conn) flush() error {
 	}
 	defer h.conn.trackWrite(time.Now())()
 	err := h.write(h.output.Bytes())
-	if h.output.Reset(); h.output.Cap() > 4*http2FlushBytes {
+	h.output.Reset()
+	if h.output.Cap() > 4*http2FlushBytes {
 		h.output = bytes.Buffer{}
 	}
 	return err
@@ -263,7 +264,8 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	if st.method == "" || target == "" {
 		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
 	}
-	if st.path, st.query, _ = strings.Cut(target, "?"); st.path != httpsPath {
+	st.path, st.query, _ = strings.Cut(target, "?")
+	if st.path != httpsPath {
 		if u, err := url.ParseRequestURI(target); err == nil { // it may be percent-encoded or an absolute URL
 			st.path = u.Path
 		}
@@ -326,7 +328,8 @@ func (h *http2Conn) handleSettings(f *http2.SettingsFrame) error {
 			more := int64(set.Val) - h.initialWindow
 			h.initialWindow = int64(set.Val)
 			for _, st := range h.streams {
-				if st.window += more; st.window > http2MaxWindow {
+				st.window += more
+				if st.window > http2MaxWindow {
 					return http2.ConnectionError(http2.ErrCodeFlowControl)
 				}
 			}
@@ -347,7 +350,8 @@ func (h *http2Conn) handleWindowUpdate(id uint32, increment int64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if id == 0 {
-		if h.window += increment; h.window > http2MaxWindow {
+		h.window += increment
+		if h.window > http2MaxWindow {
 			return http2.ConnectionError(http2.ErrCodeFlowControl)
 		}
 		h.resumeBodies()
@@ -357,7 +361,8 @@ func (h *http2Conn) handleWindowUpdate(id uint32, increment int64) error {
 		return http2.ConnectionError(http2.ErrCodeProtocol)
 	}
 	if st := h.streams[id]; st != nil {
-		if st.window += increment; st.window > http2MaxWindow {
+		st.window += increment
+		if st.window > http2MaxWindow {
 			return http2.StreamError{StreamID: id, Code: http2.ErrCodeFlowControl}
 		}
 		h.writeBody(st)

@@ -41,7 +41,8 @@ func (c *http2Client) writeRequest(id uint32, end bool, fields ...string) {
 }
 
 func (c *http2Client) writePost(id uint32, more ...string) {
-	c.writeRequest(id, false, append([]string{":method", "POST", ":scheme", "https", ":path", httpsPath, "content-type", mediaDNS}, more...)...)
+	c.writeRequest(id, false,
+		append([]string{":method", "POST", ":scheme", "https", ":path", httpsPath, "content-type", mediaDNS}, more...)...)
 }
 
 // exchange returns the server's response to all written frames, one line per frame and without
@@ -65,7 +66,8 @@ func exchangeHTTP2(t *testing.T, s *Server, sent []byte) (frames []string) {
 		t.Fatal("no room")
 	}
 	var out bytes.Buffer
-	s.runHTTP2(&multiplexedConn{conn: conn, slots: make(chan struct{}, maxAnswersPerConn)}, bytes.NewReader(sent), func(b []byte) error { out.Write(b); return nil })
+	s.runHTTP2(&multiplexedConn{conn: conn, slots: make(chan struct{}, maxAnswersPerConn)}, bytes.NewReader(sent),
+		func(b []byte) error { out.Write(b); return nil })
 	if conn.pending != 0 && !conn.removed {
 		t.Errorf("%d bytes are still reserved for queries", conn.pending)
 	}
@@ -85,7 +87,8 @@ func exchangeHTTP2(t *testing.T, s *Server, sent []byte) (frames []string) {
 		case *http2.MetaHeadersFrame:
 			frames = append(frames, fmt.Sprintf("%d: %s", f.StreamID, f.PseudoValue("status")))
 		case *http2.DataFrame:
-			frames = append(frames, fmt.Sprintf("%d: %d bytes%s", f.StreamID, len(f.Data()), map[bool]string{true: ", end"}[f.StreamEnded()]))
+			frames = append(frames,
+				fmt.Sprintf("%d: %d bytes%s", f.StreamID, len(f.Data()), map[bool]string{true: ", end"}[f.StreamEnded()]))
 		case *http2.RSTStreamFrame:
 			frames = append(frames, fmt.Sprintf("%d: %v", f.StreamID, f.ErrCode))
 		case *http2.GoAwayFrame:
@@ -143,14 +146,18 @@ func TestHTTP2(t *testing.T) {
 			_ = c.WriteWindowUpdate(1, 5)
 		}, []string{"1: 200", "GOAWAY 1 NO_ERROR"}},
 		{"window overflow", func(c *http2Client) { _ = c.WriteWindowUpdate(0, 1<<31-1) }, []string{"GOAWAY 0 FLOW_CONTROL_ERROR"}},
-		{"RFC 9113 5.1.2: too many concurrent streams", func(c *http2Client) {
-			for id := range uint32(maxHTTPSStreams + 1) {
-				c.writePost(2*id + 1)
-			}
-			_ = c.WriteRSTStream(1, http2.ErrCodeCancel)
-			c.writePost(2*maxHTTPSStreams + 3)
-			_ = c.WriteData(2*maxHTTPSStreams+3, true, good)
-		}, append(append([]string{fmt.Sprintf("%d: REFUSED_STREAM", 2*maxHTTPSStreams+1)}, answered(2*maxHTTPSStreams+3)...), fmt.Sprintf("GOAWAY %d NO_ERROR", 2*maxHTTPSStreams+3))},
+		{
+			"RFC 9113 5.1.2: too many concurrent streams", func(c *http2Client) {
+				for id := range uint32(maxHTTPSStreams + 1) {
+					c.writePost(2*id + 1)
+				}
+				_ = c.WriteRSTStream(1, http2.ErrCodeCancel)
+				c.writePost(2*maxHTTPSStreams + 3)
+				_ = c.WriteData(2*maxHTTPSStreams+3, true, good)
+			},
+			append(append([]string{fmt.Sprintf("%d: REFUSED_STREAM", 2*maxHTTPSStreams+1)}, answered(2*maxHTTPSStreams+3)...),
+				fmt.Sprintf("GOAWAY %d NO_ERROR", 2*maxHTTPSStreams+3)),
+		},
 		{"RFC 9113 8.1.1: wrong Content-Length", func(c *http2Client) {
 			c.writePost(1, "content-length", "7")
 			_ = c.WriteData(1, true, good)
@@ -175,10 +182,16 @@ func TestHTTP2(t *testing.T) {
 			_ = c.WriteData(1, false, good)
 			c.writeRequest(1, true, "x-more", "1")
 		}, append(answered(1), "GOAWAY 1 NO_ERROR")},
-		{"PING", func(c *http2Client) { _ = c.WritePing(false, [8]byte([]byte("12345678"))) }, []string{"PING 12345678", "GOAWAY 0 NO_ERROR"}},
+		{
+			"PING", func(c *http2Client) { _ = c.WritePing(false, [8]byte([]byte("12345678"))) },
+			[]string{"PING 12345678", "GOAWAY 0 NO_ERROR"},
+		},
 		{"a stream ID reserved for the server", func(c *http2Client) { c.writePost(2) }, []string{"GOAWAY 0 PROTOCOL_ERROR"}},
 		{"data for an unknown stream", func(c *http2Client) { _ = c.WriteData(1, true, good) }, []string{"GOAWAY 0 PROTOCOL_ERROR"}},
-		{"another protocol", func(c *http2Client) { c.sent.Reset(); c.sent.WriteString(strings.Repeat("no HTTP/2", 9)) }, []string{"GOAWAY 0 PROTOCOL_ERROR"}},
+		{
+			"another protocol", func(c *http2Client) { c.sent.Reset(); c.sent.WriteString(strings.Repeat("no HTTP/2", 9)) },
+			[]string{"GOAWAY 0 PROTOCOL_ERROR"},
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := newHTTP2Client()

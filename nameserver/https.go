@@ -60,8 +60,12 @@ func (s *Server) newHTTPServer() *http.Server {
 	http1.SetHTTP1(true)
 	return &http.Server{
 		Handler:           httppanic.Recover(s.log, s.httpHandler()),
-		ReadHeaderTimeout: s.options.TCPIdle, ReadTimeout: s.options.TCPIdle, IdleTimeout: s.options.TCPIdle, WriteTimeout: s.options.TCPWrite,
-		MaxHeaderBytes: maxHTTPSHeaderBytes, Protocols: http1,
+		ReadHeaderTimeout: s.options.TCPIdle,
+		ReadTimeout:       s.options.TCPIdle,
+		IdleTimeout:       s.options.TCPIdle,
+		WriteTimeout:      s.options.TCPWrite,
+		MaxHeaderBytes:    maxHTTPSHeaderBytes,
+		Protocols:         http1,
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return context.WithValue(ctx, multiplexedConnKey{}, conn.(*tls.Conn).NetConn().(*rawConn).queries)
 		},
@@ -91,7 +95,8 @@ type singleListener struct{ conn *tlsConn }
 
 func (h *singleListener) Accept() (net.Conn, error) {
 	conn := h.conn
-	if h.conn = nil; conn == nil {
+	h.conn = nil
+	if conn == nil {
 		return nil, net.ErrClosed
 	}
 	return conn.Conn, nil
@@ -156,7 +161,8 @@ func answerError(err error) (status int, text string) {
 func (p *pendingQuery) readRequest(rw http.ResponseWriter, r *http.Request) (packet []byte, status int, text string) {
 	p.reserve(streamCost)
 	req := httpsRequest{method: r.Method, path: r.URL.Path, query: r.URL.RawQuery, media: r.Header.Get("Content-Type")}
-	if status, text = req.check(); status != 0 {
+	status, text = req.check()
+	if status != 0 {
 		return nil, status, text
 	}
 	if r.Method == http.MethodPost {
@@ -215,7 +221,8 @@ func (a *httpsRequest) message(body []byte) (packet []byte, status int, text str
 	encoded := values.Get("dns")
 	packet, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	if err != nil || encoded == "" {
-		return nil, http.StatusBadRequest, "GET requires a DNS message in base64url: " + httpsPath + "?dns=AAABAAAB... (RFC 8484 section 4.1)"
+		return nil, http.StatusBadRequest,
+			"GET requires a DNS message in base64url: " + httpsPath + "?dns=AAABAAAB... (RFC 8484 section 4.1)"
 	}
 	return packet, 0, ""
 }

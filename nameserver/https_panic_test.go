@@ -14,8 +14,11 @@ func TestHTTPSLogsPanics(t *testing.T) {
 	s := testServer(t, func() View { return nil })
 	s.log = slog.New(slog.NewTextHandler(&log, nil))
 	w := httptest.NewRecorder()
-	s.newHTTPServer().Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/dns-query", nil)) // without a connection, which makes the handler panic
-	if text := log.String(); w.Code != http.StatusInternalServerError || !strings.Contains(text, `route="GET /dns-query"`) || !strings.Contains(text, "https_panic_test.go") {
+	// Without a connection, which makes the handler panic.
+	s.newHTTPServer().Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/dns-query", nil))
+	text := log.String()
+	if w.Code != http.StatusInternalServerError || !strings.Contains(text, `route="GET /dns-query"`) ||
+		!strings.Contains(text, "https_panic_test.go") {
 		t.Errorf("status %d, log %q", w.Code, text)
 	}
 }

@@ -61,12 +61,18 @@ func TestHTTPS(t *testing.T) {
 			status, rcode             int
 		}{
 			{"RFC 8484 4.1: POST", "POST", "/dns-query", "application/dns-message", good, 200, dns.RcodeSuccess},
-			{"media type with parameters, in another case", "POST", "/dns-query", "Application/DNS-Message; v=1", good, 200, dns.RcodeSuccess},
+			{
+				"media type with parameters, in another case", "POST", "/dns-query",
+				"Application/DNS-Message; v=1", good, 200, dns.RcodeSuccess,
+			},
 			{"RFC 8484 4.1: GET", "GET", "/dns-query?dns=" + text, "", nil, 200, dns.RcodeSuccess},
 			{"base64 padding is accepted", "GET", "/dns-query?x=y&dns=" + text + "==", "", nil, 200, dns.RcodeSuccess},
 			{"RFC 9110 9.1: HEAD is supported if GET is", "HEAD", "/dns-query?dns=" + text, "", nil, 200, dns.RcodeSuccess},
 			{"HEAD without a query", "HEAD", "/dns-query", "", nil, 400, 0},
-			{"RFC 8484 4.2.1: status 200 for every rcode", "POST", "/dns-query", "application/dns-message", packed(t, addressQuery("www.example.com.")), 200, dns.RcodeRefused},
+			{
+				"RFC 8484 4.2.1: status 200 for every rcode", "POST", "/dns-query", "application/dns-message",
+				packed(t, addressQuery("www.example.com.")), 200, dns.RcodeRefused,
+			},
 			{"no UPDATE", "POST", "/dns-query", "application/dns-message", packed(t, update), 200, dns.RcodeRefused},
 			{"no AXFR", "POST", "/dns-query", "application/dns-message", packed(t, axfr), 200, dns.RcodeRefused},
 			{"no IXFR", "POST", "/dns-query", "application/dns-message", packed(t, ixfr), 200, dns.RcodeRefused},
@@ -113,7 +119,8 @@ func TestHTTPS(t *testing.T) {
 		if err == nil {
 			_ = res.Body.Close()
 		}
-		if two && err == nil || !two && (err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge) { // over HTTP/2, the client knows the limit and does not send the request
+		// Over HTTP/2, the client knows the limit and does not send the request.
+		if two && err == nil || !two && (err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge) {
 			t.Error("too large a header was accepted")
 		}
 		for _, r := range s.Stats().Replies {
@@ -148,7 +155,12 @@ func TestHTTPSCacheControl(t *testing.T) {
 		{"authority TTLs are ignored", 0, false, []dns.RR{rr("a. 300 A 192.0.2.1")}, []dns.RR{rr("a. 60 NS b.")}, 300},
 		{"RFC 2308 5: MINIMUM", dns.RcodeNameError, false, nil, []dns.RR{rr(soa + "60")}, 60},
 		{"RFC 2308 5: or the TTL of the SOA, if lower", 0, false, nil, []dns.RR{rr(soa + "600")}, 300},
-		{"an alias to a name that does not exist", dns.RcodeNameError, false, []dns.RR{rr("a. 900 CNAME b.")}, []dns.RR{rr(soa + "60")}, 60},
+		{
+			"an alias to a name that does not exist", dns.RcodeNameError, false,
+			[]dns.RR{rr("a. 900 CNAME b.")},
+			[]dns.RR{rr(soa + "60")},
+			60,
+		},
 		{"a referral", 0, false, nil, []dns.RR{rr("a. 60 NS b.")}, 0},
 		{"an error", dns.RcodeServerFailure, false, nil, []dns.RR{rr(soa + "60")}, 0},
 		{"truncated", 0, true, []dns.RR{rr("a. 300 A 192.0.2.1")}, nil, 0},
@@ -190,7 +202,8 @@ func TestHTTPSConnectionLimit(t *testing.T) {
 		defer c.Close()
 		if i%2 == 0 {
 			secure := tls.Client(c, &tls.Config{InsecureSkipVerify: true})
-			_, _ = secure.Write([]byte("POST /dns-query HTTP/1.1\r\nHost: x\r\nContent-Type: application/dns-message\r\nContent-Length: 100\r\n\r\nhalf"))
+			_, _ = secure.Write([]byte("POST /dns-query HTTP/1.1\r\nHost: x\r\n" +
+				"Content-Type: application/dns-message\r\nContent-Length: 100\r\n\r\nhalf"))
 		}
 	}
 	waitUntil(t, "the oldest connections are evicted", func() bool { return s.Stats().HTTPS.Evicted >= 8 })

@@ -143,7 +143,8 @@ func (s *Server) openHTTPS(ctx context.Context, addr netip.AddrPort) error {
 func withHint(addr netip.AddrPort, err error) error {
 	switch {
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w; ports below 1024 require root or CAP_NET_BIND_SERVICE (systemd: AmbientCapabilities=CAP_NET_BIND_SERVICE)", err)
+		return fmt.Errorf("%w; ports below 1024 require root or CAP_NET_BIND_SERVICE (systemd: AmbientCapabilities=CAP_NET_BIND_SERVICE)",
+			err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w; run `ss -lntup sport = :%d` to find the process that uses it", err, addr.Port())
 	}

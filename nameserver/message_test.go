@@ -63,7 +63,10 @@ func TestMessage(t *testing.T) {
 		{"no reply to a reply", "1234 8000 0001 0000 0000 0000 Q", ""},
 		{"no reply to a malformed reply", "1234 8000 0001 0000 0000 0000 ff", ""},
 		{"RFC 9619: no question", "1234 0000 0000 0000 0000 0000", "FORMERR"},
-		{"RFC 7873 5.4: a cookie without a question is not supported here", "1234 0000 0000 0000 0000 0001 00 0029 04d0 00000000 000c 000a 0008 0102030405060708", "FORMERR"},
+		{
+			"RFC 7873 5.4: a cookie without a question is not supported here",
+			"1234 0000 0000 0000 0000 0001 00 0029 04d0 00000000 000c 000a 0008 0102030405060708", "FORMERR",
+		},
 		{"RFC 9619: two questions", "1234 0000 0002 0000 0000 0000 Q Q", "FORMERR"},
 		{"question cut short", "1234 0000 0001 0000 0000 0000 QNAME 0001 00", "FORMERR"},
 		{"a name without an end", "1234 0000 0001 0000 0000 0000 03777777", "FORMERR"},
@@ -101,12 +104,24 @@ func TestMessage(t *testing.T) {
 		{"RFC 6891 6.1.3: version 1", "1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00010000 0000", "BADVERS"},
 		{"RFC 6891 6.1.1: two OPTs", "1234 0000 0001 0000 0000 0002 Q 00 0029 04d0 00000000 0000 00 0029 04d0 00000000 0000", "FORMERR"},
 		{"RFC 6891 6.1.2: OPT not at the root", "1234 0000 0001 0000 0000 0001 Q 0161 00 0029 04d0 00000000 0000", "FORMERR"},
-		{"RFC 6891 6.1.2: an option longer than the OPT", "1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00000000 0006 ff00 0003 0102", "FORMERR"},
+		{
+			"RFC 6891 6.1.2: an option longer than the OPT",
+			"1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00000000 0006 ff00 0003 0102", "FORMERR",
+		},
 		{"RFC 6891 6.1.2: half an option", "1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00000000 0003 ff00 00", "FORMERR"},
-		{"RFC 6891 6.1.2: unknown options are ignored", "1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00000000 0006 ff00 0002 0102", "NOERROR aa"},
+		{
+			"RFC 6891 6.1.2: unknown options are ignored",
+			"1234 0000 0001 0000 0000 0001 Q 00 0029 04d0 00000000 0006 ff00 0002 0102", "NOERROR aa",
+		},
 		{"RFC 6891 7: OPT after two questions", "1234 0000 0002 0000 0000 0001 Q Q 00 0029 04d0 00000000 0000", "FORMERR"},
-		{"RFC 6891 7: OPT after two questions with another opcode", "1234 1000 0002 0000 0000 0001 Q Q 00 0029 04d0 00000000 0000", "NOTIMP"},
-		{"RFC 6891 7: OPT after too many records", "1234 0000 0001 0000 0008 0001 Q" + strings.Repeat(" 00 0001 0001 00000000 0000", 8) + " 00 0029 04d0 00000000 0000", "FORMERR"},
+		{
+			"RFC 6891 7: OPT after two questions with another opcode",
+			"1234 1000 0002 0000 0000 0001 Q Q 00 0029 04d0 00000000 0000", "NOTIMP",
+		},
+		{
+			"RFC 6891 7: OPT after too many records",
+			"1234 0000 0001 0000 0008 0001 Q" + strings.Repeat(" 00 0001 0001 00000000 0000", 8) + " 00 0029 04d0 00000000 0000", "FORMERR",
+		},
 		{"RFC 6891 6.1.3: version 1 after two questions", "1234 0000 0002 0000 0000 0001 Q Q 00 0029 04d0 00010000 0000", "BADVERS"},
 		{"RD and CD are copied; AD, Z and RA are not", "1234 01f0 0001 0000 0000 0000 Q", "NOERROR aa rd cd"},
 	} {
@@ -129,7 +144,8 @@ func TestMessage(t *testing.T) {
 			if !bytes.Equal(reply[:2], p[:2]) || m.Opcode != int(p[2]>>3&15) {
 				t.Errorf("wrong ID or opcode: % x", reply[:4])
 			}
-			if hasOPT := strings.Contains(tt.packet, "0029 04d0"); hasOPT != (m.IsEdns0() != nil) && !strings.Contains(tt.rule, "RFC 7873") {
+			hasOPT := strings.Contains(tt.packet, "0029 04d0")
+			if hasOPT != (m.IsEdns0() != nil) && !strings.Contains(tt.rule, "RFC 7873") {
 				t.Errorf("OPT in the query: %v, in the reply: %v", hasOPT, m.IsEdns0())
 			}
 		})
@@ -230,7 +246,8 @@ func TestCompression(t *testing.T) {
 	text.WriteString("@ SOA ns1 h 1 2 3 4 5\n@ NS ns1\n")
 	want := make(map[string]bool)
 	for i := range 1200 {
-		name := "a-rather-long-label-" + hex.EncodeToString([]byte{byte(i >> 8), byte(i)}) + ".Sub" + hex.EncodeToString([]byte{byte(i % 150)})
+		name := "a-rather-long-label-" + hex.EncodeToString([]byte{byte(i >> 8), byte(i)}) +
+			".Sub" + hex.EncodeToString([]byte{byte(i % 150)})
 		text.WriteString("many MX 10 " + name + "\n")
 		want[strings.ToLower(name)+".example.org."] = true
 	}

@@ -44,7 +44,8 @@ func smallLoopback(t *testing.T, mtu uint32) {
 func TestReplyLargerThanMTU(t *testing.T) {
 	smallLoopback(t, 1000)
 	zones := lookuptest.New()
-	if err := zones.Add("example.org", "@ SOA ns1 h 1 2 3 4 5\n@ NS ns1\nbig TXT"+strings.Repeat(" "+strings.Repeat("x", 250), 4)+"\n"); err != nil {
+	err := zones.Add("example.org", "@ SOA ns1 h 1 2 3 4 5\n@ NS ns1\nbig TXT"+strings.Repeat(" "+strings.Repeat("x", 250), 4)+"\n")
+	if err != nil {
 		t.Fatal(err)
 	}
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, View: fixed(zones)})

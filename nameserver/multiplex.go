@@ -96,7 +96,8 @@ func (q *multiplexedConn) beginAnswer() bool {
 		return false
 	}
 	q.inProgress.Add(1)
-	if q.unanswered++; q.unanswered == 1 {
+	q.unanswered++
+	if q.unanswered == 1 {
 		q.conn.limiter.gotQuery(q.conn)
 	}
 	return true
@@ -158,7 +159,10 @@ var (
 // answerQueued waits for an answer slot of the connection until ctx is done, releases pending, and
 // answers the packet, which it owns. It calls send for each message of the response; send may use
 // the outgoing buffer of w.
-func (s *Server) answerQueued(ctx context.Context, q *multiplexedConn, packet []byte, pending *pendingQuery, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
+func (s *Server) answerQueued(
+	ctx context.Context, q *multiplexedConn, packet []byte, pending *pendingQuery, from netip.AddrPort,
+	send func(w *scratch, m []byte, first bool) error,
+) error {
 	select {
 	case q.slots <- struct{}{}:
 		pending.release()
@@ -170,7 +174,9 @@ func (s *Server) answerQueued(ctx context.Context, q *multiplexedConn, packet []
 }
 
 // answerInSlot answers a packet after the caller has acquired an answer slot, which it releases.
-func (s *Server) answerInSlot(q *multiplexedConn, packet []byte, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
+func (s *Server) answerInSlot(
+	q *multiplexedConn, packet []byte, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error,
+) error {
 	release := sync.OnceFunc(func() { <-q.slots })
 	defer release()
 	w := s.pool.Get().(*scratch)

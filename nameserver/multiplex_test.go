@@ -107,7 +107,8 @@ func TestStuckWriteOfMultiplexedConnection(t *testing.T) {
 		t.Fatal("connection rejected")
 	}
 	long := time.Now().Add(-2 * stuckAfter)
-	first, second, third := q.trackWrite(long.Add(-time.Second)), q.trackWrite(long), q.trackWrite(time.Now().Add(testTimeout)) // the third write starts in the future, so that it is recent however long the test takes
+	// The third write starts in the future, so that it is recent however long the test takes.
+	first, second, third := q.trackWrite(long.Add(-time.Second)), q.trackWrite(long), q.trackWrite(time.Now().Add(testTimeout))
 	first()
 	if at := q.conn.writingSince.Load(); at != long.UnixNano() {
 		t.Errorf("writing since %d, want %d", at, long.UnixNano())

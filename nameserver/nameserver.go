@@ -278,7 +278,8 @@ func (s *Server) Preview(packet []byte, from netip.Addr) (reply []byte) {
 			reply = s.replyAfterPanic(w, packet, TCP, p)
 		}
 	}()
-	if w.kind = s.classify(w, packet, TCP); w.kind == msgNone || w.kind == msgUpdate || w.kind.isSlow() {
+	w.kind = s.classify(w, packet, TCP)
+	if w.kind == msgNone || w.kind == msgUpdate || w.kind.isSlow() {
 		return nil
 	}
 	return s.respond(w, packet, TCP)

@@ -54,7 +54,9 @@ func TestTwoChainsOfNSEC3(t *testing.T) {
 func TestManyIterations(t *testing.T) {
 	for _, tt := range []struct {
 		iterations uint16
-		proofs     int // NSEC3 records in a denial: the closest encloser, the covered name and the wildcard, for which two records suffice here; with too many iterations, any record
+		// NSEC3 records in a denial: the closest encloser, the covered name and the wildcard, for
+		// which two records suffice here; with too many iterations, any record.
+		proofs int
 	}{{0, 2}, {150, 2}, {151, 1}, {2500, 1}} {
 		text := fmt.Sprintf("@ SOA a b 1 2 3 4 5\n@ NS a\n@ NSEC3PARAM 1 0 %d -\n", tt.iterations)
 		apex := dns.HashName("signed.test.", dns.SHA1, tt.iterations, "")
@@ -63,7 +65,11 @@ func TestManyIterations(t *testing.T) {
 		text += fmt.Sprintf("%s NSEC3 1 0 %d - %s NS SOA NSEC3PARAM\n", apex, tt.iterations, other)
 		text += fmt.Sprintf("%s NSEC3 1 0 %d - %s A\n", other, tt.iterations, apex)
 		s := signedServer(t, text)
-		for _, q := range []struct{ ask, rcode string }{{"nothere.signed.test. A +do", "NXDOMAIN aa do\n"}, {"a.signed.test. TXT +do", "NOERROR aa do\n"}, {"x.sub.signed.test. A +do", "NOERROR do\n"}} {
+		for _, q := range []struct{ ask, rcode string }{
+			{"nothere.signed.test. A +do", "NXDOMAIN aa do\n"},
+			{"a.signed.test. TXT +do", "NOERROR aa do\n"},
+			{"x.sub.signed.test. A +do", "NOERROR do\n"},
+		} {
 			got := ask(t, s, q.ask)
 			if n := strings.Count(got, "IN NSEC3 "); !strings.HasPrefix(got, q.rcode) || n < 1 || n > tt.proofs {
 				t.Errorf("%d iterations, %s: %d NSEC3, want at most %d:\n%s", tt.iterations, q.ask, n, tt.proofs, got)

@@ -108,7 +108,8 @@ func (p *policy) stripProxyHeader(packet []byte, from netip.AddrPort) (out proxy
 	}
 	out.fromProxy = true
 	var size int
-	if out.client, size, out.err = parseProxy(packet); out.err == nil && !out.client.IsValid() {
+	out.client, size, out.err = parseProxy(packet)
+	if out.err == nil && !out.client.IsValid() {
 		out.client = from
 	}
 	return out, copy(packet, packet[size:])
@@ -133,7 +134,8 @@ func (s *Server) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) (ne
 func (s *Server) dropProxyError(c *counters, from netip.Addr, err error) {
 	c.countDrop(dropProxy)
 	if s.proxyErrorLog.Allow(time.Now()) {
-		s.log.LogAttrs(context.Background(), slog.LevelWarn, "dropped query: PROXY protocol mismatch", slog.String("from", from.String()), slog.Any("err", err))
+		s.log.LogAttrs(context.Background(), slog.LevelWarn, "dropped query: PROXY protocol mismatch",
+			slog.String("from", from.String()), slog.Any("err", err))
 	}
 }
 

@@ -59,7 +59,8 @@ func TestParseProxy(t *testing.T) {
 		client, size, err := parseProxy(tt.header)
 		if !errors.Is(err, tt.err) {
 			t.Errorf("%s: %v, want %v", tt.rule, err, tt.err)
-		} else if err == nil && (size != len(tt.header) || client.IsValid() != (tt.client != "") || tt.client != "" && client.String() != tt.client) {
+		} else if err == nil &&
+			(size != len(tt.header) || client.IsValid() != (tt.client != "") || tt.client != "" && client.String() != tt.client) {
 			t.Errorf("%s: %v and %d bytes, want %q and %d", tt.rule, client, size, tt.client, len(tt.header))
 		}
 	}
@@ -93,7 +94,9 @@ func TestProxyProtocol(t *testing.T) {
 		ProxyFrom: cidrs("127.0.0.1/32"), Deny: cidrs("203.0.113.66/32"),
 	})
 	secure := s.TLSAddrs()[0].String()
-	good, denied, health := proxyHeader(1, 0x11, "203.0.113.7:4711", 5), proxyHeader(1, 0x21, "[::ffff:203.0.113.66]:4711", 0), proxyHeader(0, 0, "", 0)
+	good := proxyHeader(1, 0x11, "203.0.113.7:4711", 5)
+	denied := proxyHeader(1, 0x21, "[::ffff:203.0.113.66]:4711", 0)
+	health := proxyHeader(0, 0, "", 0)
 	question, err := addressQuery("www.example.org.").Pack()
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +177,11 @@ func TestProxyProtocol(t *testing.T) {
 // A header may arrive slowly and in pieces, within a time limit.
 func TestSlowProxyHeader(t *testing.T) {
 	s, addrs := serve(t, Options{
-		Addrs: []string{"127.0.0.1:0"}, TLSAddrs: []string{"127.0.0.1:0"}, Certificate: selfSignedCertificate(t), ProxyFrom: cidrs("127.0.0.1/32"), TCPIdle: testTimeout,
+		Addrs:       []string{"127.0.0.1:0"},
+		TLSAddrs:    []string{"127.0.0.1:0"},
+		Certificate: selfSignedCertificate(t),
+		ProxyFrom:   cidrs("127.0.0.1/32"),
+		TCPIdle:     testTimeout,
 	})
 	question := packed(t, addressQuery("www.example.org."))
 	header := proxyHeader(1, 0x11, "203.0.113.7:4711", 5)
@@ -240,7 +247,8 @@ func TestProxyProtocolOverHTTPS(t *testing.T) {
 			}
 			return conn, err
 		}
-		resp, err := (&http.Client{Transport: over, Timeout: client.Timeout}).Post(url+"/dns-query", "application/dns-message", bytes.NewReader(packed(t, addressQuery("www.example.org."))))
+		resp, err := (&http.Client{Transport: over, Timeout: client.Timeout}).Post(url+"/dns-query",
+			"application/dns-message", bytes.NewReader(packed(t, addressQuery("www.example.org."))))
 		if err != nil {
 			t.Fatal(err)
 		}

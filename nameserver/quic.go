@@ -70,14 +70,21 @@ func (s *Server) openQUIC(ctx context.Context, addr netip.AddrPort) error {
 	if err != nil {
 		return fmt.Errorf("listen on UDP %v for DNS over QUIC: %w", addr, withHint(addr, err))
 	}
-	_ = os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true") // the library would print a warning to the standard logger; it recommends buffers for bulk transfers
+	// The library would print a warning to the standard logger; it recommends buffers for bulk
+	// transfers.
+	_ = os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true")
 	q := &quicListener{conn: conn.(*net.UDPConn)}
-	q.transport = &quic.Transport{Conn: q.conn, VerifySourceAddress: s.quic.handshakes.requireValidation, ConnContext: s.quic.handshakes.begin}
+	q.transport = &quic.Transport{
+		Conn:                q.conn,
+		VerifySourceAddress: s.quic.handshakes.requireValidation,
+		ConnContext:         s.quic.handshakes.begin,
+	}
 	at := q.conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	q.bound = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 	q.transport.StatelessResetKey = resetKey(s.options.QUICReset, q.bound)
 	q.listener, err = q.transport.Listen(quicTLS(&s.options, s.handshakeSlots), &quic.Config{
-		HandshakeIdleTimeout: handshakeTimeout, MaxIdleTimeout: s.options.TCPIdle + transferWriteTimeout, // safety net: idle connections are closed earlier, with a message to the client
+		// Safety net: idle connections are closed earlier, with a message to the client.
+		HandshakeIdleTimeout: handshakeTimeout, MaxIdleTimeout: s.options.TCPIdle + transferWriteTimeout,
 		MaxIncomingStreams: maxQUICStreams, MaxIncomingUniStreams: -1,
 		InitialStreamReceiveWindow: quicWindow, MaxStreamReceiveWindow: quicWindow,
 		InitialConnectionReceiveWindow: quicWindow, MaxConnectionReceiveWindow: quicWindow,

@@ -84,7 +84,8 @@ func (l *handshakeLimiter) end(h *handshake, failed bool) {
 	}
 	if h.client.IsValid() {
 		l.validated--
-		if l.clients[h.client]--; l.clients[h.client] == 0 {
+		l.clients[h.client]--
+		if l.clients[h.client] == 0 {
 			delete(l.clients, h.client)
 		}
 	}

@@ -38,9 +38,10 @@ func (s *Server) serveStream(q *quicConn, st *quic.Stream) {
 	case !q.beginAnswer():
 		return
 	default:
-		err = s.answerQueued(q.ctx, &q.multiplexedConn, packet, pending, peerOf(q.RemoteAddr()), func(w *scratch, m []byte, first bool) error {
-			return s.sendQUIC(q, st, w, m, first)
-		})
+		err = s.answerQueued(q.ctx, &q.multiplexedConn, packet, pending, peerOf(q.RemoteAddr()),
+			func(w *scratch, m []byte, first bool) error {
+				return s.sendQUIC(q, st, w, m, first)
+			})
 		if err == nil {
 			err = st.Close()
 		}
@@ -55,7 +56,8 @@ func (s *Server) serveStream(q *quicConn, st *quic.Stream) {
 		}
 	}
 	switch {
-	case errors.Is(err, errIncomplete), errors.Is(err, errSecondMessage), errors.Is(err, errMessageID), errors.Is(err, errKeepalive), errors.Is(err, errNotQuery):
+	case errors.Is(err, errIncomplete), errors.Is(err, errSecondMessage), errors.Is(err, errMessageID),
+		errors.Is(err, errKeepalive), errors.Is(err, errNotQuery):
 		q.fail(doqProtocolError, err.Error())
 	case err != nil:
 		st.CancelWrite(doqInternalError)

@@ -33,7 +33,8 @@ func dialQUIC(t *testing.T, at netip.AddrPort) *quic.Conn {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	c, err := quic.DialAddr(ctx, at.String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"doq"}}, &quic.Config{HandshakeIdleTimeout: testTimeout, MaxIdleTimeout: testTimeout})
+	c, err := quic.DialAddr(ctx, at.String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"doq"}},
+		&quic.Config{HandshakeIdleTimeout: testTimeout, MaxIdleTimeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +79,9 @@ func askQUIC(t *testing.T, c *quic.Conn, m *dns.Msg) *dns.Msg {
 
 // Protocol errors close the connection with DOQ_PROTOCOL_ERROR.
 func TestQUICErrors(t *testing.T) {
-	_, at := serveOverQUIC(t, Options{Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte { return [][]byte{emptyReply(p[0])} }})
+	_, at := serveOverQUIC(t, Options{Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
+		return [][]byte{emptyReply(p[0])}
+	}})
 	good := quicMessage(t, addressQuery("www.example.org."))
 	named := bytes.Clone(good)
 	named[3] = 1
@@ -90,7 +93,8 @@ func TestQUICErrors(t *testing.T) {
 	update := new(dns.Msg)
 	update.SetUpdate("example.org.")
 	for range 20 { // more than parse accepts in a query
-		update.Ns = append(update.Ns, &dns.A{Hdr: dns.RR_Header{Name: "a.example.org.", Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.IPv4(192, 0, 2, 1)})
+		update.Ns = append(update.Ns,
+			&dns.A{Hdr: dns.RR_Header{Name: "a.example.org.", Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.IPv4(192, 0, 2, 1)})
 	}
 	reply := bytes.Clone(good)
 	reply[4] |= 0x80
@@ -281,7 +285,10 @@ func TestQUICHandshakeLimit(t *testing.T) {
 	begin := func(addr string, validated bool) (func(), bool) {
 		ctx, cancel := context.WithCancel(t.Context())
 		t.Cleanup(cancel)
-		_, err := p.begin(ctx, &quic.ClientInfo{RemoteAddr: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr)), AddrVerified: validated})
+		_, err := p.begin(ctx, &quic.ClientInfo{
+			RemoteAddr:   net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr)),
+			AddrVerified: validated,
+		})
 		return cancel, err == nil
 	}
 	for range quicRetryThreshold {
@@ -339,7 +346,13 @@ func TestQUICReset(t *testing.T) {
 	c := dialQUIC(t, at)
 	askQUIC(t, c, addressQuery("www.example.org."))
 	killed.quic.listeners[0].close()
-	again, err := New(Options{QUICAddrs: []string{at.String()}, Addrs: []string{"127.0.0.1:0"}, Certificate: selfSignedCertificate(t), QUICReset: key, View: func() View { return nil }})
+	again, err := New(Options{
+		QUICAddrs:   []string{at.String()},
+		Addrs:       []string{"127.0.0.1:0"},
+		Certificate: selfSignedCertificate(t),
+		QUICReset:   key,
+		View:        func() View { return nil },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -412,7 +425,11 @@ func FuzzReadQUICQuery(f *testing.F) {
 			return in.readQuery(r)
 		}
 		want, _, errWhole := read(bytes.NewReader(b))
-		for _, r := range []io.Reader{iotest.OneByteReader(bytes.NewReader(b)), iotest.DataErrReader(bytes.NewReader(b)), iotest.HalfReader(bytes.NewReader(b))} {
+		for _, r := range []io.Reader{
+			iotest.OneByteReader(bytes.NewReader(b)),
+			iotest.DataErrReader(bytes.NewReader(b)),
+			iotest.HalfReader(bytes.NewReader(b)),
+		} {
 			got, _, err := read(r)
 			if errors.Is(errWhole, errSecondMessage) && err == nil { // later data is checked later
 				continue
@@ -421,7 +438,8 @@ func FuzzReadQUICQuery(f *testing.F) {
 				t.Fatalf("%x, %v, and in pieces %x, %v", want, errWhole, got, err)
 			}
 		}
-		if errWhole == nil && (len(want) < message.HeaderSize || len(want) != int(binary.BigEndian.Uint16(b)) || !bytes.Equal(want, b[2:])) {
+		if errWhole == nil &&
+			(len(want) < message.HeaderSize || len(want) != int(binary.BigEndian.Uint16(b)) || !bytes.Equal(want, b[2:])) {
 			t.Fatalf("read %x of %x", want, b)
 		}
 		if l.pending+c.pending != 0 {

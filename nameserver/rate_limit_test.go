@@ -19,7 +19,8 @@ func rateServer(t testing.TB, limit RateLimit) *Server {
 	t.Helper()
 	zones := lookuptest.New()
 	for apex, text := range map[string]string{
-		"example.org": "@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww A 192.0.2.2\nmail A 192.0.2.3\n*.wild A 192.0.2.4\nold DNAME example.net.\nsub NS ns.sub\nns.sub A 192.0.2.5\nother NS ns.sub\nalias CNAME a.wild\n",
+		"example.org": "@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww A 192.0.2.2\nmail A 192.0.2.3\n*.wild A 192.0.2.4\n" +
+			"old DNAME example.net.\nsub NS ns.sub\nns.sub A 192.0.2.5\nother NS ns.sub\nalias CNAME a.wild\n",
 		"example.com": "@ SOA ns.example.org. h 1 2 3 4 5\n@ NS ns.example.org.\n",
 	} {
 		if err := zones.Add(apex, text); err != nil {
@@ -108,7 +109,10 @@ func TestRateLimitSlip(t *testing.T) {
 		}
 		return replies, last
 	}
-	for _, tt := range []struct{ slip, least, most int }{{0, 0, 0}, {1, n, n}, {2, n/2 - n/10, n/2 + n/10}, {10, n/10 - n/20, n/10 + n/20}} {
+	for _, tt := range []struct {
+		slip, least,
+		most int
+	}{{0, 0, 0}, {1, n, n}, {2, n/2 - n/10, n/2 + n/10}, {10, n/10 - n/20, n/10 + n/20}} {
 		replies, last := slipped(RateLimit{Rate: 1, Slip: tt.slip}, addressQuery("www.example.org."))
 		if replies < tt.least || replies > tt.most {
 			t.Errorf("slip %d: %d replies of %d", tt.slip, replies, n)
@@ -117,7 +121,8 @@ func TestRateLimitSlip(t *testing.T) {
 			t.Errorf("slip %d: %v", tt.slip, last)
 		}
 	}
-	if _, r := slipped(RateLimit{Rate: 1, Slip: 1}, cookieQuery("0102030405060708")); r.IsEdns0().ExtendedRcode()|r.Rcode != dns.RcodeBadCookie || len(cookieOf(r)) != 48 || r.Truncated {
+	_, r := slipped(RateLimit{Rate: 1, Slip: 1}, cookieQuery("0102030405060708"))
+	if r.IsEdns0().ExtendedRcode()|r.Rcode != dns.RcodeBadCookie || len(cookieOf(r)) != 48 || r.Truncated {
 		t.Errorf("RFC 7873 5.2.3: a client with cookies: %v", r)
 	}
 	if _, r := slipped(RateLimit{Rate: 1, Slip: 1}, addressQuery("example.net.")); r.Rcode != dns.RcodeRefused || r.Truncated {
@@ -144,7 +149,8 @@ func TestRateLimitExempts(t *testing.T) {
 			t.Fatal("RFC 7873 5.2.4: limited with a valid cookie")
 		}
 	}
-	if askFrom(t, s, good, "192.0.2.2", UDP); askFrom(t, s, good, "192.0.2.2", UDP) != nil {
+	askFrom(t, s, good, "192.0.2.2", UDP)
+	if askFrom(t, s, good, "192.0.2.2", UDP) != nil {
 		t.Error("not limited with the cookie of another address")
 	}
 }

@@ -126,7 +126,8 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	case sig == nil:
 		reply = s.respond(w, packet, t)
 	case !sig.Good():
-		if reply = s.emptyReply(w, packet, t, message.NotAuth, edeNone); reply != nil {
+		reply = s.emptyReply(w, packet, t, message.NotAuth, edeNone)
+		if reply != nil {
 			reply = sig.Sign(reply, time.Now())
 		}
 	default:
@@ -134,7 +135,8 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		if w.query.Question.Type == record.TypeSOA && s.options.CatchUp != nil {
 			s.options.CatchUp()
 		}
-		if reply = s.respond(w, packet, t); reply != nil {
+		reply = s.respond(w, packet, t)
+		if reply != nil {
 			reply = sig.Sign(reply, time.Now())
 		}
 	}

@@ -30,11 +30,16 @@ func withKeys(t *testing.T, rules ...access.Rule) func() *access.Snapshot {
 		t.Fatal(err)
 	}
 	sealed := access.NewSecret(path)
-	e := &access.Editor{Secret: sealed, View: func() access.View { return st.View() }, Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
-		return st.Apply(c...), nil
-	}}
+	e := &access.Editor{
+		Secret: sealed,
+		View:   func() access.View { return st.View() },
+		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
+			return st.Apply(c...), nil
+		},
+	}
 	for _, name := range []string{"good.", "other."} {
-		if _, err := e.AddKey(t.Context(), &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret}); err != nil {
+		_, err := e.AddKey(t.Context(), &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -97,7 +102,10 @@ func TestSignedQueries(t *testing.T) {
 		{"BADVERS", version, "good.", keySecret, 0, dns.RcodeBadVers, 0},
 		{"RFC 8945 5.2.1: unknown key", ask("www.example.org.", dns.TypeA), "unknown.", keySecret, 0, dns.RcodeNotAuth, dns.RcodeBadKey},
 		{"RFC 8945 5.2.2: wrong secret", ask("www.example.org.", dns.TypeA), "good.", keySecret[1:], 0, dns.RcodeNotAuth, dns.RcodeBadSig},
-		{"RFC 8945 5.2.3: wrong time", ask("www.example.org.", dns.TypeA), "good.", keySecret, time.Hour, dns.RcodeNotAuth, dns.RcodeBadTime},
+		{
+			"RFC 8945 5.2.3: wrong time", ask("www.example.org.", dns.TypeA), "good.", keySecret, time.Hour,
+			dns.RcodeNotAuth, dns.RcodeBadTime,
+		},
 	} {
 		for _, network := range []string{"udp", "tcp"} {
 			packet, mac := signedQuery(t, tt.m.Copy(), tt.key, tt.secret, time.Now().Add(-tt.at))
@@ -142,7 +150,8 @@ func TestSignedAnswersFit(t *testing.T) {
 		if err := r.Unpack(reply); err != nil || len(reply) > int(size) || r.IsTsig() == nil {
 			t.Fatalf("size %d: %d bytes, %v", size, len(reply), err)
 		}
-		if total++; !r.Truncated {
+		total++
+		if !r.Truncated {
 			complete++
 		}
 	}
@@ -155,7 +164,8 @@ func TestSignedAnswersFit(t *testing.T) {
 // Zones without access rules are visible to everyone.
 func TestAccessRules(t *testing.T) {
 	const inner = "$ORIGIN inner.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2.1\nwww 300 A 192.0.2.80\n"
-	const outer = "$ORIGIN outer.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns.inner.test.\nalias 300 CNAME www.inner.test.\nwww 300 A 192.0.2.81\n"
+	const outer = "$ORIGIN outer.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns.inner.test.\n" +
+		"alias 300 CNAME www.inner.test.\nwww 300 A 192.0.2.81\n"
 	st := storetest.Open(t)
 	const hidden = "$ORIGIN hidden.outer.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns.inner.test.\n"
 	st.LoadText(inner, outer, hidden)
@@ -165,13 +175,19 @@ func TestAccessRules(t *testing.T) {
 		access.Rule{Zone: record.MustName("outer.test."), Key: record.MustName("good."), Allow: access.Transfer})
 	var guards atomic.Pointer[access.Guards]
 	guards.Store(rules().Guards(nil))
-	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return st.View() }, Access: rules, Guards: func(View) *access.Guards { return guards.Load() }})
+	s, addrs := serve(t, Options{
+		Addrs:  []string{"127.0.0.1:0"},
+		View:   func() View { return st.View() },
+		Access: rules,
+		Guards: func(View) *access.Guards { return guards.Load() },
+	})
 	for _, tt := range []struct {
 		name, key string
 		rcode     int
 		answer    string
 	}{
-		{"DS hidden.outer.test.", "", dns.RcodeSuccess, ""}, // the parent zone answers: NXDOMAIN would also deny all names below it (RFC 8020)
+		// The parent zone answers: NXDOMAIN would also deny all names below it (RFC 8020).
+		{"DS hidden.outer.test.", "", dns.RcodeSuccess, ""},
 		{"hidden.outer.test.", "", dns.RcodeRefused, ""},
 		{"www.inner.test.", "", dns.RcodeRefused, ""},
 		{"no.inner.test.", "", dns.RcodeRefused, ""},
@@ -309,7 +325,8 @@ func TestNotifyWithUnsupportedEDNSVersion(t *testing.T) {
 			if err := r.Unpack(exchangeRaw(t, "udp", addrs[0].String(), packet)); err != nil {
 				t.Fatal(err)
 			}
-			if called := calls.Load() > before; called != (version == 0) || version == 1 && (r.Rcode != dns.RcodeBadVers || (r.IsTsig() != nil) != (key != "")) {
+			called := calls.Load() > before
+			if called != (version == 0) || version == 1 && (r.Rcode != dns.RcodeBadVers || (r.IsTsig() != nil) != (key != "")) {
 				t.Errorf("version %d, key %q: handler called %v, answer\n%v", version, key, called, r)
 			}
 		}
@@ -322,7 +339,11 @@ func TestExpireOption(t *testing.T) {
 	st := storetest.Open(t)
 	st.LoadText("$ORIGIN example.org.\n@ 300 SOA ns admin 1 2 3 4000 5\n@ 300 NS ns\nns 300 A 192.0.2.1\n")
 	var left uint32
-	s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return st.View() }, Left: func(uint32) (uint32, bool) { return left, left > 0 }})
+	s, _ := serve(t, Options{
+		Addrs: []string{"127.0.0.1:0"},
+		View:  func() View { return st.View() },
+		Left:  func(uint32) (uint32, bool) { return left, left > 0 },
+	})
 	for _, tt := range []struct {
 		left  uint32
 		qtype uint16
@@ -390,7 +411,9 @@ func TestSlowPathIsRateLimited(t *testing.T) {
 			if s.answer(w, packet, netip.MustParseAddr(from), tr) != nil || !w.kind.isSlow() {
 				t.Fatal("answered by a worker")
 			}
-			if err := s.answerSlow(w, packet, netip.AddrPortFrom(netip.MustParseAddr(from), 1053), tr, func([]byte) error { replies++; return nil }); err != nil {
+			err := s.answerSlow(w, packet, netip.AddrPortFrom(netip.MustParseAddr(from), 1053), tr,
+				func([]byte) error { replies++; return nil })
+			if err != nil {
 				t.Fatal(err)
 			}
 			s.pool.Put(w)
@@ -413,7 +436,8 @@ func TestSlowPathIsRateLimited(t *testing.T) {
 	if n := send("198.51.100.1", notify, UDP); n != queries {
 		t.Errorf("%d of %d accepted NOTIFYs were answered", n, queries)
 	}
-	if refuse = true; send("203.0.113.1", notify, UDP) > 2*rate {
+	refuse = true
+	if send("203.0.113.1", notify, UDP) > 2*rate {
 		t.Error("refusals of NOTIFY are not limited")
 	}
 }

@@ -108,7 +108,8 @@ func TestWildcardBindRepliesFromTheAddressAsked(t *testing.T) {
 		_ = l.Close()
 		_, addrs := serve(t, Options{Addrs: []string{"[::]:0"}})
 		c := dns.Client{Timeout: testTimeout}
-		if _, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.IPv6Loopback(), addrs[0].Port()).String()); err != nil {
+		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.IPv6Loopback(), addrs[0].Port()).String())
+		if err != nil {
 			t.Error("[::1]:", err)
 		}
 	}
@@ -126,7 +127,8 @@ func TestEmptyHostIsBothFamilies(t *testing.T) {
 	}
 	c := dns.Client{Timeout: testTimeout}
 	for i, host := range []string{"127.0.0.1", "::1"} {
-		if _, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.MustParseAddr(host), addrs[i].Port()).String()); err != nil {
+		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.MustParseAddr(host), addrs[i].Port()).String())
+		if err != nil {
 			t.Errorf("%s: %v", host, err)
 		}
 	}
@@ -648,7 +650,8 @@ func (c *writeWatch) Write(b []byte) (int, error) {
 // regardless of TCPWrite.
 func TestShutdownClosesStuckConnections(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, TCPWrite: time.Hour, TCPIdle: time.Hour})
-	if _, _, err := (&dns.Client{Net: "tcp", Timeout: testTimeout}).Exchange(addressQuery("www.example.org."), addrs[0].String()); err != nil {
+	_, _, err := (&dns.Client{Net: "tcp", Timeout: testTimeout}).Exchange(addressQuery("www.example.org."), addrs[0].String())
+	if err != nil {
 		t.Fatal(err) // Serve is running after this
 	}
 	near, far := net.Pipe() // a write blocks until the other end reads

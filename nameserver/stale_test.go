@@ -33,10 +33,18 @@ func TestStale(t *testing.T) {
 		{"within the limit", Stale{Limit: time.Hour}, time.Hour - time.Second, "www.long.test.", dns.RcodeSuccess, 0},
 		{"RFC 8914 4.4: marked beyond the limit", Stale{Limit: time.Hour}, time.Hour, "www.long.test.", dns.RcodeSuccess, 3},
 		{"NXDOMAIN is marked, too", Stale{Limit: time.Hour}, time.Hour, "none.long.test.", dns.RcodeNameError, 3},
-		{"RFC 8914 4.25: refused beyond the limit", Stale{Limit: time.Hour, Refuse: true}, time.Hour, "www.long.test.", dns.RcodeServerFailure, 24},
+		{
+			"RFC 8914 4.25: refused beyond the limit",
+			Stale{Limit: time.Hour, Refuse: true},
+			time.Hour, "www.long.test.", dns.RcodeServerFailure, 24,
+		},
 		{"a name in no zone is not affected", Stale{Limit: time.Hour, Refuse: true}, time.Hour, "www.other.test.", dns.RcodeRefused, 20},
 		{"before the EXPIRE of the zone", Stale{Expire: true, Refuse: true}, 7199 * time.Second, "www.long.test.", dns.RcodeSuccess, 0},
-		{"RFC 1035 3.3.13: after the EXPIRE of the zone", Stale{Expire: true, Refuse: true}, 7200 * time.Second, "www.long.test.", dns.RcodeServerFailure, 24},
+		{
+			"RFC 1035 3.3.13: after the EXPIRE of the zone",
+			Stale{Expire: true, Refuse: true},
+			7200 * time.Second, "www.long.test.", dns.RcodeServerFailure, 24,
+		},
 		{"the maximum age does not overflow", Stale{Expire: true}, 1<<63 - 1, "www.long.test.", dns.RcodeSuccess, 3},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -57,7 +65,8 @@ func TestStale(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r.Rcode != tt.rcode || extendedError(&r) != tt.ede {
-				t.Errorf("%s with EDE %d, want %s with EDE %d", dns.RcodeToString[r.Rcode], extendedError(&r), dns.RcodeToString[tt.rcode], tt.ede)
+				t.Errorf("%s with EDE %d, want %s with EDE %d",
+					dns.RcodeToString[r.Rcode], extendedError(&r), dns.RcodeToString[tt.rcode], tt.ede)
 			}
 			s.SetStale(0)
 			if err := r.Unpack(s.Handle(p, nil, UDP)); err != nil || extendedError(&r) == 3 || extendedError(&r) == 24 {

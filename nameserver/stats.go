@@ -47,7 +47,9 @@ var typeClasses = [...]record.Type{
 }
 
 // rcodeNames are the counted rcodes, in the order of rcodeIndex.
-var rcodeNames = [...]string{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "BADVERS", "BADCOOKIE", "NOTAUTH"}
+var rcodeNames = [...]string{
+	"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "BADVERS", "BADCOOKIE", "NOTAUTH",
+}
 
 func rcodeIndex(c message.Rcode) int {
 	switch c {
@@ -193,7 +195,13 @@ func (s *Stats) Total() (n uint64) {
 
 // Stats returns the sum of all workers' counters.
 func (s *Server) Stats() Stats {
-	out := Stats{Dropped: make(map[string]uint64), TCP: s.tcp.stats(), TLS: s.tls.stats(), HandshakesFailed: s.handshakesFailed.Load(), HasTLS: len(s.options.TLSAddrs) > 0}
+	out := Stats{
+		Dropped:          make(map[string]uint64),
+		TCP:              s.tcp.stats(),
+		TLS:              s.tls.stats(),
+		HandshakesFailed: s.handshakesFailed.Load(),
+		HasTLS:           len(s.options.TLSAddrs) > 0,
+	}
 	out.QUIC, out.QUICFailed, out.HasQUIC = s.quic.stats(), s.quic.handshakes.failures(), len(s.options.QUICAddrs) > 0
 	out.HTTPS, out.HTTPSFailed, out.HasHTTPS = s.https.stats(), s.https.failed.Load(), len(s.options.HTTPSAddrs) > 0
 	out.Updates, out.UpdatesDropped = s.updates.accepted.Load(), s.updates.dropped.Load()

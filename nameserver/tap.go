@@ -21,7 +21,9 @@ func (s *Server) tapQuery(w *scratch, packet, reply []byte, t Transport) {
 
 // tapReplies wraps send for a query on the slow path while there are subscribers: done publishes
 // the query and the first message of the response.
-func (s *Server) tapReplies(packet []byte, from netip.AddrPort, t Transport, send func([]byte) error) (tapped func([]byte) error, done func()) {
+func (s *Server) tapReplies(
+	packet []byte, from netip.AddrPort, t Transport, send func([]byte) error,
+) (tapped func([]byte) error, done func()) {
 	begin := time.Now()
 	m := tap.Message{From: from, By: t, Query: append([]byte(nil), packet...)}
 	return func(reply []byte) error {
@@ -53,7 +55,8 @@ func (s *Server) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][
 		replies := answer(packets, from, t)
 		took := time.Since(begin)
 		for i := range min(len(queries), len(replies)) {
-			s.taps.Put(&tap.Message{Took: took, From: from, By: t, Query: queries[i], Reply: replies[i], Size: len(replies[i])}, rand.Uint32())
+			s.taps.Put(&tap.Message{Took: took, From: from, By: t, Query: queries[i], Reply: replies[i], Size: len(replies[i])},
+				rand.Uint32())
 		}
 		return replies
 	}

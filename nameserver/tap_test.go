@@ -75,7 +75,8 @@ func TestTap(t *testing.T) {
 		}
 		var m tap.Message
 		waitUntil(t, tt.way+" over "+tt.network+" is seen", func() bool { return listener.Next(&m) })
-		if m.From.String() != c.LocalAddr().String() || m.By != tt.by || !bytes.Equal(m.Query, tt.packet) || !bytes.Equal(m.Reply, reply) || m.Size != tt.messages*len(reply) || (m.Took > 0) != tt.timed {
+		if m.From.String() != c.LocalAddr().String() || m.By != tt.by || !bytes.Equal(m.Query, tt.packet) ||
+			!bytes.Equal(m.Reply, reply) || m.Size != tt.messages*len(reply) || (m.Took > 0) != tt.timed {
 			t.Errorf("%s over %s from %v: got %+v", tt.way, tt.network, c.LocalAddr(), m)
 		}
 		_ = c.Close()
@@ -124,7 +125,8 @@ func TestTapOverQUIC(t *testing.T) {
 	var m tap.Message
 	waitUntil(t, "the query is seen", func() bool { return listener.Next(&m) })
 	name, _, _, _ := m.Question()
-	if m.By != QUIC || m.From.Port() != conn.LocalAddr().(*net.UDPAddr).AddrPort().Port() || name.String() != "www.example.org." || len(m.Reply) == 0 {
+	if m.By != QUIC || m.From.Port() != conn.LocalAddr().(*net.UDPAddr).AddrPort().Port() ||
+		name.String() != "www.example.org." || len(m.Reply) == 0 {
 		t.Errorf("got %+v from %v", m, conn.LocalAddr())
 	}
 }

@@ -30,8 +30,11 @@ type tcpListener struct {
 }
 
 func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport) (*tcpListener, error) {
-	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1} // TCPIdle closes idle connections much earlier, and setting up keepalive takes four system calls per connection
-	lc.SetMultipathTCP(false)                                        // Go's default; it has no advantage for DNS and costs time for each connection
+	// TCPIdle closes idle connections much earlier, and setting up keepalive takes four system
+	// calls per connection.
+	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1}
+	// Go's default; it has no advantage for DNS and costs time for each connection.
+	lc.SetMultipathTCP(false)
 	l, err := lc.Listen(ctx, family("tcp", addr.Addr()), addr.String())
 	if err != nil {
 		return nil, err
@@ -117,7 +120,8 @@ func (s *Server) answerConn(c *clientConn, in []byte, received int) {
 				in = append(make([]byte, 0, need), in[:received]...)[:need]
 			}
 			n, err := c.Read(in[received:])
-			if received += n; err != nil && !isComplete(in[:received]) {
+			received += n
+			if err != nil && !isComplete(in[:received]) {
 				return
 			}
 		}
@@ -162,7 +166,8 @@ func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 		case w.kind == msgUpdate:
 			c.sentUpdate = true
 			n, ok := s.answerUpdatesTCP(c, w, b[used:])
-			if used += n; !ok {
+			used += n
+			if !ok {
 				return used, false
 			}
 		case w.kind.isSlow():

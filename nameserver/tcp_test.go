@@ -50,7 +50,8 @@ func TestTCPAllKindsOnOneConnection(t *testing.T) {
 			for i, m := range tt.parts {
 				m = m.Copy()
 				m.Id = uint16(i)
-				if all = append(all, frame(t, m)...); !together {
+				all = append(all, frame(t, m)...)
+				if !together {
 					if _, err := c.Write(all); err != nil {
 						t.Fatal(err)
 					}

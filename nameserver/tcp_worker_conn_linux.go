@@ -35,7 +35,8 @@ func (detachedConn) RemoteAddr() net.Addr { return nil }
 
 // serve answers the received queries of a connection.
 func (t *tcpWorker) serve(h *workerConn) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(h.fd), uintptr(unsafe.Pointer(&t.in)), tcpReadBuffer, unix.MSG_DONTWAIT, 0, 0)
+	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(h.fd), uintptr(unsafe.Pointer(&t.in)),
+		tcpReadBuffer, unix.MSG_DONTWAIT, 0, 0)
 	switch {
 	case errno == unix.EAGAIN || errno == unix.EINTR:
 		t.awaitQuery(h)
@@ -74,7 +75,8 @@ func (t *tcpWorker) send(fd int, b []byte) []byte {
 	if len(b) == 0 {
 		return nil
 	}
-	n, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, 0, 0)
+	n, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)),
+		unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, 0, 0)
 	if errno != 0 {
 		return b
 	}
@@ -92,7 +94,9 @@ func (t *tcpWorker) awaitQuery(h *workerConn) {
 		return
 	}
 	e := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(h.fd)}
-	if _, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_CTL, uintptr(t.epoll), unix.EPOLL_CTL_ADD, uintptr(h.fd), uintptr(unsafe.Pointer(&e)), 0, 0); errno != 0 {
+	_, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_CTL, uintptr(t.epoll), unix.EPOLL_CTL_ADD, uintptr(h.fd),
+		uintptr(unsafe.Pointer(&e)), 0, 0)
+	if errno != 0 {
 		t.closeConn(h)
 		return
 	}

@@ -58,7 +58,8 @@ func (s *Server) startTCP() bool {
 		t := &tcpWorker{server: s, epoll: -1, conns: make(map[int32]*workerConn)}
 		workers = append(workers, t)
 		if err := t.openDescriptors(); err != nil {
-			s.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to start TCP workers; TCP connections will use more CPU time", slog.Any("err", err))
+			s.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to start TCP workers; TCP connections will use more CPU time",
+				slog.Any("err", err))
 			for _, t := range workers {
 				t.close()
 			}
@@ -94,7 +95,9 @@ func (t *tcpWorker) openDescriptors() (err error) {
 // After an error it may be called again.
 func (t *tcpWorker) resumeAccept() error {
 	for _, listener := range t.listeners {
-		if err := unix.EpollCtl(t.epoll, unix.EPOLL_CTL_ADD, listener, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLEXCLUSIVE, Fd: int32(listener)}); err != nil && !errors.Is(err, unix.EEXIST) {
+		err := unix.EpollCtl(t.epoll, unix.EPOLL_CTL_ADD, listener,
+			&unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLEXCLUSIVE, Fd: int32(listener)})
+		if err != nil && !errors.Is(err, unix.EEXIST) {
 			return os.NewSyscallError("epoll_ctl", err)
 		}
 	}
@@ -158,7 +161,8 @@ func (t *tcpWorker) expire() {
 			t.nextExpiry = h.deadline
 		}
 	}
-	if soon := t.now.Add(t.server.options.TCPIdle / idleCheckDivisor); t.nextExpiry.Before(soon) { // do not check for each connection separately
+	// Do not check for each connection separately.
+	if soon := t.now.Add(t.server.options.TCPIdle / idleCheckDivisor); t.nextExpiry.Before(soon) {
 		t.nextExpiry = soon
 	}
 }
@@ -193,7 +197,8 @@ func (t *tcpWorker) wait(last int) int {
 func (t *tcpWorker) accept(listener int) (n int) {
 	for n < acceptBatch {
 		size := uint32(unsafe.Sizeof(t.from))
-		fd, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(listener), uintptr(unsafe.Pointer(&t.from)), uintptr(unsafe.Pointer(&size)), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
+		fd, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(listener), uintptr(unsafe.Pointer(&t.from)),
+			uintptr(unsafe.Pointer(&size)), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
 		switch errno {
 		case 0:
 			t.add(int(fd))

@@ -249,7 +249,8 @@ func TestNoTCPWorkerWithoutTCP(t *testing.T) {
 	s, _ := serve(t, Options{TLSAddrs: []string{"127.0.0.1:0"}, Certificate: selfSignedCertificate(t)})
 	_ = exchange(t, dialTLS(t, s.TLSAddrs()[0], new(tls.Config)), addressQuery("www.example.org.")) // Serve is running after this
 	stacks := make([]byte, 1<<20)
-	if stacks = stacks[:runtime.Stack(stacks, true)]; strings.Contains(string(stacks), "tcpWorker") {
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	if strings.Contains(string(stacks), "tcpWorker") {
 		t.Error("found a TCP worker")
 	}
 }

@@ -139,12 +139,15 @@ func TestKeepaliveOverTLS(t *testing.T) {
 func TestPadding(t *testing.T) {
 	_, plain, at := serveOverTLS(t, Options{Identity: "ns1"})
 	c := dialTLS(t, at, &tls.Config{})
-	for _, name := range []string{"www.example.org.", "nowhere.example.org.", "www.example.com.", strings.Repeat("long-label.", 20) + "example.org."} {
+	for _, name := range []string{
+		"www.example.org.", "nowhere.example.org.", "www.example.com.", strings.Repeat("long-label.", 20) + "example.org.",
+	} {
 		for _, padded := range []bool{true, false} {
 			m := addressQuery(name)
 			m.SetEdns0(1232, true)
 			if padded {
-				m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 9)}, &dns.EDNS0_NSID{Code: dns.EDNS0NSID})
+				m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 9)},
+					&dns.EDNS0_NSID{Code: dns.EDNS0NSID})
 			}
 			if err := c.WriteMsg(m); err != nil {
 				t.Fatal(err)
@@ -194,12 +197,15 @@ func TestPad(t *testing.T) {
 // RFC 9103 section 7.2: transfers require TLS 1.3.
 func TestTransfersOverTLS(t *testing.T) {
 	log := new(logBuffer)
-	_, _, at := serveOverTLS(t, Options{Log: slog.New(slog.NewTextHandler(log, nil)), Transfer: func(p []byte, from netip.AddrPort, transport Transport, send func([]byte) error) error {
-		if transport != TLS || !from.Addr().IsLoopback() || from.Port() == 0 {
-			t.Errorf("from %v over %v", from, transport)
-		}
-		return send(emptyReply(p))
-	}})
+	_, _, at := serveOverTLS(t, Options{
+		Log: slog.New(slog.NewTextHandler(log, nil)),
+		Transfer: func(p []byte, from netip.AddrPort, transport Transport, send func([]byte) error) error {
+			if transport != TLS || !from.Addr().IsLoopback() || from.Port() == 0 {
+				t.Errorf("from %v over %v", from, transport)
+			}
+			return send(emptyReply(p))
+		},
+	})
 	m := new(dns.Msg)
 	m.SetAxfr("example.org.")
 	for _, tt := range []struct {
@@ -265,7 +271,8 @@ func TestOneTLSRecordPerMessage(t *testing.T) {
 				t.Errorf("a message of %d bytes starts in a record of %d", left, n)
 			}
 		}
-		if left -= n; left < 0 {
+		left -= n
+		if left < 0 {
 			t.Fatalf("a record ends %d bytes into the next message", -left)
 		}
 		if left == 0 {
@@ -334,7 +341,8 @@ func TestHandshakeSizeLimit(t *testing.T) {
 		_, _ = c.Write(record)
 		_, _ = c.Write(append([]byte{22, 3, 1, 0x40, 0}, make([]byte, 1000)...))
 		_, _ = io.ReadAll(c)
-		if quickest = min(quickest, time.Since(begin)); quickest < handshakeTimeout {
+		quickest = min(quickest, time.Since(begin))
+		if quickest < handshakeTimeout {
 			return
 		}
 	}
@@ -346,13 +354,17 @@ func TestConcurrentTLSHandshakesAreLimited(t *testing.T) {
 	var s atomic.Pointer[Server]
 	var signed, idle atomic.Int32
 	own := selfSignedCertificate(t)
-	o := Options{Addrs: []string{"127.0.0.1:0"}, TLSAddrs: []string{"127.0.0.1:0"}, Certificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		signed.Add(1)
-		if len(s.Load().handshakeSlots) == 0 {
-			idle.Add(1)
-		}
-		return own(h)
-	}}
+	o := Options{
+		Addrs:    []string{"127.0.0.1:0"},
+		TLSAddrs: []string{"127.0.0.1:0"},
+		Certificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			signed.Add(1)
+			if len(s.Load().handshakeSlots) == 0 {
+				idle.Add(1)
+			}
+			return own(h)
+		},
+	}
 	server, _ := serve(t, o)
 	s.Store(server)
 	for _, curves := range [][]tls.CurveID{nil, {tls.CurveP521}} {

@@ -81,7 +81,8 @@ func (s *Server) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
 // logOldTLS logs that a transfer was refused because of the TLS version.
 func (s *Server) logOldTLS(w *scratch) {
 	if s.oldTLSLog.Allow(time.Now()) {
-		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused", slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
+		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused",
+			slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
 			slog.String("why", "the client uses TLS 1.2; transfers over TLS require 1.3 (RFC 9103 section 7.2)"))
 	}
 }
@@ -90,5 +91,9 @@ func (s *Server) logOldTLS(w *scratch) {
 // answerQuery refuses it.
 func (s *Server) acceptsTransfer(w *scratch, t Transport) bool {
 	m := &w.query
-	return isTransfer(m.Question.Type, t) && t != HTTPS && s.options.Transfer != nil && !w.oldTLS && w.admitted() && (m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY)
+	if !isTransfer(m.Question.Type, t) || s.options.Transfer == nil {
+		return false
+	}
+	suitableTransport := t != HTTPS && !w.oldTLS
+	return suitableTransport && w.admitted() && (m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY)
 }

@@ -82,7 +82,8 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 		if s.stopping() {
 			return // after shutdown(2), receive returns without packets
 		}
-		if w.policy = s.policy.Load(); w.policy.proxies != nil {
+		w.policy = s.policy.Load()
+		if w.policy.proxies != nil {
 			b.stripProxyHeaders(w.policy, n)
 		}
 		b.prefetch(s, n)
@@ -219,7 +220,8 @@ func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
 // that the kernel rejects for other reasons are skipped, and the client retries.
 func (b *batch) send(fd, n int) {
 	for at := 0; at < n; {
-		sent, _, errno := unix.RawSyscall6(unix.SYS_SENDMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.out[at])), uintptr(n-at), unix.MSG_DONTWAIT, 0, 0)
+		sent, _, errno := unix.RawSyscall6(unix.SYS_SENDMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.out[at])),
+			uintptr(n-at), unix.MSG_DONTWAIT, 0, 0)
 		if errno == syscall.EAGAIN {
 			sent, _, errno = unix.Syscall6(unix.SYS_SENDMMSG, uintptr(fd), uintptr(unsafe.Pointer(&b.out[at])), uintptr(n-at), 0, 0, 0)
 		}
@@ -266,7 +268,8 @@ func (b *batch) deferredReply(u *udpSocket, i int) func(reply []byte) {
 			h.Control = &control[0]
 			h.SetControllen(len(control))
 		}
-		_, _, errno := unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0) // the client retries if the reply is lost
+		// The client retries if the reply is lost.
+		_, _, errno := unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0)
 		if errno == unix.EMSGSIZE && truncateReply(&vec) {
 			_, _, _ = unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0)
 		}

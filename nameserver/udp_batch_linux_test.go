@@ -87,7 +87,9 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 		w, single := newScratch(s.stats.addWorker(), s.policy.Load()), newScratch(alone.stats.addWorker(), alone.policy.Load())
 		b, u := newBatch(s.options.MaxUDP), &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 		for i := range batchSize {
-			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1}}
+			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
+				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
+			}
 		}
 		var packets [][]byte
 		for _, q := range append(questions, `. NS`, `\000\001.EXAMPLE.ORG. A`, `a\000.example.org. A`, `\255.example.org. A`) {
@@ -236,7 +238,9 @@ func TestRepliesIgnorePathMTU(t *testing.T) {
 func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "basic.txtar")))
 	s := testServer(t, memory)
-	w, b, u := newScratch(s.stats.addWorker(), s.policy.Load()), newBatch(s.options.MaxUDP), &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
+	w := newScratch(s.stats.addWorker(), s.policy.Load())
+	b := newBatch(s.options.MaxUDP)
+	u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
 	m, _ := parseQuestion(t, "www.example.org. A")
 	question, err := m.Pack()
 	if err != nil {
@@ -251,13 +255,16 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	answers := 0
 	if n := testing.AllocsPerRun(20, func() {
 		for i := range prefetchBatch {
-			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1}}
+			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
+				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
+			}
 			b.in[i].Len = uint32(copy(b.packets[i][:], packet))
 		}
 		b.stripProxyHeaders(w.policy, prefetchBatch)
 		b.prefetch(s, prefetchBatch)
 		for i := range prefetchBatch {
-			if b.answer(s, u, w, i, i) && b.names.byPacket[i] != nil && bytes.Equal(want, unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))) {
+			if b.answer(s, u, w, i, i) && b.names.byPacket[i] != nil &&
+				bytes.Equal(want, unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))) {
 				answers++
 			}
 		}

@@ -107,7 +107,8 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 			return func(reply []byte) { _, _, _ = u.handle.WriteMsgUDPAddrPort(reply, back, from) }
 		}
 		w.port = client.Port()
-		switch reply = s.answer(w, packet[:n], client.Addr(), UDP); {
+		reply = s.answer(w, packet[:n], client.Addr(), UDP)
+		switch {
 		case reply != nil:
 			_, _, _ = u.handle.WriteMsgUDPAddrPort(reply, source, from) // the client retries if the reply is lost
 		case w.kind == msgUpdate:

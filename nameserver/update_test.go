@@ -33,11 +33,15 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 	finish := sync.OnceFunc(func() { close(release) })
 	defer finish()
 	var started atomic.Int64
-	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: 1, Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
-		started.Add(1)
-		<-release
-		return [][]byte{emptyReply(p[0])}
-	}})
+	s, addrs := serve(t, Options{
+		Addrs:      []string{"127.0.0.1:0"},
+		UDPWorkers: 1,
+		Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
+			started.Add(1)
+			<-release
+			return [][]byte{emptyReply(p[0])}
+		},
+	})
 	wire, err := updateMessage(1).Pack()
 	if err != nil {
 		t.Fatal(err)
@@ -80,16 +84,19 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 // together, and an unanswered one does not close the connection.
 func TestPipelinedUpdates(t *testing.T) {
 	var most atomic.Int64
-	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, Update: func(p [][]byte, from netip.AddrPort, transport Transport) [][]byte {
-		most.Store(max(most.Load(), int64(len(p))))
-		replies := make([][]byte, len(p))
-		for i := range p {
-			if p[i][1] != 3 && transport == TCP && from.Port() != 0 {
-				replies[i] = emptyReply(p[i])
+	_, addrs := serve(t, Options{
+		Addrs: []string{"127.0.0.1:0"},
+		Update: func(p [][]byte, from netip.AddrPort, transport Transport) [][]byte {
+			most.Store(max(most.Load(), int64(len(p))))
+			replies := make([][]byte, len(p))
+			for i := range p {
+				if p[i][1] != 3 && transport == TCP && from.Port() != 0 {
+					replies[i] = emptyReply(p[i])
+				}
 			}
-		}
-		return replies
-	}})
+			return replies
+		},
+	})
 	c := dial(t, addrs[0])
 	var all []byte
 	for id := range uint16(9) {

@@ -44,7 +44,8 @@ func plainView(tb testing.TB, a *archive) func() View {
 func storeViews(tb testing.TB, a *archive) (memory, disk func() View) {
 	tb.Helper()
 	s := storetest.Open(tb)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}) // from this feature level on, names keep their case
+	// From this feature level on, names keep their case.
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}})
 	load := byte(0)
 	zoneFiles(tb, a, func(apex, text string) {
 		sets, err := lookuptest.Parse(apex, text)

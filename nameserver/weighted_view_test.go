@@ -61,7 +61,10 @@ func TestWeightedPools(t *testing.T) {
 		{"by IPv6", "app.example.org. AAAA", "192.0.%d.%d", map[string]int{"2001:db8::10": 90, "2001:db8::11": 10}},
 		{"by a CNAME", "alias.example.org. A", "192.0.%d.%d", map[string]int{"192.0.2.10": 90, "192.0.2.11": 10}},
 		{"by a wildcard", "a.wild.example.org. A", "192.0.%d.%d", map[string]int{"192.0.2.10": 50, "192.0.2.11": 50}},
-		{"by ANY, which returns one RRset over UDP", "app.example.org. ANY", "192.0.%d.%d", map[string]int{"192.0.2.10": 90, "192.0.2.11": 10}},
+		{
+			"by ANY, which returns one RRset over UDP", "app.example.org. ANY", "192.0.%d.%d",
+			map[string]int{"192.0.2.10": 90, "192.0.2.11": 10},
+		},
 		{"in a view", "app.example.org. A", "10.0.%d.%d", map[string]int{"10.0.0.10": 10, "10.0.0.11": 90}},
 		{"in a view by a CNAME", "alias.example.org. A", "10.0.%d.%d", map[string]int{"10.0.0.10": 10, "10.0.0.11": 90}},
 		{"in a view with separate addresses", "a.wild.example.org. A", "10.0.%d.%d", map[string]int{"10.0.0.12": 100}},
@@ -71,7 +74,8 @@ func TestWeightedPools(t *testing.T) {
 		for i := range clients {
 			r := askFrom(t, s, m, fmt.Sprintf(tt.from, i/256, i%256), UDP)
 			rr := r.Answer[len(r.Answer)-1]
-			if rr.Header().Rrtype == dns.TypeCNAME || slices.ContainsFunc(r.Answer[:len(r.Answer)-1], func(rr dns.RR) bool { return rr.Header().Rrtype != dns.TypeCNAME }) {
+			if rr.Header().Rrtype == dns.TypeCNAME ||
+				slices.ContainsFunc(r.Answer[:len(r.Answer)-1], func(rr dns.RR) bool { return rr.Header().Rrtype != dns.TypeCNAME }) {
 				t.Fatalf("%s: not one address:\n%v", tt.rule, r)
 			}
 			got[strings.TrimPrefix(rr.String(), rr.Header().String())]++

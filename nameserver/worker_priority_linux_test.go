@@ -78,7 +78,8 @@ func TestWorkerPriority(t *testing.T) {
 	wait("no thread with a higher priority is left", none)
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers})
 	m := new(dns.Msg)
-	if _, _, err := (&dns.Client{Timeout: testTimeout}).Exchange(m.SetQuestion("www.example.org.", dns.TypeA), addrs[0].String()); err != nil {
+	_, _, err = (&dns.Client{Timeout: testTimeout}).Exchange(m.SetQuestion("www.example.org.", dns.TypeA), addrs[0].String())
+	if err != nil {
 		t.Fatal(err)
 	}
 	if w := s.Stats().Workers; len(w) != 0 || !none() {

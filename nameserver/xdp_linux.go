@@ -31,7 +31,8 @@ func (s *Server) startXDP() {
 		s.xdp = append(s.xdp, i)
 		st := i.Stats()
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "AF_XDP enabled",
-			slog.String("interface", st.Interface), slog.String("driver", st.Driver), slog.String("mode", st.Mode), slog.Int("queues", st.Queues))
+			slog.String("interface", st.Interface), slog.String("driver", st.Driver), slog.String("mode", st.Mode),
+			slog.Int("queues", st.Queues))
 		sockets := s.udp
 		for _, q := range i.Queues() {
 			w := newScratch(s.stats.addWorker(), s.policy.Load())
@@ -95,7 +96,8 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 		return
 	}
 	packet := frame[h.Start:h.End]
-	if w.proxied = false; w.policy.proxies != nil { // the kernel handles packets with a PROXY header, so this one lacks it
+	w.proxied = false
+	if w.policy.proxies != nil { // the kernel handles packets with a PROXY header, so this one lacks it
 		if p, _ := w.policy.stripProxyHeader(packet, h.From); p.fromProxy {
 			_, _ = s.clientAddr(w, h.From, &p)
 			return

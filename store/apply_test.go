@@ -136,7 +136,8 @@ func TestJournalBounds(t *testing.T) {
 	}
 	apply(createZone("a.test."), createZone("b.test."))
 	for i := range MaxZoneDiffs + 10 {
-		apply(addA("x.a.test.", i%900), record.Change{Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: record.MustName("x.a.test."), Type: record.TypeA}}})
+		apply(addA("x.a.test.", i%900),
+			record.Change{Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: record.MustName("x.a.test."), Type: record.TypeA}}})
 	}
 	if n, _ := count("a.test."); n != MaxZoneDiffs {
 		t.Errorf("by count: %d diffs kept, want %d", n, MaxZoneDiffs)
@@ -246,7 +247,8 @@ func TestResultsAreDroppedWithinABatch(t *testing.T) {
 	for _, together := range []bool{true, false} {
 		s := open(t)
 		list := entries()
-		if n := len(list) - 2; together {
+		n := len(list) - 2
+		if together {
 			s.Apply(list[:n])
 			s.Apply(list[n:])
 		} else {

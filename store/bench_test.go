@@ -35,8 +35,18 @@ func fill(tb testing.TB, s *Store, n int) {
 	}
 	for i := range n {
 		owner := record.MustName(fmt.Sprintf("host%07d.example.org.", i))
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: owner, Type: record.TypeA, TTL: 300, Data: [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}}, Load: id},
-			record.Op{Kind: record.OpLoadAdd, Owner: owner, Type: record.TypeAAAA, TTL: 300, Data: [][]byte{append(make([]byte, 13), byte(i>>16), byte(i>>8), byte(i))}, Load: id})
+		ops = append(ops, record.Op{
+			Kind: record.OpLoadAdd, Owner: owner, Type: record.TypeA, TTL: 300,
+			Data: [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}}, Load: id,
+		},
+			record.Op{
+				Kind:  record.OpLoadAdd,
+				Owner: owner,
+				Type:  record.TypeAAAA,
+				TTL:   300,
+				Data:  [][]byte{append(make([]byte, 13), byte(i>>16), byte(i>>8), byte(i))},
+				Load:  id,
+			})
 		if len(ops) >= 1000 {
 			apply(ops)
 			ops = ops[:0]
@@ -151,11 +161,13 @@ func BenchmarkApplyUpdate(b *testing.B) {
 			if size.suffix != "" {
 				other := record.MustName("other.test.")
 				c := addA("www.other.test.", 1)
-				c.Ops = slices.Insert(c.Ops, 0, record.Op{Kind: record.OpZoneCreate, Owner: other, Data: [][]byte{soaOf("other.test.", 1), []byte(other)}})
+				c.Ops = slices.Insert(c.Ops, 0,
+					record.Op{Kind: record.OpZoneCreate, Owner: other, Data: [][]byte{soaOf("other.test.", 1), []byte(other)}})
 				if size.suffix == "/claims" {
 					c.SetWriter(record.Writer{ID: "git"})
 				}
-				if res := s.Apply([]Entry{{Index: s.Applied() + 1, Level: record.OwnerLevel, Changes: [][]byte{encode(b, c)}}})[0][0]; res.Status != record.OK {
+				res := s.Apply([]Entry{{Index: s.Applied() + 1, Level: record.OwnerLevel, Changes: [][]byte{encode(b, c)}}})[0][0]
+				if res.Status != record.OK {
 					b.Fatalf("%+v", res)
 				}
 			}
@@ -165,7 +177,10 @@ func BenchmarkApplyUpdate(b *testing.B) {
 				e := Entry{Index: index, Time: int64(index)}
 				for range size.changes {
 					next++
-					c := record.Change{ID: record.RequestID{byte(next), byte(next >> 8), byte(next >> 16), byte(next >> 24)}, By: "update from 127.0.0.1"}
+					c := record.Change{
+						ID: record.RequestID{byte(next), byte(next >> 8), byte(next >> 16), byte(next >> 24)},
+						By: "update from 127.0.0.1",
+					}
 					for k := range size.ops {
 						op := addA(fmt.Sprintf("u%d-%d.example.org.", next, k), next).Ops[0]
 						op.Flags = record.OpUpdate

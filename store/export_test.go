@@ -83,7 +83,8 @@ func CheckKept(v *View) error {
 			}
 			sum.Count++
 			sum.Bytes += k.Bytes
-			if _, ok := readerOf(v).Get(codec.AppendAgeKey(nil, k.Index, k.ID)); !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, k.Apex.Key(), k.ID)) {
+			_, ok := readerOf(v).Get(codec.AppendAgeKey(nil, k.Index, k.ID))
+			if !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, k.Apex.Key(), k.ID)) {
 				return fmt.Errorf("content %d is retained under the wrong key", k.ID)
 			}
 		}
@@ -123,7 +124,8 @@ func CheckKept(v *View) error {
 		default:
 			h := found[id]
 			found[id] = journal.Head{Count: h.Count + 1, Bytes: h.Bytes + uint64(len(val))}
-			if order, ok := readerOf(v).Get(append([]byte{layout.Order}, key[layout.IDLen:]...)); !ok || binary.BigEndian.Uint32(order) != id {
+			order, ok := readerOf(v).Get(append([]byte{layout.Order}, key[layout.IDLen:]...))
+			if !ok || binary.BigEndian.Uint32(order) != id {
 				return fmt.Errorf("the diff of content %d has %x in the global order", id, order)
 			}
 		}

@@ -41,7 +41,11 @@ type generatedName struct {
 }
 
 func newMadeModel(t *rapid.T) *addressModel {
-	m := &addressModel{level: rapid.SampledFrom([]uint16{5, 6}).Draw(t, "level"), made: map[string]generatedName{}, seen: map[record.Subject][]*record.Observation{}}
+	m := &addressModel{
+		level: rapid.SampledFrom([]uint16{5, 6}).Draw(t, "level"),
+		made:  map[string]generatedName{},
+		seen:  map[record.Subject][]*record.Observation{},
+	}
 	for _, s := range subjects {
 		m.seen[s] = []*record.Observation{nil}
 	}
@@ -64,12 +68,17 @@ func (m *retainedModel) level() uint16 {
 // pools are the POOL records of the model, and aliases the targets of its ALIAS records.
 var (
 	pools = []string{
-		"192.0.2.1 192.0.2.2 check=tcp:443", "192.0.2.1 2001:db8::1 else 192.0.2.3 check=tcp:443",
-		"192.0.2.1 else 192.0.2.2 else nothing check=tcp:443", "192.0.2.1 192.0.2.3",
-		"192.0.2.1*9 192.0.2.2*1 2001:db8::1*1 2001:db8::2*3 check=tcp:443", "192.0.2.1*0 192.0.2.2*2 192.0.2.3*2 else 192.0.2.4 else nothing check=tcp:443",
+		"192.0.2.1 192.0.2.2 check=tcp:443",
+		"192.0.2.1 2001:db8::1 else 192.0.2.3 check=tcp:443",
+		"192.0.2.1 else 192.0.2.2 else nothing check=tcp:443",
+		"192.0.2.1 192.0.2.3",
+		"192.0.2.1*9 192.0.2.2*1 2001:db8::1*1 2001:db8::2*3 check=tcp:443",
+		"192.0.2.1*0 192.0.2.2*2 192.0.2.3*2 else 192.0.2.4 else nothing check=tcp:443",
 	}
 	aliases  = []string{"lb.test.", "cdn.test."}
-	subjects = []record.Subject{"192.0.2.1 tcp:443", "192.0.2.2 tcp:443", "2001:db8::1 tcp:443", "192.0.2.1", "192.0.2.3", "lb.test.", "cdn.test."}
+	subjects = []record.Subject{
+		"192.0.2.1 tcp:443", "192.0.2.2 tcp:443", "2001:db8::1 tcp:443", "192.0.2.1", "192.0.2.3", "lb.test.", "cdn.test.",
+	}
 )
 
 // drawAddressSource returns the type and rdata of a POOL or an ALIAS.
@@ -88,7 +97,9 @@ func (m *addressModel) draw(t *rapid.T, apex record.Name, n int) []record.Op {
 	}
 	kind, data := drawAddressSource(t)
 	op := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: owner, Type: kind, TTL: uint32(60 + n%2), Data: [][]byte{data}}
-	switch rapid.SampledFrom([]string{"set", "set", "add", "remove", "remove one", "a", "remade", "remade", "observe", "observe", "observe"}).Draw(t, "maker") {
+	switch rapid.SampledFrom([]string{
+		"set", "set", "add", "remove", "remove one", "a", "remade", "remade", "observe", "observe", "observe",
+	}).Draw(t, "maker") {
 	case "add":
 		op.Kind = record.OpAdd
 	case "remove":
@@ -186,15 +197,19 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 			now[owner] = n
 		}
 		for owner, n := range now {
-			if n.shares = sharesAt(v, id, name(owner)); n.maker == "" {
+			n.shares = sharesAt(v, id, name(owner))
+			if n.maker == "" {
 				if n.shares != "" && m.level > 5 { // below that, a zone keeps them if it is deleted in the change that sets its POOL
 					t.Fatalf("%s in content %d has no POOL, and the shares %q", owner, id, n.shares)
 				}
 				continue
 			}
 			key := fmt.Sprint(id, " ", owner)
-			if next[key] = n; m.made[key] != n && !m.follows(n) {
-				t.Fatalf("%s in content %d has %q, the addresses %q and the shares %q, which follow from no observation; before, it had %+v", owner, id, n.maker, n.addresses, n.shares, m.made[key])
+			next[key] = n
+			if m.made[key] != n && !m.follows(n) {
+				t.Fatalf("%s in content %d has %q, the addresses %q and the shares %q, which follow from no observation; "+
+					"before, it had %+v",
+					owner, id, n.maker, n.addresses, n.shares, m.made[key])
 			}
 			m.unserved(t, v, id, name(owner))
 		}
@@ -284,7 +299,8 @@ func (m *addressModel) states() iter.Seq[map[record.Subject]record.State] {
 				return yield(states)
 			}
 			for _, o := range m.seen[subjects[i]] {
-				if states[subjects[i]] = 0; o != nil {
+				states[subjects[i]] = 0
+				if o != nil {
 					states[subjects[i]] = o.State
 				}
 				if !choose(i + 1) {
@@ -357,7 +373,8 @@ func expected(pool string, states map[record.Subject]record.State, level uint16)
 			heaviest, most := "", 0
 			for _, word := range words {
 				a, weight := weigh(word)
-				if weight = max(weight, 1); weight > most {
+				weight = max(weight, 1)
+				if weight > most {
 					heaviest, most = a, weight
 				}
 				if len(words) > 1 {

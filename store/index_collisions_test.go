@@ -124,7 +124,13 @@ func TestLargeContentBesideAFullBucket(t *testing.T) {
 		}
 		ops = append(ops, largestOps(record.Op{Kind: record.OpLoadAdd, Load: load}, owner)...)
 		for i := range names {
-			ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: record.MustName(fmt.Sprintf("n%d.org.", i)), Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}, Load: load})
+			ops = append(ops, record.Op{
+				Kind:  record.OpLoadAdd,
+				Owner: record.MustName(fmt.Sprintf("n%d.org.", i)),
+				Type:  record.TypeA,
+				Data:  [][]byte{{192, 0, 2, 1}},
+				Load:  load,
+			})
 		}
 		for part := range slices.Chunk(append(ops, record.Op{Kind: record.OpLoadCommit, Load: load}), 1000) {
 			applyOne(t, s, record.Change{Ops: part})

@@ -23,7 +23,8 @@ func drawIndexOp(t *rapid.T) record.Op {
 	op := record.Op{
 		Kind: rapid.SampledFrom([]record.OpKind{
 			record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemoveRRset, record.OpRemoveName, record.OpRemoveName, record.OpReplaceRRset,
-			record.OpZoneCreate, record.OpZoneDelete, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAdd, record.OpLoadCommit, record.OpLoadAbort,
+			record.OpZoneCreate, record.OpZoneDelete, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAdd,
+			record.OpLoadCommit, record.OpLoadAbort,
 		}).Draw(t, "kind"),
 		Owner: record.MustName(strings.TrimRight(owner+zone.String(), ".") + "."),
 		TTL:   60,
@@ -39,7 +40,9 @@ func drawIndexOp(t *rapid.T) record.Op {
 		op.Load, op.Owner, op.TTL = load, zone, 0
 	case record.OpRemoveName:
 	default:
-		op.Type = rapid.SampledFrom([]record.Type{record.TypeA, record.TypeNS, record.TypeDNAME, record.TypeTXT, record.TypeNSEC, record.TypeSOA}).Draw(t, "type")
+		op.Type = rapid.SampledFrom([]record.Type{
+			record.TypeA, record.TypeNS, record.TypeDNAME, record.TypeTXT, record.TypeNSEC, record.TypeSOA,
+		}).Draw(t, "type")
 		switch op.Type {
 		case record.TypeA:
 			op.Data = [][]byte{{192, 0, 2, byte(rapid.IntRange(0, 3).Draw(t, "a"))}}
@@ -99,7 +102,8 @@ func TestIndexFollowsTree(t *testing.T) {
 			"changes": func(t *rapid.T) {
 				bomb := rapid.IntRange(0, 20).Draw(t, "panic at op")
 				s.machine.BeforeOp = func(*record.Op) {
-					if bomb--; bomb == 0 {
+					bomb--
+					if bomb == 0 {
 						panic("boom")
 					}
 				}
@@ -186,7 +190,8 @@ func TestIndexOfManyZones(t *testing.T) {
 			c.Ops[0].Owner = record.MustName(fmt.Sprintf("%d.%d.10.in-addr.arpa.", i%256, i/256))
 			ops = append(ops, c.Ops...)
 		}
-		if res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
+		res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, record.Change{Ops: ops})}}})[0][0]
+		if res.Status != record.OK {
 			t.Fatalf("%+v", res)
 		}
 	}
@@ -228,7 +233,10 @@ func TestIndexRemovesDroppedContent(t *testing.T) {
 	if garbage := IndexGarbage(s.View()); garbage != 0 {
 		t.Errorf("%d entries of garbage are left after two rounds", garbage)
 	}
-	s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("example.org.")}}})}}})
+	s.Apply([]Entry{{
+		Index:   s.Applied() + 1,
+		Changes: [][]byte{encode(t, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("example.org.")}}})},
+	}})
 	const few = 16 // of two zones, with their garbage
 	for i := 0; count() > few; i++ {
 		if i > 4*(buckets/sweepStep+1) {
@@ -246,11 +254,23 @@ func TestIndexLeavesLargeNamesToTree(t *testing.T) {
 	const types = 257 // one more than the index supports
 	s := open(t)
 	ops := []record.Op{
-		{Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."), Type: record.TypeA, Data: [][]byte{{1, 2, 3, 4}}},
-		{Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."), Type: record.TypeTXT, Data: [][]byte{make([]byte, 2<<10)}},
+		{
+			Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."), Type: record.TypeA,
+			Data: [][]byte{{1, 2, 3, 4}},
+		},
+		{
+			Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."),
+			Type: record.TypeTXT, Data: [][]byte{make([]byte, 2<<10)},
+		},
 	}
 	for i := range types {
-		ops = append(ops, record.Op{Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("many.a.test."), Type: record.Type(1000 + i), Data: [][]byte{{1}}})
+		ops = append(ops, record.Op{
+			Kind:  record.OpAdd,
+			Flags: record.OpLenient,
+			Owner: record.MustName("many.a.test."),
+			Type:  record.Type(1000 + i),
+			Data:  [][]byte{{1}},
+		})
 	}
 	s.Apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test.")), encode(t, record.Change{Ops: ops})}}})
 	v := s.View()
@@ -290,7 +310,9 @@ func TestNamesOfLoadAreIndexedAtCommit(t *testing.T) {
 		}
 	}
 	address := func(id record.LoadID, owner string) record.Op {
-		return record.Op{Kind: record.OpLoadAdd, Owner: record.MustName(owner), Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}, Load: id}
+		return record.Op{
+			Kind: record.OpLoadAdd, Owner: record.MustName(owner), Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}, Load: id,
+		}
 	}
 	end := func(kind record.OpKind, id record.LoadID) record.Change {
 		return record.Change{Ops: []record.Op{{Kind: kind, Load: id}}}

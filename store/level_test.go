@@ -23,7 +23,9 @@ func TestLevelStaysWithTheState(t *testing.T) {
 		}
 		return s
 	}
-	encoded, err := (&record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 1}}}}}).AppendBinary(nil)
+	encoded, err := (&record.Change{
+		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 1}}}},
+	}).AppendBinary(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

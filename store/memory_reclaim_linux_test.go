@@ -64,7 +64,8 @@ func TestLargeStoreUsesHugePages(t *testing.T) {
 	if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, at, hugePage, madvCollapse); errno != 0 {
 		t.Skipf("this kernel provides no huge pages: %v", errno)
 	}
-	if setting, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled"); err != nil || bytes.Contains(setting, []byte("[never]")) {
+	setting, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
+	if err != nil || bytes.Contains(setting, []byte("[never]")) {
 		t.Skip("the operator has disabled huge pages")
 	}
 	first := open(t)

@@ -14,7 +14,10 @@ func TestReclaimDue(t *testing.T) {
 		{"a load has ended", reclaimMinKeys, reclaimMinKeys, 0, true, true},
 		{"no reclaim while changes continue", reclaimMinKeys, reclaimMinKeys, 0, false, false},
 		{"not even after it has doubled", 4 * reclaimMinKeys, 2 * reclaimMinKeys, 2 * reclaimMinKeys, false, false},
-		{"a large store is not reclaimed before it has doubled", 4 * reclaimMinKeysInLoad, reclaimMinKeysInLoad, 2*reclaimMinKeysInLoad + 1, false, false},
+		{
+			"a large store is not reclaimed before it has doubled", 4 * reclaimMinKeysInLoad, reclaimMinKeysInLoad,
+			2*reclaimMinKeysInLoad + 1, false, false,
+		},
 		{"but afterwards", 4 * reclaimMinKeysInLoad, 2 * reclaimMinKeysInLoad, 2 * reclaimMinKeysInLoad, false, true},
 		{"small writes add up to the required part", 4 * reclaimMinKeysInLoad, reclaimMinKeysInLoad, 4 * reclaimMinKeysInLoad, true, true},
 		{"a smaller part is not sufficient", 4 * reclaimMinKeysInLoad, reclaimMinKeysInLoad - 1, 4 * reclaimMinKeysInLoad, true, false},

@@ -38,8 +38,14 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 		v := s.View()
 		z, _ := v.FindZone(apex)
 		v.Close()
-		signing := record.Change{By: record.SignedBy, Ops: ops, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}}}
-		for _, res := range s.Apply([]Entry{{Index: index, Level: 4, Changes: [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}}})[0] {
+		signing := record.Change{
+			By:  record.SignedBy,
+			Ops: ops,
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}},
+		}
+		for _, res := range s.Apply([]Entry{
+			{Index: index, Level: 4, Changes: [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}},
+		})[0] {
 			if res.Status != record.OK {
 				tb.Fatalf("%+v", res)
 			}
@@ -52,7 +58,9 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 	for key := apex.Key(); key != nil; {
 		owner, _ := record.NameFromKey(key)
 		for _, ts := range content.Node(key, nil) {
-			ops = append(ops, record.Op{Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: ts.Type, Data: [][]byte{sig(ts.Type, owner)}})
+			ops = append(ops, record.Op{
+				Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: ts.Type, Data: [][]byte{sig(ts.Type, owner)},
+			})
 		}
 		next := content.After(0, key, nil)
 		to := apex
@@ -60,9 +68,16 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 			to, _ = record.NameFromKey(next)
 		}
 		ops = append(ops,
-			record.Op{Kind: record.OpReplaceRRset, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: record.TypeNSEC, TTL: 300, Data: [][]byte{append([]byte(to), 0, 6, 0x40, 0, 0, 0, 0, 3)}},
-			record.Op{Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: record.TypeNSEC, Data: [][]byte{sig(record.TypeNSEC, owner)}})
-		if key = next; len(ops) >= 384 || key == nil {
+			record.Op{
+				Kind: record.OpReplaceRRset, Flags: record.OpSigner, Zone: apex, Owner: owner,
+				Type: record.TypeNSEC, TTL: 300, Data: [][]byte{append([]byte(to), 0, 6, 0x40, 0, 0, 0, 0, 3)},
+			},
+			record.Op{
+				Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: record.TypeNSEC,
+				Data: [][]byte{sig(record.TypeNSEC, owner)},
+			})
+		key = next
+		if len(ops) >= 384 || key == nil {
 			first := on
 			if z.ID != 0 {
 				z.ID = 0
@@ -127,7 +142,14 @@ func plainZone(tb testing.TB, s *Store, hosts int) {
 		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns.bench.test."))}, Load: id},
 	}
 	for i := range hosts {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: record.MustName(benchHost(i) + ".bench.test."), Type: record.TypeA, TTL: 3600, Data: [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}}, Load: id})
+		ops = append(ops, record.Op{
+			Kind:  record.OpLoadAdd,
+			Owner: record.MustName(benchHost(i) + ".bench.test."),
+			Type:  record.TypeA,
+			TTL:   3600,
+			Data:  [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}},
+			Load:  id,
+		})
 		if len(ops) < 1000 && i < hosts-1 {
 			continue
 		}

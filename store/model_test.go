@@ -188,7 +188,10 @@ func drawOp(t *rapid.T) record.Op {
 	owner := rapid.SampledFrom([]string{"", "x.", "y.", "X.", "deep.x.", "w.deep.x."}).Draw(t, "owner") +
 		rapid.SampledFrom([]string{"a.test.", "b.test."}).Draw(t, "zone")
 	op := record.Op{
-		Kind:  rapid.SampledFrom([]record.OpKind{record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset}).Draw(t, "kind"),
+		Kind: rapid.SampledFrom([]record.OpKind{
+			record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset,
+			record.OpRemoveName, record.OpReplaceRRset,
+		}).Draw(t, "kind"),
 		Owner: name(owner),
 		Type:  rapid.SampledFrom([]record.Type{record.TypeA, record.TypeTXT, record.TypeNS}).Draw(t, "type"),
 		TTL:   rapid.SampledFrom([]uint32{60, 60, 300}).Draw(t, "ttl"),
@@ -281,7 +284,9 @@ func TestStoreAgainstModel(t *testing.T) {
 		for _, zone := range []string{"a.test.", "b.test."} {
 			soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
 			soa = append(soa, 0, 0, 0, 10, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
-			res := push(record.Change{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: [][]byte{soa, []byte(name("ns0.test."))}}}})
+			res := push(record.Change{
+				Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: [][]byte{soa, []byte(name("ns0.test."))}}},
+			})
 			if res[0][0].Status != record.OK {
 				t.Fatal(res)
 			}

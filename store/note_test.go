@@ -50,16 +50,29 @@ func TestNotesOfRRsets(t *testing.T) {
 		return op
 	}
 	said := []record.Comment{{Account: "ann", Text: "x", Time: 5}}
-	const both, comment = `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `, `www.example.org. A "x" by "ann" at 5; `
+	const both, comment = `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
+		`www.example.org. A "x" by "ann" at 5; `
 	for _, tt := range []struct {
 		rule string
 		op   record.Op
 		want string
 	}{
-		{"new comments keep disabled records", noteOp(t, "www.example.org.", []record.Comment{{Text: "y", Time: 6}}), `www.example.org. A "y" by "" at 6 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `},
-		{"a comment without a time gets that of the entry", noteOp(t, "www.example.org.", []record.Comment{{Text: "y"}}), `www.example.org. A "y" by "" at 3 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `},
-		{"an empty list removes the comments", noteOp(t, "www.example.org.", []record.Comment{}), `www.example.org. A ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `},
-		{"further records are disabled", noteOp(t, "www.example.org.", nil, 8, 9), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8] ttl 60 [192 0 2 9]; `},
+		{
+			"new comments keep disabled records", noteOp(t, "www.example.org.", []record.Comment{{Text: "y", Time: 6}}),
+			`www.example.org. A "y" by "" at 6 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
+		},
+		{
+			"a comment without a time gets that of the entry", noteOp(t, "www.example.org.", []record.Comment{{Text: "y"}}),
+			`www.example.org. A "y" by "" at 3 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
+		},
+		{
+			"an empty list removes the comments", noteOp(t, "www.example.org.", []record.Comment{}),
+			`www.example.org. A ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
+		},
+		{
+			"further records are disabled", noteOp(t, "www.example.org.", nil, 8, 9),
+			`www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8] ttl 60 [192 0 2 9]; `,
+		},
 		{"replaced by a client without support for notes", op(record.OpReplaceRRset, 0, 7), both},
 		{"replaced", op(record.OpReplaceRRset, record.OpNoted, 3), comment},
 		{"replaced by nothing", op(record.OpReplaceRRset, record.OpNoted), comment},
@@ -151,13 +164,26 @@ func TestNotesAreBounded(t *testing.T) {
 		op         record.Op
 	}{
 		{"together too large", "at most 16384 are kept", noteOp(t, "www.example.org.", nil, many...)},
-		{"invalid comments", "more comments", record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}}},
-		{"invalid records", "octets", record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{}, {1}}}},
-		{"a meta-type", "type of data", record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeANY, Data: [][]byte{{}}}},
+		{
+			"invalid comments", "more comments",
+			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}},
+		},
+		{
+			"invalid records", "octets",
+			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{}, {1}}},
+		},
+		{
+			"a meta-type", "type of data",
+			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeANY, Data: [][]byte{{}}},
+		},
 		{"no zone", "no zone", record.Op{Kind: record.OpNote, Owner: name("www.example.net."), Type: record.TypeA, Data: [][]byte{{}}}},
-		{"the setting with their id", "cannot be set", record.Op{Kind: record.OpZoneSetting, Owner: name("example.org."), Type: record.ZoneNotes, Data: [][]byte{{0, 0, 0, 1}}}},
+		{
+			"the setting with their id", "cannot be set",
+			record.Op{Kind: record.OpZoneSetting, Owner: name("example.org."), Type: record.ZoneNotes, Data: [][]byte{{0, 0, 0, 1}}},
+		},
 	} {
-		if res := s.Apply(record.Change{Ops: []record.Op{tt.op}})[0]; res.Status != record.Refused || !strings.Contains(res.Reason, tt.want) {
+		res := s.Apply(record.Change{Ops: []record.Op{tt.op}})[0]
+		if res.Status != record.Refused || !strings.Contains(res.Reason, tt.want) {
 			t.Errorf("%s: %v %s, want %s", tt.rule, res.Status, res.Reason, tt.want)
 		}
 	}

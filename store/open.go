@@ -15,7 +15,8 @@ import (
 // Load is called. It returns ErrLocked if another process has the file open for a second, and
 // ErrDamaged if the file is damaged.
 func Open(path string, o Options) (*Store, error) {
-	f, err := file.Open(path, file.Options{Disk: o.Disk, NoSync: o.NoSync, LowMemory: o.LowMemory, Check: codec.Check, InUse: codec.ContentInUse})
+	f, err := file.Open(path,
+		file.Options{Disk: o.Disk, NoSync: o.NoSync, LowMemory: o.LowMemory, Check: codec.Check, InUse: codec.ContentInUse})
 	if err != nil {
 		return nil, err
 	}

@@ -117,7 +117,9 @@ func TestPreviewAgainstApply(t *testing.T) {
 				v := m.calm.s.View()
 				z, _ := v.FindZone(name("a.test."))
 				v.Close()
-				m.last.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))}}
+				m.last.Pre = []record.Precondition{
+					{Kind: record.PreSerialIs, Owner: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))},
+				}
 			}
 			m.once(t, m.last)
 		}
@@ -166,7 +168,9 @@ func TestPreviewBesideApply(t *testing.T) {
 				}
 				v := s.View()
 				owner := name(fmt.Sprintf("t%d-%d.a.test.", i, n%50))
-				would, err := v.PreviewChange(record.Change{Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}}}, 1)
+				would, err := v.PreviewChange(record.Change{
+					Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}},
+				}, 1)
 				if err != nil || would.Result.Status != record.OK || len(would.Zones) != 1 || len(would.Zones[0].Added) != 2 {
 					t.Errorf("%+v, %v", would, err)
 				}
@@ -175,7 +179,13 @@ func TestPreviewBesideApply(t *testing.T) {
 		})
 	}
 	for i := range 500 {
-		s.Must(record.Op{Kind: record.OpAdd, Owner: name(fmt.Sprintf("n%d.a.test.", i%100)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, byte(i)}}})
+		s.Must(record.Op{
+			Kind:  record.OpAdd,
+			Owner: name(fmt.Sprintf("n%d.a.test.", i%100)),
+			Type:  record.TypeA,
+			TTL:   60,
+			Data:  [][]byte{{192, 0, 2, byte(i)}},
+		})
 	}
 	stop()
 	v := s.View()

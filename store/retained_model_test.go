@@ -63,7 +63,12 @@ func (m *retainedModel) pushEncoded(changes ...[]byte) []record.Result {
 func (m *retainedModel) content(zone string, n int) (sets []record.RRset) {
 	for i := range 6 {
 		if n>>i&1 != 0 {
-			sets = append(sets, record.RRset{Owner: name(fmt.Sprintf("h%d.%s", i, zone)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, byte(n)}}})
+			sets = append(sets, record.RRset{
+				Owner: name(fmt.Sprintf("h%d.%s", i, zone)),
+				Type:  record.TypeA,
+				TTL:   60,
+				Data:  [][]byte{{192, 0, 2, byte(n)}},
+			})
 		}
 	}
 	return sets
@@ -92,11 +97,16 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 	if m.makers != nil && rapid.Bool().Draw(t, "about makers") {
 		return m.makers.draw(t, apex, n)
 	}
-	switch rapid.SampledFrom([]string{"add", "add", "remove", "create", "delete", "delete", "load", "load", "undelete", "undelete", "return", "journal", "note", "note", "denote"}).Draw(t, "what") {
+	switch rapid.SampledFrom([]string{
+		"add", "add", "remove", "create", "delete", "delete", "load", "load", "undelete", "undelete", "return",
+		"journal", "note", "note", "denote",
+	}).Draw(t, "what") {
 	case "add":
 		var ops []record.Op
 		for _, set := range m.content(zone, n|1) {
-			ops = append(ops, record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+			ops = append(ops, record.Op{
+				Kind: record.OpReplaceRRset, Zone: apex, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data,
+			})
 		}
 		return ops
 	case "remove":
@@ -123,7 +133,8 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 		}
 		return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})
 	case "note":
-		op, _ := record.NoteOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)), record.TypeA, 60, []record.Comment{{Text: fmt.Sprint(n)}}, [][]byte{{192, 0, 2, byte(n)}})
+		op, _ := record.NoteOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)), record.TypeA, 60,
+			[]record.Comment{{Text: fmt.Sprint(n)}}, [][]byte{{192, 0, 2, byte(n)}})
 		return []record.Op{op}
 	case "denote":
 		return []record.Op{{Kind: record.OpNote, Owner: apex}}
@@ -142,7 +153,14 @@ func (m *retainedModel) drawEach(t *rapid.T) record.Change {
 	c := record.Change{Each: true}
 	for range rapid.IntRange(1, 40).Draw(t, "ops") {
 		zone, n := rapid.SampledFrom([]string{"a.test.", "b.test."}).Draw(t, "zone"), rapid.IntRange(0, 63).Draw(t, "content")
-		op := record.Op{Kind: rapid.SampledFrom([]record.OpKind{record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset}).Draw(t, "kind"), Owner: name(fmt.Sprintf("h%d.%s", n%6, zone)), Type: record.TypeA, TTL: 60}
+		op := record.Op{
+			Kind: rapid.SampledFrom([]record.OpKind{
+				record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset,
+			}).Draw(t, "kind"),
+			Owner: name(fmt.Sprintf("h%d.%s", n%6, zone)),
+			Type:  record.TypeA,
+			TTL:   60,
+		}
 		switch n {
 		case 0:
 			op.Owner, op.Type = name(zone), record.TypeNS // possibly the last name server
@@ -223,7 +241,14 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 	}
 	defer os.RemoveAll(dir)
 	large := rapid.Bool().Draw(t, "every content is large")
-	m := &retainedModel{t: t, signed: signed, makers: makers, rough: openRough(t, filepath.Join(dir, "rough"), large), calm: openMachine(t, filepath.Join(dir, "calm")), was: map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}}}
+	m := &retainedModel{
+		t:      t,
+		signed: signed,
+		makers: makers,
+		rough:  openRough(t, filepath.Join(dir, "rough"), large),
+		calm:   openMachine(t, filepath.Join(dir, "calm")),
+		was:    map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}},
+	}
 	defer func() { m.rough.s.Close(); m.calm.s.Close() }()
 	m.push([]record.Op{{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)}})
 	t.Repeat(map[string]func(*rapid.T){
@@ -235,7 +260,8 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 				if len(ops) > 0 && next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting {
 					continue // the change that turns signing on or off has no other effects on the zone, and is committed alone
 				}
-				if ops = append(ops, next...); next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting {
+				ops = append(ops, next...)
+				if next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting {
 					break
 				}
 			}

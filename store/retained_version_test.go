@@ -39,7 +39,8 @@ func TestUndelete(t *testing.T) {
 	s.LoadText(exampleZone)
 	s.Must(newZone(t, record.OpZoneCreate, "cat.test.", 1))
 	s.Must(zoneSet("cat.test.", record.ZoneCatalog, record.CatalogProducer))
-	s.Must(zoneSet(apex, record.ZoneNotify, "someone"), zoneSet(apex, record.ZoneSerialPolicy, "increment"), member(apex, "cat.test.", "blue"))
+	s.Must(zoneSet(apex, record.ZoneNotify, "someone"), zoneSet(apex, record.ZoneSerialPolicy, "increment"),
+		member(apex, "cat.test.", "blue"))
 	s.Must(storetest.Add(t, "more.example.org. 60 A 192.0.2.7")...)
 	state := func() (dump, cat string, serial uint32) {
 		v := s.View()
@@ -59,7 +60,8 @@ func TestUndelete(t *testing.T) {
 		t.Error("a deleted zone was found")
 	}
 	kept := slices.Collect(v.Kept())
-	if len(kept) != 1 || !kept[0].Deleted || kept[0].By != "bob" || kept[0].Serial != serial || kept[0].Records < 5 || string(kept[0].Setting(record.ZoneNotify)) != "someone" {
+	if len(kept) != 1 || !kept[0].Deleted || kept[0].By != "bob" || kept[0].Serial != serial ||
+		kept[0].Records < 5 || string(kept[0].Setting(record.ZoneNotify)) != "someone" {
 		t.Errorf("kept is %+v", kept)
 	}
 	if _, in, _ := state(); strings.Contains(in, "blue") {

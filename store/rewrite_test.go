@@ -86,7 +86,8 @@ func TestRewrittenFileEqualsFolds(t *testing.T) {
 		}
 		want, wantMeta := held(t, a)
 		got, meta := held(t, b)
-		if !maps.Equal(got, want) || fmt.Sprint(meta) != fmt.Sprint(wantMeta) || fmt.Sprint(a.Durable()) != fmt.Sprint(b.Durable()) || b.Dirty() != 0 {
+		if !maps.Equal(got, want) || fmt.Sprint(meta) != fmt.Sprint(wantMeta) ||
+			fmt.Sprint(a.Durable()) != fmt.Sprint(b.Durable()) || b.Dirty() != 0 {
 			t.Fatalf("round %d: %d keys and %+v, want %d and %+v", index, len(got), meta, len(want), wantMeta)
 		}
 	}

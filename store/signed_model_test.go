@@ -44,7 +44,8 @@ func (m *retainedModel) applySigned(e *store.Entry) []record.Result {
 	if len(more) > 0 && m.ids%5 == 0 {
 		i := m.ids % len(more)
 		bad = &p.Zones[i]
-		if more[i].Pre[0].Serial++; m.ids%2 == 0 {
+		more[i].Pre[0].Serial++
+		if m.ids%2 == 0 {
 			more = append(more[:i], more[i+1:]...)
 		}
 	}

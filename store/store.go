@@ -98,7 +98,9 @@ type Store struct {
 	background sync.WaitGroup // goroutines that Close waits for
 	stopping   atomic.Bool    // tells them to stop
 
-	writtenSinceReclaim, keysAtReclaim int        // number of keys written since memory was last reclaimed, and total number of keys then; guarded by fileMu
+	// Number of keys written since memory was last reclaimed, and total number of keys then;
+	// guarded by fileMu.
+	writtenSinceReclaim, keysAtReclaim int
 	reclaimMu                          sync.Mutex // held while memory is reclaimed
 }
 

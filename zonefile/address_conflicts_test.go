@@ -14,8 +14,14 @@ import (
 func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n@ 60 SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n"
 	for _, tt := range []struct{ rule, text, want string }{
-		{"an AAAA next to an ALIAS", "@ ALIAS lb.example.\n@ AAAA 2001:db8::1\n", ":6:1: the ALIAS of z.test. in line 5 generates all A and AAAA records of its name, so this AAAA would be lost"},
-		{"an address before a POOL, with another record between them", "www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.1\n", ":5:1: the POOL of WWW.z.test. in line 7"},
+		{
+			"an AAAA next to an ALIAS", "@ ALIAS lb.example.\n@ AAAA 2001:db8::1\n",
+			":6:1: the ALIAS of z.test. in line 5 generates all A and AAAA records of its name, so this AAAA would be lost",
+		},
+		{
+			"an address before a POOL, with another record between them",
+			"www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.1\n", ":5:1: the POOL of WWW.z.test. in line 7",
+		},
 		{"other types", "@ ALIAS lb.example.\n@ TXT x\n", ""},
 		{"generated addresses", "www A 192.0.2.1\n;$ www POOL 192.0.2.1 192.0.2.2\n", ""},
 		{"another name", "www A 192.0.2.1\n@ ALIAS www\n", ""},
@@ -26,7 +32,8 @@ func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 		}
 		for _, lenient := range []bool{false, true} {
 			warned := ""
-			_, err := zonefile.ReadFile(path, zonefile.Options{Lenient: lenient, Warn: func(w zonefile.Warning) { warned += w.String() }}, nil)
+			_, err := zonefile.ReadFile(path,
+				zonefile.Options{Lenient: lenient, Warn: func(w zonefile.Warning) { warned += w.String() }}, nil)
 			if lenient {
 				if err != nil || !strings.Contains(warned, tt.want) {
 					t.Errorf("%s, lenient: got %v and the warning %q, want %q", tt.rule, err, warned, tt.want)

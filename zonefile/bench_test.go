@@ -14,9 +14,11 @@ import (
 // hostingZone returns a zone with the five record types that are typical for web hosting.
 func hostingZone(records int) []byte {
 	var b bytes.Buffer
-	b.WriteString("$ORIGIN example.org.\n$TTL 1h\n@ IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n@ NS ns1\n@ NS ns2\nns1 A 192.0.2.1\nns2 A 192.0.2.2\n")
+	b.WriteString("$ORIGIN example.org.\n$TTL 1h\n@ IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n@ NS ns1\n@ NS ns2\n" +
+		"ns1 A 192.0.2.1\nns2 A 192.0.2.2\n")
 	for i := 0; i < records-5; i += 5 {
-		fmt.Fprintf(&b, "host%d 3600 IN A 10.%d.%d.%d\n\tAAAA 2001:db8::%x\n\tMX 10 mail%d\n\tTXT \"v=spf1 ip4:10.0.0.0/8 -all\"\nwww.host%d CNAME host%d\n",
+		fmt.Fprintf(&b, "host%d 3600 IN A 10.%d.%d.%d\n\tAAAA 2001:db8::%x\n\tMX 10 mail%d\n"+
+			"\tTXT \"v=spf1 ip4:10.0.0.0/8 -all\"\nwww.host%d CNAME host%d\n",
 			i, i>>16&255, i>>8&255, i&255, i&0xffff, i%100, i, i)
 	}
 	return b.Bytes()
@@ -24,7 +26,9 @@ func hostingZone(records int) []byte {
 
 func BenchmarkRead(b *testing.B) {
 	signed := "$ORIGIN example.org.\n@ 3600 IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n" + strings.Repeat(
-		"host 3600 IN RRSIG A 8 3 3600 20300101000000 20260101000000 12345 example.org. bmV2ZXIgdmVyaWZpZWQgYnV0IGxvbmcgZW5vdWdoIHRvIGJlIGEgc2lnbmF0dXJl\nhost NSEC www A RRSIG NSEC\n", 5000)
+		"host 3600 IN RRSIG A 8 3 3600 20300101000000 20260101000000 12345 example.org. "+
+			"bmV2ZXIgdmVyaWZpZWQgYnV0IGxvbmcgZW5vdWdoIHRvIGJlIGEgc2lnbmF0dXJl\nhost NSEC www A RRSIG NSEC\n",
+		5000)
 	var old strings.Builder
 	old.WriteString("# legacy format\nexample.org SOA [\"ns1.example.org\", \"h.example.org\"]\nexample.org NS ns1.example.org\n")
 	for i := range 100000 {
@@ -62,7 +66,8 @@ func BenchmarkReadMemory(b *testing.B) {
 	limit, n := uint64(0), 0
 	for b.Loop() {
 		if _, err := Read(bytes.NewReader(text), Options{}, func(RR) error {
-			if n++; n%100000 == 0 {
+			n++
+			if n%100000 == 0 {
 				runtime.GC()
 				runtime.ReadMemStats(&now)
 				limit = max(limit, now.HeapAlloc)

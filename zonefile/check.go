@@ -19,7 +19,8 @@ const MaxRecordsPerType = 100
 
 // TooManyRecords returns the warning for an RRset with more than MaxRecordsPerType records.
 func TooManyRecords(owner record.Name, t record.Type) string {
-	return fmt.Sprintf("%s has more than %d %s records; BIND rejects the zone unless its max-records-per-type is raised", owner, MaxRecordsPerType, TypeString(t))
+	return fmt.Sprintf("%s has more than %d %s records; BIND rejects the zone unless its max-records-per-type is raised",
+		owner, MaxRecordsPerType, TypeString(t))
 }
 
 // Finding is an error or warning reported by Check.
@@ -122,7 +123,8 @@ func (n *node) first(t record.Type) *RR {
 }
 
 func (n *node) hasAddress() bool {
-	return n.first(record.TypeA) != nil || n.first(record.TypeAAAA) != nil || n.first(record.TypePool) != nil || n.first(record.TypeAlias) != nil
+	return n.first(record.TypeA) != nil || n.first(record.TypeAAAA) != nil || n.first(record.TypePool) != nil ||
+		n.first(record.TypeAlias) != nil
 }
 
 func (c *checker) addFinding(f Finding) {
@@ -189,7 +191,9 @@ func (c *checker) checkSOA(n *node, soa *RR) {
 		c.reportf(true, soa, "the zone %s has no NS record at its apex", soa.Owner)
 	}
 	if v, ok := record.ParseSOA(soa.Data); ok && v.Expire < v.Refresh+v.Retry {
-		c.reportf(false, soa, "the SOA expire time (%d s) is less than refresh plus retry (%d s); the zone would expire too early on secondaries (RFC 1912 section 2.2)", v.Expire, v.Refresh+v.Retry)
+		c.reportf(false, soa, "the SOA expire time (%d s) is less than refresh plus retry (%d s); "+
+			"the zone would expire too early on secondaries (RFC 1912 section 2.2)",
+			v.Expire, v.Refresh+v.Retry)
 	}
 }
 
@@ -211,7 +215,9 @@ func (c *checker) checkRRsets(n *node) {
 			firsts[s] = rr
 		} else if f.TTL != rr.TTL && !reported[s] {
 			reported[s] = true
-			c.reportf(false, rr, "the %s records of %s have different TTLs, %d here and %d in line %d; an RRset must have a single TTL (RFC 2181 section 5.2)", TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, f.Line)
+			c.reportf(false, rr, "the %s records of %s have different TTLs, %d here and %d in line %d; "+
+				"an RRset must have a single TTL (RFC 2181 section 5.2)",
+				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, f.Line)
 		}
 		if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
 			c.reportf(false, rr, "%v", f)
@@ -219,7 +225,8 @@ func (c *checker) checkRRsets(n *node) {
 		if mistake := c.mistake(n, rr); mistake != "" {
 			c.reportf(false, rr, "%s", mistake)
 		}
-		if counts[s]++; counts[s] == MaxRecordsPerType+1 {
+		counts[s]++
+		if counts[s] == MaxRecordsPerType+1 {
 			c.reportf(false, rr, "%s", TooManyRecords(rr.Owner, rr.Type))
 		}
 		key := string(append([]byte{byte(rr.Type >> 8), byte(rr.Type)}, record.Canonical(rr.Type, rr.Data)...))
@@ -247,7 +254,8 @@ func (c *checker) checkCNAME(n *node) {
 		first := n.first(t)
 		for i := range n.rrs {
 			if rr := &n.rrs[i]; rr.Type == t && !record.EqualRData(t, rr.Data, first.Data) {
-				c.reportf(!c.lenient, rr, "%s already has a %s in line %d; only one is allowed (RFC 2181 section 10.1)", rr.Owner, TypeString(t), first.Line)
+				c.reportf(!c.lenient, rr, "%s already has a %s in line %d; only one is allowed (RFC 2181 section 10.1)",
+					rr.Owner, TypeString(t), first.Line)
 			}
 		}
 	}
@@ -259,7 +267,8 @@ func (c *checker) checkCNAME(n *node) {
 		switch rr := &n.rrs[i]; rr.Type {
 		case record.TypeCNAME, record.TypeRRSIG, record.TypeNSEC:
 		default:
-			c.reportf(!c.lenient, rr, "%s has a CNAME in line %d, so it cannot have a record of type %s (RFC 1034 section 3.6.2)", rr.Owner, cname.Line, TypeString(rr.Type))
+			c.reportf(!c.lenient, rr, "%s has a CNAME in line %d, so it cannot have a record of type %s (RFC 1034 section 3.6.2)",
+				rr.Owner, cname.Line, TypeString(rr.Type))
 			return
 		}
 	}
@@ -269,7 +278,8 @@ func (c *checker) checkCNAME(n *node) {
 // the apex. NS records at the apex are ignored.
 func (c *checker) findAncestor(n *node, t record.Type) *RR {
 	for name := n.owner; name != n.apex; {
-		if name = name.Parent(); name == n.apex && t == record.TypeNS {
+		name = name.Parent()
+		if name == n.apex && t == record.TypeNS {
 			return nil
 		}
 		if rr := c.nodes[name].first(t); rr != nil {
@@ -284,7 +294,8 @@ func (c *checker) findAncestor(n *node, t record.Type) *RR {
 func (c *checker) checkOcclusion(n *node) {
 	rr := &n.rrs[0]
 	if dname := c.findAncestor(n, record.TypeDNAME); dname != nil {
-		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s in line %d, so it cannot have records (RFC 6672 section 2.4)", rr.Owner, dname.Owner, dname.Line)
+		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s in line %d, so it cannot have records (RFC 6672 section 2.4)",
+			rr.Owner, dname.Owner, dname.Line)
 		return
 	}
 	atCut := n.owner != n.apex && n.first(record.TypeNS) != nil
@@ -314,7 +325,8 @@ func (c *checker) checkOcclusion(n *node) {
 			}
 		}
 		if cut != nil {
-			c.reportf(false, rr, "the %s of %s is occluded by the zone cut %s in line %d; it is never served", TypeString(rr.Type), rr.Owner, cut.Owner, cut.Line)
+			c.reportf(false, rr, "the %s of %s is occluded by the zone cut %s in line %d; it is never served",
+				TypeString(rr.Type), rr.Owner, cut.Owner, cut.Line)
 			return
 		}
 		if atCut {
@@ -349,7 +361,8 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 		target = c.wildcard(name, n.apex)
 	}
 	if target.first(record.TypeCNAME) != nil {
-		c.reportf(isNS, rr, "the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)", TypeString(rr.Type), rr.Owner, name)
+		c.reportf(isNS, rr, "the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
+			TypeString(rr.Type), rr.Owner, name)
 		return
 	}
 	if target != nil && target.hasAddress() {
@@ -358,7 +371,8 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	needsGlue := n.owner != n.apex && name.In(n.owner)
 	switch cut := c.cutOf(name, n.apex); {
 	case isNS && needsGlue:
-		c.reportMissingAddress(rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone", rr.Owner, name)
+		c.reportMissingAddress(rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
+			rr.Owner, name)
 	case cut != nil:
 		c.reportf(false, rr, "%s is below the zone cut %s in line %d and has no A or AAAA in this zone", name, cut.Owner, cut.Line)
 	case isNS:

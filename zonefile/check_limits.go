@@ -49,10 +49,12 @@ func (c *checker) checkLimits(n *node) {
 		case u.reported:
 		case max(u.records, u.signatures) > record.MaxSetRecords:
 			u.reported = true
-			c.reportf(!c.lenient, rr, "%s has more than %d %s records, which is the limit for an RRset", rr.Owner, record.MaxSetRecords, TypeString(rr.Type))
+			c.reportf(!c.lenient, rr, "%s has more than %d %s records, which is the limit for an RRset",
+				rr.Owner, record.MaxSetRecords, TypeString(rr.Type))
 		case record.MessageBase+u.bytes > record.MaxMessage:
 			u.reported = true
-			c.reportf(!c.lenient, rr, "the %s records of %s do not fit in a DNS message of %d bytes", TypeString(t), rr.Owner, record.MaxMessage)
+			c.reportf(!c.lenient, rr, "the %s records of %s do not fit in a DNS message of %d bytes",
+				TypeString(t), rr.Owner, record.MaxMessage)
 		}
 		sets[t] = u
 	}

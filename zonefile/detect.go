@@ -24,7 +24,8 @@ func Detect(window []byte, origin record.Name) Form {
 	hasHashComment, master, absolute := false, false, false
 	for len(window) > 0 {
 		line, rest, complete := bytes.Cut(window, []byte{'\n'})
-		if window = rest; !complete && truncated {
+		window = rest
+		if !complete && truncated {
 			break
 		}
 		line = bytes.TrimRight(line, "\r")
@@ -86,7 +87,8 @@ func (c formatClues) isUndottedAbsolute(origin record.Name) bool {
 func cluesOf(line []byte) (c formatClues) {
 	words := bytes.Fields(line)
 	if line[0] != ' ' && line[0] != '\t' {
-		if c.owner = words[0]; len(c.owner) == 1 && c.owner[0] == '@' {
+		c.owner = words[0]
+		if len(c.owner) == 1 && c.owner[0] == '@' {
 			return formatClues{master: true}
 		}
 		words = words[1:]

@@ -32,7 +32,8 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 	for set := range sets {
 		if first {
 			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Owner.Equal(apex) {
-				return fmt.Errorf("cannot write the zone %s: it must start with its SOA, not with the %s of %s", apex, TypeString(set.Type), set.Owner)
+				return fmt.Errorf("cannot write the zone %s: it must start with its SOA, not with the %s of %s",
+					apex, TypeString(set.Type), set.Owner)
 			}
 			soa, _ := record.ParseSOA(set.Data[0])
 			buf = fmt.Appendf(buf[:0], "; zone %s, serial %d\n$ORIGIN ", apex, soa.Serial)

@@ -51,7 +51,10 @@ func TestEveryTypeRoundTrips(t *testing.T) {
 			t.Errorf("%s is written %s", TypeString(typ), FormatRR(rr))
 		}
 		generic := RR{Owner: rr.Owner, Type: typ, TTL: 60, Data: rr.Data}
-		for _, line := range []string{FormatRR(rr), "Owner.example. 60 IN " + TypeString(typ) + " " + string(appendGeneric(nil, generic.Data))} {
+		for _, line := range []string{
+			FormatRR(rr),
+			"Owner.example. 60 IN " + TypeString(typ) + " " + string(appendGeneric(nil, generic.Data)),
+		} {
 			if again, err := read(line); err != nil || !sameRR(again, rr) {
 				t.Errorf("%s reads back as %s, %v", line, FormatRR(again), err)
 			}
@@ -96,8 +99,13 @@ func TestFormatRoundTrip(t *testing.T) {
 	types = append(types, 731, 65280)
 	slices.Sort(types)
 	rapid.Check(t, func(t *rapid.T) {
-		rr := RR{Owner: genName(t, "owner"), Type: rapid.SampledFrom(types).Draw(t, "type"), TTL: rapid.Uint32Range(0, record.MaxTTL).Draw(t, "ttl")}
-		switch name := []byte(genName(t, "name")); rr.Type {
+		rr := RR{
+			Owner: genName(t, "owner"),
+			Type:  rapid.SampledFrom(types).Draw(t, "type"),
+			TTL:   rapid.Uint32Range(0, record.MaxTTL).Draw(t, "ttl"),
+		}
+		name := []byte(genName(t, "name"))
+		switch rr.Type {
 		case record.TypeNS, record.TypeCNAME, record.TypePTR, record.TypeDNAME, record.TypeNSEC:
 			rr.Data = name
 		case record.TypeMX, record.TypeSVCB, record.TypeHTTPS, record.TypeKX, 18, 21, 107:
@@ -105,7 +113,8 @@ func TestFormatRoundTrip(t *testing.T) {
 		case record.TypeSRV:
 			rr.Data = append(rapid.SliceOfN(rapid.Byte(), 6, 6).Draw(t, "numbers"), name...)
 		case record.TypeRRSIG:
-			rr.Data = append(append(rapid.SliceOfN(rapid.Byte(), 18, 18).Draw(t, "numbers"), name...), rapid.SliceOf(rapid.Byte()).Draw(t, "signature")...)
+			rr.Data = append(append(rapid.SliceOfN(rapid.Byte(), 18, 18).Draw(t, "numbers"), name...),
+				rapid.SliceOf(rapid.Byte()).Draw(t, "signature")...)
 		case record.TypeA:
 			rr.Data = rapid.SliceOfN(rapid.Byte(), 4, 4).Draw(t, "address")
 		case record.TypeAAAA:

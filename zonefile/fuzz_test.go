@@ -22,7 +22,8 @@ func FuzzParseRR(f *testing.F) {
 	for _, s := range []string{
 		`m.com MX ["a.com", 5] # x`, "a.b TXT hello ; there", `a.b TYPE65280 \# 2 0102`, `\035a.b A 1.2.3.4`,
 		`a.b SOA ["n.b", "m.b", [1, 2, 3, 4, 5]]`, `a.b TXT ["x", "y"]`, "a.b", "a.b ANY", "@", `a\.b 1h30m IN CNAME \@.`,
-		"a NSEC3 1 1 2 aabbccdd 2v", "a.b@office A 10.0.0.1", "a.b@office NOTHING", "a.b@c.d A 10.0.0.1", `a\@b A 10.0.0.1`, "@office 5 TXT x", "a.b@office",
+		"a NSEC3 1 1 2 aabbccdd 2v", "a.b@office A 10.0.0.1", "a.b@office NOTHING", "a.b@c.d A 10.0.0.1",
+		`a\@b A 10.0.0.1`, "@office 5 TXT x", "a.b@office",
 	} {
 		f.Add(s)
 	}

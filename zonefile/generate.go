@@ -18,7 +18,9 @@ import (
 // n or N. The last two are reversed nibbles separated by dots, for ip6.arpa.
 func (r *masterReader) generate(src *source, at token, args []token) error {
 	if len(args) < 4 {
-		return at.errorf("expected a range, an owner, a type and rdata after $GENERATE, got %d words; for example: $GENERATE 1-254 host-$ A 192.0.2.$", len(args))
+		return at.errorf("expected a range, an owner, a type and rdata after $GENERATE, got %d words; "+
+			"for example: $GENERATE 1-254 host-$ A 192.0.2.$",
+			len(args))
 	}
 	start, stop, step, ok := parseRange(string(args[0].text))
 	if !ok {
@@ -41,7 +43,8 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 		for i, t := range pattern {
 			begin := len(text)
 			var parseErr *Error
-			if text, parseErr = expand(text, t, n); parseErr != nil {
+			text, parseErr = expand(text, t, n)
+			if parseErr != nil {
 				return parseErr
 			}
 			t.text = text[begin:len(text):len(text)]
@@ -191,7 +194,8 @@ func appendNibbles(dst []byte, digits string, width int) []byte {
 			digit = digits[i]
 		}
 		dst = append(dst, digit)
-		if width--; i > 0 || width > 0 {
+		width--
+		if i > 0 || width > 0 {
 			dst = append(dst, '.')
 			width--
 		}

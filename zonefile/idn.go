@@ -51,7 +51,8 @@ func ToASCII(s string) (text, problem string) {
 	for i, label := range labels {
 		switch {
 		case isASCII(label):
-		case i+2 < len(labels) && strings.HasPrefix(labels[i+1], "_") && (strings.EqualFold(labels[i+2], "_tcp") || strings.EqualFold(labels[i+2], "_udp")):
+		case i+2 < len(labels) && strings.HasPrefix(labels[i+1], "_") &&
+			(strings.EqualFold(labels[i+2], "_tcp") || strings.EqualFold(labels[i+2], "_udp")):
 			labels[i] = escapeNonASCII(label)
 		case strings.Contains(label, `\`):
 			return "", fmt.Sprintf("expected a non-ASCII label without a backslash, got %q", label)
@@ -101,7 +102,8 @@ type convertedNames struct {
 }
 
 func (f *convertedNames) add(t token, name []byte) {
-	if f.count++; f.count == 1 {
+	f.count++
+	if f.count == 1 {
 		f.first = fmt.Sprintf("%s is %s", t.text, record.Name(name))
 	}
 }

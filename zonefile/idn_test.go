@@ -54,7 +54,8 @@ func TestInternationalizedNamesInFile(t *testing.T) {
 	if err != nil || len(got) != 2 || got[1] != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
-	if text := "z: 2 non-ASCII names were converted to their xn-- form; for example, büro is xn--bro-hoa.xn--mller-kva.example."; len(warned) != 1 || warned[0] != text {
+	text := "z: 2 non-ASCII names were converted to their xn-- form; for example, büro is xn--bro-hoa.xn--mller-kva.example."
+	if len(warned) != 1 || warned[0] != text {
 		t.Errorf("warned %q, want %q", warned, text)
 	}
 }
@@ -62,12 +63,16 @@ func TestInternationalizedNamesInFile(t *testing.T) {
 // A text in another encoding or with a no-break space is kept with a warning.
 func TestTextWarnings(t *testing.T) {
 	for _, tt := range []struct{ text, want string }{
-		{"a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n", `z:4:7: the text "Zo\xeb" is not UTF-8; its bytes are stored unchanged; similar warnings omitted: 1`},
+		{
+			"a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n",
+			`z:4:7: the text "Zo\xeb" is not UTF-8; its bytes are stored unchanged; similar warnings omitted: 1`,
+		},
 		{"a TXT \"v=spf1\u00a0-all\"\n", `z:4:7: the text "v=spf1\u00a0-all" has a no-break space (U+00A0) instead of a space`},
 		{"a TXT \"Zoë\"\n; Zo\xeb\n", ""},
 	} {
 		got := ""
-		_, err := Read(strings.NewReader("$ORIGIN a.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n"+tt.text), Options{Name: "z", Warn: func(w Warning) { got += w.String() }}, nil)
+		_, err := Read(strings.NewReader("$ORIGIN a.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n"+tt.text),
+			Options{Name: "z", Warn: func(w Warning) { got += w.String() }}, nil)
 		if err != nil || got != tt.want {
 			t.Errorf("%q: warned %s, %v; want %s", tt.text, got, err, tt.want)
 		}

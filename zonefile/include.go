@@ -22,7 +22,8 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	if src.depth+1 >= MaxIncludeDepth {
 		return at.errorf("$INCLUDE is nested more than %d levels deep; check for files that include each other", MaxIncludeDepth)
 	}
-	if r.includes++; r.includes > MaxIncludes {
+	r.includes++
+	if r.includes > MaxIncludes {
 		return at.errorf("expected at most %d $INCLUDE directives in total", MaxIncludes)
 	}
 	origin := r.origin
@@ -64,7 +65,12 @@ func (r *masterReader) openInclude(src *source, at token) (_ *os.File, path stri
 		}
 		f, err := os.Open(path)
 		if err != nil {
-			return nil, "", &Error{Line: at.line, Column: at.column, Err: fmt.Errorf("%w: %w", ErrInclude, err), What: fmt.Sprintf("expected a file to include, got %s: %v", at, err)}
+			return nil, "", &Error{
+				Line:   at.line,
+				Column: at.column,
+				Err:    fmt.Errorf("%w: %w", ErrInclude, err),
+				What:   fmt.Sprintf("expected a file to include, got %s: %v", at, err),
+			}
 		}
 		return f, path, nil
 	}

@@ -37,7 +37,8 @@ func parseJSONList(text []byte, t record.Type, at token) (tokens []token, n int,
 				depth++
 				continue
 			}
-			if depth--; depth > 0 {
+			depth--
+			if depth > 0 {
 				continue
 			}
 			return preferenceFirst(tokens, t), int(d.InputOffset()), nil

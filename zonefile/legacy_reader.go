@@ -101,7 +101,11 @@ func (r *legacyReader) read(in *lineReader) error {
 		case comment != 0:
 			r.warn(in.line, fmt.Sprintf("this line is ignored: it is indented, so it continues a comment (line %d)", comment))
 		case start == 0:
-			err = r.tolerate(&Error{Line: in.line, Column: 1, What: "expected a record in column 1, got an indented line with no record to continue"})
+			err = r.tolerate(&Error{
+				Line:   in.line,
+				Column: 1,
+				What:   "expected a record in column 1, got an indented line with no record to continue",
+			})
 		case len(text)+len(stripped) > MaxRecordText:
 			err = &Error{Line: in.line, Column: 1, What: fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText)}
 		default:
@@ -133,7 +137,9 @@ func (r *legacyReader) parseRecord(text []byte, start int) error {
 	if text[0] == '$' {
 		return &Error{
 			Line: start, Column: 1,
-			What: fmt.Sprintf("expected a record, got %q; directives are only valid in RFC 1035 zone files, whose comments start with a semicolon", text[:min(len(text), maxShown)]),
+			What: fmt.Sprintf("expected a record, got %q; "+
+				"directives are only valid in RFC 1035 zone files, whose comments start with a semicolon",
+				text[:min(len(text), maxShown)]),
 		}
 	}
 	rr, err := r.parser.parseRR(LineOptions{DefaultTTL: min(r.opts.DefaultTTL, record.MaxTTL)})
@@ -203,7 +209,9 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 		return false, nil
 	}
 	info.warned = true
-	r.warn(rr.Line, fmt.Sprintf("%s has a CNAME in line %d and other data in line %d (RFC 1034 section 3.6.2); the legacy format keeps both", rr.Owner, info.cnameLine, info.otherLine))
+	r.warn(rr.Line,
+		fmt.Sprintf("%s has a CNAME in line %d and other data in line %d (RFC 1034 section 3.6.2); the legacy format keeps both",
+			rr.Owner, info.cnameLine, info.otherLine))
 	return false, nil
 }
 
@@ -217,7 +225,8 @@ func (r *legacyReader) finish() error {
 			r.sum.Apexes = append(r.sum.Apexes, info.name)
 			if !info.hasNS {
 				mname, _, _ := record.NameFromWire(info.soaData)
-				r.warn(info.soaLine, fmt.Sprintf("the zone %s has no NS record; added NS %s, the primary name server in its SOA", info.name, mname))
+				r.warn(info.soaLine,
+					fmt.Sprintf("the zone %s has no NS record; added NS %s, the primary name server in its SOA", info.name, mname))
 				r.synthesize(RR{Owner: info.name, Type: record.TypeNS, TTL: info.soaTTL, Data: []byte(mname), Line: info.soaLine})
 			}
 		case ok:
@@ -257,9 +266,14 @@ func (r *legacyReader) zoneOf(name record.Name) (record.Name, bool) {
 func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
 	soa, ns := DefaultSOA(apex, "", ""), DefaultNS(apex)
 	if soa == nil || ns == nil {
-		return &Error{Line: info.line, Column: 1, What: fmt.Sprintf("expected an SOA for %s, since the name is too long for a default SOA", apex)}
+		return &Error{
+			Line:   info.line,
+			Column: 1,
+			What:   fmt.Sprintf("expected an SOA for %s, since the name is too long for a default SOA", apex),
+		}
 	}
-	r.warn(info.line, fmt.Sprintf("%s is outside all zones of this file; added the zone %s with a default SOA and NS ns1.%s", info.name, apex, apex))
+	r.warn(info.line,
+		fmt.Sprintf("%s is outside all zones of this file; added the zone %s with a default SOA and NS ns1.%s", info.name, apex, apex))
 	r.sum.Apexes = append(r.sum.Apexes, apex)
 	r.synthesize(RR{Owner: apex, Type: record.TypeSOA, Data: soa, Line: info.line})
 	if apexInfo := r.owners[apex.Lower()]; apexInfo == nil || !apexInfo.hasNS {

@@ -106,8 +106,9 @@ func startsWithIPv4(text string) bool {
 func isURL(text string) bool {
 	first, _, slash := strings.Cut(text, "/")
 	first = first[strings.LastIndexByte(first, '.')+1:]
-	return strings.Contains(text, "://") || strings.Contains(text, "@") || strings.HasPrefix(text, "http:") || strings.HasPrefix(text, "https:") ||
-		slash && (first == "" || strings.Trim(first, "0123456789") != "")
+	hasScheme := strings.Contains(text, "://") || strings.HasPrefix(text, "http:") || strings.HasPrefix(text, "https:")
+	hasPath := slash && (first == "" || strings.Trim(first, "0123456789") != "")
+	return hasScheme || hasPath || strings.Contains(text, "@")
 }
 
 // localSuffixes lists the reserved domains of RFC 2606, 6761 and 6762, and common private ones.
@@ -125,7 +126,8 @@ func DomainSuffix(text string) bool {
 func Targets(t record.Type, data []byte) (names []record.Name) {
 	offset, count := record.CompressibleNames(t)
 	if count == 0 {
-		if offset, count = record.TargetOffset(t), 1; t == record.TypeDNAME || t == record.TypeAlias {
+		offset, count = record.TargetOffset(t), 1
+		if t == record.TypeDNAME || t == record.TypeAlias {
 			offset = 0
 		}
 	}

@@ -144,13 +144,16 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	if t.Owner, err = p.parseOwner(exampleTarget); err != nil {
 		return t, err
 	}
-	if p.skipSpace(); p.i == len(p.s) {
+	p.skipSpace()
+	if p.i == len(p.s) {
 		return t.inView(p.view, 0), nil
 	}
-	if t.HasType = true; p.consumeAny() {
+	t.HasType = true
+	if p.consumeAny() {
 		t.HasType = false
 		t = t.inView(p.view, 0)
-		if p.skipSpace(); p.i < len(p.s) {
+		p.skipSpace()
+		if p.i < len(p.s) {
 			at := token{text: p.s[p.i:], line: p.line, column: p.i + 1}
 			return t, at.errorf("expected the end of the line after ANY, got %s", at)
 		}
@@ -163,9 +166,11 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	t.Type = h.typ
 	if rest := bytes.TrimLeft(p.s[p.i:], " \t"); h.typ == record.TypeTXT && len(rest) > 0 && (rest[0] == '#' || rest[0] == ';') {
 		at := token{text: rest, line: p.line, column: len(p.s) - len(rest) + 1}
-		return t, at.errorf("expected a text in quotes, or nothing for all TXT records of the name, got %s, which may be a text or a comment", at)
+		return t,
+			at.errorf("expected a text in quotes, or nothing for all TXT records of the name, got %s, which may be a text or a comment", at)
 	}
-	if p.skipSpace(); p.i == len(p.s) {
+	p.skipSpace()
+	if p.i == len(p.s) {
 		return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
 	}
 	tokens, err := p.rdataTokens(h.typ)
@@ -348,7 +353,9 @@ func (p *lineParser) restOfLine(rest []byte) []byte {
 		for i, c := range rest {
 			if (c == ';' || c == '#') && (i == 0 || rest[i-1] == ' ' || rest[i-1] == '\t') {
 				if i > 0 {
-					p.rdata.warnings.add("comment", fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c), token{line: p.line, column: p.i + i + 1})
+					p.rdata.warnings.add("comment",
+						fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c),
+						token{line: p.line, column: p.i + i + 1})
 				}
 				rest = rest[:i]
 				break

@@ -24,7 +24,9 @@ func TestParseRRWithOrigin(t *testing.T) {
 			t.Errorf("%s\n got %s, %v\nwant %s", line, got, err, want)
 		}
 	}
-	if target, err := o.ParseTarget("www CNAME host"); err != nil || target.Owner != record.MustName("www.example.org.") || string(target.Data) != string(record.MustName("host.example.org.")) {
+	target, err := o.ParseTarget("www CNAME host")
+	if err != nil || target.Owner != record.MustName("www.example.org.") ||
+		string(target.Data) != string(record.MustName("host.example.org.")) {
 		t.Errorf("%v, %v", target, err)
 	}
 }
@@ -32,7 +34,10 @@ func TestParseRRWithOrigin(t *testing.T) {
 func TestParseRR(t *testing.T) {
 	long := strings.Repeat("x", 300)
 	for _, tt := range []struct{ rule, line, want string }{
-		{"names are absolute without the final dot, in the rdata too", "www.example.org CNAME web.example.org", "www.example.org. 3600 IN CNAME web.example.org."},
+		{
+			"names are absolute without the final dot, in the rdata too", "www.example.org CNAME web.example.org",
+			"www.example.org. 3600 IN CNAME web.example.org.",
+		},
 		{"names with a final dot", "www.example.org. CNAME web.example.org.", "www.example.org. 3600 IN CNAME web.example.org."},
 		{"names are absolute in rare types", "a.b RP c.d e.f", "a.b. 3600 IN RP c.d. e.f."},
 		{"case is preserved", "WwW.Example.org CNAME Web.Example.org", "WwW.Example.org. 3600 IN CNAME Web.Example.org."},
@@ -60,7 +65,10 @@ func TestParseRR(t *testing.T) {
 		{"RFC 3597: a known type", `a.b TXT \# 3 02 6162`, `a.b. 3600 IN TXT "ab"`},
 		{"RFC 1035 5.1: escapes in names", `a\.b.c\032d A 192.0.2.1`, `a\.b.c\032d. 3600 IN A 192.0.2.1`},
 		{"the root", ". NS a.", ". 3600 IN NS a."},
-		{"RFC 1876: LOC", "a.b LOC 52 22 23.000 N 4 53 32.000 E -2.00m", "a.b. 3600 IN LOC 52 22 23.000 N 04 53 32.000 E -2m 1m 10000m 10m"},
+		{
+			"RFC 1876: LOC", "a.b LOC 52 22 23.000 N 4 53 32.000 E -2.00m",
+			"a.b. 3600 IN LOC 52 22 23.000 N 04 53 32.000 E -2m 1m 10000m 10m",
+		},
 		{"an escaped byte at the start of an owner", `\035a.b A 192.0.2.1`, `\035a.b. 3600 IN A 192.0.2.1`},
 		{"RFC 4291: an IPv4-mapped address is an AAAA", "a.b AAAA ::ffff:192.0.2.1", "a.b. 3600 IN AAAA ::ffff:192.0.2.1"},
 		{"RFC 4034 4.1.2: types in any order are one bitmap", "a.b NSEC c.d TYPE65280 MX A MX", "a.b. 3600 IN NSEC c.d. A MX TYPE65280"},
@@ -125,22 +133,40 @@ func TestParseRRErrors(t *testing.T) {
 		{"a.b TXT", `column 8: expected a text, got the end of the record; for example: TXT "v=spf1 -all"`},
 		{"a.b TXT # nothing", `column 8: expected a text, got the end of the record; for example: TXT "v=spf1 -all"`},
 		{"a.b MX (5 a.b)", "column 8: expected a record on one line without parentheses, got '('"},
-		{`a.b MX ["a.b"`, `column 8: expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: EOF at byte 6; put a text that starts with [ in quotes`},
+		{
+			`a.b MX ["a.b"`,
+			`column 8: expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: EOF at byte 6; ` +
+				`put a text that starts with [ in quotes`,
+		},
 		{`a.b MX [null]`, `column 8: expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: got <nil>`},
 		{`a.b MX [{"a": 1}]`, `column 8: expected a JSON list of strings and numbers, such as ["mail.example.org.", 5]: got an object`},
 		{`a.b A \# 3 010203`, `column 7: expected rdata such as A 192.0.2.1: invalid A record: it needs 4 bytes and has 3`},
 		{`a.b A \# 4 0102`, `column 10: expected 8 hexadecimal digits after a length of 4, got 4`},
 		{`a.b A \# 4 0102zz04`, `column 12: expected hexadecimal digits, got "0102zz04"`},
-		{"a.b TYPE65280 foo", `column 15: expected \# and the rdata in hexadecimal, as TYPE65280 has no text form (RFC 3597): \# 4 0a000001, got "foo"`},
+		{
+			"a.b TYPE65280 foo",
+			`column 15: expected \# and the rdata in hexadecimal, as TYPE65280 has no text form (RFC 3597): \# 4 0a000001, got "foo"`,
+		},
 		{"a.b DS 1 2 x abcd", `column 12: expected the number or name of a digest type, got "x"`},
-		{"a.b SSHFP 1", `column 12: expected a fingerprint type from 0 to 255, got the end of the record; for example: SSHFP 1 1 123456789abcdef67890123456789abcdef67890`},
+		{
+			"a.b SSHFP 1",
+			`column 12: expected a fingerprint type from 0 to 255, got the end of the record; ` +
+				`for example: SSHFP 1 1 123456789abcdef67890123456789abcdef67890`,
+		},
 		{"a.b UINFO x y", `column 13: expected the end of the record, got "y"; for example: UINFO "account info"`},
 		{`a.b HINFO "PC" "Linux" "more"`, `column 24: expected the end of the record, got "more"; for example: HINFO "PC" "Linux"`},
 		{`a.b HINFO "PC Linux"`, `column 19: expected the operating system, got the end of the record; for example: HINFO "PC" "Linux"`},
 		{`a.b ISDN "1" "2" "3"`, `column 18: expected the end of the record, got "3"; for example: ISDN "150862028003217" "004"`},
-		{"a.b LOC 1 2 3 N 1 2 3 E 1m 1m 1m 1m 1m", `column 37: expected the end of the record, got "1m"; for example: LOC 52 22 23.000 N 4 53 32.000 E -2.00m 1m 10000m 10m`},
+		{
+			"a.b LOC 1 2 3 N 1 2 3 E 1m 1m 1m 1m 1m",
+			`column 37: expected the end of the record, got "1m"; for example: LOC 52 22 23.000 N 4 53 32.000 E -2.00m 1m 10000m 10m`,
+		},
 		{"a.b SVCB 1 . key1=h2", `column 14: expected a value in wire format after keyNNNNN, or the parameter's name, got "key1=h2"`},
-		{"a.b DS", "column 7: expected a key tag from 0 to 65535, got the end of the record; for example: DS 60485 5 1 2BB183AF5F22588179A53B0A98631FAD1A292118"},
+		{
+			"a.b DS",
+			"column 7: expected a key tag from 0 to 65535, got the end of the record; " +
+				"for example: DS 60485 5 1 2BB183AF5F22588179A53B0A98631FAD1A292118",
+		},
 		{"a.b A 1.2.3.4\nx.y A 1.2.3.4", "column 14: expected one line of text"},
 	} {
 		_, err := ParseRR(tt.line, LineOptions{})
@@ -181,10 +207,11 @@ func TestParseTarget(t *testing.T) {
 		})
 	}
 	for line, want := range map[string]string{
-		"":             "column 1: expected an owner name, got nothing; for example: www.example.org A 192.0.2.1",
-		"a.b 300":      "column 8: expected a type, got the end of the line; for example: www.example.org A 192.0.2.1",
-		"a.b ANY x":    `column 9: expected the end of the line after ANY, got "x"`,
-		"a.b TXT #abc": `column 9: expected a text in quotes, or nothing for all TXT records of the name, got "#abc", which may be a text or a comment`,
+		"":          "column 1: expected an owner name, got nothing; for example: www.example.org A 192.0.2.1",
+		"a.b 300":   "column 8: expected a type, got the end of the line; for example: www.example.org A 192.0.2.1",
+		"a.b ANY x": `column 9: expected the end of the line after ANY, got "x"`,
+		"a.b TXT #abc": `column 9: expected a text in quotes, or nothing for all TXT records of the name, ` +
+			`got "#abc", which may be a text or a comment`,
 		"a.b A 1.2.3":  `column 7: expected an IPv4 address, got "1.2.3"`,
 		"a.b NONSENSE": `column 5: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "NONSENSE"`,
 	} {
@@ -222,7 +249,8 @@ func TestTypes(t *testing.T) {
 		if got, ok := ParseType(TypeString(typ)); !ok || got != typ {
 			t.Fatalf("type %d is written %s and read as %d", v, TypeString(typ), got)
 		}
-		if got, ok := ParseType(fmt.Sprintf("type%d", v)); ok == typ.Local() || ok && got != typ { // the numbers of local types are rejected
+		// The numbers of local types are rejected.
+		if got, ok := ParseType(fmt.Sprintf("type%d", v)); ok == typ.Local() || ok && got != typ {
 			t.Fatalf("type%d is read as %d", v, got)
 		}
 	}

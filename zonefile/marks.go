@@ -45,7 +45,8 @@ func parseMark(text string) (m markLine, ok bool) {
 	if rest, found := strings.CutPrefix(text, "owner="); found {
 		var owner string
 		owner, text, _ = strings.Cut(rest, " ")
-		if m.Owner = record.OwnerID(owner); owner == "" || !m.Owner.Valid() {
+		m.Owner = record.OwnerID(owner)
+		if owner == "" || !m.Owner.Valid() {
 			return m, false
 		}
 	}
@@ -53,7 +54,8 @@ func parseMark(text string) (m markLine, ok bool) {
 		var value string
 		value, text, _ = strings.Cut(rest, " ")
 		end, err := time.Parse(time.RFC3339, value)
-		if m.Expires = end.Unix(); err != nil || m.Expires <= 0 {
+		m.Expires = end.Unix()
+		if err != nil || m.Expires <= 0 {
 			return m, false
 		}
 	}

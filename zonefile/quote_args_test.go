@@ -20,7 +20,10 @@ func TestQuoteArgs(t *testing.T) {
 		{"quoted and unquoted strings", `x.a|TXT|"a b"|c`, `"a b" "c"`},
 		{"quotes within a text", `x.a|TXT|say "hi"|there`, `"say \"hi\"" "there"`},
 		{"a backslash is literal", `x.a|TXT|a\b c`, `"a\\b c"`},
-		{"a CAA with parameters (RFC 8659 4.2)", "x.a|CAA|0|issue|ca.test; accounturi=https://ca.test/1", `0 issue "ca.test; accounturi=https://ca.test/1"`},
+		{
+			"a CAA with parameters (RFC 8659 4.2)", "x.a|CAA|0|issue|ca.test; accounturi=https://ca.test/1",
+			`0 issue "ca.test; accounturi=https://ca.test/1"`,
+		},
 		{"a CAA without a space", "x.a|CAA|0|issue|ca.test;validationmethods=dns-01", `0 issue "ca.test;validationmethods=dns-01"`},
 		{"a CAA that forbids issuance", "x.a|CAA|0|issue|;", `0 issue ";"`},
 		{"all rdata in one argument", `x.a|CAA|0 issue "ca.test; a=b"`, `0 issue "ca.test; a=b"`},

@@ -51,11 +51,16 @@ var (
 	number32       = []part{{what: "a number from 0 to 4294967295", read: readU32}}
 
 	keyParts = []part{
-		{what: "flags from 0 to 65535", read: readKeyFlags}, {what: "a protocol from 0 to 255, here 3", read: readKeyProtocol}, algorithm, base64Text,
+		{what: "flags from 0 to 65535", read: readKeyFlags},
+		{what: "a protocol from 0 to 255, here 3", read: readKeyProtocol},
+		algorithm, base64Text,
 	}
 	digestParts = []part{keyTag, algorithm, {what: "the number or name of a digest type", read: readDigestType}, hexDigits}
 	tlsaParts   = []part{
-		{what: "a usage from 0 to 255", read: readU8}, {what: "a selector from 0 to 255", read: readU8}, {what: "a matching type from 0 to 255", read: readU8}, hexDigits,
+		{what: "a usage from 0 to 255", read: readU8},
+		{what: "a selector from 0 to 255", read: readU8},
+		{what: "a matching type from 0 to 255", read: readU8},
+		hexDigits,
 	}
 	signatureParts = []part{
 		{what: "the type covered", read: readType},
@@ -113,29 +118,47 @@ var layouts = map[uint16][]part{
 	dns.TypeCERT:   {{what: "a type such as PKIX or PGP", read: readCertType}, keyTag, algorithm, base64Text},
 	uint16(typeA6): {{what: "a prefix length from 0 to 128", read: readA6}},
 	typeSINK: {
-		{what: "a meaning from 0 to 255", read: readU8}, {what: "a coding from 0 to 255", read: readU8}, {what: "a subcoding from 0 to 255", read: readU8}, optionalBase64,
+		{what: "a meaning from 0 to 255", read: readU8},
+		{what: "a coding from 0 to 255", read: readU8},
+		{what: "a subcoding from 0 to 255", read: readU8},
+		optionalBase64,
 	},
 	dns.TypeAPL: {{what: "a prefix such as 1:192.0.2.0/24", read: readPrefixes, optional: true}},
 	dns.TypeDS:  digestParts, dns.TypeCDS: digestParts, dns.TypeTA: digestParts, dns.TypeDLV: digestParts,
-	dns.TypeSSHFP:    {{what: "an algorithm from 0 to 255", read: readU8}, {what: "a fingerprint type from 0 to 255", read: readU8}, hexDigits},
-	dns.TypeIPSECKEY: {{what: "a precedence from 0 to 255", read: readU8}, {what: "a gateway type from 0 to 3", read: readGateway}, optionalBase64},
-	dns.TypeNSEC:     {{what: "the next name", read: readName}, typeList},
-	dns.TypeDNSKEY:   keyParts, dns.TypeCDNSKEY: keyParts, dns.TypeRKEY: keyParts,
-	dns.TypeDHCID:      {base64Text},
-	dns.TypeNSEC3:      {saltParts[0], saltParts[1], saltParts[2], saltParts[3], {what: "the next hash in base32", read: readBase32}, typeList},
+	dns.TypeSSHFP: {
+		{what: "an algorithm from 0 to 255", read: readU8}, {what: "a fingerprint type from 0 to 255", read: readU8}, hexDigits,
+	},
+	dns.TypeIPSECKEY: {
+		{what: "a precedence from 0 to 255", read: readU8}, {what: "a gateway type from 0 to 3", read: readGateway}, optionalBase64,
+	},
+	dns.TypeNSEC:   {{what: "the next name", read: readName}, typeList},
+	dns.TypeDNSKEY: keyParts, dns.TypeCDNSKEY: keyParts, dns.TypeRKEY: keyParts,
+	dns.TypeDHCID: {base64Text},
+	dns.TypeNSEC3: {
+		saltParts[0], saltParts[1], saltParts[2], saltParts[3], {what: "the next hash in base32", read: readBase32}, typeList,
+	},
 	dns.TypeNSEC3PARAM: saltParts,
 	dns.TypeTLSA:       tlsaParts, dns.TypeSMIMEA: tlsaParts,
-	dns.TypeHIP:   {{what: "an algorithm from 0 to 255", read: readHIP}, {what: "the name of a rendezvous server", read: readNames, optional: true}},
+	dns.TypeHIP: {
+		{what: "an algorithm from 0 to 255", read: readHIP},
+		{what: "the name of a rendezvous server", read: readNames, optional: true},
+	},
 	dns.TypeNINFO: texts, dns.TypeAVC: texts, dns.TypeRESINFO: texts, typeWALLET: texts,
 	dns.TypeTALINK:     {{what: "the previous name", read: readName}, {what: "the next name", read: readName}},
 	dns.TypeOPENPGPKEY: {base64Text}, typeHHIT: {base64Text}, typeBRID: {base64Text},
 	dns.TypeCSYNC: {{what: "a serial from 0 to 4294967295", read: readU32}, {what: "flags from 0 to 65535", read: readU16}, typeList},
 	dns.TypeZONEMD: {
-		{what: "a serial from 0 to 4294967295", read: readU32}, {what: "a scheme from 0 to 255", read: readU8}, {what: "a hash algorithm from 0 to 255", read: readU8}, hexDigits,
+		{what: "a serial from 0 to 4294967295", read: readU32},
+		{what: "a scheme from 0 to 255", read: readU8},
+		{what: "a hash algorithm from 0 to 255", read: readU8},
+		hexDigits,
 	},
 	dns.TypeSVCB: serviceParts, dns.TypeHTTPS: serviceParts,
 	typeDSYNC: {
-		{what: "a type such as CDS", read: readType}, {what: "NOTIFY, or a scheme from 0 to 255", read: readScheme}, {what: "a port from 0 to 65535", read: readU16}, host,
+		{what: "a type such as CDS", read: readType},
+		{what: "NOTIFY, or a scheme from 0 to 255", read: readScheme},
+		{what: "a port from 0 to 65535", read: readU16},
+		host,
 	},
 	dns.TypeUINFO: {textPart("a text")}, dns.TypeUID: number32, dns.TypeGID: number32,
 	dns.TypeNID:   {preference, {what: "4 groups of hexadecimal digits such as 14:4fff:ff20:ee64", read: readNodeID}},
@@ -144,8 +167,16 @@ var layouts = map[uint16][]part{
 	dns.TypeLP:    {preference, host},
 	dns.TypeEUI48: {{what: "an address such as 00-00-5e-00-53-2a", read: readEUI48}},
 	dns.TypeEUI64: {{what: "an address such as 00-00-5e-ef-10-00-00-2a", read: readEUI64}},
-	dns.TypeURI:   {{what: "a priority from 0 to 65535", read: readU16}, {what: "a weight from 0 to 65535", read: readU16}, {what: "a URI in quotes", read: readText, text: true}},
-	dns.TypeCAA:   {{what: "flags from 0 to 255", read: readU8}, {what: "a tag of letters and digits such as issue", read: readTag}, {what: "a value in quotes", read: readText, text: true}},
+	dns.TypeURI: {
+		{what: "a priority from 0 to 65535", read: readU16},
+		{what: "a weight from 0 to 65535", read: readU16},
+		{what: "a URI in quotes", read: readText, text: true},
+	},
+	dns.TypeCAA: {
+		{what: "flags from 0 to 255", read: readU8},
+		{what: "a tag of letters and digits such as issue", read: readTag},
+		{what: "a value in quotes", read: readText, text: true},
+	},
 	uint16(typeDOA): {
 		{what: "an enterprise from 0 to 4294967295", read: readU32},
 		{what: "a type from 0 to 4294967295", read: readU32},

@@ -41,7 +41,8 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if err != nil {
 		return 0, err
 	}
-	if n += m; n == len(tokens) {
+	n += m
+	if n == len(tokens) {
 		return 0, missingToken(tokens, "an altitude in meters such as 10m")
 	}
 	height, ok := parseDecimal(trimMeters(tokens[n]), 2)

@@ -70,7 +70,8 @@ func readParams(r *rdataParser, what string, tokens []token) (int, *Error) {
 			p.read = paramKeys // not in the table, to avoid an initialization cycle
 		}
 		expected := ""
-		if params[i].value, expected = p.read(nil, text); expected != "" {
+		params[i].value, expected = p.read(nil, text)
+		if expected != "" {
 			return 0, at.errorf("expected %s, got %s", expected, at)
 		}
 		if !validParamValue(p.key, params[i].value) {
@@ -118,7 +119,8 @@ func validParamValue(key uint16, value []byte) bool {
 		return len(value) == 2 && value[0]|value[1] != 0
 	case keyALPN:
 		for len(value) > 0 && value[0] > 0 && int(value[0]) < len(value) {
-			if value = value[1+int(value[0]):]; len(value) == 0 {
+			value = value[1+int(value[0]):]
+			if len(value) == 0 {
 				return true
 			}
 		}
@@ -141,7 +143,8 @@ func paramValue(at token, value []byte) ([]byte, *Error) {
 		return value, nil
 	}
 	inner := at
-	if inner.text = value; len(value) > 0 && value[0] == '"' {
+	inner.text = value
+	if len(value) > 0 && value[0] == '"' {
 		if n, problem := scanQuoted(value[1:]); problem != "" || n+2 != len(value) {
 			return nil, at.errorf("expected white space after the closing quote, got %s", at)
 		}

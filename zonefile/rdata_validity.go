@@ -10,7 +10,8 @@ import (
 // Readable reports whether canonical rdata is valid for its type, so that it can be formatted as
 // text. Types without a presentation format accept any rdata.
 func Readable(t record.Type, data []byte) bool {
-	if _, known := dns.TypeToRR[uint16(t)]; !known || t == typeAMTRELAY || t == record.Type(dns.TypeNXT) { // miekg/dns misreads the D bit of AMTRELAY and parses NXT as NSEC
+	// miekg/dns misreads the D bit of AMTRELAY and parses NXT as NSEC
+	if _, known := dns.TypeToRR[uint16(t)]; !known || t == typeAMTRELAY || t == record.Type(dns.TypeNXT) {
 		return true
 	}
 	if len(data) == 0 {

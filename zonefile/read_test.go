@@ -17,47 +17,153 @@ const soa = "@ 60 SOA ns hostmaster 1 2 3 4 5\n"
 func TestReadErrors(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{"an address", "$ORIGIN a.\n" + soa + "www A 1.2.3\n", `z:3:7: expected an IPv4 address, got "1.2.3"`},
-		{"columns count within later lines", "$ORIGIN a.\n@ SOA ns (\n hostmaster\n   x 2 3 4 5 )\n", `z:4:4: expected a serial from 0 to 4294967295, got "x"`},
-		{"too few fields", "$ORIGIN a.\n@ SOA ns h 1 2 3 4\n", "z:2:19: expected the negative TTL in seconds or as 5m, got the end of the record; for example: SOA ns1.example.org. hostmaster.example.org. 1 7200 900 1209600 300"},
-		{"too many fields", "$ORIGIN a.\n@ SOA ns h 1 2 3 4 5 6\n", `z:2:22: expected the end of the record, got "6"; for example: SOA ns1.example.org. hostmaster.example.org. 1 7200 900 1209600 300`},
-		{"RFC 1035 5.1: no owner to repeat", "$ORIGIN a.\n A 192.0.2.1\n", "z:2:2: expected an owner name in column 1, got an indented line with no previous owner to inherit"},
-		{"an empty word after white space", "$ORIGIN a.\n" + soa + " \"\" A 192.0.2.1\n", `z:3:2: expected a type such as A, MX or TXT, got ""`},
-		{"no origin", "www IN A 192.0.2.1\n$TTL 5\n", `z:1:1: expected an owner name with a final dot, since no origin is set, got "www"; start the file with $ORIGIN or specify the zone, as in example.org=FILE`},
-		{"no origin in rdata", "www. 5 IN CNAME a\n$TTL 5\n", `z:1:17: expected a name with a final dot, since no origin is set, got "a"; start the file with $ORIGIN or specify the zone, as in example.org=FILE`},
-		{"no origin for @", "@ IN SOA ns h 1 2 3 4 5\n", `z:1:1: expected an owner name with a final dot, since no origin is set, got "@"; start the file with $ORIGIN or specify the zone, as in example.org=FILE`},
+		{
+			"columns count within later lines", "$ORIGIN a.\n@ SOA ns (\n hostmaster\n   x 2 3 4 5 )\n",
+			`z:4:4: expected a serial from 0 to 4294967295, got "x"`,
+		},
+		{
+			"too few fields", "$ORIGIN a.\n@ SOA ns h 1 2 3 4\n",
+			"z:2:19: expected the negative TTL in seconds or as 5m, got the end of the record; " +
+				"for example: SOA ns1.example.org. hostmaster.example.org. 1 7200 900 1209600 300",
+		},
+		{
+			"too many fields", "$ORIGIN a.\n@ SOA ns h 1 2 3 4 5 6\n",
+			`z:2:22: expected the end of the record, got "6"; for example: SOA ns1.example.org. ` +
+				`hostmaster.example.org. 1 7200 900 1209600 300`,
+		},
+		{
+			"RFC 1035 5.1: no owner to repeat", "$ORIGIN a.\n A 192.0.2.1\n",
+			"z:2:2: expected an owner name in column 1, got an indented line with no previous owner to inherit",
+		},
+		{
+			"an empty word after white space", "$ORIGIN a.\n" + soa + " \"\" A 192.0.2.1\n",
+			`z:3:2: expected a type such as A, MX or TXT, got ""`,
+		},
+		{
+			"no origin", "www IN A 192.0.2.1\n$TTL 5\n",
+			`z:1:1: expected an owner name with a final dot, since no origin is set, got "www"; ` +
+				`start the file with $ORIGIN or specify the zone, as in example.org=FILE`,
+		},
+		{
+			"no origin in rdata", "www. 5 IN CNAME a\n$TTL 5\n",
+			`z:1:17: expected a name with a final dot, since no origin is set, got "a"; ` +
+				`start the file with $ORIGIN or specify the zone, as in example.org=FILE`,
+		},
+		{
+			"no origin for @", "@ IN SOA ns h 1 2 3 4 5\n",
+			`z:1:1: expected an owner name with a final dot, since no origin is set, got "@"; ` +
+				`start the file with $ORIGIN or specify the zone, as in example.org=FILE`,
+		},
 		{"an open parenthesis", "$ORIGIN a.\n@ SOA ns ( h 1 2\n3 4 5\n\n", "z:2:10: expected a ) to close this (, got the end of the file"},
 		{"an unmatched closing parenthesis", "$ORIGIN a.\n@ SOA ns h ) 1\n", "z:2:12: expected a ( before this )"},
 		{"an open quote", "$ORIGIN a.\n" + soa + "t TXT \"a\nb TXT \"c\"\n", "z:3:7: expected the closing quote on the same line"},
-		{"a quote within a word", "$ORIGIN a.\n" + soa + "t TXT a\"b\"\n", `z:3:7: expected white space before a quote, got "a\"b\""; escape a quote in a text as \"`},
-		{"a backslash at the end", "$ORIGIN a.\n" + soa + "t TXT a\\\n", "z:3:8: expected a character after the backslash, got the end of the line"},
-		{"terminal color codes", "\x1b[32mwww A 192.0.2.1\n", `z:1:1: expected a word, got a control character; if it is intended, escape it as \DDD`},
+		{
+			"a quote within a word", "$ORIGIN a.\n" + soa + "t TXT a\"b\"\n",
+			`z:3:7: expected white space before a quote, got "a\"b\""; escape a quote in a text as \"`,
+		},
+		{
+			"a backslash at the end", "$ORIGIN a.\n" + soa + "t TXT a\\\n",
+			"z:3:8: expected a character after the backslash, got the end of the line",
+		},
+		{
+			"terminal color codes", "\x1b[32mwww A 192.0.2.1\n",
+			`z:1:1: expected a word, got a control character; if it is intended, escape it as \DDD`,
+		},
 		{"padding", "$ORIGIN a.\nwww TXT \"a\x00\"\n", `z:2:9: expected text, got a NUL byte; if it is intended, escape it as \000`},
-		{"BIND's raw format", "\x00\x00\x00\x02\x00\x00\x00\x01", `z:1:1: expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE`},
+		{
+			"BIND's raw format", "\x00\x00\x00\x02\x00\x00\x00\x01",
+			`z:1:1: expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE`,
+		},
 		{"an unknown directive", "$ORIGIN a.\n$FOO\n", `z:2:1: expected $ORIGIN, $TTL, $INCLUDE or $GENERATE, got "$FOO"`},
 		{"$TTL without a value", "$TTL\n", "z:1:1: expected one TTL after $TTL, got 0 words; for example: $TTL 1h"},
 		{"$TTL over the limit, RFC 2181 8", "$TTL 2147483648\n", `z:1:6: expected a TTL of at most 2147483647 seconds, got "2147483648"`},
-		{"a class that is not served", "$ORIGIN a.\n@ CH SOA ns h 1 2 3 4 5\n", `z:2:3: expected class IN, got "CH"; other classes are not supported`},
-		{"no SOA", "$ORIGIN a.\nwww A 192.0.2.1\n", "z:2:1: expected an SOA record before the end of the file, got none; for example: @ IN SOA ns1.example.org. hostmaster.example.org. 1 7200 900 1209600 300; to add records to an existing zone, run: eider record add -f z"},
-		{"an empty file", "", "z:1:1: expected an SOA record before the end of the file, got none; for example: @ IN SOA ns1.example.org. hostmaster.example.org. 1 7200 900 1209600 300; to add records to an existing zone, run: eider record add -f z"},
-		{"RFC 1035 5.2: a second SOA", "$ORIGIN a.\n" + soa + "@ 60 SOA ns hostmaster 2 2 3 4 5\n", "z:3:1: expected one SOA, got a second one that differs from line 2"},
-		{"outside the zone", "$ORIGIN a.\n" + soa + "www.b. A 192.0.2.1\n", "z:3:1: expected a name in the zone a. (the owner of the SOA in line 2), got www.b."},
-		{"outside the zone, before the SOA", "$ORIGIN x.a.\nb A 192.0.2.1\nc A 192.0.2.1\nother.a. A 192.0.2.1\nd A 192.0.2.1\n" + soa, "z:4:1: expected a name in the zone x.a. (the owner of the SOA in line 6), got other.a."},
-		{"a # comment", "$ORIGIN a.\n# note well\n" + soa, `z:2:1: expected a record or a comment, which starts with ; in this format, got "#"`},
-		{"an include without a file", "$INCLUDE\n", "z:1:1: expected a file and an optional origin after $INCLUDE, got 0 words; for example: $INCLUDE hosts.zone"},
-		{"an include without a directory", "$INCLUDE x\n", "z:1:10: $INCLUDE is not allowed here: there is no directory to include files from"},
-		{"$GENERATE: a range", "$ORIGIN a.\n$GENERATE 5-1 a$ A 192.0.2.$\n", `z:2:11: expected a range such as 1-254 or 0-100/2, got "5-1"`},
-		{"$GENERATE: bounded", "$ORIGIN a.\n$GENERATE 0-65536 a$ A 192.0.2.1\n", `z:2:11: expected a range of at most 65536 records, got "0-65536"`},
-		{"$GENERATE: generated records are checked", "$ORIGIN a.\n" + soa + "$GENERATE 254-256 a$ A 192.0.2.$\n", `z:3:24: expected an IPv4 address, got "192.0.2.256"`},
-		{"$GENERATE: a modifier", "$ORIGIN a.\n$GENERATE 1-2 a${0,1,q} A 192.0.2.1\n", `z:2:15: expected ${offset,width,base} with a base of d, o, x, X, n or N, got "a${0,1,q}"`},
-		{"an invalid POOL after ;$", "$ORIGIN a.\n" + soa + ";$ www 60 POOL www2\n", `z:3:16: invalid address "www2"; for example: POOL 192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health`},
-		{"another type after ;$", "$ORIGIN a.\n" + soa + ";$ www 60 A 192.0.2.1\n", `z:3:11: expected POOL, ALIAS or a record of a view in a line that starts with ;$, got "A"; for a comment, insert a space after the semicolon`},
-		{"plain text after ;$", "$ORIGIN a.\n" + soa + ";$ in the year 2000\n", `z:3:7: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "the"`},
+		{
+			"a class that is not served", "$ORIGIN a.\n@ CH SOA ns h 1 2 3 4 5\n",
+			`z:2:3: expected class IN, got "CH"; other classes are not supported`,
+		},
+		{
+			"no SOA", "$ORIGIN a.\nwww A 192.0.2.1\n",
+			"z:2:1: expected an SOA record before the end of the file, got none; for example: @ IN SOA ns1.example.org. " +
+				"hostmaster.example.org. 1 7200 900 1209600 300; to add records to an existing zone, run: eider record add -f z",
+		},
+		{
+			"an empty file", "",
+			"z:1:1: expected an SOA record before the end of the file, got none; for example: @ IN SOA ns1.example.org. " +
+				"hostmaster.example.org. 1 7200 900 1209600 300; to add records to an existing zone, run: eider record add -f z",
+		},
+		{
+			"RFC 1035 5.2: a second SOA", "$ORIGIN a.\n" + soa + "@ 60 SOA ns hostmaster 2 2 3 4 5\n",
+			"z:3:1: expected one SOA, got a second one that differs from line 2",
+		},
+		{
+			"outside the zone", "$ORIGIN a.\n" + soa + "www.b. A 192.0.2.1\n",
+			"z:3:1: expected a name in the zone a. (the owner of the SOA in line 2), got www.b.",
+		},
+		{
+			"outside the zone, before the SOA", "$ORIGIN x.a.\nb A 192.0.2.1\nc A 192.0.2.1\nother.a. A 192.0.2.1\nd A 192.0.2.1\n" + soa,
+			"z:4:1: expected a name in the zone x.a. (the owner of the SOA in line 6), got other.a.",
+		},
+		{
+			"a # comment", "$ORIGIN a.\n# note well\n" + soa,
+			`z:2:1: expected a record or a comment, which starts with ; in this format, got "#"`,
+		},
+		{
+			"an include without a file", "$INCLUDE\n",
+			"z:1:1: expected a file and an optional origin after $INCLUDE, got 0 words; for example: $INCLUDE hosts.zone",
+		},
+		{
+			"an include without a directory", "$INCLUDE x\n",
+			"z:1:10: $INCLUDE is not allowed here: there is no directory to include files from",
+		},
+		{
+			"$GENERATE: a range", "$ORIGIN a.\n$GENERATE 5-1 a$ A 192.0.2.$\n",
+			`z:2:11: expected a range such as 1-254 or 0-100/2, got "5-1"`,
+		},
+		{
+			"$GENERATE: bounded", "$ORIGIN a.\n$GENERATE 0-65536 a$ A 192.0.2.1\n",
+			`z:2:11: expected a range of at most 65536 records, got "0-65536"`,
+		},
+		{
+			"$GENERATE: generated records are checked", "$ORIGIN a.\n" + soa + "$GENERATE 254-256 a$ A 192.0.2.$\n",
+			`z:3:24: expected an IPv4 address, got "192.0.2.256"`,
+		},
+		{
+			"$GENERATE: a modifier", "$ORIGIN a.\n$GENERATE 1-2 a${0,1,q} A 192.0.2.1\n",
+			`z:2:15: expected ${offset,width,base} with a base of d, o, x, X, n or N, got "a${0,1,q}"`,
+		},
+		{
+			"an invalid POOL after ;$", "$ORIGIN a.\n" + soa + ";$ www 60 POOL www2\n",
+			`z:3:16: invalid address "www2"; for example: POOL 192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health`,
+		},
+		{
+			"another type after ;$", "$ORIGIN a.\n" + soa + ";$ www 60 A 192.0.2.1\n",
+			`z:3:11: expected POOL, ALIAS or a record of a view in a line that starts with ;$, got "A"; ` +
+				`for a comment, insert a space after the semicolon`,
+		},
+		{
+			"plain text after ;$", "$ORIGIN a.\n" + soa + ";$ in the year 2000\n",
+			`z:3:7: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "the"`,
+		},
 		{"nothing after ;$", "$ORIGIN a.\n" + soa + ";$ \n", "z:3:1: expected a POOL or an ALIAS after ;$, got nothing"},
-		{"the type number of POOL", "$ORIGIN a.\n" + soa + "www TYPE240 \\# 1 00\n", `z:3:5: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "TYPE240"`},
+		{
+			"the type number of POOL", "$ORIGIN a.\n" + soa + "www TYPE240 \\# 1 00\n",
+			`z:3:5: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "TYPE240"`,
+		},
 		{"legacy format: a bad value", "# x\na.b A 1.2.3\n", `z:2:7: expected an IPv4 address, got "1.2.3"`},
-		{"legacy format: nothing to continue", "# x\n\n  a.b A 192.0.2.1\n", "z:3:1: expected a record in column 1, got an indented line with no record to continue"},
-		{"legacy format: two SOAs", "# x\na.b SOA [\"n.b\", \"m.b\"]\na.b SOA [\"n.c\", \"m.b\"]\n", "z:3:1: expected one SOA for a.b., got a second one that differs from line 2"},
-		{"legacy format: no directives", "a.b MX [\"c.d\", 1]\n$TTL 1\n", "" + `z:2:1: expected a record, got "$TTL 1"; directives are only valid in RFC 1035 zone files, whose comments start with a semicolon`},
+		{
+			"legacy format: nothing to continue", "# x\n\n  a.b A 192.0.2.1\n",
+			"z:3:1: expected a record in column 1, got an indented line with no record to continue",
+		},
+		{
+			"legacy format: two SOAs", "# x\na.b SOA [\"n.b\", \"m.b\"]\na.b SOA [\"n.c\", \"m.b\"]\n",
+			"z:3:1: expected one SOA for a.b., got a second one that differs from line 2",
+		},
+		{
+			"legacy format: no directives", "a.b MX [\"c.d\", 1]\n$TTL 1\n",
+			"" +
+				`z:2:1: expected a record, got "$TTL 1"; ` +
+				`directives are only valid in RFC 1035 zone files, whose comments start with a semicolon`,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			_, err := Read(strings.NewReader(tt.text), Options{Name: "z"}, nil)
@@ -146,7 +252,8 @@ func TestImplicitInitialTTLs(t *testing.T) {
 		{"RFC 1035 5.1: a record", Before{Last: 3600}, [3]uint32{3600, 77, 77}},
 	} {
 		var got []uint32
-		_, err := Read(strings.NewReader(text), Options{Form: RFC1035, Origin: "\x01z\x00", Before: tt.before}, func(rr RR) error { got = append(got, rr.TTL); return nil })
+		_, err := Read(strings.NewReader(text), Options{Form: RFC1035, Origin: "\x01z\x00", Before: tt.before},
+			func(rr RR) error { got = append(got, rr.TTL); return nil })
 		if err != nil || !slices.Equal(got, tt.want[:]) {
 			t.Errorf("%s: %v, %v; want %v", tt.rule, got, err, tt.want)
 		}
@@ -178,14 +285,35 @@ func TestInclude(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct{ rule, main, other, want string }{
-		{"an error names the included file", "$ORIGIN a.\n" + soa + "$INCLUDE in/other\n", "x A 192.0.2.1\ny A 1\n", `DIR/in/other:2:5: expected an IPv4 address, got "1"`},
-		{"a loop", "$INCLUDE in/other\n", "$INCLUDE other\n", "DIR/in/other:1:1: $INCLUDE is nested more than 10 levels deep; check for files that include each other"},
-		{"an out-of-zone record before the SOA", "$ORIGIN a.\n$INCLUDE in/other\n" + soa, "\nx.b. A 192.0.2.1\n", "DIR/in/other:2:1: expected a name in the zone a. (the owner of the SOA in line 3), got x.b."},
-		{"a missing file", "$INCLUDE nothing\n", "", `z:1:10: expected a file in DIR to include, got "nothing": openat nothing: no such file or directory`},
-		{"no escape with ..", "$INCLUDE ../secret\n", "", `z:1:10: expected a file in DIR to include, got "../secret": openat ../secret: path escapes from parent`},
-		{"no escape from a nested include", "$INCLUDE in/other\n", "$INCLUDE ../../secret\n", `DIR/in/other:1:10: expected a file in DIR to include, got "../../secret": openat ../secret: path escapes from parent`},
+		{
+			"an error names the included file", "$ORIGIN a.\n" + soa + "$INCLUDE in/other\n",
+			"x A 192.0.2.1\ny A 1\n", `DIR/in/other:2:5: expected an IPv4 address, got "1"`,
+		},
+		{
+			"a loop", "$INCLUDE in/other\n", "$INCLUDE other\n",
+			"DIR/in/other:1:1: $INCLUDE is nested more than 10 levels deep; check for files that include each other",
+		},
+		{
+			"an out-of-zone record before the SOA", "$ORIGIN a.\n$INCLUDE in/other\n" + soa, "\nx.b. A 192.0.2.1\n",
+			"DIR/in/other:2:1: expected a name in the zone a. (the owner of the SOA in line 3), got x.b.",
+		},
+		{
+			"a missing file", "$INCLUDE nothing\n", "",
+			`z:1:10: expected a file in DIR to include, got "nothing": openat nothing: no such file or directory`,
+		},
+		{
+			"no escape with ..", "$INCLUDE ../secret\n", "",
+			`z:1:10: expected a file in DIR to include, got "../secret": openat ../secret: path escapes from parent`,
+		},
+		{
+			"no escape from a nested include", "$INCLUDE in/other\n", "$INCLUDE ../../secret\n",
+			`DIR/in/other:1:10: expected a file in DIR to include, got "../../secret": openat ../secret: path escapes from parent`,
+		},
 		{"no escape with an absolute path", "$INCLUDE /etc/passwd\n", "", ""},
-		{"no escape through a symbolic link", "$INCLUDE out\n", "", `z:1:10: expected a file in DIR to include, got "out": openat out: path escapes from parent`},
+		{
+			"no escape through a symbolic link", "$INCLUDE out\n", "",
+			`z:1:10: expected a file in DIR to include, got "out": openat out: path escapes from parent`,
+		},
 		{"an absolute path within the directory", "$ORIGIN a.\n" + soa + "$INCLUDE DIR/in/other\n", "x A 192.0.2.1\n", "ok"},
 		{".. within the directory", "$ORIGIN a.\n" + soa + "$INCLUDE in/other\n", "$INCLUDE ../in/../in/third\n", "ok"},
 	} {
@@ -210,7 +338,12 @@ func TestInclude(t *testing.T) {
 // Options can allow includes from other directories, by an absolute path or, as in BIND, by a path
 // relative to such a directory.
 func TestIncludeFromOtherDirectories(t *testing.T) {
-	dir := writeFiles(t, map[string]string{"zones/z": "", "common/hosts": "x A 192.0.2.1\n$INCLUDE more\n", "common/more": "y A 192.0.2.1\n", "other/hosts": "x A 192.0.2.9\n"})
+	dir := writeFiles(t, map[string]string{
+		"zones/z":      "",
+		"common/hosts": "x A 192.0.2.1\n$INCLUDE more\n",
+		"common/more":  "y A 192.0.2.1\n",
+		"other/hosts":  "x A 192.0.2.9\n",
+	})
 	common := filepath.Join(dir, "common")
 	for _, tt := range []struct {
 		rule, file string
@@ -242,7 +375,8 @@ func TestIncludeFromOtherDirectories(t *testing.T) {
 func TestIncludeCount(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"z": strings.Repeat("$INCLUDE y\n", MaxIncludes+1), "y": ";\n"})
 	_, err := ReadFile(filepath.Join(dir, "z"), Options{Name: "z"}, nil)
-	if want := fmt.Sprintf("z:%d:1: expected at most %d $INCLUDE directives in total", MaxIncludes+1, MaxIncludes); err == nil || err.Error() != want {
+	want := fmt.Sprintf("z:%d:1: expected at most %d $INCLUDE directives in total", MaxIncludes+1, MaxIncludes)
+	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
@@ -343,7 +477,8 @@ func TestExamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := report.Summary
-		if len(report.Findings) > 0 || s.Form != want.form || len(s.Apexes) != 1 || s.Apexes[0].String() != want.apex || s.Records != want.records {
+		if len(report.Findings) > 0 || s.Form != want.form || len(s.Apexes) != 1 ||
+			s.Apexes[0].String() != want.apex || s.Records != want.records {
 			t.Errorf("%s: %+v", file, report)
 		}
 	}

@@ -21,7 +21,8 @@ func SOASignatureValid(soa, keys record.RRset) bool {
 	var tried int
 	for _, rr := range miekgRRs(soa.Owner, record.TypeRRSIG, soa.TTL, soa.Sigs) {
 		sig, ok := rr.(*dns.RRSIG)
-		if tried++; !ok || tried > maxSignatures {
+		tried++
+		if !ok || tried > maxSignatures {
 			continue
 		}
 		for _, rr := range miekgRRs(keys.Owner, record.TypeDNSKEY, keys.TTL, keys.Data) {

@@ -33,9 +33,12 @@ func TestSOASignatureValidByAlgorithm(t *testing.T) {
 		}
 		public := base64.StdEncoding.EncodeToString(make([]byte, tt.size))
 		keys := data(fmt.Sprintf("z.test. 60 DNSKEY 257 3 %d %s", tt.algorithm, public))
-		tag := (&dns.DNSKEY{Hdr: dns.RR_Header{Name: "z.test."}, Flags: 257, Protocol: 3, Algorithm: tt.algorithm, PublicKey: public}).KeyTag()
+		tag := (&dns.DNSKEY{
+			Hdr: dns.RR_Header{Name: "z.test."}, Flags: 257, Protocol: 3, Algorithm: tt.algorithm, PublicKey: public,
+		}).KeyTag()
 		soa := data("z.test. 60 SOA ns.z.test. admin.z.test. 1 3600 600 86400 60")
-		sig := data(fmt.Sprintf("z.test. 60 RRSIG SOA %d 2 60 20370101000000 20200101000000 %d z.test. %s", tt.algorithm, tag, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{1}, 2*tt.size))))
+		sig := data(fmt.Sprintf("z.test. 60 RRSIG SOA %d 2 60 20370101000000 20200101000000 %d z.test. %s",
+			tt.algorithm, tag, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{1}, 2*tt.size))))
 		soa.Sigs = sig.Data
 		if got := zonefile.SOASignatureValid(soa, keys); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)

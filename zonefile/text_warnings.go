@@ -118,7 +118,11 @@ func (o *textWarnings) checkTexts(texts []token) {
 		}
 	}
 	if len(texts) > 1 && !texts[0].quoted && !texts[0].raw && bytes.HasPrefix(texts[0].text, []byte("v=")) {
-		o.add("words", fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; clients join the strings without spaces", texts[0]), texts[0])
+		o.add("words",
+			fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; "+
+				"clients join the strings without spaces",
+				texts[0]),
+			texts[0])
 	}
 }
 

@@ -103,7 +103,9 @@ var errNoOrigin = errors.New("no origin is set")
 // noOrigin returns the error for a relative name without an origin. Most zone files of BIND get
 // their origin from the server configuration.
 func (t token) noOrigin(what string) *Error {
-	err := t.errorf("expected %s with a final dot, since no origin is set, got %s; start the file with $ORIGIN or specify the zone, as in example.org=FILE", what, t)
+	err := t.errorf("expected %s with a final dot, since no origin is set, got %s; "+
+		"start the file with $ORIGIN or specify the zone, as in example.org=FILE",
+		what, t)
 	err.Err = errNoOrigin
 	return err
 }
@@ -197,7 +199,8 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 		unit := int64(0)
 		switch c {
 		case '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
-			if part = part*10 + int64(c-'0'); part > math.MaxUint32 {
+			part = part*10 + int64(c-'0')
+			if part > math.MaxUint32 {
 				part = math.MaxUint32 + 1
 			}
 			digits++
@@ -220,7 +223,8 @@ func parseDuration(text []byte) (seconds int64, ok bool) {
 		}
 		total, part, digits = min(total+part*unit, math.MaxUint32+1), 0, 0
 	}
-	if total += part; total > math.MaxUint32 {
+	total += part
+	if total > math.MaxUint32 {
 		return math.MaxInt64, true
 	}
 	return total, true

@@ -27,7 +27,11 @@ func (l *lineReader) next() ([]byte, error) {
 		l.long = append(l.long[:0], part...)
 		for errors.Is(err, bufio.ErrBufferFull) {
 			if len(l.long) > MaxRecordText {
-				return nil, &Error{Line: l.line, Column: len(l.long), What: fmt.Sprintf("expected the end of the line within %d bytes", MaxRecordText)}
+				return nil, &Error{
+					Line:   l.line,
+					Column: len(l.long),
+					What:   fmt.Sprintf("expected the end of the line within %d bytes", MaxRecordText),
+				}
 			}
 			part, err = l.br.ReadSlice('\n')
 			l.long = append(l.long, part...)
@@ -177,10 +181,15 @@ func (r *tokenizer) next() error {
 				return err
 			}
 			if len(r.text)+len(line) > MaxRecordText {
-				return &Error{Line: r.lines.line, Column: 1, What: fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText)}
+				return &Error{
+					Line:   r.lines.line,
+					Column: 1,
+					What:   fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText),
+				}
 			}
 			if first {
-				if r.local = bytes.HasPrefix(line, localPrefix); r.local {
+				r.local = bytes.HasPrefix(line, localPrefix)
+				if r.local {
 					r.skip = len(localPrefix)
 				}
 				r.indented = len(line) > r.skip && (line[r.skip] == ' ' || line[r.skip] == '\t')

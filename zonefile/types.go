@@ -107,10 +107,15 @@ var examples = map[record.Type]string{
 	49:                    "AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", // DHCID
 	record.TypeNSEC3:      "1 1 12 aabbccdd 2vptu5timamqttgl4luu9kg21e0aor3s A RRSIG",
 	record.TypeNSEC3PARAM: "1 0 12 aabbccdd",
-	52:                    "3 1 1 d2abde240d7cd3ee6b4b28c54df034b97983a1d16e8a410e4561cb106618e971",                                                                                                                                                               // TLSA
-	53:                    "3 1 1 d2abde240d7cd3ee6b4b28c54df034b97983a1d16e8a410e4561cb106618e971",                                                                                                                                                               // SMIMEA
-	55:                    "2 200100107B1A74DF365639CC39F1D578 AwEAAbdxyhNuSutc5EMzxTs9LBPCIkOFH8cIvM4p9+LrV4e19WzK00+CI6zBCQTdtWsuxKbWIy87UOoJTwkUs7lBu+Upr1gsNrut79ryra+bSRGQb1slImA8YVJyuIDsj7kwzG7jnERNqnWxZ48AWkskmdHaVDP4BcelrTI3rMXdXF5D rvs.example.org.", // HIP
-	56:                    `"zone status"`, 57: "0 3 8 AAECAw==", 58: "prev.example.org. next.example.org.",                                                                                                                                                       // NINFO RKEY TALINK
+	// TLSA.
+	52: "3 1 1 d2abde240d7cd3ee6b4b28c54df034b97983a1d16e8a410e4561cb106618e971",
+	// SMIMEA.
+	53: "3 1 1 d2abde240d7cd3ee6b4b28c54df034b97983a1d16e8a410e4561cb106618e971",
+	// HIP.
+	55: "2 200100107B1A74DF365639CC39F1D578 AwEAAbdxyhNuSutc5EMzxTs9LBPCIkOFH8cIvM4p9+LrV4e19WzK00+CI6zBCQTdtWsuxKbWIy87UOoJTwkUs7lBu+Upr" +
+		"1gsNrut79ryra+bSRGQb1slImA8YVJyuIDsj7kwzG7jnERNqnWxZ48AWkskmdHaVDP4BcelrTI3rMXdXF5D rvs.example.org.",
+	// NINFO RKEY TALINK.
+	56: `"zone status"`, 57: "0 3 8 AAECAw==", 58: "prev.example.org. next.example.org.",
 	record.TypeCDS: "60485 5 1 2BB183AF5F22588179A53B0A98631FAD1A292118", record.TypeCDNSKEY: "256 3 8 AAECAw==",
 	61: "AAECAw==", 62: "66 3 A NS AAAA", // OPENPGPKEY CSYNC
 	record.TypeZONEMD: "2018031500 1 1 616c6c6f77656420627574206e6f74207665726966696564206e6f74207665726966696564206e6f7420766572696669",

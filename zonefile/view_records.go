@@ -35,7 +35,8 @@ func (r *rdataParser) parseView(head token, tokens []token) *Error {
 		if err != nil {
 			return err
 		}
-		if rest = rest[1:]; done {
+		rest = rest[1:]
+		if done {
 			break
 		}
 	}
@@ -64,7 +65,8 @@ func splitView(t token) (owner token, view string) {
 	if !record.ValidViewName(name) {
 		return t, ""
 	}
-	if t.text = t.text[:at]; at == 0 {
+	t.text = t.text[:at]
+	if at == 0 {
 		t.text = []byte{viewSeparator}
 	}
 	return t, name

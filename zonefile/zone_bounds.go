@@ -40,7 +40,8 @@ func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 	for _, other := range e.seen {
 		if !other.Owner.In(rr.Owner) {
 			at := token{line: other.Line, column: other.Column}
-			parseErr := at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", rr.Owner, rr.Line, other.Owner)
+			parseErr := at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s",
+				rr.Owner, rr.Line, other.Owner)
 			parseErr.File = other.File
 			return false, parseErr
 		}

@@ -60,7 +60,8 @@ func compare(commits []string) error {
 			}
 		}
 	}
-	if slices.Sort(found); len(found) > 0 {
+	slices.Sort(found)
+	if len(found) > 0 {
 		return errors.New(strings.Join(found, "\napidiff: "))
 	}
 	return nil

@@ -162,7 +162,8 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 		for !p.abandoned && p.err == nil && p.proposed < len(p.changes) {
 			c := p.changes[p.proposed]
 			changeSize := len(c) + record.EntryOverhead
-			if full = len(changes) > 0 && size+changeSize > record.MaxEntry; full {
+			full = len(changes) > 0 && size+changeSize > record.MaxEntry
+			if full {
 				break
 			}
 			changes = append(changes, c)
@@ -176,7 +177,8 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 			p.inFlight = true
 			parts = append(parts, entryPart{p, n})
 		}
-		if p.queued = full; full {
+		p.queued = full
+		if full {
 			remaining = append(remaining, p)
 		} else {
 			for _, c := range p.changes[p.proposed:] { // abandoned: the remaining changes are never proposed

@@ -13,7 +13,10 @@ import (
 // unknown.
 func TestAbandonedProposals(t *testing.T) {
 	b := New(t.Context(), [16]byte{}, 1, nil)
-	p := &proposal{changes: [][]byte{make([]byte, record.MaxEntry/2), make([]byte, record.MaxEntry/2), make([]byte, 10)}, done: make(chan struct{})}
+	p := &proposal{
+		changes: [][]byte{make([]byte, record.MaxEntry/2), make([]byte, record.MaxEntry/2), make([]byte, 10)},
+		done:    make(chan struct{}),
+	}
 	if err := b.submit(p); err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +25,8 @@ func TestAbandonedProposals(t *testing.T) {
 		t.Fatalf("the first entry has %d changes of %d proposals", len(changes), len(parts))
 	}
 	deliverResults(parts, []record.Result{{Status: record.OK}}, 9, nil)
-	if _, parts = b.nextEntry(); len(parts) != 1 || parts[0].count != 2 {
+	_, parts = b.nextEntry()
+	if len(parts) != 1 || parts[0].count != 2 {
 		t.Fatalf("second entry: %v", parts)
 	}
 	if o := p.abandon(context.DeadlineExceeded); o.Unsure != 3 || len(o.Results) != 1 || o.Index != 9 {

@@ -44,7 +44,9 @@ var errDependent = errors.New("the entry depends on pending entries")
 // completeEntry calls the Completer, if the state machine is one. If it modifies or rejects the
 // entry, its decision is only valid if it has applied all relevant previous entries: in a new term,
 // those committed by previous leaders, otherwise the pending ones.
-func (b *Batcher) completeEntry(ctx context.Context, r *raft.Raft, changes [][]byte, inFlight *pendingEntries) (n int, added [][]byte, err error) {
+func (b *Batcher) completeEntry(
+	ctx context.Context, r *raft.Raft, changes [][]byte, inFlight *pendingEntries,
+) (n int, added [][]byte, err error) {
 	c, ok := b.machine.(Completer)
 	if !ok {
 		return len(changes), nil, nil

@@ -59,7 +59,8 @@ func TestRequeue(t *testing.T) {
 // A change that was not made because of missing signatures is retried. Later changes of the same
 // entry may have been made.
 func TestUnsignedChangesAreRetried(t *testing.T) {
-	done, undone := record.Result{Status: record.OK}, record.Result{Status: record.Refused, Cause: record.CauseSigning, Reason: "missing key"}
+	done := record.Result{Status: record.OK}
+	undone := record.Result{Status: record.Refused, Cause: record.CauseSigning, Reason: "missing key"}
 	for _, tt := range []struct {
 		rule             string
 		results          []record.Result
@@ -71,7 +72,8 @@ func TestUnsignedChangesAreRetried(t *testing.T) {
 		p := &proposal{changes: make([][]byte, 3), proposed: 3, inFlight: true, done: make(chan struct{})}
 		deliverResults([]entryPart{{p, 3}}, tt.results, 7, nil)
 		o := p.outcome()
-		if len(o.Results) != tt.results0 || o.Unsure != tt.unsure || !errors.Is(o.Err, ErrUnsigned) || !strings.Contains(o.Err.Error(), "missing key") {
+		if len(o.Results) != tt.results0 || o.Unsure != tt.unsure || !errors.Is(o.Err, ErrUnsigned) ||
+			!strings.Contains(o.Err.Error(), "missing key") {
 			t.Errorf("%s: %+v", tt.rule, o)
 		}
 	}

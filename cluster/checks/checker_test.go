@@ -44,8 +44,16 @@ type testCluster struct {
 
 func newTestCluster(t testing.TB, pools map[string]string) *testCluster {
 	w := &testCluster{
-		t: t, pools: map[poolName]string{}, observed: map[record.Subject]record.Observation{}, answers: map[poolName]string{}, leader: "0",
-		dead: map[string]bool{}, down: map[netip.Addr]bool{}, isolated: map[string]bool{}, probes: map[netip.Addr]int{}, checkers: map[string]*Checker{},
+		t:        t,
+		pools:    map[poolName]string{},
+		observed: map[record.Subject]record.Observation{},
+		answers:  map[poolName]string{},
+		leader:   "0",
+		dead:     map[string]bool{},
+		down:     map[netip.Addr]bool{},
+		isolated: map[string]bool{},
+		probes:   map[netip.Addr]int{},
+		checkers: map[string]*Checker{},
 	}
 	for owner, text := range pools {
 		p, err := record.ParsePool(text)
@@ -64,7 +72,10 @@ func (w *testCluster) start(ids ...string) {
 	for _, id := range ids {
 		c := Open(Options{
 			ID: id, Labels: func() map[string]string { return nil },
-			Eyes:    &Prober{Guard: &Guard{}, Dial: func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return w.dial(id, to.Addr()) }},
+			Eyes: &Prober{
+				Guard: &Guard{},
+				Dial:  func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return w.dial(id, to.Addr()) },
+			},
 			View:    func() View { return testView{w} },
 			Leading: func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.leader == id },
 			Nodes:   func() []string { return ids },
@@ -398,7 +409,9 @@ func TestDrainExpires(t *testing.T) {
 		w.start("0", "1", "2")
 		waitForProbes()
 		w.locked(func() {
-			w.observed[record.SubjectOf(addr1, nil)] = record.Observation{State: record.Drained, Since: time.Now().Unix(), Until: time.Now().Add(time.Hour).Unix(), By: "ann"}
+			w.observed[record.SubjectOf(addr1, nil)] = record.Observation{
+				State: record.Drained, Since: time.Now().Unix(), Until: time.Now().Add(time.Hour).Unix(), By: "ann",
+			}
 			w.index++
 		})
 		time.Sleep(time.Second)

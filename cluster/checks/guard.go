@@ -52,7 +52,8 @@ func newRanges(kind string, prefixes ...string) []addressRange {
 // single host.
 var forbiddenRanges = slices.Concat(
 	newRanges("a link-local address", "169.254.0.0/16", "fe80::/10"),
-	newRanges("an address at which clouds provide credentials", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32", "fd00:ec2::254/128", "fd20:ce::254/128"),
+	newRanges("an address at which clouds provide credentials", "100.100.100.200/32", "168.63.129.16/32",
+		"192.0.0.192/32", "fd00:ec2::254/128", "fd20:ce::254/128"),
 	newRanges("a multicast address", "224.0.0.0/4", "ff00::/8"),
 	newRanges("not the address of a single host", "0.0.0.0/8", "::/128"),
 	newRanges("a broadcast address", "255.255.255.255/32"),
@@ -65,12 +66,14 @@ var restrictedRanges = slices.Concat(
 	newRanges("a loopback address", "127.0.0.0/8", "::1/128"),
 	newRanges("a private address", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fec0::/10"),
 	newRanges("a shared address of a provider (RFC 6598)", "100.64.0.0/10"),
-	newRanges("a special-purpose address", "192.0.0.0/24", "198.18.0.0/15", "192.88.99.0/24", "100::/64", "2001:2::/48", "5f00::/16", "64:ff9b:1::/48"),
+	newRanges("a special-purpose address", "192.0.0.0/24", "198.18.0.0/15", "192.88.99.0/24", "100::/64",
+		"2001:2::/48", "5f00::/16", "64:ff9b:1::/48"),
 )
 
 // documentationRanges are for examples (RFC 5737, 3849, 9637). No server uses them, so they are
 // considered healthy.
-var documentationRanges = newRanges("a documentation address", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "2001:db8::/32", "3fff::/20")
+var documentationRanges = newRanges("a documentation address", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24",
+	"2001:db8::/32", "3fff::/20")
 
 // findRange returns the first range that contains a, or nil.
 func findRange(list []addressRange, a netip.Addr) *addressRange {
@@ -118,7 +121,8 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
 	isOwn, special := slices.Contains(own.Addresses, a), findRange(restrictedRanges, a)
 	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, target.Port()) {
-		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port", describeAddress(target.Addr(), a), target.Port(), ErrForbidden)
+		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port",
+			describeAddress(target.Addr(), a), target.Port(), ErrForbidden)
 	}
 	if g.isAllowed(a, target.Port()) {
 		return nil
@@ -130,7 +134,9 @@ func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddres
 	case isOwn:
 		description = "an address of a node of this cluster"
 	case !slices.Contains(standardPorts, target.Port()) && !g.isAllowed(netip.Addr{}, target.Port()):
-		return fmt.Errorf("%s port %d: %w unless check_allow in the configuration of the nodes contains the port, for example \":%d\"; only 80 and 443 need no entry", target.Addr(), target.Port(), ErrForbidden, target.Port())
+		return fmt.Errorf("%s port %d: %w unless check_allow in the configuration of the nodes contains the port, for example \":%d\"; "+
+			"only 80 and 443 need no entry",
+			target.Addr(), target.Port(), ErrForbidden, target.Port())
 	default:
 		return nil
 	}

@@ -43,7 +43,10 @@ var allAddresses = []string{"0.0.0.0/0", "::/0"}
 
 func TestGuard(t *testing.T) {
 	own := func() NodeAddresses {
-		return NodeAddresses{Addresses: []netip.Addr{netip.MustParseAddr("9.9.9.1"), netip.MustParseAddr("2a00::1")}, Ports: []uint16{53, 4321, 443}}
+		return NodeAddresses{
+			Addresses: []netip.Addr{netip.MustParseAddr("9.9.9.1"), netip.MustParseAddr("2a00::1")},
+			Ports:     []uint16{53, 4321, 443},
+		}
 	}
 	const probed, healthyResult, rejected = "probed", "healthy without a probe", "refused"
 	for _, tt := range []struct {
@@ -122,7 +125,9 @@ func TestGuard(t *testing.T) {
 			switch {
 			case err != nil:
 				got = rejected
-				if !errors.Is(err, ErrForbidden) || !strings.Contains(err.Error(), at.Addr().Unmap().WithZone("").String()) && at.Addr().Zone() == "" && !at.Addr().Is4In6() {
+				if !errors.Is(err, ErrForbidden) ||
+					!strings.Contains(err.Error(), at.Addr().Unmap().WithZone("").String()) &&
+						at.Addr().Zone() == "" && !at.Addr().Is4In6() {
 					t.Errorf("%s: the error does not contain the address: %v", tt.at, err)
 				}
 			case !shouldProbe:
@@ -146,7 +151,10 @@ func TestGuard(t *testing.T) {
 // forbidden address.
 func TestGuardRejectsAllAddressForms(t *testing.T) {
 	bad := []netip.Prefix{
-		netip.MustParsePrefix("169.254.0.0/16"), netip.MustParsePrefix("224.0.0.0/4"), netip.MustParsePrefix("240.0.0.0/4"), netip.MustParsePrefix("0.0.0.0/8"),
+		netip.MustParsePrefix("169.254.0.0/16"),
+		netip.MustParsePrefix("224.0.0.0/4"),
+		netip.MustParsePrefix("240.0.0.0/4"),
+		netip.MustParsePrefix("0.0.0.0/8"),
 	}
 	forms := []func(v4 [4]byte) netip.Addr{
 		netip.AddrFrom4,

@@ -73,7 +73,9 @@ func (p *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, O
 
 // sendGet sends a GET request for target, the path and query of u, to an address. location is the
 // target of a redirect, or empty.
-func (p *Prober) sendGet(ctx context.Context, to netip.AddrPort, u *url.URL, target string, c *record.Check) (out Outcome, location string) {
+func (p *Prober) sendGet(
+	ctx context.Context, to netip.AddrPort, u *url.URL, target string, c *record.Check,
+) (out Outcome, location string) {
 	conn, err := p.connect(ctx, to)
 	if err != nil {
 		return connectOutcome(err), ""
@@ -85,11 +87,14 @@ func (p *Prober) sendGet(ctx context.Context, to netip.AddrPort, u *url.URL, tar
 		}
 	}
 	if u.Scheme == record.CheckHTTPS {
-		if conn, out = startTLS(ctx, conn, u.Hostname()); out != healthy {
+		conn, out = startTLS(ctx, conn, u.Hostname())
+		if out != healthy {
 			return out, ""
 		}
 	}
-	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: eider-check (node %s)\r\nAccept: */*\r\nConnection: close\r\n\r\n", target, u.Host, p.Node)
+	_, err = fmt.Fprintf(conn,
+		"GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: eider-check (node %s)\r\nAccept: */*\r\nConnection: close\r\n\r\n",
+		target, u.Host, p.Node)
 	if err != nil {
 		return readOutcome(err), ""
 	}
@@ -111,7 +116,13 @@ func startTLS(ctx context.Context, conn net.Conn, name string) (net.Conn, Outcom
 	if _, err := netip.ParseAddr(name); err == nil {
 		name = "" // a server name must not be an IP address (RFC 6066 section 3)
 	}
-	out := tls.Client(conn, &tls.Config{ServerName: name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, CipherSuites: cipherSuites, NextProtos: []string{"http/1.1"}}) //nolint:gosec // see above
+	out := tls.Client(conn, &tls.Config{
+		ServerName:         name,
+		InsecureSkipVerify: true,
+		MinVersion:         tls.VersionTLS10,
+		CipherSuites:       cipherSuites,
+		NextProtos:         []string{"http/1.1"},
+	}) //nolint:gosec // see above
 	switch err := out.HandshakeContext(ctx); {
 	case isTimeout(err):
 		return nil, timedOut

@@ -74,7 +74,8 @@ func TestCheckFollowsRedirects(t *testing.T) {
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
 	names := map[string][]netip.Addr{
-		"elsewhere.example": {netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("8.8.4.4")}, "private.example": {netip.MustParseAddr("192.168.0.1")},
+		"elsewhere.example": {netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("8.8.4.4")},
+		"private.example":   {netip.MustParseAddr("192.168.0.1")},
 	}
 	for _, tt := range []struct {
 		rule, check string
@@ -105,7 +106,8 @@ func TestCheckFollowsRedirects(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				last = to.String()
-				return new(net.Dialer).DialContext(ctx, "tcp", server.Listener.Addr().String()) // all connections go to the local test server
+				// All connections go to the local test server.
+				return new(net.Dialer).DialContext(ctx, "tcp", server.Listener.Addr().String())
 			}, Resolve: func(_ context.Context, name string) ([]netip.Addr, error) { return names[name], nil }}
 			if got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &c); got != tt.want || last != tt.last {
 				t.Errorf("%v, connected to %s last; want %v and %s", got, last, tt.want, tt.last)

@@ -118,7 +118,8 @@ func (c *Checker) decide(state *poolState) {
 				return
 			}
 		}
-		if state = c.refreshState(); state == nil {
+		state = c.refreshState()
+		if state == nil {
 			return
 		}
 	}
@@ -136,8 +137,11 @@ func (c *Checker) logChanges(batch []stateChange, results []record.Result) {
 		if r.Status != record.OK || change.outcome == notProbed {
 			continue
 		}
-		if n++; n <= maxLoggedChanges {
-			c.o.Log.Info("address changed its state", slog.String("subject", string(change.subject)), slog.String("state", change.next.State.String()), slog.String("by", change.next.By), slog.String("seen", change.outcome.String()))
+		n++
+		if n <= maxLoggedChanges {
+			c.o.Log.Info("address changed its state",
+				slog.String("subject", string(change.subject)), slog.String("state", change.next.State.String()),
+				slog.String("by", change.next.By), slog.String("seen", change.outcome.String()))
 		}
 	}
 	if n > maxLoggedChanges {
@@ -279,7 +283,8 @@ func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
 		for _, p := range state.pools[name] {
 			n += len(p.weights) / 8
 		}
-		if size += n; size > maxBatch {
+		size += n
+		if size > maxBatch {
 			list, size = append(list, nil), n
 		}
 		list[len(list)-1] = append(list[len(list)-1], name)

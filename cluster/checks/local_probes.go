@@ -164,7 +164,8 @@ func (l *localProbes) report() report {
 		if !conclusive || up == s.down {
 			r.Disagreements = r.Disagreements.add(probeResult{k, s.outcome, uint8(min(s.streak, 255))})
 		}
-		if anyUp = anyUp || up; conclusive && !up && s.since.After(downSince) {
+		anyUp = anyUp || up
+		if conclusive && !up && s.since.After(downSince) {
 			downSince = s.since
 		}
 	}

@@ -123,7 +123,8 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 			defer mu.Unlock()
 			for _, s := range r.AllResults {
 				up, _ := s.Outcome.health()
-				out[s.Subject] = append(out[s.Subject], NodeResult{Node: id, Up: up, Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC()})
+				out[s.Subject] = append(out[s.Subject],
+					NodeResult{Node: id, Up: up, Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC()})
 			}
 		})
 	}
@@ -147,7 +148,8 @@ func (c *Checker) CheckCapacity(p *record.Pool) error {
 	for _, group := range p.Groups {
 		for _, a := range group {
 			if _, known := state.namesBySubject[record.SubjectOf(a, &p.Check)]; !known {
-				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks", len(state.targets))
+				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks",
+					len(state.targets))
 			}
 		}
 	}

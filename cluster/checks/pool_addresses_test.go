@@ -12,13 +12,26 @@ type viewWithAlias struct{ testView }
 
 func (v viewWithAlias) Makers(yield func(AddressSource) bool) {
 	v.testView.Makers(yield)
-	yield(AddressSource{Zone: record.MustName("example.org."), Owner: record.MustName("alias.example.org."), Type: record.TypeAlias, RData: []byte(record.MustName("lb.example.net."))})
+	yield(AddressSource{
+		Zone:  record.MustName("example.org."),
+		Owner: record.MustName("alias.example.org."),
+		Type:  record.TypeAlias,
+		RData: []byte(record.MustName("lb.example.net.")),
+	})
 }
 
 func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
 	w := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.9 9.9.9.10 check=https:/"})
 	prober := &Prober{Guard: &Guard{}}
-	c := &Checker{o: Options{View: func() View { return viewWithAlias{testView{w}} }, Eyes: prober, Now: time.Now, Nodes: func() []string { return nil }}, local: newLocalProbes("0", prober, time.Now, nil)}
+	c := &Checker{
+		o: Options{
+			View:  func() View { return viewWithAlias{testView{w}} },
+			Eyes:  prober,
+			Now:   time.Now,
+			Nodes: func() []string { return nil },
+		},
+		local: newLocalProbes("0", prober, time.Now, nil),
+	}
 	c.state.Store(c.currentState())
 	if got := c.Stats().Members["up"]; got != 2 {
 		t.Errorf("%d addresses are up, want 2", got)

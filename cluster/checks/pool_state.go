@@ -100,7 +100,13 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 
 // buildIndex returns the index of a view.
 func (p poolCache) buildIndex(v View) *poolIndex {
-	out := &poolIndex{targets: map[uint64]*checkTarget{}, namesByAddress: map[netip.Addr][]poolName{}, namesBySubject: map[record.Subject][]poolName{}, namesByAliasTarget: map[record.Subject][]poolName{}, pools: map[poolName][]*parsedPool{}}
+	out := &poolIndex{
+		targets:            map[uint64]*checkTarget{},
+		namesByAddress:     map[netip.Addr][]poolName{},
+		namesBySubject:     map[record.Subject][]poolName{},
+		namesByAliasTarget: map[record.Subject][]poolName{},
+		pools:              map[poolName][]*parsedPool{},
+	}
 	for _, pool := range p {
 		pool.used = false
 	}

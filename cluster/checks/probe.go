@@ -64,11 +64,19 @@ const (
 )
 
 var outcomeTexts = [outcomeCount]string{
-	notProbed: "not probed yet", healthy: "up", refused: "connection refused", timedOut: "no response in time", noRoute: "no route to host",
-	closedEarly: "the connection was closed before a response", tlsFailed: "TLS handshake failed", notHTTP: "the response is not HTTP, or its header is longer than 16 KiB",
-	badStatus: "unexpected HTTP status", textMissing: "the first 16 KiB of the response do not contain the expected text",
-	localFailure: "not probed: this node has no network for the address, or no free sockets", forbidden: "not probed: check_allow in the configuration of this node does not allow it",
-	badRedirect: "redirected to a name without addresses, or to an address that check_allow in the configuration does not allow",
+	notProbed:    "not probed yet",
+	healthy:      "up",
+	refused:      "connection refused",
+	timedOut:     "no response in time",
+	noRoute:      "no route to host",
+	closedEarly:  "the connection was closed before a response",
+	tlsFailed:    "TLS handshake failed",
+	notHTTP:      "the response is not HTTP, or its header is longer than 16 KiB",
+	badStatus:    "unexpected HTTP status",
+	textMissing:  "the first 16 KiB of the response do not contain the expected text",
+	localFailure: "not probed: this node has no network for the address, or no free sockets",
+	forbidden:    "not probed: check_allow in the configuration of this node does not allow it",
+	badRedirect:  "redirected to a name without addresses, or to an address that check_allow in the configuration does not allow",
 }
 
 func (o Outcome) String() string {

@@ -113,10 +113,13 @@ func TestProbe(t *testing.T) {
 				t.Fatal(err)
 			}
 			var octets atomic.Int64
-			prober := Prober{Guard: &Guard{Allow: allow(t, "127.0.0.0/8")}, Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-				conn, err := Dial(ctx, to)
-				return countingConn{conn, &octets}, err
-			}}
+			prober := Prober{
+				Guard: &Guard{Allow: allow(t, "127.0.0.0/8")},
+				Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+					conn, err := Dial(ctx, to)
+					return countingConn{conn, &octets}, err
+				},
+			}
 			if got := prober.Probe(t.Context(), netip.MustParseAddr("127.0.0.1"), &c); got != tt.want {
 				t.Errorf("%s: %v, want %v", tt.check, got, tt.want)
 			}

@@ -73,7 +73,11 @@ func TestChooseProbers(t *testing.T) {
 	}{
 		{"all nodes of a small cluster", []candidate{{id: "2"}, {id: "0"}, {id: "1"}}, []string{"0", "1", "2"}},
 		{"numerical order", []candidate{{id: "10"}, {id: "9"}}, []string{"9", "10"}},
-		{"five of six nodes", []candidate{{id: "0"}, {id: "1"}, {id: "2"}, {id: "3"}, {id: "4"}, {id: "5"}}, []string{"0", "1", "2", "3", "4"}},
+		{
+			"five of six nodes",
+			[]candidate{{id: "0"}, {id: "1"}, {id: "2"}, {id: "3"}, {id: "4"}, {id: "5"}},
+			[]string{"0", "1", "2", "3", "4"},
+		},
 		{"all sites before a second node of a site", []candidate{
 			site("0", "a"), site("1", "a"), site("2", "a"), site("3", "a"), site("4", "b"), site("5", "c"), site("6", "d"),
 		}, []string{"0", "1", "4", "5", "6"}},

@@ -64,7 +64,8 @@ func (state *poolState) activeGroup(p *parsedPool) string {
 		for i, group := range p.groups {
 			for _, s := range group {
 				weight, weighted := p.weights[p.addresses[index]]
-				if index++; state.state(s) != record.Up || zeroWeight != (weighted && weight == 0) {
+				index++
+				if state.state(s) != record.Up || zeroWeight != (weighted && weight == 0) {
 					continue
 				}
 				switch {

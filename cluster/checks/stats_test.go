@@ -19,8 +19,16 @@ func TestActiveGroup(t *testing.T) {
 		{"first group unhealthy", "192.0.2.1 else 192.0.2.2 else 192.0.2.3", []record.Subject{"192.0.2.1"}, laterGroup},
 		{"only the last group healthy", "192.0.2.1 else 192.0.2.2", []record.Subject{"192.0.2.1"}, lastGroup},
 		{"none healthy", "192.0.2.1 else 192.0.2.2", []record.Subject{"192.0.2.1", "192.0.2.2"}, noGroup},
-		{"an address with weight 0 is not used while others are healthy", "192.0.2.1*1 192.0.2.2*0 else 192.0.2.3", []record.Subject{"192.0.2.1"}, lastGroup},
-		{"an address with weight 0 is used if no other is healthy", "192.0.2.1*1 192.0.2.2*0 else 192.0.2.3", []record.Subject{"192.0.2.1", "192.0.2.3"}, firstGroup},
+		{
+			"an address with weight 0 is not used while others are healthy", "192.0.2.1*1 192.0.2.2*0 else 192.0.2.3",
+			[]record.Subject{"192.0.2.1"},
+			lastGroup,
+		},
+		{
+			"an address with weight 0 is used if no other is healthy", "192.0.2.1*1 192.0.2.2*0 else 192.0.2.3",
+			[]record.Subject{"192.0.2.1", "192.0.2.3"},
+			firstGroup,
+		},
 	} {
 		p, err := parsePool([]byte(tt.pool))
 		if err != nil {

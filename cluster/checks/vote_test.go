@@ -33,29 +33,98 @@ func TestStateDecision(t *testing.T) {
 		later   []nodeReport // later reports; nil: none
 		want    bool
 	}{
-		{"three of three nodes disagree", false, 3, []nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), newReport("2", timedOut, 1)}, nil, true},
-		{"two of three nodes, one of them twice", false, 3, []nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), emptyReport("2")}, []nodeReport{newReport("0", timedOut, 2), newReport("1", refused, 1), emptyReport("2")}, true},
-		{"one node disagreed alone for a long time, then a second one", false, 3, []nodeReport{newReport("0", timedOut, 200), emptyReport("1"), emptyReport("2")}, []nodeReport{newReport("0", timedOut, 200), newReport("1", refused, 1), emptyReport("2")}, false},
-		{"two probes are not sufficient", false, 3, []nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), emptyReport("2")}, nil, false},
-		{"one of three nodes is never sufficient", false, 3, []nodeReport{newReport("0", timedOut, 255), emptyReport("1"), emptyReport("2")}, nil, false},
+		{
+			"three of three nodes disagree", false, 3,
+			[]nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), newReport("2", timedOut, 1)},
+			nil, true,
+		},
+		{
+			"two of three nodes, one of them twice", false, 3,
+			[]nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), emptyReport("2")},
+			[]nodeReport{newReport("0", timedOut, 2), newReport("1", refused, 1), emptyReport("2")},
+			true,
+		},
+		{
+			"one node disagreed alone for a long time, then a second one", false, 3,
+			[]nodeReport{newReport("0", timedOut, 200), emptyReport("1"), emptyReport("2")},
+			[]nodeReport{newReport("0", timedOut, 200), newReport("1", refused, 1), emptyReport("2")},
+			false,
+		},
+		{
+			"two probes are not sufficient", false, 3,
+			[]nodeReport{newReport("0", timedOut, 1), newReport("1", refused, 1), emptyReport("2")},
+			nil, false,
+		},
+		{
+			"one of three nodes is never sufficient", false, 3,
+			[]nodeReport{newReport("0", timedOut, 255), emptyReport("1"), emptyReport("2")},
+			nil, false,
+		},
 		{"one of two nodes is not a majority", false, 2, []nodeReport{newReport("0", timedOut, 255), emptyReport("1")}, nil, false},
-		{"a single node needs three probes", false, 1, []nodeReport{newReport("0", timedOut, 1)}, []nodeReport{newReport("0", timedOut, 3)}, true},
-		{"two probes of a single node are not sufficient", false, 1, []nodeReport{newReport("0", timedOut, 1)}, []nodeReport{newReport("0", timedOut, 2)}, false},
-		{"three of five nodes", false, 5, []nodeReport{newReport("0", timedOut, 1), newReport("1", timedOut, 1), newReport("2", timedOut, 1), emptyReport("3"), emptyReport("4")}, nil, true},
-		{"nodes without a report agree with the decided state", false, 5, []nodeReport{newReport("0", timedOut, 9), newReport("1", timedOut, 9)}, nil, false},
-		{"recovery needs as many probes", true, 3, []nodeReport{newReport("0", healthy, 1), newReport("1", healthy, 1), emptyReport("2")}, nil, false},
+		{
+			"a single node needs three probes", false, 1,
+			[]nodeReport{newReport("0", timedOut, 1)},
+			[]nodeReport{newReport("0", timedOut, 3)},
+			true,
+		},
+		{
+			"two probes of a single node are not sufficient", false, 1,
+			[]nodeReport{newReport("0", timedOut, 1)},
+			[]nodeReport{newReport("0", timedOut, 2)},
+			false,
+		},
+		{
+			"three of five nodes", false, 5,
+			[]nodeReport{
+				newReport("0", timedOut, 1), newReport("1", timedOut, 1), newReport("2", timedOut, 1), emptyReport("3"), emptyReport("4"),
+			},
+			nil, true,
+		},
+		{
+			"nodes without a report agree with the decided state", false, 5,
+			[]nodeReport{newReport("0", timedOut, 9), newReport("1", timedOut, 9)},
+			nil, false,
+		},
+		{
+			"recovery needs as many probes", true, 3,
+			[]nodeReport{newReport("0", healthy, 1), newReport("1", healthy, 1), emptyReport("2")},
+			nil, false,
+		},
 		{"recovery", true, 3, []nodeReport{newReport("0", healthy, 1), newReport("1", healthy, 1), newReport("2", healthy, 1)}, nil, true},
-		{"results that match the decided state", true, 3, []nodeReport{newReport("0", timedOut, 9), newReport("1", timedOut, 9), newReport("2", timedOut, 9)}, nil, false},
-		{"a node that cannot probe is not counted", false, 3, []nodeReport{newReport("0", timedOut, 1), newReport("1", timedOut, 1), newReport("2", localFailure, 9)}, []nodeReport{newReport("0", timedOut, 2), newReport("1", timedOut, 1), newReport("2", localFailure, 9)}, true},
-		{"a node that may not probe is not counted", false, 3, []nodeReport{newReport("0", timedOut, 1), newReport("1", forbidden, 1), newReport("2", forbidden, 9)}, []nodeReport{newReport("0", timedOut, 3), newReport("1", forbidden, 1), newReport("2", forbidden, 9)}, true},
+		{
+			"results that match the decided state", true, 3,
+			[]nodeReport{newReport("0", timedOut, 9), newReport("1", timedOut, 9), newReport("2", timedOut, 9)},
+			nil, false,
+		},
+		{
+			"a node that cannot probe is not counted", false, 3,
+			[]nodeReport{newReport("0", timedOut, 1), newReport("1", timedOut, 1), newReport("2", localFailure, 9)},
+			[]nodeReport{newReport("0", timedOut, 2), newReport("1", timedOut, 1), newReport("2", localFailure, 9)},
+			true,
+		},
+		{
+			"a node that may not probe is not counted", false, 3,
+			[]nodeReport{newReport("0", timedOut, 1), newReport("1", forbidden, 1), newReport("2", forbidden, 9)},
+			[]nodeReport{newReport("0", timedOut, 3), newReport("1", forbidden, 1), newReport("2", forbidden, 9)},
+			true,
+		},
 		{"no node can probe", false, 2, []nodeReport{newReport("0", localFailure, 3), newReport("1", forbidden, 9)}, nil, false},
 		{"two isolated nodes: the third one has reached an address since", false, 3, []nodeReport{
-			dark(newReport("0", timedOut, 2), 20*time.Second, time.Minute), dark(newReport("1", timedOut, 2), 20*time.Second, time.Minute), emptyReport("2"),
+			dark(newReport("0", timedOut, 2), 20*time.Second, time.Minute),
+			dark(newReport("1", timedOut, 2), 20*time.Second, time.Minute),
+			emptyReport("2"),
 		}, nil, false},
 		{"all nodes consider all addresses unhealthy", false, 3, []nodeReport{
-			dark(newReport("0", timedOut, 1), 5*time.Second, 25*time.Second), dark(newReport("1", timedOut, 1), 8*time.Second, 22*time.Second), dark(newReport("2", timedOut, 1), 1*time.Second, 21*time.Second),
+			dark(newReport("0", timedOut, 1), 5*time.Second, 25*time.Second),
+			dark(newReport("1", timedOut, 1), 8*time.Second, 22*time.Second),
+			dark(newReport("2", timedOut, 1), 1*time.Second, 21*time.Second),
 		}, nil, true},
-		{"an isolated node does not prevent recovery", true, 3, []nodeReport{newReport("0", healthy, 1), newReport("1", healthy, 1), dark(emptyReport("2"), 20*time.Second, time.Minute)}, []nodeReport{newReport("0", healthy, 2), newReport("1", healthy, 1), dark(emptyReport("2"), 20*time.Second, time.Minute)}, true},
+		{
+			"an isolated node does not prevent recovery", true, 3,
+			[]nodeReport{newReport("0", healthy, 1), newReport("1", healthy, 1), dark(emptyReport("2"), 20*time.Second, time.Minute)},
+			[]nodeReport{newReport("0", healthy, 2), newReport("1", healthy, 1), dark(emptyReport("2"), 20*time.Second, time.Minute)},
+			true,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			j, down := voteCounter{}, func(k uint64) (bool, bool) { return tt.down, k == 1 }
@@ -147,7 +216,8 @@ func (s *sim) run(from, to int64) {
 				if v.good > 0 && (r.LastUp < 0 || clock-v.good < r.LastUp) {
 					r.LastUp = clock - v.good
 				}
-				if o := map[bool]Outcome{true: refused, false: healthy}[v.down]; v.down != s.down[i] {
+				o := map[bool]Outcome{true: refused, false: healthy}[v.down]
+				if v.down != s.down[i] {
 					r.Disagreements = r.Disagreements.add(probeResult{k, o, v.runs})
 				}
 			}
@@ -171,7 +241,12 @@ func (s *sim) run(from, to int64) {
 }
 
 func newSim(t *rapid.T) *sim {
-	s := &sim{nodes: rapid.IntRange(1, maxProbers).Draw(t, "nodes"), every: time.Duration(rapid.IntRange(2, 20).Draw(t, "every")) * time.Second, results: map[[2]int]*simProbe{}, votes: voteCounter{}}
+	s := &sim{
+		nodes:   rapid.IntRange(1, maxProbers).Draw(t, "nodes"),
+		every:   time.Duration(rapid.IntRange(2, 20).Draw(t, "every")) * time.Second,
+		results: map[[2]int]*simProbe{},
+		votes:   voteCounter{},
+	}
 	s.keys = rapid.SliceOfNDistinct(rapid.Uint64(), 1, 6, rapid.ID).Draw(t, "keys")
 	s.down, s.changedAt = make([]bool, len(s.keys)), make([]int64, len(s.keys))
 	return s

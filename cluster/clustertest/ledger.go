@@ -41,8 +41,10 @@ type ledgerState struct {
 	Applied uint64
 	Chain   [32]byte // hash of all changes in order
 	Seen    map[record.RequestID]uint64
-	Twice   int                                // number of repeated IDs, whose changes were not applied again
-	Answers map[record.RequestID]record.Result // results of IDs that are not in Seen; repeated requests get the same result, as with the store
+	Twice   int // number of repeated IDs, whose changes were not applied again
+	// Results of IDs that are not in Seen; repeated requests get the same result, as with the
+	// store.
+	Answers map[record.RequestID]record.Result
 
 	Settings map[record.Setting][]byte
 	Hashes   []byte // encoded record.Chain

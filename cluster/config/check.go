@@ -23,7 +23,8 @@ func (d *decoder) check(c *Config) {
 		d.problem("nodes: every node has \"voter\": false, so no change could be committed; remove it from at least one")
 	}
 	if c.SecondFactor != "" && c.SecretFile == "" {
-		d.problem("second_factor: %q requires \"secret_file\", which seals second factors; for example \"secret_file\": \"secret.key\"", c.SecondFactor)
+		d.problem("second_factor: %q requires \"secret_file\", which seals second factors; for example \"secret_file\": \"secret.key\"",
+			c.SecondFactor)
 	}
 	d.checkTLS(c)
 	for _, n := range c.Nodes {
@@ -31,13 +32,16 @@ func (d *decoder) check(c *Config) {
 		d.checkHTTPTLS(join("nodes", n.ID), c, n)
 	}
 	if c.lacksNameServer() {
-		d.problem("nodes: every node has \"query_loc\": [] or is a witness, so none would serve DNS; give at least one an address, for example \"127.0.0.1:10053\"")
+		d.problem("nodes: every node has \"query_loc\": [] or is a witness, so none would serve DNS; " +
+			"give at least one an address, for example \"127.0.0.1:10053\"")
 	}
 	if c.Expect > 0 && len(c.Join) == 0 {
-		d.problem("expect: %d requires \"join\", the addresses of the other nodes; for example \"join\": [\"eider.default.svc:4321\"]", c.Expect)
+		d.problem("expect: %d requires \"join\", the addresses of the other nodes; for example \"join\": [\"eider.default.svc:4321\"]",
+			c.Expect)
 	}
 	if c.Expect > 0 && len(c.Nodes) > 1 {
-		d.problem("expect: %d conflicts with a list of %d nodes; either list all nodes, or list only this one and set \"expect\"", c.Expect, len(c.Nodes))
+		d.problem("expect: %d conflicts with a list of %d nodes; either list all nodes, or list only this one and set \"expect\"",
+			c.Expect, len(c.Nodes))
 	}
 	d.checkTimeouts(c.Timeouts)
 	var used []listener
@@ -59,7 +63,8 @@ func (d *decoder) check(c *Config) {
 				return t.overlaps(other) && (key != "raft_listen" || other.path != path+".raft_loc")
 			}
 			if i := slices.IndexFunc(used, collides); i >= 0 {
-				d.problem("%s: %q is already used by %s (%q); every listener needs its own address, for example %q", t.path, loc, used[i].path, used[i].loc, t.nextFree(used))
+				d.problem("%s: %q is already used by %s (%q); every listener needs its own address, for example %q",
+					t.path, loc, used[i].path, used[i].loc, t.nextFree(used))
 			}
 			used = append(used, t)
 		}
@@ -113,7 +118,8 @@ func (d *decoder) checkUniqueKind(seen map[string]string, kind, path, value stri
 
 func (d *decoder) checkSocket(path, loc string) {
 	if len(loc) > MaxSocketPath {
-		d.problem("%s: %q has %d bytes, but the limit for a Unix socket is %d; use a shorter path, for example \"/run/eider.sock\", or host:port, for example \"127.0.0.1:8053\"",
+		d.problem("%s: %q has %d bytes, but the limit for a Unix socket is %d; "+
+			"use a shorter path, for example \"/run/eider.sock\", or host:port, for example \"127.0.0.1:8053\"",
 			path, loc, len(loc), MaxSocketPath)
 	}
 }
@@ -136,10 +142,13 @@ func (d *decoder) checkTimeouts(t Timeouts) {
 		}
 	}
 	if t.LeaderLease > t.Heartbeat {
-		d.problem("timeouts.leader_lease: \"%v\" is longer than timeouts.heartbeat (\"%v\"), so two leaders could overlap; for example \"%v\"", t.LeaderLease, t.Heartbeat, t.Heartbeat/2)
+		d.problem("timeouts.leader_lease: "+
+			"\"%v\" is longer than timeouts.heartbeat (\"%v\"), so two leaders could overlap; for example \"%v\"",
+			t.LeaderLease, t.Heartbeat, t.Heartbeat/2)
 	}
 	if t.Election < t.Heartbeat {
-		d.problem("timeouts.election: \"%v\" is shorter than timeouts.heartbeat (\"%v\"); for example \"%v\"", t.Election, t.Heartbeat, t.Heartbeat)
+		d.problem("timeouts.election: \"%v\" is shorter than timeouts.heartbeat (\"%v\"); for example \"%v\"",
+			t.Election, t.Heartbeat, t.Heartbeat)
 	}
 }
 

@@ -26,7 +26,8 @@ func ParseCheckTarget(text string) (t CheckTarget, err error) {
 		if err != nil || n == 0 {
 			return t, fmt.Errorf("%q has the invalid port %q (must be from 1 to 65535)", text, port)
 		}
-		if t.Port, prefix = uint16(n), host; host == "" {
+		t.Port, prefix = uint16(n), host
+		if host == "" {
 			return t, nil
 		}
 	}

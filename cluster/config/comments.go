@@ -30,7 +30,8 @@ func strictJSON(data []byte) []byte {
 		case ' ', '\t', '\r', '\n':
 			continue
 		case ',':
-			if comma = -1; before != '[' && before != '{' && before != ',' && before != 0 {
+			comma = -1
+			if before != '[' && before != '{' && before != ',' && before != 0 {
 				comma = i
 			}
 		case ']', '}':

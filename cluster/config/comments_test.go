@@ -46,7 +46,8 @@ func TestTextEncodings(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
 	}
-	if _, err := Parse([]byte("# Zo\xeb\n{\"cluster\": \"Zo\xeb\"}"), "f"); err == nil || !strings.Contains(err.Error(), "line 2, column 16: the text is not UTF-8") {
+	_, err = Parse([]byte("# Zo\xeb\n{\"cluster\": \"Zo\xeb\"}"), "f")
+	if err == nil || !strings.Contains(err.Error(), "line 2, column 16: the text is not UTF-8") {
 		t.Errorf("a code page: got %v", err)
 	}
 	if _, err := Parse([]byte("# one\n{ /* two */ nodes"), "f"); err == nil || !strings.Contains(err.Error(), "line 2, column 13") {

@@ -241,9 +241,25 @@ func defaultTimeouts() Timeouts {
 
 func defaultLimits() Limits {
 	return Limits{
-		UDPSize: 1232, TCPConnections: 1024, TCPPerClient: 64, Transfers: 16, TransferRate: 64 << 20, PullMemory: 2560 << 20, WorkerNice: DefaultWorkerNice, TuneThreads: true, TrailingEntries: 20_480, SnapshotEntries: 8192, VerifyEvery: time.Hour, DeletedFor: 30 * 24 * time.Hour, DeletedMemory: 256 << 20,
-		UpdateLeaseMin: defaultLeaseMin, UpdateLeaseMax: defaultLeaseMax, UpdateKeyLeaseMax: defaultKeyLeaseMax,
-		RRL: 200, RRLSlip: 2, RRLExempt: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
+		UDPSize:           1232,
+		TCPConnections:    1024,
+		TCPPerClient:      64,
+		Transfers:         16,
+		TransferRate:      64 << 20,
+		PullMemory:        2560 << 20,
+		WorkerNice:        DefaultWorkerNice,
+		TuneThreads:       true,
+		TrailingEntries:   20_480,
+		SnapshotEntries:   8192,
+		VerifyEvery:       time.Hour,
+		DeletedFor:        30 * 24 * time.Hour,
+		DeletedMemory:     256 << 20,
+		UpdateLeaseMin:    defaultLeaseMin,
+		UpdateLeaseMax:    defaultLeaseMax,
+		UpdateKeyLeaseMax: defaultKeyLeaseMax,
+		RRL:               200,
+		RRLSlip:           2,
+		RRLExempt:         []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
 	}
 }
 
@@ -343,13 +359,20 @@ func (c *Config) Voters() int {
 func (c *Config) Warnings() []string {
 	var out []string
 	if v := c.Voters(); v%2 == 0 {
-		out = append(out, fmt.Sprintf("%d voters: an even number tolerates no more failures than %d would; add one voter, or set \"voter\": false on one", v, v-1))
+		out = append(out,
+			fmt.Sprintf("%d voters: an even number tolerates no more failures than %d would; add one voter, or set \"voter\": false on one",
+				v, v-1))
 	}
 	if v := c.Voters(); v > 7 {
-		out = append(out, fmt.Sprintf("%d voters: every change waits for %d of them; 5 voters and \"voter\": false on the rest are faster and as safe", v, v/2+1))
+		out = append(out,
+			fmt.Sprintf("%d voters: every change waits for %d of them; 5 voters and \"voter\": false on the rest are faster and as safe",
+				v, v/2+1))
 	}
 	if t := c.Timeouts; t.LeaderLease == t.Heartbeat {
-		out = append(out, fmt.Sprintf("timeouts.leader_lease equals timeouts.heartbeat (\"%v\"), which would delay failover; using \"%v\", set it to that or less", t.Heartbeat, t.Lease()))
+		out = append(out,
+			fmt.Sprintf("timeouts.leader_lease equals timeouts.heartbeat (\"%v\"), which would delay failover; "+
+				"using \"%v\", set it to that or less",
+				t.Heartbeat, t.Lease()))
 	}
 	if c.Plaintext {
 		out = append(out, "\"plaintext\" is true: anyone with access to the cluster port or its traffic can read and change all data")

@@ -41,7 +41,8 @@ func (t *Dnstap) check(d *decoder, path string) {
 		d.problem("%s.to: %q must not start with %q; for example %q", path, t.To, scheme+"://", address)
 	case IsSocketPath(t.To):
 		if len(t.To) > MaxSocketPath {
-			d.problem("%s.to: %q has %d bytes, but the limit for a Unix socket is %d; for example \"/run/dnstap.sock\"", path, t.To, len(t.To), MaxSocketPath)
+			d.problem("%s.to: %q has %d bytes, but the limit for a Unix socket is %d; for example \"/run/dnstap.sock\"",
+				path, t.To, len(t.To), MaxSocketPath)
 		}
 	case err == nil && strings.TrimSpace(host) == "":
 		d.problem("%s.to: %q has no host; for example \"127.0.0.1:6000\"", path, t.To)

@@ -67,11 +67,13 @@ func parseInitial(text string, witness bool) (Node, error) {
 	}
 	n := Node{ID: id, Voter: true, Witness: witness}
 	raft, query := strconv.Itoa(initialRaftPort), strconv.Itoa(initialQueryPort)
-	if list := strings.Split(ports, ":"); ports != "" {
+	list := strings.Split(ports, ":")
+	if ports != "" {
 		if witness {
 			list = slices.Insert(list, 1, "") // no DNS port
 		}
-		if raft = list[0]; len(list) > 1 {
+		raft = list[0]
+		if len(list) > 1 {
 			query = list[1]
 		}
 		if len(list) > 2 {
@@ -112,7 +114,8 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 	setHTTPLocs(nodes)
 	var b bytes.Buffer
 	q := func(s string) string { text, _ := json.Marshal(s); return string(text) } // a string always encodes
-	fmt.Fprintf(&b, "{\n  \"cluster\": %s,\n  \"tls\": {\"ca_file\": %s},\n  \"secret_file\": %s,\n  \"nodes\": {\n", q(cluster), q(InitialCAFile), q(SecretFileName))
+	fmt.Fprintf(&b, "{\n  \"cluster\": %s,\n  \"tls\": {\"ca_file\": %s},\n  \"secret_file\": %s,\n  \"nodes\": {\n",
+		q(cluster), q(InitialCAFile), q(SecretFileName))
 	for i, n := range nodes {
 		comma := ","
 		if i == len(nodes)-1 {
@@ -122,7 +125,8 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 		if !n.Witness {
 			role = `"query_loc": ` + q(n.QueryLoc[0])
 		}
-		fmt.Fprintf(&b, "    %s: {\"raft_loc\": %s, %s, \"operator_loc\": %s, \"http_loc\": %s}%s\n", q(n.ID), q(n.RaftLoc), role, q(n.OperatorLoc), q(n.HTTPLoc), comma)
+		fmt.Fprintf(&b, "    %s: {\"raft_loc\": %s, %s, \"operator_loc\": %s, \"http_loc\": %s}%s\n",
+			q(n.ID), q(n.RaftLoc), role, q(n.OperatorLoc), q(n.HTTPLoc), comma)
 	}
 	b.WriteString("  }\n}\n")
 	conf, err := Parse(b.Bytes(), FileName)

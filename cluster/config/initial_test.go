@@ -47,9 +47,24 @@ func TestInitial(t *testing.T) {
 	}{
 		{"one node is enough", []string{"ns1=192.0.2.1"}, []string{"192.0.2.1:8053"}, ""},
 		{"in the order of ids", []string{"10=192.0.2.3", "2=192.0.2.2"}, []string{"192.0.2.2:8053", "192.0.2.3:8053"}, ""},
-		{"three nodes on one host", []string{"1=127.0.0.1:4321:10053", "2=127.0.0.1:4322:8053", "3=127.0.0.1:8054:10073"}, []string{"127.0.0.1:8055", "127.0.0.1:8056", "127.0.0.1:8057"}, ""},
-		{"explicit operator port", []string{"1=127.0.0.1:4321:10053", "2=127.0.0.1:4322:10063:8053"}, []string{"127.0.0.1:8054", "127.0.0.1:8053"}, ""},
-		{"wildcards on different hosts", []string{"ns1=ns1.example.org", "ns2=ns2.example.org"}, []string{"ns1.example.org:8053", "ns2.example.org:8053"}, ""},
+		{
+			"three nodes on one host",
+			[]string{"1=127.0.0.1:4321:10053", "2=127.0.0.1:4322:8053", "3=127.0.0.1:8054:10073"},
+			[]string{"127.0.0.1:8055", "127.0.0.1:8056", "127.0.0.1:8057"},
+			"",
+		},
+		{
+			"explicit operator port",
+			[]string{"1=127.0.0.1:4321:10053", "2=127.0.0.1:4322:10063:8053"},
+			[]string{"127.0.0.1:8054", "127.0.0.1:8053"},
+			"",
+		},
+		{
+			"wildcards on different hosts",
+			[]string{"ns1=ns1.example.org", "ns2=ns2.example.org"},
+			[]string{"ns1.example.org:8053", "ns2.example.org:8053"},
+			"",
+		},
 		{"one name, twice", []string{"ns1=ns1.example.org", "ns2=NS1.example.org:4322"}, nil, `":53" is already used`},
 		{"a port of two nodes", []string{"1=127.0.0.1", "2=127.0.0.1"}, nil, "is already used by"},
 		{"an id twice", []string{"1=192.0.2.1", "1=192.0.2.2"}, nil, "duplicate node ID"},

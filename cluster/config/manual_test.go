@@ -46,7 +46,9 @@ func manualKeys(t *testing.T) map[string]string {
 // docs/configuration.md lists exactly the valid keys, as the errors for unknown keys name them.
 func TestManualHasEveryKey(t *testing.T) {
 	const unknown = `{"?": 0}`
-	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+`, "query_acl": `+unknown+`, "backup": `+unknown+`, "top_queries": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`), "f")
+	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+
+		`, "query_acl": `+unknown+`, "backup": `+unknown+`, "top_queries": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`),
+		"f")
 	if err == nil {
 		t.Fatal("unknown keys were accepted")
 	}
@@ -92,7 +94,8 @@ func TestManualHasTheDefaults(t *testing.T) {
 	}
 	bare.Nodes[0].LogStore = bare.Nodes[0].LogEngine()
 	for group, values := range groups {
-		if list := strings.Join(values, ", "); group == "" {
+		list := strings.Join(values, ", ")
+		if group == "" {
 			file += ", " + list
 		} else {
 			file += `, "` + group + `": {` + list + "}"

@@ -68,13 +68,18 @@ func (d *decoder) checkTLS(c *Config) {
 		d.problem("http_auth: true requires \"tls\", or tokens would be sent unencrypted; add it, for example %s", tlsExample)
 	}
 	if c.AutoJoin && !c.TLS() {
-		d.problem("auto_join: true requires \"tls\", or any host could join; add it, for example %s, or remove auto_join and admit nodes with `eider cluster join`", tlsExample)
+		d.problem("auto_join: true requires \"tls\", or any host could join; "+
+			"add it, for example %s, or remove auto_join and admit nodes with `eider cluster join`",
+			tlsExample)
 	}
 	dirs := map[string]string{}
 	for _, n := range c.Nodes {
 		path := join("nodes", n.ID)
 		if !c.TLS() {
-			for _, k := range [3]struct{ key, value string }{{"cert_file", n.CertFile}, {"key_file", n.KeyFile}, {"operator_loc", n.OperatorLoc}} {
+			for _, k := range [3]struct {
+				key,
+				value string
+			}{{"cert_file", n.CertFile}, {"key_file", n.KeyFile}, {"operator_loc", n.OperatorLoc}} {
 				if k.value != "" {
 					d.problem("%s.%s: %q requires \"tls\"; add it, for example %s", path, k.key, k.value, tlsExample)
 				}
@@ -110,12 +115,16 @@ func (d *decoder) checkEncrypted(path string, n Node) {
 			break
 		}
 	}
-	for _, f := range [2]struct{ key, value, example string }{{"query_cert_file", n.QueryCert, "fullchain.pem"}, {"query_key_file", n.QueryKey, "privkey.pem"}} {
+	for _, f := range [2]struct {
+		key, value,
+		example string
+	}{{"query_cert_file", n.QueryCert, "fullchain.pem"}, {"query_key_file", n.QueryKey, "privkey.pem"}} {
 		switch {
 		case enabled.key != "" && f.value == "":
 			d.problem("%s.%s: missing, but %s is %q; for example %q", path, f.key, enabled.key, enabled.locs, f.example)
 		case enabled.key == "" && f.value != "":
-			d.problem("%s.%s: %q requires query_tls_loc, query_quic_loc or query_https_loc; for example \"192.0.2.1:853\"", path, f.key, f.value)
+			d.problem("%s.%s: %q requires query_tls_loc, query_quic_loc or query_https_loc; for example \"192.0.2.1:853\"",
+				path, f.key, f.value)
 		}
 	}
 	if enabled.key != "" && n.servesNoDNS() {
@@ -128,7 +137,10 @@ func (d *decoder) checkHTTPTLS(path string, c *Config, n Node) {
 	if n.HTTPCert == "" && n.HTTPKey == "" {
 		return
 	}
-	for _, f := range [2]struct{ key, value, example string }{{"http_cert_file", n.HTTPCert, "fullchain.pem"}, {"http_key_file", n.HTTPKey, "privkey.pem"}} {
+	for _, f := range [2]struct {
+		key, value,
+		example string
+	}{{"http_cert_file", n.HTTPCert, "fullchain.pem"}, {"http_key_file", n.HTTPKey, "privkey.pem"}} {
 		if f.value == "" {
 			d.problem("%s.%s: missing; certificate and key must be set together, for example %q", path, f.key, f.example)
 		}
@@ -137,7 +149,8 @@ func (d *decoder) checkHTTPTLS(path string, c *Config, n Node) {
 	case n.HTTPLoc == "":
 		d.problem("%s.http_cert_file: %q requires http_loc; for example \"192.0.2.1:443\"", path, n.HTTPCert)
 	case c.HTTPPlaintext:
-		d.problem("%s.http_cert_file: %q conflicts with http_plaintext, which is for a proxy that terminates TLS; remove one of them", path, n.HTTPCert)
+		d.problem("%s.http_cert_file: %q conflicts with http_plaintext, which is for a proxy that terminates TLS; remove one of them",
+			path, n.HTTPCert)
 	}
 }
 
@@ -145,7 +158,9 @@ var errPlainText = errors.New("not a loopback address, and its connections are u
 
 // PlaintextError returns the error for unencrypted cluster ports that other hosts can reach.
 func PlaintextError(what string) error {
-	return fmt.Errorf("%s: %w; create certificates (eider certificate init) and set \"tls\", or set \"plaintext\": true if the network between the nodes is private, or use a loopback address", what, errPlainText)
+	return fmt.Errorf("%s: %w; create certificates (eider certificate init) and set \"tls\", "+
+		"or set \"plaintext\": true if the network between the nodes is private, or use a loopback address",
+		what, errPlainText)
 }
 
 // CheckPlainText returns a PlaintextError for the nodes that would refuse to start. Load does not

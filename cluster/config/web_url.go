@@ -12,7 +12,7 @@ import (
 // fragment.
 func CheckURL(text string) error {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || !isOrigin(u) {
 		return fmt.Errorf("invalid URL %q: it must consist of scheme and host, such as \"https://dns.example.org\"", text)
 	}
 	return nil
@@ -45,4 +45,11 @@ func (c *Config) WebURL(n Node) string {
 		scheme = "https://"
 	}
 	return scheme + net.JoinHostPort(host, port)
+}
+
+// isOrigin reports whether u consists only of an HTTP scheme and a host.
+func isOrigin(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasResource := strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != ""
+	return isHTTP && u.Host != "" && u.User == nil && !hasResource
 }

@@ -8,7 +8,9 @@ import (
 )
 
 func parseWithWitness(keys, top string) (*Config, error) {
-	return Parse([]byte(`{`+top+`"nodes": {"a": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}, "w": {"raft_loc": "127.0.0.1:4322", `+keys+`}}}`), "test.json")
+	return Parse([]byte(`{`+top+
+		`"nodes": {"a": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}, "w": {"raft_loc": "127.0.0.1:4322", `+keys+`}}}`),
+		"test.json")
 }
 
 func TestWitnessKey(t *testing.T) {
@@ -66,7 +68,8 @@ func TestInitialWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, _, err := InitialConfig("eider", []Node{full, witness})
-	if want := `"nas": {"raft_loc": "192.0.2.3:5000", "witness": true, "operator_loc": "192.0.2.3:5001"`; err != nil || !strings.Contains(string(text), want) {
+	want := `"nas": {"raft_loc": "192.0.2.3:5000", "witness": true, "operator_loc": "192.0.2.3:5001"`
+	if err != nil || !strings.Contains(string(text), want) {
 		t.Errorf("got %s, %v", text, err)
 	}
 	if _, err := ParseInitialWitness("nas=192.0.2.3:1:2:3"); err == nil {

@@ -29,9 +29,12 @@ var ErrInUse = errors.New("a node is running on it; stop it first, or use: eider
 
 // Actions of the next start.
 const (
-	actionReplaceFile       = "when other nodes exist, the next start moves it to quarantine and the node rejoins as a non-voter until it has caught up; in the meantime it answers from its checkpoint. The only node of a cluster does not start"
-	actionReplaceUnownedLog = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins. The only node of a cluster does not start"
-	actionReplaceLog        = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins; in the meantime it answers from its checkpoint. The only node of a cluster answers queries but accepts no changes"
+	actionReplaceFile = "when other nodes exist, the next start moves it to quarantine and the node rejoins as a non-voter until " +
+		"it has caught up; in the meantime it answers from its checkpoint. The only node of a cluster does not start"
+	actionReplaceUnownedLog = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins. " +
+		"The only node of a cluster does not start"
+	actionReplaceLog = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins; " +
+		"in the meantime it answers from its checkpoint. The only node of a cluster answers queries but accepts no changes"
 )
 
 // CheckDisk verifies the files of this package in the data directory of a stopped node without
@@ -61,7 +64,12 @@ func CheckDisk(dir, raftDir string, checkpoint Checkpoint, stateCluster [16]byte
 	}
 	findings = append(findings, log, checkHint(dir, id))
 	if _, err := os.Lstat(filepath.Join(raftDir, raftlog.SegmentsDir)); err == nil && logErr == nil && !facts.InSegments {
-		findings = append(findings, Finding{File: raftlog.SegmentsDir, OK: true, Says: "segments that " + raftlog.File + " does not list", Then: segmentsAction(facts)})
+		findings = append(findings, Finding{
+			File: raftlog.SegmentsDir,
+			OK:   true,
+			Says: "segments that " + raftlog.File + " does not list",
+			Then: segmentsAction(facts),
+		})
 	}
 	findings = append(findings, checkQuarantine(dir)...)
 	if SeparateLogDir(dir, raftDir) != "" {
@@ -90,11 +98,14 @@ func checkIdentity(id Identity, err error, hasLog bool, stateCluster Token) Find
 	case err != nil:
 		f.Says, f.Then = err.Error(), actionReplaceFile
 	case id.Removed:
-		f.Says, f.Then = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name), "Raft never starts on this disk again; with an empty directory, the node can join"
+		f.Says, f.Then = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name),
+			"Raft never starts on this disk again; with an empty directory, the node can join"
 	case id.Admitted && stateCluster != (Token{}) && stateCluster != id.Cluster:
-		f.Says, f.Then = fmt.Sprintf("it belongs to cluster %v, and the stored state to cluster %v", id.Cluster, stateCluster), "when other nodes exist, the next start moves the store to quarantine and copies theirs"
+		f.Says, f.Then = fmt.Sprintf("it belongs to cluster %v, and the stored state to cluster %v", id.Cluster, stateCluster),
+			"when other nodes exist, the next start moves the store to quarantine and copies theirs"
 	default:
-		f.OK, f.Says = true, fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes", id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
+		f.OK, f.Says = true, fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
+			id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
 		if !id.Admitted {
 			f.Then = "not a member of a cluster yet: the next start looks for the other nodes"
 		}
@@ -112,13 +123,15 @@ func checkLog(dir string, id Identity, idErr error, facts raftlog.Facts, err err
 	case !facts.There && (idErr != nil || id.LogID == (Token{})):
 		f.OK, f.Says, f.Then = true, "no log has been created yet", "the next start creates it"
 	case !facts.There:
-		f.Says, f.Then = "missing: its terms and votes are lost", "the node rejoins as a non-voter until it has caught up; the only node of a cluster continues from its checkpoint"
+		f.Says, f.Then = "missing: its terms and votes are lost",
+			"the node rejoins as a non-voter until it has caught up; the only node of a cluster continues from its checkpoint"
 	case facts.OneMeta:
 		f.Says, f.Then = lostMetaPage, actionReplaceFile
 	case idErr == nil && id.LogID != (Token{}) && facts.ID != id.LogID:
 		f.Says, f.Then = "it does not match this directory's "+IdentityFile, actionReplaceFile
 	case idErr == nil && !facts.Follows(id.StartMark):
-		f.Says, f.Then = "it and "+IdentityFile+" are from different times: one of them was restored from an older copy", "when other nodes exist, the next start moves both to quarantine and the node rejoins"
+		f.Says, f.Then = "it and "+IdentityFile+" are from different times: one of them was restored from an older copy",
+			"when other nodes exist, the next start moves both to quarantine and the node rejoins"
 	default:
 		checkEntries(dir, facts, checkpoint, &f)
 	}
@@ -153,7 +166,8 @@ func checkEntries(dir string, facts raftlog.Facts, checkpoint Checkpoint, f *Fin
 			err = raftlog.VerifyEntry(&e)
 		}
 		if err != nil {
-			f.Says, f.Then = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err), "the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
+			f.Says, f.Then = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err),
+				"the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
 			return
 		}
 	}
@@ -162,9 +176,11 @@ func checkEntries(dir string, facts raftlog.Facts, checkpoint Checkpoint, f *Fin
 	case facts.Last == 0:
 		f.Says = fmt.Sprintf("no entries, term %d", facts.Term)
 	case facts.Last < checkpoint.Index:
-		f.Says, f.Then = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", facts.First, facts.Last, facts.Term), "the next start removes them, since the checkpoint includes them"
+		f.Says, f.Then = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", facts.First, facts.Last, facts.Term),
+			"the next start removes them, since the checkpoint includes them"
 	default:
-		f.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint", facts.First, facts.Last, facts.Term, facts.Last-checkpoint.Index)
+		f.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint",
+			facts.First, facts.Last, facts.Term, facts.Last-checkpoint.Index)
 	}
 	if facts.InSegments {
 		f.Says += ", in segments"
@@ -224,5 +240,6 @@ type Checkpoint struct {
 
 // MissingEntries describes a log that starts after the end of the checkpoint.
 func MissingEntries(checkpoint, first uint64) string {
-	return fmt.Sprintf("the checkpoint ends at index %d, and the log starts at %d; the entries between them are lost on this node", checkpoint, first)
+	return fmt.Sprintf("the checkpoint ends at index %d, and the log starts at %d; the entries between them are lost on this node",
+		checkpoint, first)
 }

@@ -48,7 +48,8 @@ func ownerAdvice(path string) string {
 	}
 	problem := fmt.Sprintf("%s belongs to %s, but this node runs as %s; nothing was changed", path, userName(uid), userName(self))
 	if isContainerInit() {
-		return fmt.Sprintf("%s: run `chown -R %d DIRECTORY` on the host, where DIRECTORY is mounted at %s, and start the node again", problem, self, dir)
+		return fmt.Sprintf("%s: run `chown -R %d DIRECTORY` on the host, where DIRECTORY is mounted at %s, and start the node again",
+			problem, self, dir)
 	}
 	return fmt.Sprintf("%s: run `chown -R %s %s` and start the node again", problem, userName(self), dir)
 }
@@ -63,7 +64,9 @@ func ExplainPermission(err error) error {
 	case !errors.Is(err, fs.ErrPermission) || !errors.As(err, &at):
 		return err
 	case isContainerInit():
-		return fmt.Errorf("%w; this node runs as user %d: run `chown -R %d DIRECTORY` on the host, where DIRECTORY is the mounted directory, and start the node again", err, self, self)
+		return fmt.Errorf("%w; this node runs as user %d: "+
+			"run `chown -R %d DIRECTORY` on the host, where DIRECTORY is the mounted directory, and start the node again",
+			err, self, self)
 	}
 	return fmt.Errorf("%w; this node runs as %s: allow it to read the file and to access its parent directories", err, userName(self))
 }

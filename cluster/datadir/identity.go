@@ -25,13 +25,16 @@ import (
 // Identity identifies a node and its disk. It is stored in identity.json, which is created with the
 // data directory.
 type Identity struct {
-	ID               string           `json:"id"`
-	Incarnation      Token            `json:"incarnation"`        // random ID of this data directory; changes when it is wiped
-	Name             string           `json:"name"`               // name of the cluster
-	Cluster          Token            `json:"cluster"`            // ID of the cluster; provisional until Admitted is set
-	Epoch            uint64           `json:"epoch"`              // incremented by each forced recovery of the cluster
-	Recovery         Token            `json:"recovery,omitzero"`  // random ID of the recovery that started the epoch; the same epoch of another recovery is another cluster
-	PreRecoveryPeers []FormerPeer     `json:"before,omitempty"`   // the other members before that recovery, to look for conflicting recoveries
+	ID          string `json:"id"`
+	Incarnation Token  `json:"incarnation"` // random ID of this data directory; changes when it is wiped
+	Name        string `json:"name"`        // name of the cluster
+	Cluster     Token  `json:"cluster"`     // ID of the cluster; provisional until Admitted is set
+	Epoch       uint64 `json:"epoch"`       // incremented by each forced recovery of the cluster
+	// Random ID of the recovery that started the epoch; the same epoch of another recovery is
+	// another cluster.
+	Recovery Token `json:"recovery,omitzero"`
+	// The other members before that recovery, to look for conflicting recoveries.
+	PreRecoveryPeers []FormerPeer     `json:"before,omitempty"`
 	RecoveryPoint    *RecoveryPoint   `json:"point,omitempty"`    // of that recovery, until the table of members contains it
 	DiscardReason    string           `json:"discard,omitempty"`  // why the next start moves the log and checkpoint to quarantine
 	NeedsAdmission   bool             `json:"outside,omitempty"`  // the node must be readmitted and does not bootstrap, even if it is empty
@@ -44,13 +47,18 @@ type Identity struct {
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
 	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
 	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
-	StartMark        Token            `json:"boot"`               // random ID of the latest start; the log contains it as well, to detect that either was restored from a copy
-	Checksum         string           `json:"sum"`                // of this text with zeros in its place (identityChecksum); must be the last field
+	// Random ID of the latest start; the log contains it as well, to detect that either was
+	// restored from a copy.
+	StartMark Token `json:"boot"`
+	// Of this text with zeros in its place (identityChecksum); must be the last field.
+	Checksum string `json:"sum"`
 }
 
 // removedError returns the error of a start in dir after the node was removed from the cluster.
 func (i *Identity) removedError(dir string) error {
-	return fmt.Errorf("%w: the disk in %s was permanently removed from cluster %q; to let this node join as a new one, move the directory away and run on a member of the cluster: eider cluster join %s", ErrRemoved, dir, i.Name, i.ID)
+	return fmt.Errorf("%w: the disk in %s was permanently removed from cluster %q; "+
+		"to let this node join as a new one, move the directory away and run on a member of the cluster: eider cluster join %s",
+		ErrRemoved, dir, i.Name, i.ID)
 }
 
 // checkOwner returns an error if the identity in dir does not belong to node id of the configured
@@ -58,7 +66,8 @@ func (i *Identity) removedError(dir string) error {
 func (i *Identity) checkOwner(dir, id string, config *config.Config) error {
 	switch {
 	case i.ID != id:
-		return fmt.Errorf("%w: %s belongs to node %q, but this is node %q; use a separate directory for each node", ErrForeign, dir, i.ID, id)
+		return fmt.Errorf("%w: %s belongs to node %q, but this is node %q; use a separate directory for each node",
+			ErrForeign, dir, i.ID, id)
 	case i.Name != config.Cluster:
 		return fmt.Errorf("%w: %s belongs to cluster %q, but the configuration names cluster %q", ErrForeign, dir, i.Name, config.Cluster)
 	}
@@ -102,13 +111,16 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 	s.id, err = ReadIdentity(s.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(raftDir, raftlog.File)); err == nil {
-			return nil, fmt.Errorf("%w: %s contains a log, but %s has no %s, so its owner is unknown; move %s away to let this node rejoin", ErrForeign, raftDir, dir, IdentityFile, raftlog.File)
+			return nil, fmt.Errorf("%w: %s contains a log, but %s has no %s, so its owner is unknown; move %s away to let this node rejoin",
+				ErrForeign, raftDir, dir, IdentityFile, raftlog.File)
 		}
 		s.id = Identity{ID: id, Incarnation: NewToken(), Name: c.Cluster, Cluster: ClusterToken(c), Nodes: map[string]Token{}}
 		return s, s.Change(func(*Identity) {})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, move the data directory away to let this node rejoin", s.Path, err)
+		return nil,
+			fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, move the data directory away to let this node rejoin",
+				s.Path, err)
 	}
 	if s.id.Nodes == nil {
 		s.id.Nodes = map[string]Token{}
@@ -180,7 +192,8 @@ func (s *IdentityStore) VerifyPeer(id string, incarnation Token) error {
 	known, ok := s.id.Nodes[id]
 	s.mu.Unlock()
 	if ok && known != incarnation {
-		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first", id, incarnation, known)
+		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first",
+			id, incarnation, known)
 	}
 	if !ok {
 		return s.Change(func(i *Identity) { i.Nodes[id] = incarnation })

@@ -92,7 +92,9 @@ func (in *inspector) inspectFiles(clean bool) error {
 			return err
 		}
 	}
-	if info, err := os.Stat(filepath.Join(in.raftDir, raftlog.File)); err == nil && info.Size() == 0 && logErr == nil && id.LogID != (Token{}) && in.isOnlyNode() {
+	info, err := os.Stat(filepath.Join(in.raftDir, raftlog.File))
+	isEmpty := err == nil && info.Size() == 0
+	if isEmpty && logErr == nil && id.LogID != (Token{}) && in.isOnlyNode() {
 		logErr = errors.New("the file is empty") // unlike a missing file, this is not a decision of the operator
 	}
 	if errors.Is(idErr, ErrForeign) && logErr == nil && facts.There && facts.ID == id.LogID {
@@ -241,9 +243,12 @@ func (in *inspector) quarantine(name string, reason error) error {
 	if in.isOnlyNode() {
 		advice := "if you move it away, the node continues from its checkpoint and loses later changes"
 		if name == IdentityFile {
-			advice = "if you cannot restore it, move it and " + raftlog.File + " away; the node then continues from its checkpoint and loses later changes"
+			advice = "if you cannot restore it, move it and " + raftlog.File +
+				" away; the node then continues from its checkpoint and loses later changes"
 		}
-		return fmt.Errorf("open %s: %w: %w; this is the only node of its cluster, so no other node can replace the file; `eider restore` loads a backup, %s", path, ErrDamaged, reason, advice)
+		return fmt.Errorf("open %s: %w: %w; this is the only node of its cluster, so no other node can replace the file; "+
+			"`eider restore` loads a backup, %s",
+			path, ErrDamaged, reason, advice)
 	}
 	list := make([]Aside, 1)
 	var err error
@@ -264,7 +269,9 @@ func (in *inspector) quarantineStraySegments() error {
 	if _, err := os.Lstat(filepath.Join(in.raftDir, raftlog.SegmentsDir)); err != nil {
 		return nil
 	}
-	if info, err := os.Stat(filepath.Join(in.raftDir, raftlog.File)); err == nil && info.Size() > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Stat(filepath.Join(in.raftDir, raftlog.File))
+	isMissing := errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0
+	if !isMissing {
 		return nil
 	}
 	a, err := Quarantine(in.raftDir, raftlog.SegmentsDir, errors.New("the "+raftlog.File+" that lists them is missing"), in.log)
@@ -291,10 +298,14 @@ func (in *inspector) checkRaftDirChange(i Identity) error {
 		if facts, _ := raftlog.ReadFacts(in.raftDir); !facts.InSegments || facts.ID != i.LogID { // damaged: its segments are missing
 			return nil
 		}
-		return fmt.Errorf("the log of this node is in two directories: %s is in %s as configured in raft_dir, and %s is still in %s; move it, too", raftlog.File, in.raftDir, raftlog.SegmentsDir, oldDir)
+		return fmt.Errorf("the log of this node is in two directories: "+
+			"%s is in %s as configured in raft_dir, and %s is still in %s; move it, too",
+			raftlog.File, in.raftDir, raftlog.SegmentsDir, oldDir)
 	}
 	if facts, err := raftlog.ReadFacts(oldDir); err != nil || facts.ID != i.LogID {
 		return ExplainReadError(err)
 	}
-	return fmt.Errorf("the log of this node is in %s, but raft_dir is %s: move %s there, and %s if it exists, or restore the previous raft_dir; to let the node rejoin with a new log instead, delete the old one", oldDir, in.raftDir, raftlog.File, raftlog.SegmentsDir)
+	return fmt.Errorf("the log of this node is in %s, but raft_dir is %s: move %s there, and %s if it exists, "+
+		"or restore the previous raft_dir; to let the node rejoin with a new log instead, delete the old one",
+		oldDir, in.raftDir, raftlog.File, raftlog.SegmentsDir)
 }

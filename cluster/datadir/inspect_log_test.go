@@ -38,11 +38,31 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 		short bool // only detected by preflight
 	}{
 		{"valid segments remain", func(*testing.T, string) {}, nil, false},
-		{"missing segments", func(t *testing.T, dir string) { must(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir))) }, []string{raftlog.File}, false},
-		{"empty directory", func(t *testing.T, dir string) { must(t, os.Remove(files(dir)[0])) }, []string{raftlog.File, raftlog.SegmentsDir}, false},
-		{"flipped bit in a header", func(t *testing.T, dir string) { flipBit(t, files(dir)[0], 20) }, []string{raftlog.File, raftlog.SegmentsDir}, false},
-		{"flipped bit in the last record", func(t *testing.T, dir string) { flipBit(t, files(dir)[0], 600) }, []string{raftlog.File, raftlog.SegmentsDir}, false},
-		{"truncated segment", func(t *testing.T, dir string) { must(t, os.Truncate(files(dir)[0], 700)) }, []string{raftlog.File, raftlog.SegmentsDir}, false},
+		{
+			"missing segments", func(t *testing.T, dir string) { must(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir))) },
+			[]string{raftlog.File},
+			false,
+		},
+		{
+			"empty directory", func(t *testing.T, dir string) { must(t, os.Remove(files(dir)[0])) },
+			[]string{raftlog.File, raftlog.SegmentsDir},
+			false,
+		},
+		{
+			"flipped bit in a header", func(t *testing.T, dir string) { flipBit(t, files(dir)[0], 20) },
+			[]string{raftlog.File, raftlog.SegmentsDir},
+			false,
+		},
+		{
+			"flipped bit in the last record", func(t *testing.T, dir string) { flipBit(t, files(dir)[0], 600) },
+			[]string{raftlog.File, raftlog.SegmentsDir},
+			false,
+		},
+		{
+			"truncated segment", func(t *testing.T, dir string) { must(t, os.Truncate(files(dir)[0], 700)) },
+			[]string{raftlog.File, raftlog.SegmentsDir},
+			false,
+		},
 		{"segments without records, although the last shutdown left some", func(t *testing.T, dir string) {
 			b, err := os.ReadFile(files(dir)[0])
 			must(t, err)
@@ -54,8 +74,16 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			c.Nodes[0].LogStore = config.LogWAL
 			copyDir(t, filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(stoppedNode(t, "1", c), raftlog.SegmentsDir))
 		}, []string{raftlog.File, raftlog.SegmentsDir}, false},
-		{"missing raft.db", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, []string{raftlog.SegmentsDir}, false},
-		{"damaged raft.db", func(t *testing.T, dir string) { must(t, os.Truncate(filepath.Join(dir, raftlog.File), 9000)) }, []string{raftlog.File, raftlog.SegmentsDir}, false},
+		{
+			"missing raft.db", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) },
+			[]string{raftlog.SegmentsDir},
+			false,
+		},
+		{
+			"damaged raft.db", func(t *testing.T, dir string) { must(t, os.Truncate(filepath.Join(dir, raftlog.File), 9000)) },
+			[]string{raftlog.File, raftlog.SegmentsDir},
+			false,
+		},
 		{"raft.db lists segments that are missing", func(t *testing.T, dir string) {
 			must(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir)))
 			must(t, os.WriteFile(filepath.Join(dir, raftlog.SegmentsDir), nil, 0o600))
@@ -115,7 +143,8 @@ func TestRaftDir(t *testing.T) {
 	must(t, s.Change(func(i *Identity) { i.RaftDir = logDir }))
 	findings, err := CheckDisk(dir, "", Checkpoint{}, [16]byte{})
 	must(t, err)
-	if i := slices.IndexFunc(findings, func(f Finding) bool { return f.File == filepath.Join(logDir, raftlog.File) }); i < 0 || !findings[i].OK {
+	i := slices.IndexFunc(findings, func(f Finding) bool { return f.File == filepath.Join(logDir, raftlog.File) })
+	if i < 0 || !findings[i].OK {
 		t.Errorf("CheckDisk did not find the log: %+v", findings)
 	}
 	if got := LogDir(dir); got != logDir {
@@ -123,7 +152,8 @@ func TestRaftDir(t *testing.T) {
 	}
 	other := testConfig(3)
 	other.Nodes[1].RaftDir = logDir
-	found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil) // its own log is in the previous directory, and this directory contains that of another node
+	// Its own log is in the previous directory, and this directory contains that of another node.
+	found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil)
 	if err != nil || len(found.Aside) != 1 || found.Aside[0].File != raftlog.File || !strings.HasPrefix(found.Aside[0].To, logDir) {
 		t.Errorf("log of another node: %+v, %v", found, err)
 	}

@@ -24,7 +24,8 @@ import (
 // openLog opens the log of a stopped node. kind is the storage of new entries.
 func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	t.Helper()
-	l, err := raftlog.Open(t.Context(), raftlog.Options{Dir: dir, Kind: kind, KeepEntries: 10_000, StallAfter: time.Hour, Log: slog.New(slog.DiscardHandler)})
+	l, err := raftlog.Open(t.Context(),
+		raftlog.Options{Dir: dir, Kind: kind, KeepEntries: 10_000, StallAfter: time.Hour, Log: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	return l
 }
@@ -122,7 +123,10 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, os.Remove(filepath.Join(dir, raftlog.File)))
 			must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
 		}, []string{raftlog.File}, true},
-		{"missing log, which is handled by claimLog", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, nil, true},
+		{
+			"missing log, which is handled by claimLog",
+			func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, nil, true,
+		},
 		{"identity that is not valid JSON", flip(IdentityFile, 0), []string{IdentityFile, raftlog.File}, true},
 		{"identity with a changed digit", flip(IdentityFile, -1), []string{IdentityFile, raftlog.File}, true},
 		{"identity of another node", replace(IdentityFile), []string{IdentityFile, raftlog.File}, true},
@@ -131,7 +135,11 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, err)
 			must(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
 		}, []string{IdentityFile, raftlog.File}, true},
-		{"log without an identity", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) }, []string{raftlog.File}, true},
+		{
+			"log without an identity", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) },
+			[]string{raftlog.File},
+			true,
+		},
 		{"commit hint with a wrong checksum", flip(raftlog.HintFile, 7), []string{raftlog.HintFile}, true},
 		{"commit hint of another log", replace(raftlog.HintFile), []string{raftlog.HintFile}, true},
 		{"log restored from an older copy", func(t *testing.T, dir string) {
@@ -188,7 +196,8 @@ func TestInspectKeepsForeignDirectoriesAndSingleNodes(t *testing.T) {
 	for _, name := range []string{raftlog.File, IdentityFile} {
 		dir := stoppedNode(t, "0", testConfig(1))
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte("nonsense"), 0o600))
-		if _, err := Inspect(dir, "0", testConfig(1), false, nil); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "only node of its cluster") {
+		_, err := Inspect(dir, "0", testConfig(1), false, nil)
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "only node of its cluster") {
 			t.Errorf("single node with a damaged %s: %v", name, err)
 		}
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
@@ -200,7 +209,8 @@ func TestInspectKeepsForeignDirectoriesAndSingleNodes(t *testing.T) {
 // Errors that do not depend on the content of a file must not move it to quarantine.
 func TestExplainReadError(t *testing.T) {
 	opening := func(err error) error {
-		return fmt.Errorf("%w: read: %w", boltfile.ErrDamaged, &os.PathError{Op: "open", Path: filepath.Join(t.TempDir(), raftlog.File), Err: err})
+		return fmt.Errorf("%w: read: %w",
+			boltfile.ErrDamaged, &os.PathError{Op: "open", Path: filepath.Join(t.TempDir(), raftlog.File), Err: err})
 	}
 	for _, tt := range []struct {
 		rule string

@@ -65,7 +65,8 @@ func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Asi
 	}
 	if err != nil {
 		target := filepath.Join(dir, filepath.Base(a.To)+damagedSuffix) // only the operator removes it
-		if a.To = target; to == QuarantineDir {
+		a.To = target
+		if to == QuarantineDir {
 			a.To = filepath.Join(dir, name+damagedSuffix)
 		}
 		_ = os.RemoveAll(a.To) // the previous file; the error of the rename is sufficient

@@ -37,7 +37,8 @@ func TestQuarantineIsBounded(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(dir, QuarantineDir)))
 	must(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
 	must(t, os.WriteFile(filepath.Join(dir, "f"), nil, 0o600))
-	if a, err := Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler)); err != nil || a.To != filepath.Join(dir, "f"+damagedSuffix) {
+	a, err := Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
+	if err != nil || a.To != filepath.Join(dir, "f"+damagedSuffix) {
 		t.Errorf("without a quarantine directory: %+v, %v", a, err)
 	}
 }

@@ -25,7 +25,8 @@ const (
 // cluster. Each text includes the command that solves the problem. Secondary zones are changed at
 // their primary and catalogs are not resolved, so both are skipped.
 func DelegationProblems(view operator.Reader, zone record.Zone) (problems []string) {
-	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil || zone.Apex == record.Root {
+	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil ||
+		view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil || zone.Apex == record.Root {
 		return nil
 	}
 	apex := strings.TrimSuffix(zone.Apex.String(), ".")
@@ -38,12 +39,17 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 		}
 		text := strings.TrimSuffix(name.String(), ".")
 		if zonefile.IsReverse(name) {
-			return []string{fmt.Sprintf("the name server %s has no address; a reverse zone needs name servers outside the zone: eider record set %s NS NAME NAME", text, apex)}
+			return []string{
+				fmt.Sprintf("the name server %s has no address; "+
+					"a reverse zone needs name servers outside the zone: eider record set %s NS NAME NAME",
+					text, apex),
+			}
 		}
 		problems = append(problems, fmt.Sprintf("the name server %s has no address: eider record add %s A ADDRESS", text, text))
 	}
 	if len(servers) < minServers {
-		problems = append(problems, fmt.Sprintf("the zone has %d name server; at least two are recommended: eider record add %s NS NAME", len(servers), apex))
+		problems = append(problems,
+			fmt.Sprintf("the zone has %d name server; at least two are recommended: eider record add %s NS NAME", len(servers), apex))
 	}
 	parentZone, ok := view.ZoneOf(zone.Apex.Parent())
 	if !ok {
@@ -51,10 +57,13 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 	}
 	parent := strings.TrimSuffix(parentZone.Apex.String(), ".")
 	if len(rdataOf(view, parentZone, zone.Apex, record.TypeNS)) == 0 {
-		problems = append(problems, fmt.Sprintf("the parent zone %s has no NS records for it: add them with eider zone edit %s", parentZone.Apex, parent))
+		problems = append(problems,
+			fmt.Sprintf("the parent zone %s has no NS records for it: add them with eider zone edit %s", parentZone.Apex, parent))
 	}
 	if occluded := occludedRRset(view, parentZone, zone.Apex); occluded != "" {
-		problems = append(problems, fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with eider zone edit %s", occluded, parentZone.Apex, parent))
+		problems = append(problems,
+			fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with eider zone edit %s",
+				occluded, parentZone.Apex, parent))
 	}
 	return problems
 }

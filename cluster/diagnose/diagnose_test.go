@@ -29,8 +29,11 @@ func TestDelegationProblems(t *testing.T) {
 	view := s.View()
 	defer view.Close()
 	for apex, want := range map[string][]string{
-		"example.org":     nil,
-		"sub.example.org": {"ns1.sub.example.org has no address", "has 1 name server", "has no NS records for it", "www.sub.example.org A in the parent zone"},
+		"example.org": nil,
+		"sub.example.org": {
+			"ns1.sub.example.org has no address", "has 1 name server", "has no NS records for it",
+			"www.sub.example.org A in the parent zone",
+		},
 	} {
 		zone, _ := view.ZoneOf(record.MustName(apex))
 		if got := DelegationProblems(view, zone); !slices.EqualFunc(got, want, strings.Contains) {

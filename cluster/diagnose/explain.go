@@ -91,7 +91,8 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 			reader = guardedReader{reader, guards, client}
 		}
 		lookup.Resolve(reader, &lookup.Question{Name: []byte(name), Type: t}, &a)
-		if answer.Outcome = a.Outcome.String(); a.Outcome == lookup.Success || a.Outcome == lookup.Chain {
+		answer.Outcome = a.Outcome.String()
+		if a.Outcome == lookup.Success || a.Outcome == lookup.Chain {
 			answer.Outcome = "NOERROR"
 		}
 		for i := range a.Answer {
@@ -105,7 +106,13 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 				}
 			}
 			for _, d := range data {
-				answer.Records = append(answer.Records, ExplainedRecord{Owner: owner.String(), TTL: e.TTL, Type: zonefile.TypeString(e.Type), RData: zonefile.FormatRData(e.Type, d), Why: answerReason(state, owner, e.Type, d, out.View, from)})
+				answer.Records = append(answer.Records, ExplainedRecord{
+					Owner: owner.String(),
+					TTL:   e.TTL,
+					Type:  zonefile.TypeString(e.Type),
+					RData: zonefile.FormatRData(e.Type, d),
+					Why:   answerReason(state, owner, e.Type, d, out.View, from),
+				})
 			}
 		}
 		out.Answers = append(out.Answers, answer)
@@ -149,7 +156,8 @@ func answerReason(state *store.View, owner record.Name, t record.Type, data []by
 	}
 	sourceName, source := owner, ""
 	for {
-		if viewSets, _ := state.InView(zone.ID, sourceName.Key(), viewName, nil); viewName != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
+		viewSets, _ := state.InView(zone.ID, sourceName.Key(), viewName, nil)
+		if viewName != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
 			source = "view " + viewName
 			break
 		}
@@ -169,7 +177,9 @@ func answerReason(state *store.View, owner record.Name, t record.Type, data []by
 		source += ", by " + sourceName.String()
 	}
 	for generator := range state.AddressSourcesOf(zone) {
-		if !generator.Owner.Equal(sourceName) || !t.IsGenerated() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != viewName {
+		inView := generator.View != ""
+		otherView := inView != strings.HasPrefix(source, "view") || inView && generator.View != viewName
+		if !generator.Owner.Equal(sourceName) || !t.IsGenerated() || otherView {
 			continue
 		}
 		if generator.Type == record.TypeAlias {

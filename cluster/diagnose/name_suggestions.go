@@ -24,7 +24,9 @@ const maxZonesSearched = 1000
 
 // privateTLDs are top-level domains that are not in the public DNS but used for private zones (RFC
 // 6761, RFC 6762 appendix G).
-var privateTLDs = []string{"alt", "corp", "example", "home", "internal", "intranet", "invalid", "lan", "local", "localhost", "onion", "private", "test"}
+var privateTLDs = []string{
+	"alt", "corp", "example", "home", "internal", "intranet", "invalid", "lan", "local", "localhost", "onion", "private", "test",
+}
 
 // LacksKnownTLD reports whether a name looks relative: its last label is not a known top-level
 // domain, or is its only label.
@@ -84,7 +86,8 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Name) {
 	searched := 0
 	for apex := range zones {
-		if searched++; searched > maxZonesSearched {
+		searched++
+		if searched > maxZonesSearched {
 			break
 		}
 		if apex == record.Root || zonefile.IsReverse(apex) {

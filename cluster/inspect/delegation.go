@@ -181,7 +181,11 @@ func worst(checks []DelegationCheck) DelegationCheck {
 // compare returns the checks for the records at one name server of the parent zone.
 func (c *ChildZone) compare(d *parent.Delegation) []DelegationCheck {
 	if len(d.NS) == 0 {
-		return []DelegationCheck{{"ns", StatusError, "the parent zone has no NS records for this zone; enter the name servers at the registrar, which may take some hours to publish them"}}
+		return []DelegationCheck{{
+			"ns", StatusError,
+			"the parent zone has no NS records for this zone; " +
+				"enter the name servers at the registrar, which may take some hours to publish them",
+		}}
 	}
 	return slices.Concat([]DelegationCheck{c.compareNS(d)}, c.compareGlue(d), []DelegationCheck{c.compareDS(d)})
 }
@@ -190,7 +194,11 @@ func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
 	own, delegated := slices.Sorted(maps.Keys(c.servers)), slices.Sorted(maps.Keys(d.NS))
 	missing, extra := difference(own, delegated), difference(delegated, own)
 	if len(extra) == len(delegated) {
-		return DelegationCheck{"ns", StatusError, fmt.Sprintf("the parent zone delegates to other name servers: %s; replace them at the registrar by %s", joinNames(extra), joinNames(own))}
+		return DelegationCheck{
+			"ns", StatusError,
+			fmt.Sprintf("the parent zone delegates to other name servers: %s; replace them at the registrar by %s",
+				joinNames(extra), joinNames(own)),
+		}
 	}
 	var steps []string
 	if len(missing) > 0 {
@@ -200,7 +208,9 @@ func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
 		steps = append(steps, "remove "+joinNames(extra))
 	}
 	if len(steps) > 0 {
-		return DelegationCheck{"ns", StatusWarning, "the parent zone has other NS records than this zone; at the registrar, " + strings.Join(steps, " and ")}
+		return DelegationCheck{
+			"ns", StatusWarning, "the parent zone has other NS records than this zone; at the registrar, " + strings.Join(steps, " and "),
+		}
 	}
 	return DelegationCheck{"ns", StatusOK, "the parent zone delegates to " + joinNames(own)}
 }
@@ -224,12 +234,14 @@ func (c *ChildZone) compareGlue(d *parent.Delegation) []DelegationCheck {
 		case len(glue) == 0:
 			check.Text = fmt.Sprintf("the parent zone has no address for %s: enter %s at the registrar", name, strings.Join(own, ", "))
 		default:
-			check.Text = fmt.Sprintf("the parent zone has %s for %s: enter %s at the registrar", strings.Join(glue, ", "), name, strings.Join(own, ", "))
+			check.Text = fmt.Sprintf("the parent zone has %s for %s: enter %s at the registrar",
+				strings.Join(glue, ", "), name, strings.Join(own, ", "))
 			if len(difference(glue, own)) < len(glue) {
 				check.Status = StatusWarning
 			}
 		}
-		if checks = append(checks, check); check.Text != "" {
+		checks = append(checks, check)
+		if check.Text != "" {
 			problems = append(problems, check.Text)
 		}
 	}
@@ -256,15 +268,32 @@ func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
 	isSigned := len(c.signingKeys) > 0
 	switch {
 	case len(other) > 0 && !isSigned:
-		return DelegationCheck{"ds", StatusError, fmt.Sprintf("the parent zone has a DS record (%s), but this zone is not signed, so validating resolvers reject its responses; remove the DS record at the registrar", tags(other))}
+		return DelegationCheck{
+			"ds", StatusError,
+			fmt.Sprintf("the parent zone has a DS record (%s), but this zone is not signed, "+
+				"so validating resolvers reject its responses; remove the DS record at the registrar",
+				tags(other)),
+		}
 	case len(other) > 0 && len(matching) == 0:
-		return DelegationCheck{"ds", StatusError, fmt.Sprintf("no DS record in the parent zone (%s) matches a key-signing key of this zone, so validating resolvers reject its responses; correct the DS record at the registrar", tags(other))}
+		return DelegationCheck{
+			"ds", StatusError,
+			fmt.Sprintf("no DS record in the parent zone (%s) matches a key-signing key of this zone, "+
+				"so validating resolvers reject its responses; correct the DS record at the registrar",
+				tags(other)),
+		}
 	case len(other) > 0:
-		return DelegationCheck{"ds", StatusWarning, fmt.Sprintf("the DS record with %s matches this zone, but the one with %s does not; this is expected during a key rollover and with several signers", tags(matching), tags(other))}
+		return DelegationCheck{
+			"ds", StatusWarning,
+			fmt.Sprintf("the DS record with %s matches this zone, but the one with %s does not; "+
+				"this is expected during a key rollover and with several signers",
+				tags(matching), tags(other)),
+		}
 	case len(matching) > 0:
 		return DelegationCheck{"ds", StatusOK, fmt.Sprintf("the DS record with %s matches this zone", tags(matching))}
 	case isSigned:
-		return DelegationCheck{"ds", StatusWarning, "this zone is signed, but the parent zone has no usable DS record, so resolvers do not validate it yet"}
+		return DelegationCheck{
+			"ds", StatusWarning, "this zone is signed, but the parent zone has no usable DS record, so resolvers do not validate it yet",
+		}
 	}
 	return DelegationCheck{"ds", StatusOK, "this zone is not signed, and the parent zone has no DS record"}
 }

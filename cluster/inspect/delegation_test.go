@@ -47,7 +47,10 @@ func TestDelegationIsComparedWithTheZone(t *testing.T) {
 		status, text string
 	}{
 		{"all records match, in any case", false, one(ns1, ns2, glue), StatusOK, "delegates to ns1.z.test, ns2.other.test"},
-		{"addresses outside the zone are ignored", false, one(ns1, ns2, glue, "ns2.other.test. A 192.0.2.9"), StatusOK, "addresses in the parent zone match"},
+		{
+			"addresses outside the zone are ignored", false, one(ns1, ns2, glue, "ns2.other.test. A 192.0.2.9"),
+			StatusOK, "addresses in the parent zone match",
+		},
 		{"not delegated", false, one(), StatusError, "no NS records"},
 		{"delegated to other servers", false, one("z.test. NS old.test."), StatusError, "other name servers: old.test;"},
 		{"partly delegated", false, one(ns1, glue, "z.test. NS old.test."), StatusWarning, "add ns2.other.test and remove old.test"},
@@ -65,7 +68,11 @@ func TestDelegationIsComparedWithTheZone(t *testing.T) {
 		{"a referral to another zone is no result", false, one(". NS root.test."), StatusUnknown, "does not have the parent zone"},
 		{"the resolver fails", false, nil, StatusUnknown, "cannot find the name servers"},
 	} {
-		child := &ChildZone{apex: apex, parentServers: tt.servers, servers: map[string][]netip.Addr{"ns1.z.test.": {netip.MustParseAddr("192.0.2.1")}, "ns2.other.test.": nil}}
+		child := &ChildZone{
+			apex:          apex,
+			parentServers: tt.servers,
+			servers:       map[string][]netip.Addr{"ns1.z.test.": {netip.MustParseAddr("192.0.2.1")}, "ns2.other.test.": nil},
+		}
 		if tt.isSigned {
 			child.signingKeys = [][]byte{key}
 		}

@@ -83,8 +83,11 @@ func (in *Inspector) HandleRequest(b []byte) ([]byte, error) {
 			lists := top.Lists(p.Span)
 			out.Top = &lists
 		}
-	} else if out.Message = in.Respond(req.Query, req.From); out.Message == nil {
-		return nil, errors.New("the node does not support this request")
+	} else {
+		out.Message = in.Respond(req.Query, req.From)
+		if out.Message == nil {
+			return nil, errors.New("the node does not support this request")
+		}
 	}
 	return json.Marshal(out)
 }

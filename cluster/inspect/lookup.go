@@ -111,7 +111,8 @@ func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.T
 				continue
 			}
 			fields := strings.SplitN(rr.String(), "\t", 5) // owner, TTL, class, type, data
-			r.Records = append(r.Records, ResponseRecord{section.name, h.Name, h.Ttl, zonefile.TypeString(record.Type(h.Rrtype)), fields[len(fields)-1]})
+			r.Records = append(r.Records,
+				ResponseRecord{section.name, h.Name, h.Ttl, zonefile.TypeString(record.Type(h.Rrtype)), fields[len(fields)-1]})
 		}
 	}
 	return nil

@@ -52,7 +52,8 @@ func (in *Inspector) QueryStatistics(ctx context.Context, p statistics.Period) Q
 		for _, step := range r.Intervals {
 			sum.Add(&step.Counts)
 			node.Queries += step.Total()
-			node.Intervals = append(node.Intervals, QueryInterval{step.Start, step.Seconds, step.Total(), step.Rcodes, monitor.LatencyQuantile(step.Latency, 0.99)})
+			node.Intervals = append(node.Intervals,
+				QueryInterval{step.Start, step.Seconds, step.Total(), step.Rcodes, monitor.LatencyQuantile(step.Latency, 0.99)})
 		}
 		out.Nodes = append(out.Nodes, node)
 	}

@@ -74,7 +74,11 @@ type Client struct {
 
 // New returns a Client. It sends no requests before the first sign-in.
 func New(o Options) *Client {
-	return &Client{Options: o, http: &http.Client{Timeout: requestTimeout, Transport: limitedTransport{http.DefaultTransport}}, exchanges: make(chan struct{}, maxExchanges)}
+	return &Client{
+		Options:   o,
+		http:      &http.Client{Timeout: requestTimeout, Transport: limitedTransport{http.DefaultTransport}},
+		exchanges: make(chan struct{}, maxExchanges),
+	}
 }
 
 // limitedTransport truncates responses after maxResponse bytes.
@@ -110,7 +114,8 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 	if time.Since(c.failedAt) < retryDelay {
 		return nil, c.lastErr
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout) // the result is shared, so it does not depend on the first request
+	// The result is shared, so it does not depend on the first request.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
 	p, err := oidc.NewProvider(oidc.ClientContext(ctx, c.http), c.Issuer)
 	if err != nil {
@@ -200,7 +205,8 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 	var retrieveErr *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &retrieveErr): // its text contains the entire response
-		return identity, fmt.Errorf("%w: the authorization code was rejected: %s %.80q", ErrInvalidResponse, retrieveErr.Response.Status, retrieveErr.ErrorCode)
+		return identity, fmt.Errorf("%w: the authorization code was rejected: %s %.80q",
+			ErrInvalidResponse, retrieveErr.Response.Status, retrieveErr.ErrorCode)
 	case err != nil:
 		return identity, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
@@ -238,8 +244,10 @@ func (c *Client) End(ctx context.Context, callback string, pending PendingSignIn
 func (c *Client) identity(claims map[string]any) (out Identity, err error) {
 	out.Claims = slices.Sorted(maps.Keys(claims))
 	name, _ := findClaim(claims, c.Name).(string)
-	if isInvalid := func(r rune) bool { return r <= ' ' || r > '~' || r == ':' }; name == "" || len(name) > maxName || strings.ContainsFunc(name, isInvalid) {
-		return out, fmt.Errorf("%w: the claim %s contains %.80q; a user name can have up to %d ASCII characters without spaces and colons", ErrInvalidResponse, c.Name, name, maxName)
+	isInvalid := func(r rune) bool { return r <= ' ' || r > '~' || r == ':' }
+	if name == "" || len(name) > maxName || strings.ContainsFunc(name, isInvalid) {
+		return out, fmt.Errorf("%w: the claim %s contains %.80q; a user name can have up to %d ASCII characters without spaces and colons",
+			ErrInvalidResponse, c.Name, name, maxName)
 	}
 	if verified, ok := claims["email_verified"]; (c.Name == "email" || c.Groups == "email") && ok && !isTrue(verified) {
 		return out, fmt.Errorf("%w: the provider has not verified the email address of %s", ErrInvalidResponse, name)

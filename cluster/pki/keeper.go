@@ -227,7 +227,9 @@ func (k *Keeper) load() (*certificates, error) {
 		return nil, withHint(err, "`eider certificate init` creates a CA and the certificates of all nodes")
 	}
 	if s.pair, err = loadPair(f.Cert, f.Key); err != nil {
-		return nil, withHint(err, fmt.Sprintf("run `eider certificate node %s` on the host with the CA key, then copy the certificate and key to this node", k.o.Self.ID))
+		return nil, withHint(err,
+			fmt.Sprintf("run `eider certificate node %s` on the host with the CA key, then copy the certificate and key to this node",
+				k.o.Self.ID))
 	}
 	chain, err := parseChain(s.pair.Certificate)
 	if err != nil {
@@ -242,7 +244,8 @@ func (k *Keeper) load() (*certificates, error) {
 			return nil, fmt.Errorf("%s: %w", f.Cert, err)
 		}
 		if name != k.o.Self {
-			return nil, fmt.Errorf("%s is the certificate of %s, but this is %s; change cert_file, or run `eider certificate node %s`", f.Cert, name, k.o.Self, k.o.Self.ID)
+			return nil, fmt.Errorf("%s is the certificate of %s, but this is %s; change cert_file, or run `eider certificate node %s`",
+				f.Cert, name, k.o.Self, k.o.Self.ID)
 		}
 	}
 	return s, nil
@@ -328,7 +331,13 @@ func (s *certificates) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage,
 	for _, c := range chain[1:] {
 		intermediates.AddCert(c)
 	}
-	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: s.roots, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
+	_, err := chain[0].Verify(x509.VerifyOptions{
+		Roots:         s.roots,
+		Intermediates: intermediates,
+		CurrentTime:   now,
+		KeyUsages:     []x509.ExtKeyUsage{usage},
+	})
+	if err != nil {
 		return Name{}, err
 	}
 	return NameOf(chain[0])
@@ -340,7 +349,10 @@ func (k *Keeper) Expiry() (cert, ca time.Time) {
 	s := k.state.Load()
 	cert = s.pair.Leaf.NotAfter
 	chains, err := s.pair.Leaf.Verify(x509.VerifyOptions{
-		Roots: s.roots, Intermediates: s.intermediates(), CurrentTime: s.pair.Leaf.NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		Roots:         s.roots,
+		Intermediates: s.intermediates(),
+		CurrentTime:   s.pair.Leaf.NotBefore,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil { // the CA is newer than the certificate; use the first one
 		return cert, s.cas[0].NotAfter
@@ -379,7 +391,10 @@ func (k *Keeper) warnExpiry() {
 	if !due || leaf == nil {
 		return
 	}
-	expires, subject, effect, before := leaf.NotAfter, "certificate", "clients that verify certificates reject this node", publicWarnBefore(leaf)
+	expires := leaf.NotAfter
+	subject := "certificate"
+	effect := "clients that verify certificates reject this node"
+	before := publicWarnBefore(leaf)
 	if !k.o.isPublic() {
 		before, effect = WarnBefore, "other nodes reject this node"
 		if _, ca := k.Expiry(); ca.Before(expires) {
@@ -390,7 +405,8 @@ func (k *Keeper) warnExpiry() {
 	case left <= 0:
 		k.o.Log.Error("certificate expired", slog.String("which", subject), slog.Time("expires", expires), slog.String("so", effect))
 	case left < before:
-		k.o.Log.Warn("certificate expires soon", slog.String("which", subject), slog.Time("expires", expires), slog.String("left", left.Round(time.Hour).String()))
+		k.o.Log.Warn("certificate expires soon",
+			slog.String("which", subject), slog.Time("expires", expires), slog.String("left", left.Round(time.Hour).String()))
 	default:
 		return
 	}

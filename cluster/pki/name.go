@@ -45,12 +45,16 @@ func (n Name) String() string { return scheme + "://" + n.Cluster + "/" + string
 // consist of labels (RFC 5280 section 4.2.1.6).
 func (n Name) Check() error {
 	switch {
-	case !isValidID(n.Cluster) || strings.HasPrefix(n.Cluster, ".") || strings.HasSuffix(n.Cluster, ".") || strings.Contains(n.Cluster, ".."):
-		return fmt.Errorf("invalid cluster name %q for a certificate; use 1 to %d letters, digits, '-' or '_', in labels separated by single dots; for example \"eider\"", n.Cluster, maxName)
+	case !isValidID(n.Cluster) || strings.HasPrefix(n.Cluster, ".") || strings.HasSuffix(n.Cluster, ".") ||
+		strings.Contains(n.Cluster, ".."):
+		return fmt.Errorf("invalid cluster name %q for a certificate; "+
+			"use 1 to %d letters, digits, '-' or '_', in labels separated by single dots; for example \"eider\"",
+			n.Cluster, maxName)
 	case n.Role != RoleNode && n.Role != RoleOperator:
 		return fmt.Errorf("invalid role %q; valid roles: node, operator", n.Role)
 	case !isValidID(n.ID):
-		return fmt.Errorf("invalid name %q for the role %s; use 1 to %d letters, digits, '.', '-' or '_'; for example \"ns1\"", n.ID, n.Role, maxName)
+		return fmt.Errorf("invalid name %q for the role %s; use 1 to %d letters, digits, '.', '-' or '_'; for example \"ns1\"",
+			n.ID, n.Role, maxName)
 	}
 	return nil
 }
@@ -65,7 +69,8 @@ func (n Name) uri() *url.URL {
 	return &url.URL{Scheme: scheme, Host: n.Cluster, Path: "/" + string(n.Role) + "/" + n.ID}
 }
 
-var errNoName = errors.New("not a certificate of an Eider cluster: it requires a URI of the form eider://CLUSTER/node/ID or eider://CLUSTER/operator/NAME")
+var errNoName = errors.New("not a certificate of an Eider cluster: " +
+	"it requires a URI of the form eider://CLUSTER/node/ID or eider://CLUSTER/operator/NAME")
 
 // NameOf returns the owner of a certificate. A certificate with several eider URIs is invalid,
 // since their order must not matter.

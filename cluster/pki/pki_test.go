@@ -215,8 +215,14 @@ func TestOpenRejectsInvalidFiles(t *testing.T) {
 		{"matching files", func(f *testFiles) { f.issue(f.ca(), self, time.Hour) }, ""},
 		{"an expired certificate is used, and logged as an error", func(f *testFiles) { f.issue(f.ca(), self, -time.Minute) }, ""},
 		{"missing files", func(f *testFiles) {}, "eider certificate init"},
-		{"the certificate of another node", func(f *testFiles) { f.issue(f.ca(), Name{"eider", RoleNode, "1"}, time.Hour) }, "eider://eider/node/1"},
-		{"certificate of another cluster", func(f *testFiles) { f.issue(f.ca(), Name{"other", RoleNode, "0"}, time.Hour) }, "eider://other/node/0"},
+		{
+			"the certificate of another node",
+			func(f *testFiles) { f.issue(f.ca(), Name{"eider", RoleNode, "1"}, time.Hour) }, "eider://eider/node/1",
+		},
+		{
+			"certificate of another cluster",
+			func(f *testFiles) { f.issue(f.ca(), Name{"other", RoleNode, "0"}, time.Hour) }, "eider://other/node/0",
+		},
 		{"certificate of an operator", func(f *testFiles) { f.issue(f.ca(), Name{"eider", RoleOperator, "0"}, time.Hour) }, "usage"},
 		{"unknown CA", func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.ca() }, "unknown authority"},
 		{"key of another certificate", func(f *testFiles) {
@@ -227,7 +233,10 @@ func TestOpenRejectsInvalidFiles(t *testing.T) {
 			f.issue(ca, self, time.Hour)
 			f.must(os.WriteFile(f.files.Key, key, 0o600))
 		}, "does not match"},
-		{"key that is readable by everyone", func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Chmod(f.files.Key, 0o644)) }, "readable by everyone"},
+		{
+			"key that is readable by everyone",
+			func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Chmod(f.files.Key, 0o644)) }, "readable by everyone",
+		},
 		{"node certificate instead of a CA certificate", func(f *testFiles) {
 			f.issue(f.ca(), self, time.Hour)
 			data, err := os.ReadFile(f.files.Cert)
@@ -296,7 +305,8 @@ func TestExpiryIsLogged(t *testing.T) {
 			k.poll()
 			k.poll()
 			got := f.log.String()
-			if tt.want == "" && got != "" || strings.Count(got, "msg=\"certificate expire") != min(len(tt.want), 1) || !strings.Contains(got, tt.want) {
+			if tt.want == "" && got != "" || strings.Count(got, "msg=\"certificate expire") != min(len(tt.want), 1) ||
+				!strings.Contains(got, tt.want) {
 				t.Errorf("got %q", got)
 			}
 		})

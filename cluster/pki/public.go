@@ -84,7 +84,9 @@ func (o *Options) isPublic() bool { return o.Files.CA == "" }
 func loadPublic(f Files) (*certificates, error) {
 	pair, err := loadPair(f.Cert, f.Key)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; get a certificate for the name of this server from a CA; Let's Encrypt, for example, creates fullchain.pem and privkey.pem", err)
+		err = fmt.Errorf("%w; get a certificate for the name of this server from a CA; "+
+			"Let's Encrypt, for example, creates fullchain.pem and privkey.pem",
+			err)
 	}
 	if err != nil {
 		return nil, err

@@ -10,7 +10,11 @@ import (
 )
 
 func (f *testFiles) openPublic(look time.Duration) (*PublicCertificate, error) {
-	p, err := openPublic(Options{Files: Files{Cert: f.files.Cert, Key: f.files.Key}, Look: look, Log: slog.New(slog.NewTextHandler(f.log, nil))})
+	p, err := openPublic(Options{
+		Files: Files{Cert: f.files.Cert, Key: f.files.Key},
+		Look:  look,
+		Log:   slog.New(slog.NewTextHandler(f.log, nil)),
+	})
 	f.t.Cleanup(p.Close)
 	return p, err
 }

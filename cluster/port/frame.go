@@ -55,7 +55,8 @@ func readFrame(r *bufio.Reader, limit int) (frame, error) {
 		if _, err := io.ReadFull(r, payload[at:]); err != nil {
 			return frame{}, err
 		}
-		if at = len(payload); int64(at) == n {
+		at = len(payload)
+		if int64(at) == n {
 			break
 		}
 		longer := make([]byte, min(n, int64(2*at)))

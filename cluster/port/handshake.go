@@ -95,8 +95,11 @@ func readHello(r io.Reader, isResponse bool) (Hello, error) {
 	}
 	if isResponse {
 		h.Status = b[5]
-	} else if h.Service = Service(b[5]); !h.Service.valid() {
-		return h, fmt.Errorf("%w: unknown service %q", errNotNode, b[5])
+	} else {
+		h.Service = Service(b[5])
+		if !h.Service.valid() {
+			return h, fmt.Errorf("%w: unknown service %q", errNotNode, b[5])
+		}
 	}
 	h.Cluster = [16]byte(b[6:22])
 	h.Epoch = binary.BigEndian.Uint64(b[22:])

@@ -186,7 +186,8 @@ func (p connCounts) acquire(host string, maxTotal, maxPerHost int) bool {
 
 func (p connCounts) release(host string) {
 	p[""]--
-	if p[host]--; p[host] == 0 {
+	p[host]--
+	if p[host] == 0 {
 		delete(p, host)
 	}
 }

@@ -43,7 +43,8 @@ func (p *Port) recordRejection(reason int, from net.Addr, err error) {
 	if p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF) && p.warnings.Allow() {
 		level = slog.LevelWarn
 	}
-	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port", slog.String("from", from.String()), slog.String("reason", rejectionNames[reason]), slog.Any("err", err))
+	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port",
+		slog.String("from", from.String()), slog.String("reason", rejectionNames[reason]), slog.Any("err", err))
 }
 
 // tlsRejection returns the reason why a TLS handshake failed.

@@ -36,7 +36,13 @@ type callLimits struct {
 // waits until a leader has admitted it.
 var (
 	memberLimits = callLimits{maxRequest: maxRequest, concurrent: maxCalls}
-	joinLimits   = callLimits{maxRequest: maxJoinRequest, concurrent: 4, total: 16, firstTimeout: handshakeTimeout, idleTimeout: joinIdleTimeout}
+	joinLimits   = callLimits{
+		maxRequest:   maxJoinRequest,
+		concurrent:   4,
+		total:        16,
+		firstTimeout: handshakeTimeout,
+		idleTimeout:  joinIdleTimeout,
+	}
 )
 
 // serve handles the calls of a connection.

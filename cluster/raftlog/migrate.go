@@ -119,7 +119,8 @@ func (l *Store) tolerateFailedMigration(err error) error {
 		return err
 	}
 	if err != nil {
-		l.options.Log.Error("failed to migrate log entries; retrying at the next start", slog.String("log_store", l.options.Kind), slog.Any("err", err))
+		l.options.Log.Error("failed to migrate log entries; retrying at the next start",
+			slog.String("log_store", l.options.Kind), slog.Any("err", err))
 	}
 	return nil
 }

@@ -68,7 +68,8 @@ func TestMigrationBetweenStorages(t *testing.T) {
 			copyDir(t, dir, boltCopy)
 			copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
 			l := openTestLogIn(t, dir, "", 0, 0)
-			must(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir)))) // opening the log removed it
+			// Opening the log removed it.
+			must(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
 			tag := storageTag{id: id, wal: true, newest: 1, last: last}
 			must(t, l.bolt.Set(keyLogID, tag.encode()))
 			must(t, l.bolt.DeleteRange(1, 700))

@@ -27,9 +27,14 @@ func OpenReadOnly(dir string) (*ReadOnly, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTimeout, ReadOnly: true, NoFreelistSync: true}, MsgpackUseNewTimeFormat: true})
+	bolt, err := raftboltdb.New(raftboltdb.Options{
+		Path:                    path,
+		BoltOptions:             &bbolt.Options{Timeout: lockTimeout, ReadOnly: true, NoFreelistSync: true},
+		MsgpackUseNewTimeFormat: true,
+	})
 	if errors.Is(err, bberrors.ErrTimeout) {
-		return nil, fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
+		return nil,
+			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	}
 	if err != nil {
 		return nil, err

@@ -63,7 +63,8 @@ func decodeTag(b []byte) (t storageTag, found bool, err error) {
 	case crc32.Checksum(b[:segmentsTagSize-4], castagnoli) != binary.BigEndian.Uint32(b[segmentsTagSize-4:]):
 		return t, true, fmt.Errorf("%w: wrong checksum of the location of its entries", boltfile.ErrDamaged)
 	}
-	return storageTag{id: [16]byte(b[:16]), wal: true, newest: binary.BigEndian.Uint64(b[16:]), last: binary.BigEndian.Uint64(b[24:])}, true, nil
+	return storageTag{id: [16]byte(b[:16]), wal: true, newest: binary.BigEndian.Uint64(b[16:]), last: binary.BigEndian.Uint64(b[24:])},
+		true, nil
 }
 
 func readTag(bolt *raftboltdb.BoltStore) (storageTag, bool, error) {

@@ -268,7 +268,8 @@ func (l *Store) LookAtEnds() error {
 	l.first.Store(first)
 	l.end.Store(&End{last, e.Term})
 	for last > 0 && !Applies(&e) {
-		if last--; last < first {
+		last--
+		if last < first {
 			last = 0
 		} else if err := l.LogStore.GetLog(last, &e); err != nil {
 			return fmt.Errorf("read entry %d of the log: %w", last, err)

@@ -103,6 +103,7 @@ func (l *Store) DropStale(index uint64) error {
 	if err != nil || last == 0 || last >= index {
 		return err
 	}
-	l.options.Log.Info("removed the log, which ended before the snapshot", slog.Uint64("index", index), slog.Uint64("first", first), slog.Uint64("last", last))
+	l.options.Log.Info("removed the log, which ended before the snapshot",
+		slog.Uint64("index", index), slog.Uint64("first", first), slog.Uint64("last", last))
 	return l.DeleteRange(first, last)
 }

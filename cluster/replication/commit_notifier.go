@@ -104,10 +104,18 @@ func (n *CommitNotifier) OnCommit(index, term uint64) {
 // notifyCommit sends a commit notification if the follower needs one. A leader that cannot commit
 // further entries sends none. The caller holds n.mu.
 func (n *CommitNotifier) notifyCommit(f *follower) {
-	if f.pipeline == nil || f.term != n.term || f.sent < n.index || f.notifiedCommit >= n.index || n.trans.Health.Stalled() || n.trans.isHalted() {
+	connected := f.pipeline != nil && f.term == n.term
+	lacksOnlyCommit := f.sent >= n.index && f.notifiedCommit < n.index
+	if !connected || !lacksOnlyCommit || n.trans.Health.Stalled() || n.trans.isHalted() {
 		return
 	}
-	f.enqueue(raft.AppendEntriesRequest{RPCHeader: n.header, Term: n.term, PrevLogEntry: n.index, PrevLogTerm: n.term, LeaderCommitIndex: n.index})
+	f.enqueue(raft.AppendEntriesRequest{
+		RPCHeader:         n.header,
+		Term:              n.term,
+		PrevLogEntry:      n.index,
+		PrevLogTerm:       n.term,
+		LeaderCommitIndex: n.index,
+	})
 }
 
 // startPipelines starts the pipelines to all followers when this node becomes the leader. Like the

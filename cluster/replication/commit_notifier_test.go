@@ -10,7 +10,9 @@ import (
 // The state machine does not see the entries of linearizable reads, so OnCommit does not report
 // them. Followers learn of their commit from the next message, but never beyond its last entry.
 func TestPipelineAnnouncesCommitsOfReads(t *testing.T) {
-	f := &follower{term: 2, match: 50, sent: 50, pipeline: &appendPipeline{connected: true}, resp: raft.AppendEntriesResponse{Success: true}}
+	f := &follower{
+		term: 2, match: 50, sent: 50, pipeline: &appendPipeline{connected: true}, resp: raft.AppendEntriesResponse{Success: true},
+	}
 	n := &CommitNotifier{index: 8, term: 2, followers: map[raft.ServerID]*follower{"1": f}}
 	n.trans = &Transport{lastExchange: map[raft.ServerID]exchange{"1": {heard: time.Now().Add(time.Hour)}}, Notifier: n}
 	n.trans.RoundTrips = new(RoundTrips)
@@ -20,7 +22,8 @@ func TestPipelineAnnouncesCommitsOfReads(t *testing.T) {
 	}
 	for _, tt := range []struct{ previous, want uint64 }{{50, 49}, {20, 21}} {
 		m := raft.AppendEntriesRequest{Term: 2, PrevLogEntry: tt.previous, Entries: []*raft.Log{{Index: tt.previous + 1}}}
-		if n.setCommitIndex(f, &m); m.LeaderCommitIndex != tt.want {
+		n.setCommitIndex(f, &m)
+		if m.LeaderCommitIndex != tt.want {
 			t.Errorf("after entry %d: commit index %d, want %d", tt.previous, m.LeaderCommitIndex, tt.want)
 		}
 	}

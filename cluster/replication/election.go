@@ -14,13 +14,20 @@ import (
 func (t *Transport) StartElection() error {
 	local := t.localTransport(transportTimeout)
 	defer local.Close()
-	return local.TimeoutNow(t.config.LocalID, t.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: t.Notifier.header}, new(raft.TimeoutNowResponse))
+	return local.TimeoutNow(t.config.LocalID, t.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: t.Notifier.header},
+		new(raft.TimeoutNowResponse))
 }
 
 // localTransport returns a transport to the Raft instance of this node. A timeout of 0 means none.
 // The caller must close it.
 func (t *Transport) localTransport(timeout time.Duration) *raft.NetworkTransport {
-	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: t.stream.Loopback(), MaxPool: 1, MaxRPCsInFlight: 1, Timeout: timeout, Logger: t.config.Logger})
+	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          t.stream.Loopback(),
+		MaxPool:         1,
+		MaxRPCsInFlight: 1,
+		Timeout:         timeout,
+		Logger:          t.config.Logger,
+	})
 }
 
 // TriggerElection makes a node start an election although it has a leader. It returns nil when the
@@ -28,7 +35,8 @@ func (t *Transport) localTransport(timeout time.Duration) *raft.NetworkTransport
 func (t *Transport) TriggerElection(ctx context.Context, successor raft.Server) error {
 	answered := make(chan error, 1)
 	go func() { // the library may wait for ten seconds
-		answered <- t.TimeoutNow(successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: t.Notifier.header}, new(raft.TimeoutNowResponse))
+		answered <- t.TimeoutNow(successor.ID, successor.Address,
+			&raft.TimeoutNowRequest{RPCHeader: t.Notifier.header}, new(raft.TimeoutNowResponse))
 	}()
 	select {
 	case err := <-answered:

@@ -19,7 +19,11 @@ func TestSuccessors(t *testing.T) {
 		match    uint64
 		ago      time.Duration
 	}{
-		{"self", raft.Voter, 9, 0}, {"behind", raft.Voter, 5, 0}, {"silent", raft.Voter, 9, time.Hour}, {"most", raft.Voter, 8, 0}, {"reader", raft.Nonvoter, 9, 0},
+		{"self", raft.Voter, 9, 0},
+		{"behind", raft.Voter, 5, 0},
+		{"silent", raft.Voter, 9, time.Hour},
+		{"most", raft.Voter, 8, 0},
+		{"reader", raft.Nonvoter, 9, 0},
 	} {
 		servers = append(servers, raft.Server{ID: s.id, Suffrage: s.suffrage})
 		c.lastExchange[s.id] = exchange{answered: now.Add(-s.ago)}

@@ -35,7 +35,9 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // answered. The Raft library sends the next heartbeat only after a response to the previous one:
 // followers would receive one per round trip, and none for three round trips if a packet is lost.
 // With separate connections, heartbeats do not wait for each other.
-func (t *Transport) sendHeartbeats(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) sendHeartbeats(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	t.mu.Lock()
 	state := t.heartbeats[id]
 	if state == nil {
@@ -71,7 +73,9 @@ func (t *Transport) sendHeartbeats(id raft.ServerID, target raft.ServerAddress, 
 	}
 }
 
-func (t *Transport) sendHeartbeat(state *heartbeatState, id raft.ServerID, target raft.ServerAddress, args raft.AppendEntriesRequest, failed chan<- error) {
+func (t *Transport) sendHeartbeat(
+	state *heartbeatState, id raft.ServerID, target raft.ServerAddress, args raft.AppendEntriesRequest, failed chan<- error,
+) {
 	var resp raft.AppendEntriesResponse
 	sent := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, &args, &resp)

@@ -228,7 +228,9 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 // the library counts all entries in it; the library then sends the others. For a message without
 // entries to a distant node, it does not wait, because the library would not count other responses
 // in the meantime. If it returns false, the message must be sent.
-func (n *CommitNotifier) answerFromPipeline(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+func (n *CommitNotifier) answerFromPipeline(
+	id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) bool {
 	if args.PrevLogEntry == 0 {
 		return false
 	}

@@ -37,12 +37,40 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 		counted int         // number of entries that the library may count
 	}{
 		{"once", 5, []*raft.Log{entry(6)}, accepted, false, []*raft.Log{entry(6)}, []int{1}, 1},
-		{"several entries in sequence", 5, []*raft.Log{entry(6), entry(7), entry(8)}, accepted, false, []*raft.Log{entry(6), entry(7), entry(8)}, []int{1, 1, 1}, 3},
-		{"the library only counts replicated entries", 5, []*raft.Log{entry(6)}, accepted, false, []*raft.Log{entry(6), entry(7)}, []int{1}, 1},
-		{"after a rejection, the library sends the entries", 5, []*raft.Log{entry(6)}, refused, false, []*raft.Log{entry(6)}, []int{1, 1}, 1},
+		{
+			"several entries in sequence", 5,
+			[]*raft.Log{entry(6), entry(7), entry(8)},
+			accepted, false,
+			[]*raft.Log{entry(6), entry(7), entry(8)},
+			[]int{1, 1, 1},
+			3,
+		},
+		{
+			"the library only counts replicated entries", 5,
+			[]*raft.Log{entry(6)},
+			accepted, false,
+			[]*raft.Log{entry(6), entry(7)},
+			[]int{1},
+			1,
+		},
+		{
+			"after a rejection, the library sends the entries", 5,
+			[]*raft.Log{entry(6)},
+			refused, false,
+			[]*raft.Log{entry(6)},
+			[]int{1, 1},
+			1,
+		},
 		{"missing entries are sent first", 6, []*raft.Log{entry(7)}, accepted, false, []*raft.Log{entry(6), entry(7)}, []int{1, 1}, 2},
 		{"a follower sends nothing", 5, []*raft.Log{{Index: 6, Term: term + 1}}, accepted, false, []*raft.Log{entry(6)}, []int{1}, 1},
-		{"configuration changes are not sent early", 5, []*raft.Log{{Index: 6, Term: term, Type: raft.LogConfiguration}}, accepted, false, []*raft.Log{entry(6)}, []int{1}, 1},
+		{
+			"configuration changes are not sent early", 5,
+			[]*raft.Log{{Index: 6, Term: term, Type: raft.LogConfiguration}},
+			accepted, false,
+			[]*raft.Log{entry(6)},
+			[]int{1},
+			1,
+		},
 		{"an old response is not a sign of life", 5, []*raft.Log{entry(6)}, accepted, true, []*raft.Log{entry(6)}, []int{1, 1}, 1},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -112,7 +140,8 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 			}
 			a.mu.Lock()
 			contact := a.lastExchange["b"]
-			if contact.heard = time.Now().Add(patience); tt.old { // independent of the duration of the test
+			contact.heard = time.Now().Add(patience)
+			if tt.old { // independent of the duration of the test
 				contact.heard = time.Now().Add(-2 * maxAnswerAge)
 			}
 			a.lastExchange["b"] = contact

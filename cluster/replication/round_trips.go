@@ -77,7 +77,8 @@ func (d *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerI
 // effect.
 func (t *Transport) Measure(s raft.Server) {
 	start := time.Now()
-	if t.NetworkTransport.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: t.Notifier.header}, new(raft.AppendEntriesResponse)) == nil {
+	if t.NetworkTransport.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: t.Notifier.header},
+		new(raft.AppendEntriesResponse)) == nil {
 		t.RoundTrips.add(s.ID, time.Since(start))
 	}
 }

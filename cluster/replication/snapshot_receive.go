@@ -101,7 +101,8 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 		local := t.localTransport(0) // the receiver has a timeout of its own
 		defer local.Close()
 		receiver.err = local.InstallSnapshot(t.config.LocalID, t.LocalAddr(), &args, &receiver.resp, receiver)
-		if receiver.err != nil && t.Applied() >= args.LastLogIndex { // everything in the snapshot is applied here: the leader continues after it
+		// Everything in the snapshot is applied here: the leader continues after it.
+		if receiver.err != nil && t.Applied() >= args.LastLogIndex {
 			receiver.err, receiver.resp = nil, raft.InstallSnapshotResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
 		}
 	}()
@@ -109,7 +110,13 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 }
 
 func newSnapshotReceiver(ctx context.Context, snapshotID [16]byte, size int64) *snapshotReceiver {
-	a := &snapshotReceiver{id: snapshotID, size: size, pending: map[int64][]byte{}, progress: make(chan struct{}), done: make(chan struct{})}
+	a := &snapshotReceiver{
+		id:       snapshotID,
+		size:     size,
+		pending:  map[int64][]byte{},
+		progress: make(chan struct{}),
+		done:     make(chan struct{}),
+	}
 	a.ctx, a.cancel = context.WithCancelCause(ctx)
 	return a
 }

@@ -36,7 +36,11 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	errLost := errors.New("connection lost")
 	var sent, pieces atomic.Int64
 	s := &snapshotSender{
-		args: &raft.InstallSnapshotRequest{Size: size}, data: bytes.NewReader(original), window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour,
+		args:          &raft.InstallSnapshotRequest{Size: size},
+		data:          bytes.NewReader(original),
+		window:        initialSendWindow,
+		minLatency:    time.Hour,
+		recentLatency: time.Hour,
 		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
 			switch op {
 			case opBegin:
@@ -55,7 +59,8 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	var resp raft.InstallSnapshotResponse
 	failures := 0
 	for err := s.sendOnce(t.Context(), &resp); err != nil; err = s.sendOnce(t.Context(), &resp) {
-		if failures++; !errors.Is(err, errLost) || failures > size/pieceSize {
+		failures++
+		if !errors.Is(err, errLost) || failures > size/pieceSize {
 			t.Fatal(err)
 		}
 	}

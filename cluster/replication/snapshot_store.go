@@ -19,7 +19,9 @@ type snapshotStore struct {
 	applied func() uint64 // index applied by Raft; called on the goroutine of Raft that receives snapshots
 }
 
-func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s snapshotStore) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, c, configIndex, t)
 	if err != nil {
 		return nil, err

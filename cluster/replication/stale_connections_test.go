@@ -23,7 +23,8 @@ func TestRetryStaleConns(t *testing.T) {
 	} {
 		sent := 0
 		err := retryStaleConns(func() error {
-			if sent++; sent <= tt.stale {
+			sent++
+			if sent <= tt.stale {
 				return fmt.Errorf("decode: %w", io.EOF)
 			}
 			return tt.then

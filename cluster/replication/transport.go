@@ -99,11 +99,22 @@ type exchange struct {
 // canceled when the instance is closed.
 func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options) *Transport {
 	t := &Transport{
-		Options: o, ctx: ctx, stream: s, config: c, heartbeatInterval: c.HeartbeatTimeout / heartbeatsPerTimeout,
-		lastExchange: map[raft.ServerID]exchange{}, heartbeats: map[raft.ServerID]*heartbeatState{}, reachable: map[raft.ServerID]chan struct{}{},
+		Options:           o,
+		ctx:               ctx,
+		stream:            s,
+		config:            c,
+		heartbeatInterval: c.HeartbeatTimeout / heartbeatsPerTimeout,
+		lastExchange:      map[raft.ServerID]exchange{},
+		heartbeats:        map[raft.ServerID]*heartbeatState{},
+		reachable:         map[raft.ServerID]chan struct{}{},
 	}
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: s, MaxPool: transportPool, MaxRPCsInFlight: pipelineDepth, Timeout: transportTimeout, Logger: c.Logger, MsgpackUseNewTimeFormat: true,
+		Stream:                  s,
+		MaxPool:                 transportPool,
+		MaxRPCsInFlight:         pipelineDepth,
+		Timeout:                 transportTimeout,
+		Logger:                  c.Logger,
+		MsgpackUseNewTimeFormat: true,
 	})
 	header := raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: t.EncodePeer(c.LocalID, t.LocalAddr())}
 	t.Notifier = &CommitNotifier{trans: t, header: header, followers: map[raft.ServerID]*follower{}}
@@ -125,7 +136,9 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 
 // AppendEntries fails while the local log is stalled. Otherwise, the messages sent after each
 // commit timeout would keep the followers attached to a leader that cannot commit anything.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	args.Entries = fittingEntries(args.Entries) // the library sends the others next
 	// A follower commits up to the end of its log, which may have entries of an earlier leader after
 	// those of this message.
@@ -167,7 +180,8 @@ const maxMessageBytes = 4 << 20
 func fittingEntries(entries []*raft.Log) []*raft.Log {
 	size := 0
 	for i, e := range entries {
-		if size += len(e.Data); size > maxMessageBytes && i > 0 {
+		size += len(e.Data)
+		if size > maxMessageBytes && i > 0 {
 			return entries[:i]
 		}
 	}
@@ -218,7 +232,9 @@ func (t *Transport) CheckMayCampaign() error {
 }
 
 // RequestVote fails if the local log has failed.
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *Transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if err := t.CheckMayCampaign(); err != nil {
 		return err
 	}
@@ -244,12 +260,16 @@ func retryStaleConns(send func() error) (err error) {
 }
 
 // TimeoutNow makes a node start an election.
-func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *Transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return retryStaleConns(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, resp) })
 }
 
 // RequestPreVote fails like RequestVote, before the term is incremented.
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *Transport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if err := t.CheckMayCampaign(); err != nil {
 		return err
 	}

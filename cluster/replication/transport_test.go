@@ -69,7 +69,8 @@ func TestHeartbeatsUseMainLoop(t *testing.T) {
 	})
 	answered := make(chan error, 1)
 	go func() {
-		heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7} // the library recognizes this as a heartbeat
+		// The library recognizes this as a heartbeat.
+		heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7}
 		answered <- a.AppendEntries("b", b.LocalAddr(), &heartbeat, new(raft.AppendEntriesResponse))
 	}()
 	select {
@@ -107,7 +108,8 @@ func TestStalledLogSilencesTheLeader(t *testing.T) {
 	if !errors.Is(err, errStalled) {
 		t.Errorf("AppendEntries: %v", err)
 	}
-	if err := a.RequestPreVote("b", b.LocalAddr(), &raft.RequestPreVoteRequest{}, new(raft.RequestPreVoteResponse)); !errors.Is(err, errDegraded) {
+	err = a.RequestPreVote("b", b.LocalAddr(), &raft.RequestPreVoteRequest{}, new(raft.RequestPreVoteResponse))
+	if !errors.Is(err, errDegraded) {
 		t.Errorf("RequestPreVote: %v", err)
 	}
 }

@@ -84,7 +84,8 @@ func TestFailedAppendsWaitForTheFollower(t *testing.T) {
 						rpc := <-b.Consumer()
 						rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
 					}()
-					if err := a.AppendEntries("b", b.LocalAddr(), &raft.AppendEntriesRequest{Term: 7}, new(raft.AppendEntriesResponse)); err != nil {
+					err := a.AppendEntries("b", b.LocalAddr(), &raft.AppendEntriesRequest{Term: 7}, new(raft.AppendEntriesResponse))
+					if err != nil {
 						t.Error(err)
 					}
 				})

@@ -64,13 +64,16 @@ func (j *jsonReader) Read(p []byte) (int, error) {
 
 // scanByte checks the encoding of the next byte and scans it.
 func (j *jsonReader) scanByte(c byte) error {
-	if j.col++; c == '\n' {
+	j.col++
+	if c == '\n' {
 		j.line, j.col = j.line+1, 0
 	}
 	if !j.begun {
 		j.begun = true
 		if c == 0xef || c == 0xfe || c == 0xff {
-			return &BodyError{"the body begins with a byte order mark, which JSON may not have (RFC 8259 section 8.1); send it as UTF-8 without one"}
+			return &BodyError{
+				"the body begins with a byte order mark, which JSON may not have (RFC 8259 section 8.1); send it as UTF-8 without one",
+			}
 		}
 	}
 	if len(j.partial) > 0 || c >= utf8.RuneSelf {
@@ -97,13 +100,15 @@ func (j *jsonReader) scanString(c byte) error {
 	switch {
 	case j.hexDigitsLeft > 0:
 		j.hexDigits = append(j.hexDigits, c)
-		if j.hexDigitsLeft--; j.hexDigitsLeft == 0 {
+		j.hexDigitsLeft--
+		if j.hexDigitsLeft == 0 {
 			return j.checkEscape()
 		}
 	case j.escape && c == 'u':
 		j.escape, j.hexDigitsLeft = false, 4
 	case j.escape:
-		if j.escape = false; j.highSurrogate != 0 {
+		j.escape = false
+		if j.highSurrogate != 0 {
 			return j.surrogateError()
 		}
 	case c == '\\':
@@ -168,7 +173,8 @@ func (j *jsonReader) scanStructure(c byte) error {
 	switch c {
 	case '"':
 		j.inString = true
-		if j.isName = last >= 0 && j.open[last].expectsName; j.isName {
+		j.isName = last >= 0 && j.open[last].expectsName
+		if j.isName {
 			j.name = j.name[:0]
 		}
 	case '{':

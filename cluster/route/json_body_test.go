@@ -21,7 +21,10 @@ func TestJSONReader(t *testing.T) {
 		{"in a nested list", `[{"a": 1}, {"b": [1, {"a": 1}], "b": 2}]`, `duplicate member "b"`},
 		{"different case, which the decoder ignores", `{"TTL": 300, "ttl": 60}`, `duplicate member "ttl"`},
 		{"written with an escape", `{"a": 300, "\u0061": 60}`, `duplicate member "a"`},
-		{"same name in different objects", `{"a": {"a": "a", "b": ["a", "a"]}, "b": [{"a": 1}, {"a": 1}, {}], "c": "\"a\": 1, \"a\": 2"}`, ""},
+		{
+			"same name in different objects",
+			`{"a": {"a": "a", "b": ["a", "a"]}, "b": [{"a": 1}, {"a": 1}, {}], "c": "\"a\": 1, \"a\": 2"}`, "",
+		},
 		{"any character", `{"a": "Grüße 😀 \ud83d\ude00 \ufffd � \\ud83d \" \\"}`, ""},
 		{"the decoder reports a syntax error", `}{"a"`, "invalid character"},
 		{"nothing", "", "EOF"},
@@ -39,7 +42,9 @@ func TestJSONReader(t *testing.T) {
 }
 
 func TestMarshalText(t *testing.T) {
-	for text, ok := range map[string]bool{"Grüße": true, "\ufffd": true, `\ufffd`: true, `\\ufffd`: true, "Gr\xfc\xdfe": false, "\\\xfc": false, "\ufffd\xfc": false} {
+	for text, ok := range map[string]bool{
+		"Grüße": true, "\ufffd": true, `\ufffd`: true, `\\ufffd`: true, "Gr\xfc\xdfe": false, "\\\xfc": false, "\ufffd\xfc": false,
+	} {
 		b, err := MarshalValidUTF8(map[string]string{"a": text})
 		if (err == nil) != ok {
 			t.Errorf("%q: %s, %v", text, b, err)

@@ -43,7 +43,8 @@ func TestDescribe(t *testing.T) {
 		t.Fatal(err)
 	}
 	for rule, want := range map[string]string{
-		"types with the same name":      `"RouteToken":{"properties":{"at":{"type":"string"},"key":{"type":["string","null"]}},"required":["key"],"type":"object"}`,
+		"types with the same name": `"RouteToken":{"properties":{"at":{"type":"string"},` +
+			`"key":{"type":["string","null"]}},"required":["key"],"type":"object"}`,
 		"optional members of a request": `"TokenRequest":{"properties":{"at":{"type":["string","null"]}`,
 		"lines":                         `"application/x-ndjson":{"schema":{"$ref":"#/components/schemas/RouteToken"}}`,
 		"maximum length":                `"description":"at most 9 bytes"`,

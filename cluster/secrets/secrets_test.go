@@ -124,7 +124,8 @@ func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 		}
 		advance(12 * pollInterval)
 		second := leader.lastKeys()
-		if second.Previous != first.Current || second.Current != first.Next || second.Next == first.Next || second.Next == second.Current || second.Next == (Key{}) {
+		if second.Previous != first.Current || second.Current != first.Next || second.Next == first.Next ||
+			second.Next == second.Current || second.Next == (Key{}) {
 			t.Errorf("second keys: %+v after %+v", second, first)
 		}
 		if follower.lastKeys() != second || s.proposed.Load() != 2 {
@@ -202,7 +203,13 @@ func TestRotationWithWrongClocks(t *testing.T) {
 		for _, tt := range []struct {
 			at  time.Time
 			due bool
-		}{{now, false}, {now.Add(-Period), true}, {now.Add(-Period + time.Second), false}, {now.Add(Period - time.Second), false}, {now.Add(Period + time.Second), true}} {
+		}{
+			{now, false},
+			{now.Add(-Period), true},
+			{now.Add(-Period + time.Second), false},
+			{now.Add(Period - time.Second), false},
+			{now.Add(Period + time.Second), true},
+		} {
 			n := open(t, s, never)
 			if got := n.isDue(keys.encode(tt.at)); got != tt.due {
 				t.Errorf("keys from now%+v: due %v", tt.at.Sub(now), got)

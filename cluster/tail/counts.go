@@ -49,7 +49,8 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 		}
 	}
 	identity := func(key string) string { return key }
-	out.Seconds, out.Lost, out.Names, out.Rcodes = time.Since(start).Seconds(), queries.Lost(), append([]TopEntry{}, names.top(identity)...), append([]TopEntry{}, rcodes.top(identity)...)
+	out.Seconds, out.Lost, out.Names, out.Rcodes = time.Since(start).Seconds(), queries.Lost(),
+		append([]TopEntry{}, names.top(identity)...), append([]TopEntry{}, rcodes.top(identity)...)
 	return out, nil
 }
 

@@ -88,7 +88,8 @@ func Parse(q url.Values) (f Filter, err error) {
 		if kind, ok := zonefile.ParseType(s); ok {
 			s = zonefile.TypeString(kind)
 		} else if s != opcodeNames[message.OpcodeUpdate] && s != opcodeNames[message.OpcodeNotify] {
-			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\", \"TYPE65280\" or \"UPDATE\"", operator.Truncate(q.Get("type")))
+			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\", \"TYPE65280\" or \"UPDATE\"",
+				operator.Truncate(q.Get("type")))
 		}
 		f.Type = s
 	}
@@ -96,7 +97,8 @@ func Parse(q url.Values) (f Filter, err error) {
 		if code, ok := message.ParseRcode(s); ok {
 			s = message.RcodeName(code)
 		} else if s != Dropped {
-			return f, fmt.Errorf("rcode: unknown rcode %q; for example \"NXDOMAIN\", or \"dropped\" for queries without a response", operator.Truncate(q.Get("rcode")))
+			return f, fmt.Errorf("rcode: unknown rcode %q; for example \"NXDOMAIN\", or \"dropped\" for queries without a response",
+				operator.Truncate(q.Get("rcode")))
 		}
 		f.Rcode = s
 	}
@@ -110,7 +112,8 @@ func Parse(q url.Values) (f Filter, err error) {
 	}
 	if s := q.Get("sample"); s != "" {
 		if f.Sample, err = strconv.Atoi(s); err != nil || f.Sample < 1 || f.Sample > maxSample {
-			return f, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries", operator.Truncate(s), maxSample)
+			return f, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries",
+				operator.Truncate(s), maxSample)
 		}
 	}
 	f.For = DefaultDuration
@@ -159,7 +162,8 @@ func (f *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	if f.Zone != "" && (!hasQuestion || !name.In(f.Zone)) {
 		return q, name, false
 	}
-	if q.Rcode = Dropped; len(m.Reply) > 0 {
+	q.Rcode = Dropped
+	if len(m.Reply) > 0 {
 		code, _ := m.Rcode()
 		q.Rcode = message.RcodeName(code)
 	}

@@ -114,7 +114,8 @@ func (stream *tailStream) sendQueries() (more bool) {
 		stream.totals.Queries++
 		if stream.counters != nil {
 			if view == nil {
-				if view = stream.reader(); view != nil {
+				view = stream.reader()
+				if view != nil {
 					defer view.Close()
 				}
 			}
@@ -126,7 +127,8 @@ func (stream *tailStream) sendQueries() (more bool) {
 			continue
 		}
 		stream.quota--
-		q.Time, q.Client, q.Port, q.Transport, q.Size, q.Took = m.Time.UTC(), m.From.Addr(), m.From.Port(), m.By.String(), m.Size, m.Took.Seconds()
+		q.Time, q.Client, q.Port, q.Transport, q.Size, q.Took = m.Time.UTC(), m.From.Addr(), m.From.Port(),
+			m.By.String(), m.Size, m.Took.Seconds()
 		if name != "" {
 			q.Name = name.String()
 		}

@@ -167,7 +167,8 @@ func TestTailEscapesNames(t *testing.T) {
 		t.Errorf("%d are shown, %+v", len(shown), summary)
 	}
 	for _, q := range shown {
-		if q.Name != `\027[2J\010.example.org.` || q.Client.String() != "192.0.2.1" || q.Port != 5353 || q.Transport != "udp" || q.Size != unusual.Size || time.Since(q.Time).Abs() > time.Hour {
+		if q.Name != `\027[2J\010.example.org.` || q.Client.String() != "192.0.2.1" || q.Port != 5353 ||
+			q.Transport != "udp" || q.Size != unusual.Size || time.Since(q.Time).Abs() > time.Hour {
 			t.Fatalf("got %+v", q)
 		}
 	}
@@ -180,7 +181,12 @@ func TestTailRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var set tap.Set
 		var out bytes.Buffer
-		v := &tailStream{filter: Filter{For: 2 * time.Second}, queries: set.Open(tap.Options{}), json: json.NewEncoder(&out), flush: func() error { return nil }}
+		v := &tailStream{
+			filter:  Filter{For: 2 * time.Second},
+			queries: set.Open(tap.Options{}),
+			json:    json.NewEncoder(&out),
+			flush:   func() error { return nil },
+		}
 		defer v.queries.Close()
 		flood := func() {
 			for range all {
@@ -200,7 +206,9 @@ func TestTailRateLimit(t *testing.T) {
 func TestTailTop(t *testing.T) {
 	shown, summary := collectTail(t, Filter{Top: true}, 100, func(set *tap.Set) {
 		for i := range 100 {
-			set.Put(tapMessage(t, []string{"www.example.org.", "WwW.eXample.org.", fmt.Sprintf("x%d.example.net.", i)}[i%3], dns.TypeA, 0, fmt.Sprintf("192.0.2.%d:53", i%4/2)), 0)
+			set.Put(tapMessage(t, []string{"www.example.org.", "WwW.eXample.org.", fmt.Sprintf("x%d.example.net.", i)}[i%3],
+				dns.TypeA, 0, fmt.Sprintf("192.0.2.%d:53", i%4/2)),
+				0)
 		}
 	})
 	if len(shown) != 0 || len(summary.Names) != maxTopEntries || summary.Names[0] != (TopEntry{"www.example.org.", 67}) ||

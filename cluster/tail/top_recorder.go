@@ -93,7 +93,8 @@ func (h *topHistory) expire(now time.Time) {
 
 // windows returns a copy of the windows that started during the span before now.
 func (h *topHistory) windows(span time.Duration, now time.Time) []TopLists {
-	if span = min(span, h.keep); span <= longWindow {
+	span = min(span, h.keep)
+	if span <= longWindow {
 		return removeBefore(slices.Clone(h.short), now.Add(-span))
 	}
 	return removeBefore(slices.Clone(h.long), now.Add(-span))

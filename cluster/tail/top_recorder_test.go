@@ -23,11 +23,13 @@ func TestTopHistoryIsBoundedAndExpires(t *testing.T) {
 				}
 			}
 		}
-		if hour := CombineTopLists(h.windows(time.Hour, now), 1); hour.Queries != 12 || len(h.short) != 12 || hour.Names[0] != (TopEntry{"frequent.test.", 60}) {
+		hour := CombineTopLists(h.windows(time.Hour, now), 1)
+		if hour.Queries != 12 || len(h.short) != 12 || hour.Names[0] != (TopEntry{"frequent.test.", 60}) {
 			t.Errorf("keep %v, last hour: %+v", keep, hour)
 		}
 		week := CombineTopLists(h.windows(168*time.Hour, now), 1)
-		if age := now.Sub(week.Since); age <= keep-time.Hour || week.Queries != uint64(age/shortWindow) || week.Names[0].Queries != 5*week.Queries {
+		age := now.Sub(week.Since)
+		if age <= keep-time.Hour || week.Queries != uint64(age/shortWindow) || week.Names[0].Queries != 5*week.Queries {
 			t.Errorf("keep %v, last week: %+v", keep, week)
 		}
 	}

@@ -66,7 +66,16 @@ func initialTTLs(z *plan.Zone) zonefile.Before {
 }
 
 func readOptions(z *plan.Zone, content io.ReaderAt, lenient bool) zonefile.Options {
-	return zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, DefaultTTL: zoneconfig.DefaultTTL, Before: initialTTLs(z), Lenient: lenient, Content: content, Include: z.Include}
+	return zonefile.Options{
+		Name:       z.Source(),
+		Form:       zonefile.RFC1035,
+		Origin:     z.Apex,
+		DefaultTTL: zoneconfig.DefaultTTL,
+		Before:     initialTTLs(z),
+		Lenient:    lenient,
+		Content:    content,
+		Include:    z.Include,
+	}
 }
 
 // stripDNSSEC returns src without its DNSSEC records.
@@ -89,8 +98,10 @@ const rrsigExpires = 8
 
 // readContent summarizes the content of a zone, parsed as the loader parses it.
 func readContent(ctx context.Context, z *plan.Zone, lenient bool) (c Content) {
-	if c.fromText = z.File == ""; !c.fromText {
-		if c.err = c.summarize(z, z.File, nil, lenient); c.err == nil || z.Text == nil {
+	c.fromText = z.File == ""
+	if !c.fromText {
+		c.err = c.summarize(z, z.File, nil, lenient)
+		if c.err == nil || z.Text == nil {
 			return c
 		}
 		fileErr := c.err // the old server's tools may still be able to read the file
@@ -118,7 +129,8 @@ func (c *Content) loadKeys(z *plan.Zone) error {
 	if z.Keys == nil || z.Unsigned {
 		return nil
 	}
-	const instead = "import the keys with `eider dnssec import`, or remove the DS record from the parent zone, wait for its TTL, and import with --unsigned"
+	const instead = "import the keys with `eider dnssec import`, or remove the DS record from the parent zone, " +
+		"wait for its TTL, and import with --unsigned"
 	keys, err := z.Keys(c.dnskeys)
 	if err == nil && len(keys) == 0 {
 		err = errors.New("no keys found")

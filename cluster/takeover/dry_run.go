@@ -36,7 +36,9 @@ func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
 		}
 	}
 	if level < t.Plan.Level {
-		t.blocker = fmt.Errorf("%s need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", t.Plan.LevelFor, t.Plan.Level, max(level, 1))
+		t.blocker = fmt.Errorf("%s need feature level %d, and the cluster is at %d; "+
+			"upgrade all nodes, then run `eider cluster upgrade finish`",
+			t.Plan.LevelFor, t.Plan.Level, max(level, 1))
 	}
 	r = new(dryRun)
 	if r.dir, err = os.MkdirTemp("", "eider-import-"); err != nil {
@@ -56,7 +58,8 @@ func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
 			if err != nil {
 				return nil, errors.Join(err, r.close())
 			}
-			views.Ops = append(views.Ops, record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{value}})
+			views.Ops = append(views.Ops,
+				record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{value}})
 		}
 		change, err := views.AppendProposal(nil)
 		if err != nil {
@@ -112,7 +115,8 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		}
 	}
 	if err := t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
-		if task.Records, task.err = l.Records, l.Err; l.Err != nil {
+		task.Records, task.err = l.Records, l.Err
+		if l.Err != nil {
 			task.err = findError(l, t.Lenient)
 			t.skipInvalid(ctx, r, task)
 		}
@@ -123,7 +127,8 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 	proposed := secondaries[:0]
 	for _, task := range secondaries {
 		change, err := t.createSecondary(task)
-		if task.err = err; err == nil {
+		task.err = err
+		if err == nil {
 			changes, proposed = append(changes, change), append(proposed, task)
 		}
 	}

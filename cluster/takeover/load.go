@@ -30,7 +30,8 @@ func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks [
 	}
 	loader := zoneload.Loader{
 		Proposer: importer, Lenient: t.Lenient, Patience: t.Patience,
-		Held:     func(context.Context, record.Name) (zoneload.ZoneVersion, error) { return zoneload.ZoneVersion{}, nil }, // keep a zone that was created in the meantime
+		// Keep a zone that was created in the meantime.
+		Held:     func(context.Context, record.Name) (zoneload.ZoneVersion, error) { return zoneload.ZoneVersion{}, nil },
 		Settings: func(apex record.Name) []record.Op { return settings[apex.Lower()] },
 	}
 	return loader.Load(ctx, sources, func(l zoneload.Loaded) { each(taskOf[l.Source.Zone.Lower()], l) })

@@ -23,17 +23,21 @@ const manyRules = 100
 // rules, since an operator may have removed them.
 func (t *Importer) planRules(existing []access.Rule) error {
 	t.checkExposure(existing)
-	consumer := slices.ContainsFunc(t.tasks, func(task task) bool { return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer) })
+	consumer := slices.ContainsFunc(t.tasks, func(task task) bool {
+		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
+	})
 	p, err := t.buildRules(existing, true)
 	if (errors.Is(err, errTooManyRules) || len(p.rules) > manyRules) && !consumer {
 		p, err = t.buildRules(existing, false)
 		skipped := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
 		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
-			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone", "access rules for all zones also apply to skipped zones if you load them later")
+			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
+				"access rules for all zones also apply to skipped zones if you load them later")
 		}
 	}
 	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > record.MaxAccess*3/4 {
-		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones", "after the import, %d of at most %d access rules are in use", n, record.MaxAccess)
+		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
+			"after the import, %d of at most %d access rules are in use", n, record.MaxAccess)
 	}
 	t.rules, t.existingRules = p.rules, p.existing
 	for i := range t.keys {
@@ -111,8 +115,13 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 				}
 				continue
 			}
-			if add(r, id); len(existing)+len(p.rules) > record.MaxAccess {
-				return p, fmt.Errorf("%w: the import exceeds the limit of %d access rules; transfer and update rules that are the same for all zones are merged, so use the same TSIG keys for all; to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; --without transfer,update skips the other rules, which you can add with `eider acl add`", errTooManyRules, record.MaxAccess)
+			add(r, id)
+			if len(existing)+len(p.rules) > record.MaxAccess {
+				return p, fmt.Errorf("%w: the import exceeds the limit of %d access rules; "+
+					"transfer and update rules that are the same for all zones are merged, so use the same TSIG keys for all; "+
+					"to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; "+
+					"--without transfer,update skips the other rules, which you can add with `eider acl add`",
+					errTooManyRules, record.MaxAccess)
 			}
 		}
 	}
@@ -157,13 +166,18 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			}
 			known := r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
 			if known && !t.Open {
-				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; run `eider acl remove %d`, or use --open", audit.RuleText(&r), r.ID)
+				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+
+					"run `eider acl remove %d`, or use --open",
+					audit.RuleText(&r), r.ID)
 				break
 			}
-			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID), "an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
+			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID),
+				"an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
-		if t.Without&access.Query != 0 && slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
-			t.Plan.NotImported(task.zone.At, "`query_acl` in the configuration", "--without query opens zones to all clients although the old server restricts queries")
+		if t.Without&access.Query != 0 &&
+			slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
+			t.Plan.NotImported(task.zone.At, "`query_acl` in the configuration",
+				"--without query opens zones to all clients although the old server restricts queries")
 		}
 	}
 }
@@ -173,8 +187,12 @@ func covers(a, b *access.Rule) bool {
 	within := func(p netip.Prefix) bool {
 		return slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
 	}
-	return a.Allow&b.Allow == b.Allow && (a.Key == "" || a.Key == b.Key) && (!a.TLS || b.TLS) && (!a.Own || b.Own) && a.Match == access.MatchAny && len(a.Types) == 0 &&
-		(len(a.Prefixes) == 0 || len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, func(p netip.Prefix) bool { return !within(p) }))
+	coversCredentials := (a.Key == "" || a.Key == b.Key) && (!a.TLS || b.TLS)
+	coversRecords := (!a.Own || b.Own) && a.Match == access.MatchAny && len(a.Types) == 0
+	if a.Allow&b.Allow != b.Allow || !coversCredentials || !coversRecords {
+		return false
+	}
+	return len(a.Prefixes) == 0 || len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, func(p netip.Prefix) bool { return !within(p) })
 }
 
 // everyZoneText formats r as a rule for every zone.
@@ -200,8 +218,21 @@ type ruleKey struct {
 // the same ID.
 func (t *Importer) ruleID(r *access.Rule) int {
 	key := ruleKey{
-		key: r.Key, owner: r.Owner, token: r.Token, person: r.Person, group: r.Group, view: r.View, tls: r.TLS, hidden: r.Hidden, own: r.Own, allow: r.Allow, match: r.Match,
-		prefixes: unsafe.SliceData(r.Prefixes), prefixCount: len(r.Prefixes), types: unsafe.SliceData(r.Types), typeCount: len(r.Types),
+		key:         r.Key,
+		owner:       r.Owner,
+		token:       r.Token,
+		person:      r.Person,
+		group:       r.Group,
+		view:        r.View,
+		tls:         r.TLS,
+		hidden:      r.Hidden,
+		own:         r.Own,
+		allow:       r.Allow,
+		match:       r.Match,
+		prefixes:    unsafe.SliceData(r.Prefixes),
+		prefixCount: len(r.Prefixes),
+		types:       unsafe.SliceData(r.Types),
+		typeCount:   len(r.Types),
 	}
 	if id, ok := t.ruleKeys[key]; ok {
 		return id

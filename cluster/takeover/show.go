@@ -108,7 +108,8 @@ func (t *task) describe(without access.Operation) string {
 	if slices.ContainsFunc(t.zone.Rules, deniesQueries) {
 		closed |= access.Query
 	}
-	if closed &^= without & access.Query; closed != 0 { // queries are allowed by default
+	closed &^= without & access.Query
+	if closed != 0 { // queries are allowed by default
 		suffix += "; denied to all clients: " + strings.Join(closed.Names(), ", ")
 	}
 	if t.zone.Secondary() {
@@ -228,7 +229,15 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 	enc.SetEscapeHTML(false)
 	for i := range t.tasks {
 		task := &t.tasks[i]
-		j := zoneJSON{Zone: task.zone.Apex.String(), At: task.zone.At, State: "make", Serial: task.Serial, Records: task.Records, Settings: task.zone.Settings, Signed: task.Signed && !task.zone.Unsigned}
+		j := zoneJSON{
+			Zone:     task.zone.Apex.String(),
+			At:       task.zone.At,
+			State:    "make",
+			Serial:   task.Serial,
+			Records:  task.Records,
+			Settings: task.zone.Settings,
+			Signed:   task.Signed && !task.zone.Unsigned,
+		}
 		if task.exists {
 			j.State, j.Serial = "here", task.serial
 		} else if task.err != nil {
@@ -239,7 +248,14 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 		}
 	}
 	for _, k := range t.keys {
-		if err := enc.Encode(map[string]any{"key": k.key.Name.String(), "algorithm": k.key.Algorithm, "at": k.key.At, "here": k.exists, "other_secret": k.conflicts}); err != nil {
+		err := enc.Encode(map[string]any{
+			"key":          k.key.Name.String(),
+			"algorithm":    k.key.Algorithm,
+			"at":           k.key.At,
+			"here":         k.exists,
+			"other_secret": k.conflicts,
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -249,7 +265,8 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 		}
 	}
 	for i := range t.views {
-		if err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].exists}); err != nil {
+		err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].exists})
+		if err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,8 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 		return err
 	}
 	if err != nil {
-		t.fail("zone "+apex.String(), fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `eider zone set %s dnssec=on`", err, apex))
+		t.fail("zone "+apex.String(),
+			fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `eider zone set %s dnssec=on`", err, apex))
 		return nil
 	}
 	t.result.Signed++

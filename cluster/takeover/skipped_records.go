@@ -66,11 +66,13 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	case len(out) == 0: // the zone is refused as a whole
 		return
 	case signed && item.zone.Keys == nil:
-		item.err = fmt.Errorf("%s: %s: %s; without this record, the signatures in the file would be invalid", out[0].at, out[0].record, out[0].reason)
+		item.err = fmt.Errorf("%s: %s: %s; without this record, the signatures in the file would be invalid",
+			out[0].at, out[0].record, out[0].reason)
 		return
 	}
 	content := Content{filtered: bytes.NewReader(text), skipped: out}
-	if content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, t.Lenient); content.err != nil {
+	content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, t.Lenient)
+	if content.err != nil {
 		return
 	}
 	item.Content = content
@@ -132,7 +134,10 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	if err != nil {
 		return nil, err
 	}
-	zone := &task{zone: &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }}, Content: Content{fromText: true}}
+	zone := &task{
+		zone:    &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }},
+		Content: Content{fromText: true},
+	}
 	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l zoneload.Loaded) { err = l.Err }); bad != nil || err != nil {
 		return nil, errors.Join(bad, err)
 	}

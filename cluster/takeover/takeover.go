@@ -112,13 +112,19 @@ func (t *Importer) Prepare(ctx context.Context) error {
 		t.reportSkipped(&t.tasks[i])
 		t.reportViews(&t.tasks[i])
 		if task := &t.tasks[i]; task.zone.Secondary() && !task.exists && task.err == nil {
-			t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries", "each node transfers secondary zones from its own address and serves them after the first transfer; the primaries must allow that")
+			t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
+				"each node transfers secondary zones from its own address and serves them after the first transfer; "+
+					"the primaries must allow that")
 		}
 		if task := &t.tasks[i]; task.keys != nil && len(task.dnskeys) == 0 && task.err == nil {
-			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one", "zones without stored signatures are signed with their existing keys; the cluster does not know yet which DS records the parent zone has")
+			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
+				"zones without stored signatures are signed with their existing keys; "+
+					"the cluster does not know yet which DS records the parent zone has")
 		}
 		if task := &t.tasks[i]; task.Signed && task.keys == nil && !task.zone.Unsigned && task.err == nil {
-			t.Plan.Difference(task.zone.At, "re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer", "signatures in zone files are served unchanged and become invalid when the zone is modified")
+			t.Plan.Difference(task.zone.At,
+				"re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer",
+				"signatures in zone files are served unchanged and become invalid when the zone is modified")
 		}
 	}
 	t.reportKeyConflicts()
@@ -139,9 +145,11 @@ func (t *Importer) reportKeyConflicts() {
 		for i := range t.tasks {
 			task := &t.tasks[i]
 			if k.conflicts && !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, func(s string) bool {
-				return slices.ContainsFunc(strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '#' }), func(server string) bool { return strings.HasSuffix(server, name) })
+				return slices.ContainsFunc(strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '#' }),
+					func(server string) bool { return strings.HasSuffix(server, name) })
 			}) {
-				t.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys", "key %s has a different secret in the cluster, so primaries and NOTIFY targets will reject it", k.key.Name)
+				t.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys",
+					"key %s has a different secret in the cluster, so primaries and NOTIFY targets will reject it", k.key.Name)
 			}
 		}
 	}
@@ -155,7 +163,8 @@ func (t *Importer) checkSecret(ctx context.Context) error {
 	if t.blocker != nil {
 		return nil
 	}
-	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) || slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
+	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) ||
+		slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
 	if !needs || t.Node == nil {
 		return nil
 	}
@@ -182,7 +191,9 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 	}
 	for _, key := range t.Plan.Refused {
 		if names[key] {
-			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster", "key %s exists in the cluster, but the old server refuses it; requests signed with it get the same access as unsigned ones", key)
+			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster",
+				"key %s exists in the cluster, but the old server refuses it; requests signed with it get the same access as unsigned ones",
+				key)
 		}
 	}
 	for i := range t.Plan.Keys {

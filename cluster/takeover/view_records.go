@@ -70,11 +70,13 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 			return nil, fmt.Errorf("in view %s: %w", in.View, err)
 		}
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
-		if serials[other.serial] = true; int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
+		serials[other.serial] = true
+		if int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
 			serial = other.serial
 		}
 		for _, rr := range base.viewRecords(other, &d, signed) {
-			switch d.records++; {
+			d.records++
+			switch {
 			case signed:
 				v.deferred = append(v.deferred, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}})
 			case !presigned:
@@ -83,7 +85,8 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 		}
 		v.diffs = append(v.diffs, d)
 	}
-	if v.serials = len(serials); presigned || signed { // the signature covers the serial
+	v.serials = len(serials)
+	if presigned || signed { // the signature covers the serial
 		v.serials = 1
 	}
 	var b []byte
@@ -188,9 +191,14 @@ func (t *Importer) reportViews(task *task) {
 		at := task.zone.At
 		switch {
 		case d.presigned && d.records > 0:
-			t.Plan.NotImported(at, "provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned", "presigned zones cannot differ by view: clients of view %s get the default records", d.view)
+			t.Plan.NotImported(at,
+				"provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned",
+				"presigned zones cannot differ by view: clients of view %s get the default records", d.view)
 		case d.typesDiffer > 0:
-			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; or remove the DS record from the parent zone and use --unsigned", "in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s", d.view, operator.Count(d.typesDiffer, "name"))
+			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; "+
+				"or remove the DS record from the parent zone and use --unsigned",
+				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
+				d.view, operator.Count(d.typesDiffer, "name"))
 		case d.unsupported > 0:
 			t.Plan.NotImported(at, "", "some types, such as DS, cannot differ by view: clients of view %s get the default records", d.view)
 		}
@@ -199,6 +207,7 @@ func (t *Importer) reportViews(task *task) {
 		}
 	}
 	if task.merged.serials > 1 {
-		t.Plan.Difference(task.zone.At, "", "the serial cannot differ by view: the highest is used, so that the secondaries of all views keep updating")
+		t.Plan.Difference(task.zone.At, "",
+			"the serial cannot differ by view: the highest is used, so that the secondaries of all views keep updating")
 	}
 }

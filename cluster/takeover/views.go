@@ -49,7 +49,9 @@ func (t *Importer) compareViews(ctx context.Context) error {
 			return err
 		}
 		if level < viewsLevel {
-			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", viewsLevel, max(level, 1))
+			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; "+
+				"upgrade all nodes, then run `eider cluster upgrade finish`",
+				viewsLevel, max(level, 1))
 		} else if existing, err = client.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
 			return err
 		}
@@ -69,10 +71,12 @@ func (t *Importer) compareViews(ctx context.Context) error {
 						t.blocker = viewConflict(p, other.Name, v.Name)
 					}
 				}
-			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) && slices.Equal(slices.Sorted(slices.Values(other.Locations())), slices.Sorted(slices.Values(v.Locations()))):
+			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) &&
+				slices.Equal(slices.Sorted(slices.Values(other.Locations())), slices.Sorted(slices.Values(v.Locations()))):
 				task.exists = true
 			default:
-				t.blocker = errors.New("view " + v.Name + " exists in the cluster with different clients; run `eider view remove " + v.Name + "` first, or rename the view in the configuration")
+				t.blocker = errors.New("view " + v.Name + " exists in the cluster with different clients; run `eider view remove " +
+					v.Name + "` first, or rename the view in the configuration")
 			}
 		}
 		t.views = append(t.views, task)
@@ -81,7 +85,9 @@ func (t *Importer) compareViews(ctx context.Context) error {
 }
 
 func viewConflict(clients, existing, imported string) error {
-	return fmt.Errorf("clients in %s belong to the existing view %s and to the imported view %s; run `eider view set` or `eider view remove` first", clients, existing, imported)
+	return fmt.Errorf("clients in %s belong to the existing view %s and to the imported view %s; "+
+		"run `eider view set` or `eider view remove` first",
+		clients, existing, imported)
 }
 
 // addViews creates the views. They must exist before their records.

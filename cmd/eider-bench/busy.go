@@ -225,7 +225,9 @@ func countCheckpoints(n *eidertest.Node, stop chan struct{}) chan int {
 }
 
 func (b *busyRun) print(out io.Writer) {
-	fmt.Fprintf(out, "\n  busy: mixed queries at one of three nodes, %d queries/s; %.0f changes/s committed at another (%d not OK), %d checkpoints.\n\n", busyRate, b.ChangesPerSecond, b.Refused, b.Checkpoints)
+	fmt.Fprintf(out,
+		"\n  busy: mixed queries at one of three nodes, %d queries/s; %.0f changes/s committed at another (%d not OK), %d checkpoints.\n\n",
+		busyRate, b.ChangesPerSecond, b.Refused, b.Checkpoints)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "\tsent\tlost\tat the client\tp50 us\tp99 us\tp99.9 us\tmax us\tsent late p99.9 us\tcalm %\tcalm p99.9 us\t")
 	for _, row := range []struct {
@@ -235,7 +237,8 @@ func (b *busyRun) print(out io.Writer) {
 		if row.s.Sent == 0 {
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%.0f\t%.0f\t%.0f\t%.0f\t%.0f\t%.1f\t%.0f\t\n", row.name, row.s.Sent, row.s.Lost, row.s.Dropped, row.s.P50, row.s.P99, row.s.P999, row.s.Max, row.s.Late, 100*row.s.CalmShare, row.s.CalmP999)
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%.0f\t%.0f\t%.0f\t%.0f\t%.0f\t%.1f\t%.0f\t\n", row.name, row.s.Sent, row.s.Lost,
+			row.s.Dropped, row.s.P50, row.s.P99, row.s.P999, row.s.Max, row.s.Late, 100*row.s.CalmShare, row.s.CalmP999)
 	}
 	_ = w.Flush()
 	fmt.Fprintf(out, "  p99.9 busy/quiet: %.2f (median of %d rounds: %.2f); load %s\n", b.Ratio, b.Rounds, b.ratios, loadAverage())

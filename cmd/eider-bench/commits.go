@@ -102,7 +102,9 @@ func (s *session) commitsAt(c *eidertest.Cluster) error {
 		}
 		s.value(fmt.Sprintf("%s, %d clients", label, clients), r)
 	}
-	r, err := pipeline(c.Nodes[len(c.Nodes)-1], s.scaled(200_000), func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", i) })
+	r, err := pipeline(c.Nodes[len(c.Nodes)-1], s.scaled(200_000), func(i int) string {
+		return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", i)
+	})
 	if err != nil {
 		return err
 	}

@@ -62,12 +62,16 @@ func hostA(i int) string {
 }
 
 func hostAAAA(i int) string {
-	return netip.AddrFrom16([16]byte{0: 0x20, 1: 0x01, 2: 0x0d, 3: 0xb8, 12: byte(i >> 24), 13: byte(i >> 16), 14: byte(i >> 8), 15: byte(i)}).String()
+	return netip.AddrFrom16([16]byte{
+		0: 0x20, 1: 0x01, 2: 0x0d, 3: 0xb8, 12: byte(i >> 24), 13: byte(i >> 16), 14: byte(i >> 8), 15: byte(i),
+	}).String()
 }
 
 func (z bigZone) write(path string) error {
 	return writeFile(path, func(w *bufio.Writer) {
-		fmt.Fprintf(w, "$ORIGIN %s\n$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\n@ NS ns2\nns1 A 192.0.2.1\nns2 A 192.0.2.2\n", z.apex)
+		fmt.Fprintf(w,
+			"$ORIGIN %s\n$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\n@ NS ns2\nns1 A 192.0.2.1\nns2 A 192.0.2.2\n",
+			z.apex)
 		for i := range wildcards {
 			fmt.Fprintf(w, "*.w%d A 192.0.2.80\n", i)
 		}
@@ -109,7 +113,12 @@ func (z bigZone) query(r *rand.Rand, k queryKind) query {
 		name := fmt.Sprintf("%s.w%d.%s", scramble(r.Uint32()), r.IntN(wildcards), z.apex)
 		return query{name: name, qtype: dns.TypeA, answer: []string{name + " A 192.0.2.80"}}
 	case nxdomain:
-		return query{name: scramble(uint32(z.hosts)+r.Uint32N(1<<31)) + "." + z.apex, qtype: dns.TypeA, rcode: dns.RcodeNameError, negative: z.apex}
+		return query{
+			name:     scramble(uint32(z.hosts)+r.Uint32N(1<<31)) + "." + z.apex,
+			qtype:    dns.TypeA,
+			rcode:    dns.RcodeNameError,
+			negative: z.apex,
+		}
 	}
 	if i%2 == 0 && r.IntN(3) == 0 {
 		return query{name: h, qtype: dns.TypeAAAA, answer: []string{h + " AAAA " + hostAAAA(i)}}
@@ -124,7 +133,9 @@ func (z smallZones) apex(i int) string { return "z" + scramble(uint32(i)) + ".te
 
 func (z smallZones) write(i int, path string) error {
 	return writeFile(path, func(w *bufio.Writer) {
-		fmt.Fprintf(w, "$ORIGIN %s\n$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\n@ NS ns2\nns1 A 192.0.2.1\nns2 A 192.0.2.2\n@ MX 10 mail\nmail A 192.0.2.25\nwww A %s\n", z.apex(i), hostA(i))
+		fmt.Fprintf(w, "$ORIGIN %s\n$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\n@ NS ns2\n"+
+			"ns1 A 192.0.2.1\nns2 A 192.0.2.2\n@ MX 10 mail\nmail A 192.0.2.25\nwww A %s\n",
+			z.apex(i), hostA(i))
 	})
 }
 
@@ -144,7 +155,8 @@ func generateQueries(n int, mix []share, one func(*rand.Rand, queryKind) query) 
 	for i := range out {
 		at := r.IntN(100)
 		for _, s := range mix {
-			if at -= s.percent; at < 0 {
+			at -= s.percent
+			if at < 0 {
 				out[i] = one(r, s.kind)
 				break
 			}

@@ -127,7 +127,8 @@ func (s *session) wanLatency(f *wanCluster) error {
 		var took []time.Duration
 		for i := range s.scaled(30) {
 			start := time.Now()
-			if answer, err := l.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i)); err != nil || !strings.HasPrefix(answer, "OK") {
+			answer, err := l.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i))
+			if err != nil || !strings.HasPrefix(answer, "OK") {
 				l.conn.Close()
 				return errors.Join(fmt.Errorf("a change %s: %s", where.name, answer), err)
 			}

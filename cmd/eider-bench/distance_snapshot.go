@@ -21,7 +21,8 @@ const wanBandwidth = 12_500_000
 // wanSnapshots wipes a remote node and measures its snapshot transfer, as well as the latency of
 // changes at the leader during it. It then repeats this with periodic connection resets.
 func (s *session) wanSnapshots() error {
-	f, err := s.startWAN("snapshot", mesh.Conditions{}, map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
+	f, err := s.startWAN("snapshot", mesh.Conditions{},
+		map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
 	if err != nil {
 		return err
 	}
@@ -107,7 +108,8 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	if info, err := os.Stat(filepath.Join(n.DataDir, "store.db")); err == nil {
 		size = info.Size()
 	}
-	s.note(label+", a new node", "caught up after %.1f s; the link carried %d of a possible %.0f MB; the store has %d MB", took.Seconds(), transferred>>20, took.Seconds()*wanBandwidth/(1<<20), size>>20)
+	s.note(label+", a new node", "caught up after %.1f s; the link carried %d of a possible %.0f MB; the store has %d MB",
+		took.Seconds(), transferred>>20, took.Seconds()*wanBandwidth/(1<<20), size>>20)
 	s.value(label+", changes before", quantilesOf(before))
 	s.value(label+", changes meanwhile", quantilesOf(during))
 	return nil

@@ -35,7 +35,9 @@ func (q *querySession) setUpTLS(in *instance, dir string) error {
 	if err != nil {
 		return err
 	}
-	in.encrypted = encrypted{map[string]int{overTLS: ports[0], overHTTPS: ports[1]}, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")}
+	in.encrypted = encrypted{
+		map[string]int{overTLS: ports[0], overHTTPS: ports[1]}, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"),
+	}
 	ca, err := pki.NewCA("bench", time.Now(), 48*time.Hour)
 	if err != nil {
 		return err
@@ -61,10 +63,14 @@ func (e *encrypted) configure(name string, s *others.Setup) {
 	switch {
 	case e.ports == nil:
 	case name == "bind":
-		s.Options += fmt.Sprintf("  listen-on port %d tls bench { 127.0.0.1; };\n  listen-on port %d tls bench http bench { 127.0.0.1; };\n", e.ports[overTLS], e.ports[overHTTPS])
-		s.Config += fmt.Sprintf("tls bench { cert-file %q; key-file %q; };\nhttp bench { endpoints { \"/dns-query\"; }; };\n", e.cert, e.key)
+		s.Options += fmt.Sprintf("  listen-on port %d tls bench { 127.0.0.1; };\n"+
+			"  listen-on port %d tls bench http bench { 127.0.0.1; };\n",
+			e.ports[overTLS], e.ports[overHTTPS])
+		s.Config += fmt.Sprintf("tls bench { cert-file %q; key-file %q; };\nhttp bench { endpoints { \"/dns-query\"; }; };\n",
+			e.cert, e.key)
 	case name == "nsd":
-		s.Options += fmt.Sprintf("  ip-address: 127.0.0.1@%[1]d\n  tls-port: %[1]d\n  tls-service-pem: %[2]q\n  tls-service-key: %[3]q\n", e.ports[overTLS], e.cert, e.key)
+		s.Options += fmt.Sprintf("  ip-address: 127.0.0.1@%[1]d\n  tls-port: %[1]d\n  tls-service-pem: %[2]q\n  tls-service-key: %[3]q\n",
+			e.ports[overTLS], e.cert, e.key)
 		delete(e.ports, overHTTPS)
 	default:
 		e.ports = nil

@@ -71,7 +71,8 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	records := 2.15 * float64(z.hosts)
 	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 / records }
 	client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts), "%.1f s; CPU time per record: nodes %.2f us, command %.2f us; peak %d MB per node",
+	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts),
+		"%.1f s; CPU time per record: nodes %.2f us, command %.2f us; peak %d MB per node",
 		took.Seconds(), each(after-before), each(client), <-peak)
 	if nodes > 1 {
 		return nil

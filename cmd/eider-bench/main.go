@@ -30,7 +30,11 @@ var benches = []bench{
 	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND", updates},
 	{"memory", "memory use of a node with a million names, by phase", memoryBench},
 	{"overload", "two minutes of attack on the leader, from one prefix", overload},
-	{"zones", "a million zones of four records: load, changes, lists, restart, idle memory and CPU, compared with BIND, NSD, Knot and PowerDNS", zones},
+	{
+		"zones",
+		"a million zones of four records: load, changes, lists, restart, idle memory and CPU, compared with BIND, NSD, Knot and PowerDNS",
+		zones,
+	},
 	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
 }
 
@@ -73,7 +77,9 @@ func main() {
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
-	flag.StringVar(&s.workloads, "workloads", "", "comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", "))
+	flag.StringVar(&s.workloads, "workloads", "",
+		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
+			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", "))
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
 	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (updates and queries)")
 	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (updates and queries)")
@@ -106,7 +112,8 @@ func (s *session) run(only string) error {
 		return err
 	}
 	s.results = map[string]any{}
-	s.note("machine", "%d cores, %s/%s, load %s; nodes and clients share its cores and disk", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, loadAverage())
+	s.note("machine", "%d cores, %s/%s, load %s; nodes and clients share its cores and disk",
+		runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, loadAverage())
 	syncs, err := s.timeSyncs()
 	if err != nil {
 		return err

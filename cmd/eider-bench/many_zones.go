@@ -64,7 +64,9 @@ func zones(s *session) error {
 // writeMinimal writes a zone of four records.
 func (z smallZones) writeMinimal(i int, path string) error {
 	return writeFile(path, func(w *bufio.Writer) {
-		fmt.Fprintf(w, "$TTL 3600\n@ SOA ns1.example.net. hostmaster.example.net. 1 3600 900 1209600 300\n@ NS ns1.example.net.\n@ A %s\nwww A %s\n", hostA(i), hostA(i))
+		fmt.Fprintf(w,
+			"$TTL 3600\n@ SOA ns1.example.net. hostmaster.example.net. 1 3600 900 1209600 300\n@ NS ns1.example.net.\n@ A %s\nwww A %s\n",
+			hostA(i), hostA(i))
 	})
 }
 
@@ -141,7 +143,8 @@ func (s *session) zonesOnEider(zoneDir string, zones smallZones) error {
 	defer os.RemoveAll(c.Dir)
 	defer c.StopAll()
 	node := c.Nodes[0]
-	if err := s.timeCommand(c, "eider, zone load", 1, func(int) []string { return []string{"zone", "load", "--quiet", zoneDir} }); err != nil {
+	err = s.timeCommand(c, "eider, zone load", 1, func(int) []string { return []string{"zone", "load", "--quiet", zoneDir} })
+	if err != nil {
 		return err
 	}
 	if err := s.measureIdle("eider", node.Pid()); err != nil {
@@ -184,7 +187,8 @@ func (s *session) measureRestart(node *eidertest.Node, zones smallZones, name st
 	}
 	answers := time.Since(begin)
 	record := fmt.Sprintf("ADD: new%d.new0.test A 192.0.2.1", begin.UnixNano())
-	for answer := ""; !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED"); { // an earlier attempt may have been applied
+	// An earlier attempt may have been applied.
+	for answer := ""; !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED"); {
 		if time.Since(begin) > 2*eidertest.Patience {
 			return fmt.Errorf("no change succeeded after a restart: %s", answer)
 		}
@@ -196,7 +200,8 @@ func (s *session) measureRestart(node *eidertest.Node, zones smallZones, name st
 	}
 	changed := time.Since(begin)
 	cpu, err := cpuTime([]int{node.Pid()})
-	s.note(name, "serves all zones after %v, first change after %v, %v of CPU time by then", answers.Round(time.Millisecond), changed.Round(time.Millisecond), cpu.Round(time.Millisecond))
+	s.note(name, "serves all zones after %v, first change after %v, %v of CPU time by then",
+		answers.Round(time.Millisecond), changed.Round(time.Millisecond), cpu.Round(time.Millisecond))
 	return err
 }
 

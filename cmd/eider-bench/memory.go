@@ -282,7 +282,8 @@ func (m *memoryRun) print(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "MB:\tanonymous\tpeak\tin huge pages\theap objects\tspans in use\theap goal\tidle spans\tnon-heap\t")
 	for _, h := range m.List {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t\n", h.Moment, h.Anonymous, h.Peak, h.Huge, h.Objects, h.InUse, h.Goal, h.Idle, h.Other)
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t\n",
+			h.Moment, h.Anonymous, h.Peak, h.Huge, h.Objects, h.InUse, h.Goal, h.Idle, h.Other)
 	}
 	_ = w.Flush()
 }

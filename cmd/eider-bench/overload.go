@@ -36,11 +36,14 @@ func overload(s *session) error {
 		}
 		figures[run.name] = o
 		if o.UDP.Share() < overloadShare || o.TCP.Share() < overloadShare || o.TermAfter != o.TermBefore {
-			errs = append(errs, fmt.Errorf("%s: fewer than %.0f %% of the control client's queries were answered, or the leader changed", run.name, 100*overloadShare))
+			errs = append(errs,
+				fmt.Errorf("%s: fewer than %.0f %% of the control client's queries were answered, or the leader changed",
+					run.name, 100*overloadShare))
 		}
 	}
 	if h := figures["room"].HalfOpen; h.Median < overloadConnections*9/10 {
-		errs = append(errs, fmt.Errorf("room: the attack held a median of only %d of %d connections, too few for a result", h.Median, overloadConnections))
+		errs = append(errs,
+			fmt.Errorf("room: the attack held a median of only %d of %d connections, too few for a result", h.Median, overloadConnections))
 	}
 	return errors.Join(errs...)
 }
@@ -64,13 +67,16 @@ func (s *session) overload(name string, limits map[string]any) (*eidertest.Overl
 		return nil, err
 	}
 	report := func(what, format string, args ...any) { s.print(name+": "+what, fmt.Sprintf(format, args...)) }
-	report("attack from one /24", "%.0f s, %.0f random packets/s, %.0f connections/s", o.Seconds, float64(o.Packets)/o.Seconds, float64(o.Connections)/o.Seconds)
-	report("half-open at a time", "of %d wanted, median %d, at most %d; the node counts median %d, at most %d", overloadConnections, o.HalfOpen.Median, o.HalfOpen.Most, o.AtNode.Median, o.AtNode.Most)
+	report("attack from one /24", "%.0f s, %.0f random packets/s, %.0f connections/s",
+		o.Seconds, float64(o.Packets)/o.Seconds, float64(o.Connections)/o.Seconds)
+	report("half-open at a time", "of %d wanted, median %d, at most %d; the node counts median %d, at most %d",
+		overloadConnections, o.HalfOpen.Median, o.HalfOpen.Most, o.AtNode.Median, o.AtNode.Most)
 	report("another client, UDP", "%d of %d answered correctly (%.2f %%)", o.UDP.Right, o.UDP.Asked, 100*o.UDP.Share())
 	report("another client, TCP", "%d of %d answered correctly (%.2f %%)", o.TCP.Right, o.TCP.Asked, 100*o.TCP.Share())
 	report("leadership", "node %s in term %d before, node %s in term %d after", o.Leader, o.TermBefore, o.LeaderAfter, o.TermAfter)
 	for _, n := range o.Nodes {
-		report("node "+n.ID, "%d MB, at most %d, then %d; %d descriptors, at most %d, then %d", n.Memory, n.MemoryMost, n.MemoryIdle, n.Files, n.FilesMost, n.FilesIdle)
+		report("node "+n.ID, "%d MB, at most %d, then %d; %d descriptors, at most %d, then %d",
+			n.Memory, n.MemoryMost, n.MemoryIdle, n.Files, n.FilesMost, n.FilesIdle)
 	}
 	return o, nil
 }

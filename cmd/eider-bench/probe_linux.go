@@ -76,7 +76,9 @@ func probe(port, rate int, packets [][]byte) (r probeOutput, err error) {
 	}
 	var info [skMeminfoVars]uint32
 	size := uint32(unsafe.Sizeof(info))
-	if _, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0); errno == 0 {
+	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
+		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	if errno == 0 {
 		r.Dropped = int(info[skMeminfoDrops])
 	}
 	return r, nil
@@ -104,7 +106,9 @@ func watchCores() (end func() ([]stall, bool)) {
 			runtime.LockOSThread() // never unlocked, so that the thread is not reused
 			var own unix.CPUSet
 			own.Set(cpu)
-			if unix.SchedSetaffinity(0, &own) != nil || unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority}, 0) != nil {
+			if unix.SchedSetaffinity(0, &own) != nil ||
+				unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority},
+					0) != nil {
 				failed.Store(true)
 				return
 			}
@@ -173,7 +177,8 @@ func parseTimestamp(control []byte) (int64, bool) {
 		return 0, false
 	}
 	for _, m := range messages {
-		if m.Header.Level == unix.SOL_SOCKET && m.Header.Type == unix.SCM_TIMESTAMPNS && len(m.Data) >= int(unsafe.Sizeof(unix.Timespec{})) {
+		if m.Header.Level == unix.SOL_SOCKET && m.Header.Type == unix.SCM_TIMESTAMPNS &&
+			len(m.Data) >= int(unsafe.Sizeof(unix.Timespec{})) {
 			return (*unix.Timespec)(unsafe.Pointer(&m.Data[0])).Nano(), true
 		}
 	}

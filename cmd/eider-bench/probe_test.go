@@ -70,7 +70,8 @@ func TestSendPaced(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs kernel packet timestamps")
 	}
-	p, err := sendPaced(serveAnswers(t, func(uint16) bool { return true }), []query{{name: "www.bench.test.", qtype: 1}}, false, 1000, 200*time.Millisecond)
+	p, err := sendPaced(serveAnswers(t, func(uint16) bool { return true }),
+		[]query{{name: "www.bench.test.", qtype: 1}}, false, 1000, 200*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}

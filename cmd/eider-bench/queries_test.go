@@ -183,7 +183,8 @@ func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
 		t.Skip(err) // not Linux
 	}
 	x, after := 0, before
-	for begin := time.Now(); after <= before && time.Since(begin) < eidertest.Patience; { // the kernel updates the counter only periodically
+	// The kernel updates the counter only periodically.
+	for begin := time.Now(); after <= before && time.Since(begin) < eidertest.Patience; {
 		for range 1_000_000 {
 			x++
 		}

@@ -163,7 +163,8 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		if err != nil {
 			return err
 		}
-		if in.other, err = others.Run("echo", dir, net.JoinHostPort("127.0.0.1", strconv.Itoa(in.port)), program, strconv.Itoa(in.port)); err != nil {
+		in.other, err = others.Run("echo", dir, net.JoinHostPort("127.0.0.1", strconv.Itoa(in.port)), program, strconv.Itoa(in.port))
+		if err != nil {
 			return err
 		}
 	} else {
@@ -188,9 +189,13 @@ var queryOptions = map[string]others.Setup{
 	"nsd": {Options: "  minimal-responses: yes\n  statistics: 0\n  tcp-count: 1000\n  tcp-query-count: 0\n  tcp-timeout: 60\n"},
 	"knot": {
 		Options: "  tcp-idle-timeout: 60\n",
-		Config:  "template:\n  - id: default\n    semantic-checks: off\n    zonefile-sync: -1\n    zonefile-load: whole\n    journal-content: none\n",
+		Config: "template:\n  - id: default\n    semantic-checks: off\n    zonefile-sync: -1\n" +
+			"    zonefile-load: whole\n    journal-content: none\n",
 	},
-	"bind": {Options: "  minimal-responses yes;\n  minimal-any yes;\n  notify no;\n  allow-transfer { none; };\n  zone-statistics none;\n  querylog no;\n  tcp-clients 1000;\n  check-integrity no;\n"},
+	"bind": {
+		Options: "  minimal-responses yes;\n  minimal-any yes;\n  notify no;\n  allow-transfer { none; };\n" +
+			"  zone-statistics none;\n  querylog no;\n  tcp-clients 1000;\n  check-integrity no;\n",
+	},
 }
 
 func buildEcho(dir string) (string, error) {

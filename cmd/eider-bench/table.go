@@ -9,7 +9,8 @@ import (
 // print writes the result tables. "us/query" is CPU time per answered query; "eider/it" is the
 // median ratio of Eider's CPU time to that server's in the same round.
 func (q *querySession) print(out io.Writer) {
-	fmt.Fprintf(out, "\n  %d rounds of %v each; servers on core %s, load on core %s: %v\n\n", q.rounds, q.each, serverCore, loadCore, q.pinned)
+	fmt.Fprintf(out, "\n  %d rounds of %v each; servers on core %s, load on core %s: %v\n\n",
+		q.rounds, q.each, serverCore, loadCore, q.pinned)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "workload\tserver\tus/query\teider/it\t(min..max)\tqueries/s\tlost\tavg us\tpaced us/query\tp50 us\tp99 us\twrong\t")
 	last := ""
@@ -28,7 +29,8 @@ func (q *querySession) print(out io.Writer) {
 		if r.Checked > 0 {
 			wrong = fmt.Sprintf("%d/%d", r.Wrong, r.Checked)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%.2f\t%s\t%s\t%.0f\t%d\t%s\t%s\t%s\t%s\t%s\t\n", name, r.Server, r.CPU, ratio, spread, r.PerSecond, r.Lost+r.PacedLost, formatOptional(r.Average), formatOptional(r.PacedCPU), formatOptional(r.P50), formatOptional(r.P99), wrong)
+		fmt.Fprintf(w, "%s\t%s\t%.2f\t%s\t%s\t%.0f\t%d\t%s\t%s\t%s\t%s\t%s\t\n", name, r.Server, r.CPU, ratio, spread, r.PerSecond,
+			r.Lost+r.PacedLost, formatOptional(r.Average), formatOptional(r.PacedCPU), formatOptional(r.P50), formatOptional(r.P99), wrong)
 	}
 	_ = w.Flush()
 	for i := range q.Results {

@@ -212,7 +212,8 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 		return nil, err
 	}
 	zone := filepath.Join(dir, "zone")
-	if err := os.WriteFile(zone, []byte("$TTL 300\n@ SOA ns1 admin 1 7200 900 1209600 300\n@ NS ns1\nns1 A 127.0.0.1\n"), 0o644); err != nil {
+	err := os.WriteFile(zone, []byte("$TTL 300\n@ SOA ns1 admin 1 7200 900 1209600 300\n@ NS ns1\nns1 A 127.0.0.1\n"), 0o644)
+	if err != nil {
 		return nil, err
 	}
 	// Keep the default journal, and accept updates from loopback.

@@ -22,9 +22,18 @@ var spoilSource string
 // spoiling builds a faulty signer. The first label of a zone selects the signing error.
 var spoiling = []edit{
 	{ourModule, "nameserver/signer/spoil.go", "", spoilSource},
-	{ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now); err != nil {", "\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now)); err != nil {"},
-	{ourModule, "nameserver/signer/load_signing.go", "\t\tif err := s.validateLoadStep(content, &params, ops, now); err != nil {", "\t\tops = spoilLoad(params.Apex, ops)\n\t\tif err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {"},
-	{ourModule, "nameserver/signer/parent_ds.go", "dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)", "spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)"},
+	{
+		ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now); err != nil {",
+		"\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now)); err != nil {",
+	},
+	{
+		ourModule, "nameserver/signer/load_signing.go", "\t\tif err := s.validateLoadStep(content, &params, ops, now); err != nil {",
+		"\t\tops = spoilLoad(params.Apex, ops)\n\t\tif err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {",
+	},
+	{
+		ourModule, "nameserver/signer/parent_ds.go", "dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)",
+		"spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)",
+	},
 	{ourModule, "nameserver/signer/parent_ds.go", "s.validateDS(view, apex, &d, ops)", "unproved(s.validateDS(view, apex, &d, ops))"},
 }
 
@@ -149,7 +158,8 @@ func (r *faultyCluster) must(err error) {
 func (r *faultyCluster) run(args ...string) string {
 	r.Helper()
 	out, err := r.c.Run(append(args, "-c", r.c.Config)...)
-	for end := time.Now().Add(eidertest.Patience); err != nil && (strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done")) && time.Now().Before(end); {
+	for end := time.Now().Add(eidertest.Patience); err != nil &&
+		(strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done")) && time.Now().Before(end); {
 		out, err = r.c.Run(append(args, "-c", r.c.Config)...) // the commands are idempotent
 	}
 	if err != nil {
@@ -198,8 +208,10 @@ func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype u
 	dir := r.TempDir()
 	free, err := eidertest.FreePorts(1)
 	r.must(err)
-	text := fmt.Sprintf("server:\n  interface: 127.0.0.1@%d\n  directory: %q\n  username: \"\"\n  chroot: \"\"\n  pidfile: \"\"\n  use-syslog: no\n  do-daemonize: no\n  do-ip6: no\n"+
-		"  do-not-query-localhost: no\n  local-zone: \"test.\" nodefault\n  num-threads: 1\n  module-config: \"validator iterator\"\n", free[0], dir)
+	text := fmt.Sprintf("server:\n  interface: 127.0.0.1@%d\n  directory: %q\n  username: \"\"\n  chroot: \"\"\n"+
+		"  pidfile: \"\"\n  use-syslog: no\n  do-daemonize: no\n  do-ip6: no\n"+
+		"  do-not-query-localhost: no\n  local-zone: \"test.\" nodefault\n  num-threads: 1\n  module-config: \"validator iterator\"\n",
+		free[0], dir)
 	for _, a := range r.anchors {
 		text += fmt.Sprintf("  trust-anchor: %q\n", a)
 	}
@@ -268,7 +280,8 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 	t.Run("with validation", func(t *testing.T) {
 		r := startFaultyCluster(t, bin, 3)
 		for _, s := range spoiled {
-			if answer := r.change(s.zone, s.change); !strings.Contains(answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied") {
+			answer := r.change(s.zone, s.change)
+			if !strings.Contains(answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied") {
 				t.Errorf("%s: %s", s.zone, answer)
 			}
 		}
@@ -281,7 +294,8 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 			for _, node := range r.c.Nodes {
 				logs += node.Log()
 			}
-			return strings.Contains(logs, "matches none of its keys, so it was not added to ds.test.") && strings.Contains(r.run("cluster", "status"), "Let another node sign")
+			return strings.Contains(logs, "matches none of its keys, so it was not added to ds.test.") &&
+				strings.Contains(r.run("cluster", "status"), "Let another node sign")
 		}))
 		for _, node := range r.c.Nodes {
 			query := r.resolver(node)

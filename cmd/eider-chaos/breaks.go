@@ -44,7 +44,13 @@ func (s *session) breakDuringRun() {
 		n.Node.Kill()
 		time.Sleep(10 * probeInterval)
 	case "wrong":
-		s.proposeUnrecorded(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("fixed." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{{192, 0, 2, 2}}})
+		s.proposeUnrecorded(record.Op{
+			Kind:  record.OpReplaceRRset,
+			Owner: record.MustName("fixed." + apex),
+			Type:  record.TypeA,
+			TTL:   ttl,
+			Data:  [][]byte{{192, 0, 2, 2}},
+		})
 		time.Sleep(20 * probeInterval)
 	case "rollback":
 		if err := s.rollback(); err != nil {
@@ -99,10 +105,22 @@ func (s *session) breakAtEnd() {
 			s.proposeUnrecorded(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
 			c.expect[name] = absent
 		}
-		s.proposeUnrecorded(record.Op{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}})
+		s.proposeUnrecorded(record.Op{
+			Kind:  record.OpAdd,
+			Owner: record.MustName(name),
+			Type:  record.TypeA,
+			TTL:   ttl,
+			Data:  [][]byte{valueData(99)},
+		})
 	case "again":
 		// Overwrite an RRset of the first generation.
-		s.proposeUnrecorded(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("r0-0." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(0), valueData(1), valueData(2), valueData(3)}})
+		s.proposeUnrecorded(record.Op{
+			Kind:  record.OpReplaceRRset,
+			Owner: record.MustName("r0-0." + apex),
+			Type:  record.TypeA,
+			TTL:   ttl,
+			Data:  [][]byte{valueData(0), valueData(1), valueData(2), valueData(3)},
+		})
 	}
 }
 

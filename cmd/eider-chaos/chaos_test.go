@@ -59,7 +59,9 @@ func TestLongChaos(t *testing.T) {
 // dnssec` runs all steps.
 func TestLongSignedZones(t *testing.T) {
 	eidertest.Long(t)
-	for _, program := range []string{"unbound", "named", "nsd", "dnssec-cds", "nsupdate", "ldns-verify-zone", "dnssec-verify", "kzonecheck"} {
+	for _, program := range []string{
+		"unbound", "named", "nsd", "dnssec-cds", "nsupdate", "ldns-verify-zone", "dnssec-verify", "kzonecheck",
+	} {
 		if _, err := findProgram(program); err != nil {
 			t.Skip(err)
 		}
@@ -67,7 +69,9 @@ func TestLongSignedZones(t *testing.T) {
 	for _, tt := range []struct{ mutant, wantOutput string }{{"", "  green\n"}, {"no-rule", "is bogus"}} {
 		t.Run(tt.mutant, func(t *testing.T) {
 			var out strings.Builder
-			o := options{dir: filepath.Join(t.TempDir(), "run"), seed: chaosSeed, steps: 2, signed: true, mutant: tt.mutant, nodes: 3, out: &out}
+			o := options{
+				dir: filepath.Join(t.TempDir(), "run"), seed: chaosSeed, steps: 2, signed: true, mutant: tt.mutant, nodes: 3, out: &out,
+			}
 			ok, err := o.runOnce(context.Background())
 			t.Log(out.String())
 			if err != nil || ok != (tt.mutant == "") || !strings.Contains(out.String(), tt.wantOutput) {
@@ -89,7 +93,9 @@ func TestLongBreaksFailTheRun(t *testing.T) {
 		t.Run(tt.breaks, func(t *testing.T) {
 			var out strings.Builder
 			dir := t.TempDir()
-			o := options{bin: bin, dir: dir, seed: 1, duration: 2 * time.Second, nodes: 3, only: []string{"pause-one"}, breaks: tt.breaks, out: &out}
+			o := options{
+				bin: bin, dir: dir, seed: 1, duration: 2 * time.Second, nodes: 3, only: []string{"pause-one"}, breaks: tt.breaks, out: &out,
+			}
 			ok, err := o.runOnce(context.Background())
 			if err != nil {
 				t.Fatal(err)
@@ -154,7 +160,10 @@ func TestEditsFitTheSource(t *testing.T) {
 
 func TestScheduleIsDeterministicAndCoversAllKinds(t *testing.T) {
 	session := func(seed uint64) *session {
-		return &session{options: options{seed: seed, duration: 8 * time.Minute, instrumented: "x", out: io.Discard}, disks: &disks{mounted: true}}
+		return &session{
+			options: options{seed: seed, duration: 8 * time.Minute, instrumented: "x", out: io.Discard},
+			disks:   &disks{mounted: true},
+		}
 	}
 	plan := session(7).plan()
 	again, other := session(7).plan(), session(8).plan()
@@ -200,16 +209,39 @@ func TestCheckRRsets(t *testing.T) {
 	}{
 		{"added record is present", historyOf(entry{op: op{action: add, value: 1}, out: ok}), 0b0010, true},
 		{"added record is lost", historyOf(entry{op: op{action: add, value: 1}, out: ok}), 0, false},
-		{"removed record is resurrected", historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: op{action: remove, value: 1}, out: ok}), 0b0010, false},
+		{
+			"removed record is resurrected",
+			historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: op{action: remove, value: 1}, out: ok}), 0b0010, false,
+		},
 		{"rejected change is applied", historyOf(entry{op: op{action: add, value: 1}, out: outcome{known: true}}), 0b0010, false},
 		{"unknown outcome, applied", historyOf(entry{op: op{action: add, value: 1}}), 0b0010, true},
 		{"unknown outcome, not applied", historyOf(entry{op: op{action: add, value: 1}}), 0, true},
-		{"unknown outcome, applied late", historyOf(entry{op: op{action: add, value: 1}}, entry{op: op{action: clearAll}, out: outcome{status: record.NotFound}}), 0b0010, true},
-		{"matching cas succeeds", historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{op: op{action: cas, old: 0b0001, value: 2}, out: ok}), 0b0100, true},
-		{"mismatching cas is refused", historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{op: op{action: cas, old: 0b0010, value: 2}, out: outcome{status: record.Refused}}), 0b0001, true},
-		{"mismatching cas succeeds", historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{op: op{action: cas, old: 0b0010, value: 2}, out: ok}), 0b0100, false},
-		{"two concurrent cas from one state succeed", historyOf(entry{op: op{action: cas, value: 1}, out: ok, call: 1, ret: 10}, entry{op: op{action: cas, value: 2}, out: ok, call: 1, ret: 10}), 0b0100, false},
-		{"UNCHANGED for a missing record", historyOf(entry{op: op{action: add, value: 1}, out: outcome{status: record.Unchanged}}), 0b0010, false},
+		{
+			"unknown outcome, applied late",
+			historyOf(entry{op: op{action: add, value: 1}}, entry{op: op{action: clearAll}, out: outcome{status: record.NotFound}}),
+			0b0010, true,
+		},
+		{
+			"matching cas succeeds",
+			historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{op: op{action: cas, old: 0b0001, value: 2}, out: ok}),
+			0b0100, true,
+		},
+		{"mismatching cas is refused", historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{
+			op:  op{action: cas, old: 0b0010, value: 2},
+			out: outcome{status: record.Refused},
+		}), 0b0001, true},
+		{
+			"mismatching cas succeeds",
+			historyOf(entry{op: op{action: replace, value: 0}, out: ok}, entry{op: op{action: cas, old: 0b0010, value: 2}, out: ok}),
+			0b0100, false,
+		},
+		{"two concurrent cas from one state succeed", historyOf(entry{op: op{action: cas, value: 1}, out: ok, call: 1, ret: 10}, entry{
+			op: op{action: cas, value: 2}, out: ok, call: 1, ret: 10,
+		}), 0b0100, false},
+		{
+			"UNCHANGED for a missing record",
+			historyOf(entry{op: op{action: add, value: 1}, out: outcome{status: record.Unchanged}}), 0b0010, false,
+		},
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": tt.final}, realTimeOrder)
 		if (len(bad) == 0) != tt.good {
@@ -227,10 +259,20 @@ func TestCheckLogOrder(t *testing.T) {
 		entries []entry
 		good    bool
 	}{
-		{"later read sees the change", historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{op: op{action: read}, out: seen(0b0010), index: 5}), true},
-		{"later read misses the change", historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{op: op{action: read}, out: seen(0), index: 5}), false},
-		{"stale read is correct at its index", historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{op: op{action: read}, out: seen(0), index: 4}), true},
-		{"earlier read sees the change", historyOf(entry{op: op{action: read}, out: seen(0b0010), index: 4}, entry{op: op{action: add, value: 1}, out: ok, index: 5}), false},
+		{"later read sees the change", historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{
+			op: op{action: read}, out: seen(0b0010), index: 5,
+		}), true},
+		{
+			"later read misses the change",
+			historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{op: op{action: read}, out: seen(0), index: 5}), false,
+		},
+		{
+			"stale read is correct at its index",
+			historyOf(entry{op: op{action: add, value: 1}, out: ok, index: 5}, entry{op: op{action: read}, out: seen(0), index: 4}), true,
+		},
+		{"earlier read sees the change", historyOf(entry{op: op{action: read}, out: seen(0b0010), index: 4}, entry{
+			op: op{action: add, value: 1}, out: ok, index: 5,
+		}), false},
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": 0b0010}, logOrder)
 		if (len(bad) == 0) != tt.good {
@@ -249,15 +291,30 @@ func TestCheckReads(t *testing.T) {
 		check   func([]entry) []string
 		good    bool
 	}{
-		{"session read reaches its index", historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 7}), checkReads, true},
-		{"session read is below its index", historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 6}), checkReads, false},
+		{
+			"session read reaches its index",
+			historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 7}), checkReads, true,
+		},
+		{
+			"session read is below its index",
+			historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 6}), checkReads, false,
+		},
 		{"index stays the same", historyOf(entry{op: local, index: 6}, entry{op: local, index: 6}), checkReads, true},
 		{"index decreases", historyOf(entry{op: local, index: 6}, entry{op: local, index: 5}), checkReads, false},
-		{"index decreases after data loss", historyOf(entry{op: local, index: 6}, entry{op: local, index: 5, dataLosses: 1}), checkReads, true},
+		{
+			"index decreases after data loss",
+			historyOf(entry{op: local, index: 6}, entry{op: local, index: 5, dataLosses: 1}), checkReads, true,
+		},
 		{"another node lags", historyOf(entry{op: local, index: 6}, entry{op: local, index: 5, node: 1}), checkReads, true},
-		{"two nodes, one index, two contents", historyOf(entry{op: local, index: 6}, entry{op: local, index: 6, node: 1, out: outcome{state: 0b0010}}), checkReads, false},
+		{
+			"two nodes, one index, two contents",
+			historyOf(entry{op: local, index: 6}, entry{op: local, index: 6, node: 1, out: outcome{state: 0b0010}}), checkReads, false,
+		},
 		{"stale local read", historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: local, out: ok}), checkRealTime, true},
-		{"stale linearizable read", historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: linear, out: ok}), checkRealTime, false},
+		{
+			"stale linearizable read",
+			historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: linear, out: ok}), checkRealTime, false,
+		},
 	} {
 		if bad := tt.check(tt.entries); (len(bad) == 0) != tt.good {
 			t.Errorf("%s: %q", tt.rule, bad)
@@ -325,9 +382,27 @@ func TestCheckMarkers(t *testing.T) {
 		{"unknown and present", map[string]presence{"m": either}, nil, map[string]int{"m": 1}, true},
 		{"unknown and missing", map[string]presence{"m": either}, nil, nil, true},
 		{"never added", nil, nil, map[string]int{"m": 1}, false},
-		{"unknown transaction, both records", map[string]presence{"p-a": either, "p-b": either}, [][2]string{pair}, map[string]int{"p-a": 1, "p-b": 1}, true},
-		{"unknown transaction, one record", map[string]presence{"p-a": either, "p-b": either}, [][2]string{pair}, map[string]int{"p-a": 1}, false},
-		{"acknowledged transaction, one removal unknown", map[string]presence{"p-a": either, "p-b": either}, nil, map[string]int{"p-a": 1}, true},
+		{
+			"unknown transaction, both records",
+			map[string]presence{"p-a": either, "p-b": either},
+			[][2]string{pair},
+			map[string]int{"p-a": 1, "p-b": 1},
+			true,
+		},
+		{
+			"unknown transaction, one record",
+			map[string]presence{"p-a": either, "p-b": either},
+			[][2]string{pair},
+			map[string]int{"p-a": 1},
+			false,
+		},
+		{
+			"acknowledged transaction, one removal unknown",
+			map[string]presence{"p-a": either, "p-b": either},
+			nil,
+			map[string]int{"p-a": 1},
+			true,
+		},
 	} {
 		s := &session{counts: map[string]int{}, options: options{out: io.Discard}}
 		s.clients = []*loadClient{{expect: tt.expect, pairs: tt.pairs}}

@@ -66,7 +66,14 @@ type loadClient struct {
 }
 
 func newClient(s *session, id int, home *node) *loadClient {
-	return &loadClient{s: s, id: id, home: home, rnd: s.rand(uint64(1000 + id)), expect: map[string]presence{}, reads: map[client.Consistency]int{}}
+	return &loadClient{
+		s:      s,
+		id:     id,
+		home:   home,
+		rnd:    s.rand(uint64(1000 + id)),
+		expect: map[string]presence{},
+		reads:  map[client.Consistency]int{},
+	}
 }
 
 // run makes changes until ctx is done.
@@ -100,7 +107,9 @@ func (c *loadClient) randomOperation() entry {
 func (c *loadClient) addMarker() entry {
 	name := fmt.Sprintf("m%d-%d.%s", c.id, c.next, apex)
 	c.next++
-	e := c.propose(record.Change{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}}}}, entry{description: "add " + name})
+	e := c.propose(record.Change{
+		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}}},
+	}, entry{description: "add " + name})
 	c.updateExpected(e, name, present)
 	if e.out.status == record.OK {
 		c.markers = append(c.markers, name)
@@ -112,7 +121,9 @@ func (c *loadClient) addMarker() entry {
 func (c *loadClient) removeMarker() entry {
 	name := c.markers[0]
 	c.markers = c.markers[1:]
-	e := c.propose(record.Change{Ops: []record.Op{{Kind: record.OpRemove, Owner: record.MustName(name), Type: record.TypeA, Data: [][]byte{valueData(99)}}}}, entry{description: "remove " + name})
+	e := c.propose(record.Change{
+		Ops: []record.Op{{Kind: record.OpRemove, Owner: record.MustName(name), Type: record.TypeA, Data: [][]byte{valueData(99)}}},
+	}, entry{description: "remove " + name})
 	c.updateExpected(e, name, absent)
 	if c.expect[name] == present {
 		c.markers = append(c.markers, name)
@@ -213,9 +224,13 @@ func (c *loadClient) changeContended() entry {
 // read reads a contended RRset from a random node at a random consistency level.
 func (c *loadClient) read() entry {
 	target := c.s.nodes[c.rnd.IntN(len(c.s.nodes))]
-	l := client.Level{Consistency: []client.Consistency{client.Local, client.Session, client.Linearizable}[c.rnd.IntN(3)], Wait: proposeTimeout}
+	l := client.Level{
+		Consistency: []client.Consistency{client.Local, client.Session, client.Linearizable}[c.rnd.IntN(3)],
+		Wait:        proposeTimeout,
+	}
 	if l.Consistency == client.Session {
-		if l.Index = c.index; l.Index == 0 {
+		l.Index = c.index
+		if l.Index == 0 {
 			l.Consistency = client.Local
 		}
 	}
@@ -225,14 +240,15 @@ func (c *loadClient) read() entry {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*proposeTimeout)
 	defer cancel()
 	var err error
-	e.index, err = target.client.WithLevel(l).Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
-		v := 0
-		if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil || v < 0 || v >= values {
-			return fmt.Errorf("%s is %s", r.Owner, r.RData)
-		}
-		e.out.state |= 1 << v
-		return nil
-	})
+	e.index, err = target.client.WithLevel(l).
+		Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
+			v := 0
+			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil || v < 0 || v >= values {
+				return fmt.Errorf("%s is %s", r.Owner, r.RData)
+			}
+			e.out.state |= 1 << v
+			return nil
+		})
 	e.ret, e.dataLosses = c.s.now(), before.dataLosses
 	after := target.snapshot()
 	if err != nil || before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses || target.isReplaying(after) {

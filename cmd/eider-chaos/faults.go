@@ -27,15 +27,44 @@ var faultKinds = []faultKind{
 	{name: "kill-all", minLength: 100 * time.Millisecond, maxLength: time.Second, run: func(f *injection) { f.kill(f.s.nodes...) }},
 	{name: "pause-leader", minLength: 200 * time.Millisecond, maxLength: 5 * time.Second, run: func(f *injection) { f.pause(f.leader()) }},
 	{name: "pause-one", minLength: 200 * time.Millisecond, maxLength: 5 * time.Second, run: func(f *injection) { f.pause(f.randomNode()) }},
-	{name: "pause-most", minLength: 200 * time.Millisecond, maxLength: 3 * time.Second, run: func(f *injection) { f.pause(f.randomNodes(len(f.s.nodes)/2 + 1)...) }},
+	{
+		name:      "pause-most",
+		minLength: 200 * time.Millisecond,
+		maxLength: 3 * time.Second,
+		run:       func(f *injection) { f.pause(f.randomNodes(len(f.s.nodes)/2 + 1)...) },
+	},
 	{name: "restart", minLength: 0, maxLength: time.Second, run: restart},
 	{name: "churn", minLength: 3 * time.Second, maxLength: 6 * time.Second, run: churn},
 	{name: "transfers", minLength: 5 * time.Second, maxLength: 9 * time.Second, run: transfers},
 
-	{name: "part-one", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.randomNode()) }},
-	{name: "part-leader", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.leader()) }},
-	{name: "part-halves", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.randomNodes(len(f.s.nodes) / 2)...) }},
-	{name: "part-all", network: true, minLength: time.Second, maxLength: 4 * time.Second, run: func(f *injection) { f.blockLinks("every link", func(_, _ int) bool { return true }) }},
+	{
+		name:      "part-one",
+		network:   true,
+		minLength: time.Second,
+		maxLength: 6 * time.Second,
+		run:       func(f *injection) { f.partition(f.randomNode()) },
+	},
+	{
+		name:      "part-leader",
+		network:   true,
+		minLength: time.Second,
+		maxLength: 6 * time.Second,
+		run:       func(f *injection) { f.partition(f.leader()) },
+	},
+	{
+		name:      "part-halves",
+		network:   true,
+		minLength: time.Second,
+		maxLength: 6 * time.Second,
+		run:       func(f *injection) { f.partition(f.randomNodes(len(f.s.nodes) / 2)...) },
+	},
+	{
+		name:      "part-all",
+		network:   true,
+		minLength: time.Second,
+		maxLength: 4 * time.Second,
+		run:       func(f *injection) { f.blockLinks("every link", func(_, _ int) bool { return true }) },
+	},
 	{name: "mute-leader", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) {
 		l := f.leader().index
 		f.blockLinks(fmt.Sprintf("from leader %d", l), func(from, _ int) bool { return from == l })
@@ -49,9 +78,27 @@ var faultKinds = []faultKind{
 	{name: "slow-links", network: true, minLength: 2 * time.Second, maxLength: 6 * time.Second, run: slowLinks},
 	{name: "resets", network: true, minLength: time.Second, maxLength: 4 * time.Second, run: resets},
 
-	{name: "full-one", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.randomNode()) }},
-	{name: "full-leader", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.leader()) }},
-	{name: "full-all", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.s.nodes...) }},
+	{
+		name:      "full-one",
+		disk:      true,
+		minLength: 2 * time.Second,
+		maxLength: 5 * time.Second,
+		run:       func(f *injection) { f.fillDisks(f.randomNode()) },
+	},
+	{
+		name:      "full-leader",
+		disk:      true,
+		minLength: 2 * time.Second,
+		maxLength: 5 * time.Second,
+		run:       func(f *injection) { f.fillDisks(f.leader()) },
+	},
+	{
+		name:      "full-all",
+		disk:      true,
+		minLength: 2 * time.Second,
+		maxLength: 5 * time.Second,
+		run:       func(f *injection) { f.fillDisks(f.s.nodes...) },
+	},
 
 	{name: "wipe", exclusive: true, run: wipe},
 	{name: "damage-store", exclusive: true, run: func(f *injection) { damage(f, "store.db") }},
@@ -126,7 +173,9 @@ func (s *session) plan() []fault {
 func (s *session) enabledKinds() []faultKind {
 	var out []faultKind
 	for _, k := range faultKinds {
-		if (len(s.only) == 0 || slices.Contains(s.only, k.name)) && (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "") {
+		selected := len(s.only) == 0 || slices.Contains(s.only, k.name)
+		possible := (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "")
+		if selected && possible {
 			out = append(out, k)
 		}
 	}

@@ -32,7 +32,8 @@ func (s *session) checkFinalState() {
 		if !strings.HasSuffix(name, ".") {
 			name += "."
 		}
-		if v := 0; r.Type == "A" && strings.HasPrefix(name, "r") {
+		v := 0
+		if r.Type == "A" && strings.HasPrefix(name, "r") {
 			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil {
 				return fmt.Errorf("%s has unexpected data %s", name, r.RData)
 			}
@@ -148,7 +149,8 @@ func (s *session) compareDigests() (string, bool) {
 		for i := range infos {
 			if same && infos[i].Digest != infos[0].Digest {
 				s.count("diverged")
-				s.fail("nodes diverged: at index %d node %s has %s and node %s has %s", infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
+				s.fail("nodes diverged: at index %d node %s has %s and node %s has %s",
+					infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
 				return "", false
 			}
 		}

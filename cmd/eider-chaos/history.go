@@ -153,7 +153,8 @@ func (e entry) String() string {
 	if e.op.action == read && e.description == "" {
 		what += fmt.Sprintf(" -> %v", e.out.state)
 	}
-	return fmt.Sprintf("%10.4f..%10.4f client %d node %d tries %d serial %d index %d: %s -> %v", e.call.Seconds(), e.ret.Seconds(), e.client, e.node, e.tries, e.serial, e.index, what, e.out)
+	return fmt.Sprintf("%10.4f..%10.4f client %d node %d tries %d serial %d index %d: %s -> %v",
+		e.call.Seconds(), e.ret.Seconds(), e.client, e.node, e.tries, e.serial, e.index, what, e.out)
 }
 
 // checkTimeout limits the linearizability check of one RRset.
@@ -202,13 +203,18 @@ func checkRRsets(entries []entry, final map[string]mask, interval intervalFunc) 
 			continue // certainly not applied, or not a contended RRset
 		}
 		if call, ret, ok := interval(e); ok {
-			byRRset[e.op.rrset] = append(byRRset[e.op.rrset], porcupine.Operation{ClientId: i, Input: e.op, Output: e.out, Call: call, Return: ret})
+			byRRset[e.op.rrset] = append(byRRset[e.op.rrset],
+				porcupine.Operation{ClientId: i, Input: e.op, Output: e.out, Call: call, Return: ret})
 		}
 	}
 	m := model.ToModel()
 	for _, name := range slices.Sorted(maps.Keys(byRRset)) {
 		h := append(byRRset[name], porcupine.Operation{
-			ClientId: len(entries), Input: op{rrset: name, action: read}, Output: outcome{state: final[name]}, Call: forever - 1, Return: forever,
+			ClientId: len(entries),
+			Input:    op{rrset: name, action: read},
+			Output:   outcome{state: final[name]},
+			Call:     forever - 1,
+			Return:   forever,
 		})
 		if result := porcupine.CheckOperationsTimeout(m, h, checkTimeout); result != porcupine.Ok {
 			bad = append(bad, fmt.Sprintf("%s (%v, %d changes, final state %v)", name, result, len(h)-1, final[name]))
@@ -270,7 +276,8 @@ func checkSerials(entries []entry) (bad []string) {
 			bad = append(bad, fmt.Sprintf("two changes have the same serial:\n    %v\n    %v", done[i-1], done[i]))
 		}
 		if done[i].ret < done[last].call {
-			bad = append(bad, fmt.Sprintf("a change is ordered before one that completed before it started:\n    %v\n    %v", done[last], done[i]))
+			bad = append(bad, fmt.Sprintf("a change is ordered before one that completed before it started:\n    %v\n    %v",
+				done[last], done[i]))
 		}
 		if done[i].call > done[last].call {
 			last = i

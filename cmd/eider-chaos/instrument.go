@@ -28,18 +28,50 @@ var points = []struct {
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
 	{name: "commit-raft.db"},
-	{name: "append-before", edits: pointBefore("cluster/raftlog/store.go", "\terr := l.timeWrite(func() error { return l.store(entries) })", "append-before")},
+	{
+		name:  "append-before",
+		edits: pointBefore("cluster/raftlog/store.go", "\terr := l.timeWrite(func() error { return l.store(entries) })", "append-before"),
+	},
 	{name: "append-after", edits: pointBefore("cluster/raftlog/store.go", "\tl.first.CompareAndSwap(0, entries[0].Index)", "append-after")},
 	// Between the write and the sync of an append, and while a segment is created.
-	{name: "segment-written", wal: true, edits: pointBefore("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written")},
-	{name: "segment-begun", wal: true, edits: pointBefore("cluster/raftlog/segments/append.go", "\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun")},
+	{
+		name:  "segment-written",
+		wal:   true,
+		edits: pointBefore("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written"),
+	},
+	{
+		name: "segment-begun",
+		wal:  true,
+		edits: pointBefore("cluster/raftlog/segments/append.go",
+			"\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun"),
+	},
 	{name: "apply-before", edits: pointBefore("cluster/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
-	{name: "apply-after", edits: pointBefore("cluster/fsm.go", "\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after")},
+	{
+		name: "apply-after",
+		edits: pointBefore("cluster/fsm.go",
+			"\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after"),
+	},
 	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
-	{name: "install-before", install: true, edits: pointBefore("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before")},
+	{
+		name:    "install-before",
+		install: true,
+		edits:   pointBefore("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before"),
+	},
 	{name: "install-after", install: true, edits: pointBefore("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
-	{name: "move-before", signed: true, edits: pointBefore("nameserver/signer/key_rollover.go", "\terr = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)", "move-before")},
-	{name: "move-after", signed: true, edits: []edit{{ourModule, "nameserver/signer/key_rollover.go", afterMove, "\tif move != rollover.None || newChain { // not a mere note\n\t\tchaosPoint(\"move-after\")\n\t}\n" + afterMove}}},
+	{
+		name:   "move-before",
+		signed: true,
+		edits: pointBefore("nameserver/signer/key_rollover.go",
+			"\terr = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)", "move-before"),
+	},
+	{
+		name:   "move-after",
+		signed: true,
+		edits: []edit{{
+			ourModule, "nameserver/signer/key_rollover.go", afterMove,
+			"\tif move != rollover.None || newChain { // not a mere note\n\t\tchaosPoint(\"move-after\")\n\t}\n" + afterMove,
+		}},
+	},
 }
 
 // afterMove is the source text that follows a key rollover transition.
@@ -52,22 +84,70 @@ func pointBefore(file, at, point string) []edit {
 // instrumentation returns all edits of the instrumented build.
 func instrumentation() []edit {
 	edits := []edit{
-		{std, "time/time.go", "func Now() Time {\n\tsec, nsec, mono := runtimeNow()", "// ChaosOffset is how far the wall clock is off, in seconds.\nvar ChaosOffset int64\n\nfunc Now() Time {\n\tsec, nsec, mono := runtimeNow()\n\tsec += ChaosOffset"},
-		{boltModule, "bolt_linux.go", "\treturn syscall.Fdatasync(int(db.file.Fd()))", "\tChaosSync()\n\treturn syscall.Fdatasync(int(db.file.Fd()))"},
-		{boltModule, "tx.go", "\t// Write meta to disk.\n\tif err = tx.writeMeta()", "\tif p := tx.db.path; len(p) > 7 {\n\t\tChaosPoint(\"commit\" + \"-\" + strings.TrimLeft(p[len(p)-8:], \"/\"))\n\t}\n\t// Write meta to disk.\n\tif err = tx.writeMeta()"},
-		{boltModule, "chaos.go", "", "package bbolt\n\nvar ChaosPoint = func(string) {}\nvar ChaosSync = func() {}\nvar ChaosFail = func(string) error { return nil }\n"},
-		{boltModule, "db.go", "\tdb.ops.writeAt = db.file.WriteAt\n", "\tdb.ops.writeAt = func(b []byte, at int64) (int, error) {\n\t\tif err := ChaosFail(db.path); err != nil {\n\t\t\treturn 0, err\n\t\t}\n\t\treturn db.file.WriteAt(b, at)\n\t}\n"},
-		{ourModule, "cluster/datadir/identity_file.go", "\t_, err = f.Write(data)\n", "\t_, err = f.Write(data)\n\terr = errors.Join(err, chaosFail(path))\n"},
-		{ourModule, "cluster/raftlog/commit_hint.go", "\t_, err := h.file.WriteAt(b[:], 0)\n", "\terr := chaosFail(h.file.Name())\n\tif err == nil {\n\t\t_, err = h.file.WriteAt(b[:], 0)\n\t}\n"},
-		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\terr := syscall.Fdatasync(", "\t\tchaos.ChaosSync()\n\t\terr := syscall.Fdatasync("},
-		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\"syscall\"\n", "\t\"syscall\"\n\n\tchaos \"github.com/eider-dns/eider/store/record\"\n"},
-		{ourModule, "cluster/raftlog/segments/append.go", "\tif _, err = seg.file.WriteAt(b, at); err == nil {", "\tif err = chaosFail(l.dir); err == nil {\n\t\t_, err = seg.file.WriteAt(b, at)\n\t}\n\tif err == nil {"},
+		{
+			std, "time/time.go", "func Now() Time {\n\tsec, nsec, mono := runtimeNow()",
+			"// ChaosOffset is how far the wall clock is off, in seconds.\nvar ChaosOffset int64\n\n" +
+				"func Now() Time {\n\tsec, nsec, mono := runtimeNow()\n\tsec += ChaosOffset",
+		},
+		{
+			boltModule, "bolt_linux.go", "\treturn syscall.Fdatasync(int(db.file.Fd()))",
+			"\tChaosSync()\n\treturn syscall.Fdatasync(int(db.file.Fd()))",
+		},
+		{
+			boltModule, "tx.go", "\t// Write meta to disk.\n\tif err = tx.writeMeta()",
+			"\tif p := tx.db.path; len(p) > 7 {\n\t\tChaosPoint(\"commit\" + \"-\" + strings.TrimLeft(p[len(p)-8:], \"/\"))\n\t}\n" +
+				"\t// Write meta to disk.\n\tif err = tx.writeMeta()",
+		},
+		{
+			boltModule, "chaos.go", "",
+			"package bbolt\n\nvar ChaosPoint = func(string) {}\nvar ChaosSync = func() {}\n" +
+				"var ChaosFail = func(string) error { return nil }\n",
+		},
+		{
+			boltModule, "db.go", "\tdb.ops.writeAt = db.file.WriteAt\n",
+			"\tdb.ops.writeAt = func(b []byte, at int64) (int, error) {\n\t\tif err := ChaosFail(db.path); err != nil {\n" +
+				"\t\t\treturn 0, err\n\t\t}\n\t\treturn db.file.WriteAt(b, at)\n\t}\n",
+		},
+		{
+			ourModule, "cluster/datadir/identity_file.go", "\t_, err = f.Write(data)\n",
+			"\t_, err = f.Write(data)\n\terr = errors.Join(err, chaosFail(path))\n",
+		},
+		{
+			ourModule, "cluster/raftlog/commit_hint.go", "\t_, err := h.file.WriteAt(b[:], 0)\n",
+			"\terr := chaosFail(h.file.Name())\n\tif err == nil {\n\t\t_, err = h.file.WriteAt(b[:], 0)\n\t}\n",
+		},
+		{
+			ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\terr := syscall.Fdatasync(",
+			"\t\tchaos.ChaosSync()\n\t\terr := syscall.Fdatasync(",
+		},
+		{
+			ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\"syscall\"\n",
+			"\t\"syscall\"\n\n\tchaos \"github.com/eider-dns/eider/store/record\"\n",
+		},
+		{
+			ourModule, "cluster/raftlog/segments/append.go", "\tif _, err = seg.file.WriteAt(b, at); err == nil {",
+			"\tif err = chaosFail(l.dir); err == nil {\n\t\t_, err = seg.file.WriteAt(b, at)\n\t}\n\tif err == nil {",
+		},
 		{ourModule, "store/record/chaos.go", "", hooksSource},
-		{ourModule, "checkpoint/snapshot_store.go", "\tif err := s.file.Sync(); err != nil {", "\trecord.ChaosDamage(s.file.Name())\n\tif err := s.file.Sync(); err != nil {"},
-		{ourModule, "checkpoint/snapshot_store.go", "\t\"github.com/eider-dns/eider/store\"\n", "\t\"github.com/eider-dns/eider/store\"\n\t\"github.com/eider-dns/eider/store/record\"\n"},
+		{
+			ourModule, "checkpoint/snapshot_store.go", "\tif err := s.file.Sync(); err != nil {",
+			"\trecord.ChaosDamage(s.file.Name())\n\tif err := s.file.Sync(); err != nil {",
+		},
+		{
+			ourModule, "checkpoint/snapshot_store.go", "\t\"github.com/eider-dns/eider/store\"\n",
+			"\t\"github.com/eider-dns/eider/store\"\n\t\"github.com/eider-dns/eider/store/record\"\n",
+		},
 	}
-	for _, p := range []string{"store/file", "checkpoint", "cluster", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments", "nameserver/signer"} {
-		edits = append(edits, edit{ourModule, p + "/chaos.go", "", "package " + path.Base(p) + "\n\nimport chaos \"github.com/eider-dns/eider/store/record\"\n\nfunc chaosPoint(name string) { chaos.ChaosPoint(name) }\n\nfunc chaosFail(path string) error { return chaos.ChaosFail(path) }\n"})
+	for _, p := range []string{
+		"store/file", "checkpoint", "cluster", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments", "nameserver/signer",
+	} {
+		edits = append(edits, edit{
+			ourModule, p + "/chaos.go", "",
+			"package " + path.Base(p) +
+				"\n\nimport chaos \"github.com/eider-dns/eider/store/record\"\n\n" +
+				"func chaosPoint(name string) { chaos.ChaosPoint(name) }\n\n" +
+				"func chaosFail(path string) error { return chaos.ChaosFail(path) }\n",
+		})
 	}
 	for _, p := range points {
 		edits = append(edits, p.edits...)

@@ -73,7 +73,8 @@ func (o *options) validate(only string) error {
 	if only == "" {
 		only = m.only
 	}
-	if o.signed = only == signedKind; only != "" && !o.signed {
+	o.signed = only == signedKind
+	if only != "" && !o.signed {
 		o.only = strings.Split(only, ",")
 	}
 	for _, name := range o.only {
@@ -147,7 +148,8 @@ func (o options) runAll(sizes string, duration time.Duration, keep bool) int {
 		_ = os.RemoveAll(root)
 	}
 	if o.breaks != "" || o.mutant != "" {
-		fmt.Fprintf(o.out, "broken on purpose (%s%s: %s%s): red %t\n", o.breaks, o.mutant, breaks[o.breaks], mutants[o.mutant].description, failed)
+		fmt.Fprintf(o.out, "broken on purpose (%s%s: %s%s): red %t\n",
+			o.breaks, o.mutant, breaks[o.breaks], mutants[o.mutant].description, failed)
 		failed = !failed
 	}
 	if failed {
@@ -200,7 +202,9 @@ func (o *options) build() (err error) {
 	if o.bin, err = filepath.Abs(o.bin); err != nil {
 		return err
 	}
-	needed := slices.ContainsFunc(faultKinds, func(k faultKind) bool { return k.instrumented && (len(o.only) == 0 || slices.Contains(o.only, k.name)) })
+	needed := slices.ContainsFunc(faultKinds, func(k faultKind) bool {
+		return k.instrumented && (len(o.only) == 0 || slices.Contains(o.only, k.name))
+	})
 	if o.instrumented == "" && needed && !o.race {
 		if o.instrumented, err = buildInstrumented(dir, mutants[o.mutant].edits...); err != nil {
 			return err

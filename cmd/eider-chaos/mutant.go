@@ -22,14 +22,25 @@ var mutants = map[string]mutant{
 	"no-quorum": {description: "the leader commits without a quorum", only: "kill-leader,part-leader,mute-leader", edits: []edit{
 		{raftModule, "commitment.go", "matched[(len(matched)-1)/2]", "matched[len(matched)-1]"},
 	}},
-	"no-ids": {description: "a change that is resent with the same ID is applied twice", only: "kill-leader,part-leader,pause-leader,kill-all", edits: []edit{forgetIDs}},
+	"no-ids": {
+		description: "a change that is resent with the same ID is applied twice",
+		only:        "kill-leader,part-leader,pause-leader,kill-all",
+		edits:       []edit{forgetIDs},
+	},
 	"no-hint": {description: "after a kill a node answers from its stale checkpoint", only: "kill-one,kill-all", edits: []edit{
 		{ourModule, "cluster/raftlog/commit_hint.go", "if log != h.log {", "if true || log != h.log {"},
 	}},
-	"no-index": {description: "a replayed entry is applied twice (IDs, which would hide this, are ignored)", only: "kill-one,kill-all,restart", edits: []edit{
-		forgetIDs,
-		{ourModule, "store/apply/apply.go", "if e.Index <= applied {\n\t\t\tcontinue", "if e.Index <= applied && false {\n\t\t\tcontinue"},
-	}},
+	"no-index": {
+		description: "a replayed entry is applied twice (IDs, which would hide this, are ignored)",
+		only:        "kill-one,kill-all,restart",
+		edits: []edit{
+			forgetIDs,
+			{
+				ourModule, "store/apply/apply.go", "if e.Index <= applied {\n\t\t\tcontinue",
+				"if e.Index <= applied && false {\n\t\t\tcontinue",
+			},
+		},
+	},
 	"no-sync": {description: "the log and the checkpoint are never synced", only: "power-all", edits: []edit{
 		{boltModule, "bolt_linux.go", "return syscall.Fdatasync(int(db.file.Fd()))", "_ = syscall.Fdatasync; return nil"},
 		{ourModule, "cluster/raftlog/segments/sync_linux.go", "err := syscall.Fdatasync(int(f.Fd()))", "err := error(nil)"},
@@ -40,17 +51,32 @@ var mutants = map[string]mutant{
 	"no-verify": {description: "a snapshot is installed without verification", only: "damage-install", edits: []edit{
 		{ourModule, "store/file/verify.go", "return m, t.compare(&m)", "return m, nil"},
 		{ourModule, "store/file/sums.go", "if got := sum(key, val); got != crc {", "if got := sum(key, val); got != crc && false {"},
-		{ourModule, "store/file/meta.go", "if entries != m.Entries || total != m.Sum {", "if (entries != m.Entries || total != m.Sum) && false {"},
+		{
+			ourModule, "store/file/meta.go", "if entries != m.Entries || total != m.Sum {",
+			"if (entries != m.Entries || total != m.Sum) && false {",
+		},
 	}},
 	"no-rule": {description: "key rollovers do not wait for resolver caches to expire", only: signedKind, edits: []edit{
-		{ourModule, "store/dnssec/rollover/validity_rule.go", "\tcase d.keys == 0:\n", "\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n"},
+		{
+			ourModule, "store/dnssec/rollover/validity_rule.go", "\tcase d.keys == 0:\n",
+			"\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n",
+		},
 	}},
-	"fast-path": {description: "heartbeats change the term outside Raft's main loop (hashicorp/raft 695)", test: [2]string{"./cluster/replication", "TestHeartbeatsUseMainLoop"}, edits: []edit{
-		{ourModule, "cluster/replication/transport.go", "func (t *Transport) SetHeartbeatHandler(", "func (t *Transport) setNoHeartbeatHandler("},
-	}},
+	"fast-path": {
+		description: "heartbeats change the term outside Raft's main loop (hashicorp/raft 695)",
+		test:        [2]string{"./cluster/replication", "TestHeartbeatsUseMainLoop"},
+		edits: []edit{
+			{
+				ourModule, "cluster/replication/transport.go", "func (t *Transport) SetHeartbeatHandler(",
+				"func (t *Transport) setNoHeartbeatHandler(",
+			},
+		},
+	},
 }
 
-var forgetIDs = edit{ourModule, "store/apply/apply.go", "if res, ok := b.storedResult(c.ID); ok {", "if res, ok := b.storedResult(c.ID); ok && false {"}
+var forgetIDs = edit{
+	ourModule, "store/apply/apply.go", "if res, ok := b.storedResult(c.ID); ok {", "if res, ok := b.storedResult(c.ID); ok && false {",
+}
 
 // testMutant runs the mutant's test and reports whether it failed.
 func testMutant(dir, name string) (failed bool, err error) {
@@ -64,7 +90,8 @@ func testMutant(dir, name string) (failed bool, err error) {
 		return false, err
 	}
 	args := append(slices.Clone(flags), m.test[0])
-	if _, err := goCommand(append([]string{"list", "-C", root, "-deps", "-test"}, args...)...); err != nil { // downloads the test's dependencies
+	// Downloads the test's dependencies.
+	if _, err := goCommand(append([]string{"list", "-C", root, "-deps", "-test"}, args...)...); err != nil {
 		return false, err
 	}
 	cmd := exec.Command("go", append([]string{"test", "-C", root, "-count=1", "-run", "^" + m.test[1] + "$"}, args...)...)

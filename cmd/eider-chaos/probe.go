@@ -89,7 +89,8 @@ func (p *probe) queryOnce(i int, before nodeSnapshot) {
 		case before.catchingUp:
 			p.excused++
 		default:
-			p.s.fail("node %s did not answer %s %s, sent at %.3f s: %v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds()-took.Seconds(), err)
+			p.s.fail("node %s did not answer %s %s, sent at %.3f s: %v",
+				p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds()-took.Seconds(), err)
 		}
 		return
 	}
@@ -98,12 +99,14 @@ func (p *probe) queryOnce(i int, before nodeSnapshot) {
 		p.slowest = max(p.slowest, took)
 	}
 	catchingUp := before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses
-	if catchingUp && (r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure || r.Rcode == dns.RcodeNameError || len(r.Answer) == 0) {
+	failed := r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure || r.Rcode == dns.RcodeNameError
+	if catchingUp && (failed || len(r.Answer) == 0) {
 		p.empty++
 		return
 	}
 	if problem := p.checkResponse(r, name, qtype, after, catchingUp); problem != "" {
-		p.s.fail("node %s answered %s %s incorrectly at %.3f s: %s\n%v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds(), problem, r)
+		p.s.fail("node %s answered %s %s incorrectly at %.3f s: %s\n%v",
+			p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds(), problem, r)
 		return
 	}
 	p.correct++

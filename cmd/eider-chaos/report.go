@@ -46,18 +46,23 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	counts := s.counts
 	s.mu.Unlock()
 	p := s.printLine
-	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault", s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
+	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault",
+		s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
 	p("  faults   %d: %s", counts["faults"], faultList(counts))
 	p("  changes  %d: %s", changes, countList(outcomes))
-	p("  reads    %d local, %d session, %d linearizable; %d more failed or were unusable", levels[client.Local], levels[client.Session], levels[client.Linearizable], failedReads)
+	p("  reads    %d local, %d session, %d linearizable; %d more failed or were unusable",
+		levels[client.Local], levels[client.Session], levels[client.Linearizable], failedReads)
 	p("  checked  %d RRsets by porcupine, %d markers, %d writes read back", counts["RRsets checked"], counts["markers"], reads)
-	p("  lost %d, resurrected %d, unexpected %d, anomalies %d, out of order %d, diverged %d", counts["lost"], counts["resurrected"], counts["unexpected"], counts["anomalies"], counts["out of order"], counts["diverged"])
-	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v", sent, correct, excused, empty, slowest.Round(time.Millisecond))
+	p("  lost %d, resurrected %d, unexpected %d, anomalies %d, out of order %d, diverged %d",
+		counts["lost"], counts["resurrected"], counts["unexpected"], counts["anomalies"], counts["out of order"], counts["diverged"])
+	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v",
+		sent, correct, excused, empty, slowest.Round(time.Millisecond))
 	if n := counts["stale responses"]; n > 0 {
 		p("  stale    %d responses from the checkpoint while a killed node was replaying its log", n)
 	}
 	if took := slices.Sorted(slices.Values(s.failovers)); len(took) > 0 {
-		p("  failover new leader %v (median), %v (worst of %d) after the leader's disk stalled", took[len(took)/2].Round(10*time.Millisecond), took[len(took)-1].Round(10*time.Millisecond), len(took))
+		p("  failover new leader %v (median), %v (worst of %d) after the leader's disk stalled",
+			took[len(took)/2].Round(10*time.Millisecond), took[len(took)-1].Round(10*time.Millisecond), len(took))
 	}
 	for _, r := range s.repairs {
 		p("  repaired %s", r)
@@ -137,7 +142,9 @@ func (s *session) printHistory(all []entry, failures []string) {
 }
 
 func countList(counts map[string]int) string {
-	order := []string{record.OK.String(), record.Unchanged.String(), record.NotFound.String(), record.Refused.String(), "not done", "unknown"}
+	order := []string{
+		record.OK.String(), record.Unchanged.String(), record.NotFound.String(), record.Refused.String(), "not done", "unknown",
+	}
 	parts := make([]string, 0, len(order))
 	for _, name := range order {
 		parts = append(parts, fmt.Sprintf("%d %s", counts[name], name))

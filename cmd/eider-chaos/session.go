@@ -171,7 +171,14 @@ func (s *session) open() error {
 		ids, addresses = append(ids, n.ID), append(addresses, n.Raft)
 		listens = append(listens, fmt.Sprintf("%s:%d", host, ports[3*s.options.nodes+i]))
 		// Peers connect to raft_loc, which belongs to the mesh.
-		if err := n.Own(map[string]any{"raft_loc": n.Raft, "raft_listen": listens[i], "query_loc": n.Query, "http_loc": n.HTTP, "admin_loc": n.Socket}); err != nil {
+		err := n.Own(map[string]any{
+			"raft_loc":    n.Raft,
+			"raft_listen": listens[i],
+			"query_loc":   n.Query,
+			"http_loc":    n.HTTP,
+			"admin_loc":   n.Socket,
+		})
+		if err != nil {
 			return err
 		}
 		member := &node{Node: n, index: i, client: client.New(n.Socket)}
@@ -219,7 +226,8 @@ func (s *session) setLatencies() {
 		pair := [2]int{min(from, to), max(from, to)}
 		if trips[pair] == 0 {
 			trips[pair] = s.maxRTT/3 + time.Duration(rnd.Int64N(int64(2*s.maxRTT/3)+1))
-			s.logf("round-trip time between nodes %s and %s is %v", s.nodes[pair[0]].ID, s.nodes[pair[1]].ID, trips[pair].Round(time.Millisecond))
+			s.logf("round-trip time between nodes %s and %s is %v",
+				s.nodes[pair[0]].ID, s.nodes[pair[1]].ID, trips[pair].Round(time.Millisecond))
 		}
 		delay := trips[pair] / 2
 		s.mesh.Set(from, to, mesh.Conditions{Delay: delay, Jitter: time.Duration(wanJitter * float64(delay)), Loss: wanLoss})
@@ -294,7 +302,8 @@ func (s *session) checkHealth() error {
 	maxLag := 20 + uint64(s.maxRTT/(5*time.Millisecond))
 	for i, st := range states {
 		if st.Role != "leader" && st.Role != "follower" || st.Applied+maxLag < commit || !st.Voter || st.Applied == 0 {
-			return fmt.Errorf("node %s is %s, voter %t, applied %d of %d %s", s.nodes[i].ID, st.Role, st.Voter, st.Applied, commit, st.Error)
+			return fmt.Errorf("node %s is %s, voter %t, applied %d of %d %s",
+				s.nodes[i].ID, st.Role, st.Voter, st.Applied, commit, st.Error)
 		}
 	}
 	return nil

@@ -254,7 +254,8 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 	lastStatus := ""
 	for end := time.Now().Add(stepTimeout); ; time.Sleep(200 * time.Millisecond) {
 		answered := false
-		if now, answered = r.status(); answered && r.isStepDone(st, before, now) {
+		now, answered = r.status()
+		if answered && r.isStepDone(st, before, now) {
 			break
 		}
 		if text := now.String(); answered && text != lastStatus {
@@ -265,7 +266,8 @@ func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 			return
 		}
 		if time.Now().After(end) {
-			r.fail("step %d, %v: no progress for %v: %v; DS in the parent: %v; last transfers: %v", number, st, stepTimeout, &now, r.parent.tags(), r.watch.describeLatest())
+			r.fail("step %d, %v: no progress for %v: %v; DS in the parent: %v; last transfers: %v",
+				number, st, stepTimeout, &now, r.parent.tags(), r.watch.describeLatest())
 			r.stop() // later steps depend on this one
 			return
 		}

@@ -70,7 +70,11 @@ func startParent(r *signedRun) (*parent, error) {
 	}
 	p := &parent{r: r, dsset: filepath.Join(dir, "dsset"), reported: true}
 	signed := "dnssec-policy default; allow-update { 127.0.0.0/8; }; "
-	zones := []others.Zone{{Apex: parentApex, File: "test", More: signed}, {Apex: insecureChild, File: "plain"}, {Apex: secureChild, File: "safe", More: signed}}
+	zones := []others.Zone{
+		{Apex: parentApex, File: "test", More: signed},
+		{Apex: insecureChild, File: "plain"},
+		{Apex: secureChild, File: "safe", More: signed},
+	}
 	for _, z := range zones {
 		text := grandchildZone
 		if z.Apex == parentApex {

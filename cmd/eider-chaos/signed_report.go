@@ -30,7 +30,11 @@ func (r *signedRun) startSecondaries() error {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		server, err := s.make.Start(others.Setup{Dir: dir, Quiet: true, Zones: []others.Zone{{Apex: apex, File: "child", Primaries: primaries, More: s.more}}})
+		server, err := s.make.Start(others.Setup{
+			Dir:   dir,
+			Quiet: true,
+			Zones: []others.Zone{{Apex: apex, File: "child", Primaries: primaries, More: s.more}},
+		})
 		if err != nil {
 			return err
 		}
@@ -80,14 +84,17 @@ func (r *signedRun) report() (ok bool) {
 	defer r.mu.Unlock()
 	c := r.counts
 	p("signed zones: seed %d, %d nodes, %.0f s", r.seed, len(r.nodes), r.now().Seconds())
-	p("  steps            %d; %d DS sets at the parent; %d leaders killed at a transition, %d nodes isolated, %d clocks skewed; load %s", c["steps"], c["DS sets"], c["leaders killed at a transition"], c["nodes isolated"], c["clocks skewed"], loadAverage())
+	p("  steps            %d; %d DS sets at the parent; %d leaders killed at a transition, %d nodes isolated, %d clocks skewed; load %s",
+		c["steps"], c["DS sets"], c["leaders killed at a transition"], c["nodes isolated"], c["clocks skewed"], loadAverage())
 	queries := 0
 	for _, v := range r.validators {
 		queries += v.queries
-		p("  %-16s %d queries, %d secure, %d bogus, %d unanswered, %d more while its node was down", v.name, v.queries, v.secure, v.bogus, v.unanswered, v.excused)
+		p("  %-16s %d queries, %d secure, %d bogus, %d unanswered, %d more while its node was down",
+			v.name, v.queries, v.secure, v.bogus, v.unanswered, v.excused)
 	}
 	p("  all resolvers    %d queries, %.0f per second", queries, float64(queries)/max(r.now().Seconds(), 1))
-	p("  transfers        %d zones, %d compared at a serial, %d incremental", c["zones transferred"], c["zones compared"], c["incremental transfers"])
+	p("  transfers        %d zones, %d compared at a serial, %d incremental",
+		c["zones transferred"], c["zones compared"], c["incremental transfers"])
 	for _, v := range append(verifiers, []string{ownCheck}) {
 		p("  %-16s %d zones", v[0], c["verified by "+v[0]])
 	}

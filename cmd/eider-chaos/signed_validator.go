@@ -140,7 +140,8 @@ func (v *validator) start() error {
   infra-keep-probing: yes
 remote-control:
   control-enable: no
-`, free[0], dir, v.r.parent.anchor) + stub(parentApex, parentAddr) + stub(apex, addrs...) + stub(insecureChild, parentAddr) + stub(secureChild, parentAddr)
+`, free[0], dir, v.r.parent.anchor) + stub(parentApex, parentAddr) + stub(apex, addrs...) +
+		stub(insecureChild, parentAddr) + stub(secureChild, parentAddr)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return err
 	}
@@ -233,7 +234,8 @@ func (v *validator) validationError(r *dns.Msg) string {
 		return ""
 	}
 	for _, o := range opt.Option {
-		if e, ok := o.(*dns.EDNS0_EDE); ok && e.InfoCode >= dns.ExtendedErrorCodeUnsupportedDNSKEYAlgorithm && e.InfoCode <= dns.ExtendedErrorCodeNSECMissing {
+		e, ok := o.(*dns.EDNS0_EDE)
+		if ok && e.InfoCode >= dns.ExtendedErrorCodeUnsupportedDNSKEYAlgorithm && e.InfoCode <= dns.ExtendedErrorCodeNSECMissing {
 			return fmt.Sprintf("%s %s", dns.ExtendedErrorCodeToString[e.InfoCode], e.ExtraText)
 		}
 	}

@@ -73,7 +73,8 @@ func (w *zoneWatch) run(ctx context.Context) {
 		start := time.Now()
 		err := w.transferFrom(n)
 		took = time.Since(start)
-		for end := time.Now().Add(transferTimeout); err != nil && sleep(ctx, minTransferPause) && n.Running() && n.snapshot().epoch == at.epoch; err = w.transferFrom(n) {
+		sameProcess := func() bool { return n.Running() && n.snapshot().epoch == at.epoch }
+		for end := time.Now().Add(transferTimeout); err != nil && sleep(ctx, minTransferPause) && sameProcess(); err = w.transferFrom(n) {
 			if time.Now().After(end) {
 				w.r.fail("failed to transfer the zone from node %s: %v", n.ID, err)
 				break
@@ -120,12 +121,14 @@ func (w *zoneWatch) transferFrom(n *node) error {
 		if w.records[text] == add {
 			inconsistent++
 		}
-		if w.records[text] = true; !add {
+		w.records[text] = true
+		if !add {
 			delete(w.records, text)
 		}
 	}
 	if inconsistent > 0 {
-		w.r.fail("node %s, IXFR from %d to %d: %d removals of missing records or additions of existing ones", n.ID, w.serial, list[0].(*dns.SOA).Serial, inconsistent)
+		w.r.fail("node %s, IXFR from %d to %d: %d removals of missing records or additions of existing ones",
+			n.ID, w.serial, list[0].(*dns.SOA).Serial, inconsistent)
 	}
 	w.records[list[0].String()] = true
 	w.serial = w.recordVersion("node "+n.ID+" by IXFR", w.records).serial
@@ -253,7 +256,8 @@ func (w *zoneWatch) allMatch(keys int, algorithm uint8, denial uint16) bool {
 		if c == nil || len(c.tags) != keys || keys == 0 && len(c.denials) > 0 {
 			return false
 		}
-		if keys > 0 && (!slices.Equal(c.denials, []uint16{denial}) || slices.ContainsFunc(c.algs, func(a uint8) bool { return a != algorithm })) {
+		if keys > 0 &&
+			(!slices.Equal(c.denials, []uint16{denial}) || slices.ContainsFunc(c.algs, func(a uint8) bool { return a != algorithm })) {
 			return false
 		}
 	}

@@ -56,7 +56,8 @@ func (s *session) dumpThreads(title string, pid int) {
 		if _, rest, ok := strings.Cut(state, ") "); ok {
 			state = rest[:min(1, len(rest))]
 		}
-		fmt.Fprintf(&b, "thread %s %s in %s, ran and waited ns %s, system call %s\n%s\n", filepath.Base(dir), state, read("wchan"), read("schedstat"), read("syscall"), read("stack"))
+		fmt.Fprintf(&b, "thread %s %s in %s, ran and waited ns %s, system call %s\n%s\n",
+			filepath.Base(dir), state, read("wchan"), read("schedstat"), read("syscall"), read("stack"))
 	}
 	f, err := os.OpenFile(filepath.Join(s.dir, threadDumpFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {

@@ -77,7 +77,8 @@ func TestLongRollingUpgrade(t *testing.T) {
 			token = strings.TrimSpace(out[strings.Index(out, "eider_"):])
 			token, _, _ = strings.Cut(token, "\n")
 		}
-		if status, text := u.comment(c.Nodes[step.node], token); status != http.StatusServiceUnavailable || !strings.Contains(text, "an older release is running on node ") {
+		status, text := u.comment(c.Nodes[step.node], token)
+		if status != http.StatusServiceUnavailable || !strings.Contains(text, "an older release is running on node ") {
 			t.Errorf("a comment was not refused while a node runs the older release: %d %s", status, text)
 		}
 	}
@@ -96,7 +97,9 @@ func TestLongRollingUpgrade(t *testing.T) {
 		t.Errorf("a guard was not refused before the upgrade was finished: %v %s", err, out)
 	}
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
-	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil || !strings.Contains(out, "cannot restore zone gone.test.: no deleted version") { // zones deleted before the upgrade are not retained
+	// Zones deleted before the upgrade are not retained.
+	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil ||
+		!strings.Contains(out, "cannot restore zone gone.test.: no deleted version") {
 		t.Errorf("undelete of a zone that the older release deleted: %s", out)
 	}
 	u.run("zone", "create", "-c", c.Config, "gone.test")
@@ -227,7 +230,9 @@ func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 			Error string `json:"error"`
 		}
 		exited = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
-		return exited || n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) && (os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
+		return exited ||
+			n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) &&
+				(os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
 	}))
 	switch got := n.Data("fixed.up.test.", dns.TypeA); {
 	case exited && os.Getenv("EIDER_OLD") == "":
@@ -311,7 +316,9 @@ func (u *upgrade) checkConverged(nodes ...*eidertest.Node) {
 	u.must(err)
 	for i := range u.next {
 		for k := range u.next[i].Load() {
-			if name := fmt.Sprintf("w%d-%d", i, k); !strings.Contains(out, "\n"+name+"\t") && !strings.Contains(out, "\n"+name+" ") && !strings.Contains(out, "\n"+name+".up.test.") {
+			name := fmt.Sprintf("w%d-%d", i, k)
+			if !strings.Contains(out, "\n"+name+"\t") && !strings.Contains(out, "\n"+name+" ") &&
+				!strings.Contains(out, "\n"+name+".up.test.") {
 				u.Fatalf("%s was acknowledged but is missing", name)
 			}
 		}

@@ -103,7 +103,9 @@ func writeErrors(t *testing.T, bin, logStore string) {
 				other, third = third, other
 			}
 			pid := n.Pid()
-			probe, err := n.Probe(50, "fixed.up.test.", dns.TypeA, func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 })
+			probe, err := n.Probe(50, "fixed.up.test.", dns.TypeA, func(m *dns.Msg) bool {
+				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1
+			})
 			u.must(err)
 			u.must(n.setFaults("fail " + tt.file))
 			if tt.write != nil {

@@ -89,18 +89,24 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		v.invalid = "invalid query name"
 		return v
 	}
-	if c.Ours, v.invalid = parseReply(a.replies[last]); v.invalid != "" {
+	c.Ours, v.invalid = parseReply(a.replies[last])
+	if v.invalid != "" {
 		return v
 	}
 	if a.tcpReplies != nil {
-		if c.OursWhole, v.invalid = parseReply(a.tcpReplies[last]); v.invalid != "" {
+		c.OursWhole, v.invalid = parseReply(a.tcpReplies[last])
+		if v.invalid != "" {
 			return v
 		}
-		if v.invalid = reply.Validate(c.Name, a.q.Type, c.OursWhole); v.invalid != "" {
+		v.invalid = reply.Validate(c.Name, a.q.Type, c.OursWhole)
+		if v.invalid != "" {
 			return v
 		}
-	} else if v.invalid = reply.Validate(c.Name, a.q.Type, c.Ours); v.invalid != "" {
-		return v
+	} else {
+		v.invalid = reply.Validate(c.Name, a.q.Type, c.Ours)
+		if v.invalid != "" {
+			return v
+		}
 	}
 	if cd := c.Ours.Flags&reply.CD != 0; cd != a.q.CD && v.invalid == "" {
 		v.invalid = "CD is not copied from the query (RFC 4035 section 3.1.6)" // NSD and Knot clear it, so it is not compared
@@ -120,13 +126,15 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		}
 		c.Peer = p.Name
 		var reason string
-		if c.Theirs, reason = parseReply(a.replies[i]); reason != "" {
+		c.Theirs, reason = parseReply(a.replies[i])
+		if reason != "" {
 			v.differing[p.Name], v.explained[p.Name] = reason, true // the peer probably crashed
 			continue
 		}
 		c.TheirsWhole = nil
 		if a.tcpReplies != nil {
-			if c.TheirsWhole, reason = parseReply(a.tcpReplies[i]); reason != "" {
+			c.TheirsWhole, reason = parseReply(a.tcpReplies[i])
+			if reason != "" {
 				v.differing[p.Name], v.explained[p.Name] = reason, true
 				continue
 			}

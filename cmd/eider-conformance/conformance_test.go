@@ -35,12 +35,14 @@ func TestLongConformance(t *testing.T) {
 		t.Errorf("%d unexplained differences\n%s", s.Unexplained, log.String())
 	}
 	if s.Faults > 0 || s.Changed == 0 || s.Unsigned > 0 {
-		t.Errorf("%d zones signed by Eider, %d of them changed; %d are wrong, %d refused\n%s", s.Signed, s.Changed, s.Faults, s.Unsigned, log.String())
+		t.Errorf("%d zones signed by Eider, %d of them changed; %d are wrong, %d refused\n%s",
+			s.Signed, s.Changed, s.Faults, s.Unsigned, log.String())
 	}
 	if s.Alike < s.Questions/2 { // guards against an empty comparison; on a busy host some responses time out
 		t.Errorf("%d of %d queries were answered identically by all servers", s.Alike, s.Questions)
 	}
-	t.Logf("%d zones, %d queries, %d hostile packets, %d match all, %d explained, in %.0f s", s.Zones, s.Questions, s.Hostile, s.Alike, s.Explained, s.Seconds)
+	t.Logf("%d zones, %d queries, %d hostile packets, %d match all, %d explained, in %.0f s",
+		s.Zones, s.Questions, s.Hostile, s.Alike, s.Explained, s.Seconds)
 }
 
 func TestMissingPeersAreReported(t *testing.T) {
@@ -51,7 +53,8 @@ func TestMissingPeersAreReported(t *testing.T) {
 	if len(kinds) == 0 && !errors.As(err, &none) {
 		t.Errorf("no server is installed, but the error is %v", err)
 	}
-	if o.only = "unbound"; true {
+	o.only = "unbound"
+	if true {
 		if _, _, err := o.peers(); err == nil || errors.As(err, &none) {
 			t.Errorf("-only unbound: %v, want an error that names it", err)
 		}

@@ -64,7 +64,8 @@ func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 		case ours:
 			class = "hostile: same as the majority"
 		case "":
-			if class = "hostile: no majority, one peer agrees with Eider"; votes[ours] == 0 {
+			class = "hostile: no majority, one peer agrees with Eider"
+			if votes[ours] == 0 {
 				class = "hostile: no majority, no peer agrees with Eider"
 				r.logf("hostile packet, %s: eider %s,%s %x", p.Kind, ours, all, p.Packet)
 			}
@@ -111,10 +112,12 @@ func (s *serverSet) explainAsQuery(packet []byte, zones []diff.Zone, replies [][
 	last := len(s.peers)
 	c := diff.Case{Zones: zones}
 	var reason string
-	if c.Name, c.Type, c.DO = diff.Question(packet); c.Name == "" {
+	c.Name, c.Type, c.DO = diff.Question(packet)
+	if c.Name == "" {
 		return ""
 	}
-	if c.Ours, reason = parseReply(replies[last][k]); reason != "" {
+	c.Ours, reason = parseReply(replies[last][k])
+	if reason != "" {
 		return ""
 	}
 	for i := range replies {
@@ -124,7 +127,8 @@ func (s *serverSet) explainAsQuery(packet []byte, zones []diff.Zone, replies [][
 	}
 	for i, p := range s.peers {
 		c.Peer = p.Name
-		if c.Theirs, reason = parseReply(replies[i][k]); reason != "" || outcome(replies[i][k]) != majority {
+		c.Theirs, reason = parseReply(replies[i][k])
+		if reason != "" || outcome(replies[i][k]) != majority {
 			continue
 		}
 		if c.Ours.Flags&c.Theirs.Flags&reply.TC != 0 {

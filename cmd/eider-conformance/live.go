@@ -189,13 +189,15 @@ var verifiers = []struct {
 }{
 	{[]string{"dnssec-verify", "-q", "-z", "-o"}, func(string, string) bool { return false }},
 	{[]string{"ldns-verify-zone"}, func(zone, out string) bool {
-		return strings.Contains(out, "could not parse the RR") || strings.Contains(zone, `\064`) // it treats even an escaped @ as the origin
+		// It treats even an escaped @ as the origin.
+		return strings.Contains(out, "could not parse the RR") || strings.Contains(zone, `\064`)
 	}},
 	{[]string{"kzonecheck", "-d", "on", "-o"}, func(zone, out string) bool {
 		_, kinds, ok := strings.Cut(out, "Error summary:\n") // one line per kind of error
 		for line := range strings.Lines(kinds) {
 			ok = ok && (strings.TrimSpace(line) == "" || strings.Contains(line, "missing glue record") ||
-				strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)) // Knot misorders such names (see diff.Rules)
+				// Knot misorders such names (see diff.Rules).
+				strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`))
 		}
 		return ok || strings.Contains(out, "failed to run semantic checks") // it cannot parse some names
 	}},

@@ -54,7 +54,8 @@ func main() {
 	flag.StringVar(&o.bin, "eider", "", "eider binary (default: build it)")
 	flag.StringVar(&o.dir, "dir", "", "directory for zone files and logs (default: a temporary directory)")
 	flag.IntVar(&o.failures, "failures", 5, "number of unexplained differences to minimize and print")
-	flag.IntVar(&o.examples, "differences", 0, "examples to print per class where one server agrees with Eider and another differs without a rule")
+	flag.IntVar(&o.examples, "differences", 0,
+		"examples to print per class where one server agrees with Eider and another differs without a rule")
 	flag.BoolVar(&o.keep, "keep", false, "keep the working directory")
 	flag.BoolVar(&o.verbose, "v", false, "log progress")
 	flag.Parse()

@@ -100,7 +100,8 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 	for i, k := range r.kinds {
 		wg.Go(func() {
 			dir := filepath.Join(s.dir, k.Name)
-			if errs[i] = os.MkdirAll(dir, 0o755); errs[i] == nil {
+			errs[i] = os.MkdirAll(dir, 0o755)
+			if errs[i] == nil {
 				s.peers[i], errs[i] = r.startPeer(k, dir, zones, owner)
 			}
 		})
@@ -240,7 +241,8 @@ func (s *serverSet) sendAll(queries []*query) error {
 					packets[k] = a.q.Packet()
 				}
 				var replies [][]byte
-				if replies, errs[i] = srv.Ask(packets, tcp); errs[i] != nil {
+				replies, errs[i] = srv.Ask(packets, tcp)
+				if errs[i] != nil {
 					return
 				}
 				for k, a := range some {
@@ -368,8 +370,10 @@ func (r *runner) countSigned(s *serverSet) {
 		if l.defect == "" {
 			continue
 		}
-		if r.sum.Faults++; r.sum.Faults <= maxFaults {
-			fmt.Fprintf(r.log, "=== seed %d, family %d, zone %s, signed by Eider with %s\n%s\n", r.o.seed, l.family.Number, l.zone.Apex, policy(l.zone.Sign), l.defect)
+		r.sum.Faults++
+		if r.sum.Faults <= maxFaults {
+			fmt.Fprintf(r.log, "=== seed %d, family %d, zone %s, signed by Eider with %s\n%s\n",
+				r.o.seed, l.family.Number, l.zone.Apex, policy(l.zone.Sign), l.defect)
 		}
 	}
 }

@@ -98,7 +98,8 @@ func reductions(k gen.Keep, chunks int) (steps []reduction) {
 		func(q *gen.Question) { q.TCP = true },
 	} {
 		q := k.Q
-		if change(&q); q != k.Q {
+		change(&q)
+		if q != k.Q {
 			steps = append(steps, func(k gen.Keep) gen.Keep { change(&k.Q); return k })
 		}
 	}
@@ -238,7 +239,8 @@ func (f failure) print(r *runner) {
 		if f.a.tcpReplies == nil {
 			continue
 		}
-		if reply, text = parseReply(f.a.tcpReplies[i]); reply != nil {
+		reply, text = parseReply(f.a.tcpReplies[i])
+		if reply != nil {
 			text = reply.Show()
 		}
 		fmt.Fprintf(r.log, "--- %s, over TCP\n%s", r.sum.name(i), text)

@@ -34,7 +34,13 @@ type summary struct {
 }
 
 func newSummary(o options, kinds []peer.Kind, missing []string) *summary {
-	s := &summary{Seed: o.seed, Missing: missing, NotLoaded: make(map[string]int), Deaths: make(map[string]int), Classes: make(map[string]int)}
+	s := &summary{
+		Seed:      o.seed,
+		Missing:   missing,
+		NotLoaded: make(map[string]int),
+		Deaths:    make(map[string]int),
+		Classes:   make(map[string]int),
+	}
 	for _, k := range kinds {
 		s.Peers = append(s.Peers, k.Name)
 	}
@@ -67,7 +73,8 @@ func (s *summary) add(v verdict) {
 }
 
 func (s *summary) class(v verdict) string {
-	switch class := v.class(); {
+	class := v.class()
+	switch {
 	case v.unexplained():
 		return "UNEXPLAINED " + class
 	case len(v.matching) > 0 && len(v.differing) > 0:
@@ -78,8 +85,10 @@ func (s *summary) class(v verdict) string {
 }
 
 func (s *summary) print(w io.Writer) {
-	fmt.Fprintf(w, "seed %d, %d zones, %d queries, %d hostile packets, compared with %v, in %.0f s\n", s.Seed, s.Zones, s.Questions, s.Hostile, s.Peers, s.Seconds)
-	fmt.Fprintf(w, "zones signed by Eider: %d, %d of them changed afterwards; refused: %d; wrong: %d\n", s.Signed, s.Changed, s.Unsigned, s.Faults)
+	fmt.Fprintf(w, "seed %d, %d zones, %d queries, %d hostile packets, compared with %v, in %.0f s\n",
+		s.Seed, s.Zones, s.Questions, s.Hostile, s.Peers, s.Seconds)
+	fmt.Fprintf(w, "zones signed by Eider: %d, %d of them changed afterwards; refused: %d; wrong: %d\n",
+		s.Signed, s.Changed, s.Unsigned, s.Faults)
 	for _, m := range s.Missing {
 		fmt.Fprintf(w, "not compared: %s\n", m)
 	}
@@ -89,7 +98,8 @@ func (s *summary) print(w io.Writer) {
 	for _, p := range slices.Sorted(maps.Keys(s.Deaths)) {
 		fmt.Fprintf(w, "%s crashed on a query and was restarted %d times\n", p, s.Deaths[p])
 	}
-	fmt.Fprintf(w, "match all: %d; match some: %d; explained: %d; skipped: %d; unexplained: %d\n", s.Alike, s.Some, s.Explained, s.Skipped, s.Unexplained)
+	fmt.Fprintf(w, "match all: %d; match some: %d; explained: %d; skipped: %d; unexplained: %d\n",
+		s.Alike, s.Some, s.Explained, s.Skipped, s.Unexplained)
 	classes := slices.SortedFunc(maps.Keys(s.Classes), func(a, b string) int {
 		return cmp.Or(cmp.Compare(s.Classes[b], s.Classes[a]), cmp.Compare(a, b))
 	})

@@ -74,7 +74,8 @@ func TestCancelStopsCommand(t *testing.T) {
 	s := shell("long", "echo $$ >"+file+"; sleep 1000; true")
 	ended := make(chan []run)
 	go func() { ended <- s.runs(ctx, request{time: time.Hour}) }()
-	if err := eidertest.Until("the command starts", func() bool { b, err := os.ReadFile(file); return err == nil && len(b) > 1 }); err != nil {
+	err := eidertest.Until("the command starts", func() bool { b, err := os.ReadFile(file); return err == nil && len(b) > 1 })
+	if err != nil {
 		t.Fatal(err)
 	}
 	cancel()
@@ -101,13 +102,17 @@ func TestLongReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir("../..")
-	o := options{bin: bin, time: time.Second, seed: 1, page: filepath.Join(t.TempDir(), "dist", "report.md"), logs: t.TempDir(), only: "conformance,damage"}
+	o := options{
+		bin: bin, time: time.Second, seed: 1, page: filepath.Join(t.TempDir(), "dist", "report.md"),
+		logs: t.TempDir(), only: "conformance,damage",
+	}
 	failed, err := o.report()
 	if err != nil || failed > 0 {
 		t.Errorf("%d runs failed (%v)", failed, err)
 	}
 	text, err := os.ReadFile(o.page)
-	if err != nil || !strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ") || !strings.Contains(string(text), "rounds, slowest") {
+	if err != nil || !strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ") ||
+		!strings.Contains(string(text), "rounds, slowest") {
 		t.Errorf("%v\n%s", err, text)
 	}
 }

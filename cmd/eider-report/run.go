@@ -65,11 +65,13 @@ func (s *stage) run(ctx context.Context, r request) run {
 	out, err := cmd.CombinedOutput()
 	done.took, done.output = time.Since(start), string(out)
 	done.stats = matching(s.statsLine, done.output)
-	if missing := ""; err != nil {
+	missing := ""
+	if err != nil {
 		if s.missingProgram != nil {
 			missing = s.missingProgram.FindString(done.output)
 		}
-		if done.outcome = failedRun; missing != "" {
+		done.outcome = failedRun
+		if missing != "" {
 			done.outcome, done.stats = notRun, []string{missing}
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
@@ -91,7 +93,8 @@ func (r *run) saveLog(dir string) error {
 // matching returns the lines of text that match re, trimmed.
 func matching(re *regexp.Regexp, text string) (list []string) {
 	for line := range strings.Lines(text) {
-		if line = strings.TrimRight(line, "\n"); re.MatchString(line) {
+		line = strings.TrimRight(line, "\n")
+		if re.MatchString(line) {
 			list = append(list, strings.TrimSpace(line))
 		}
 	}

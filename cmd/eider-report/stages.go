@@ -31,23 +31,31 @@ const signedStep = 45 * time.Second
 
 // testResults matches the results of `go test -v`, including the subtest for each released data
 // directory.
-var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): Test([^/]*|ReleasedDataDir/.*)$|^\s+\S+_test\.go:\d+: (\d+ rounds, .*|.*not installed.*)$`)
+var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): ` +
+	`Test([^/]*|ReleasedDataDir/.*)$|^\s+\S+_test\.go:\d+: (\d+ rounds, .*|.*not installed.*)$`)
 
 var stages = []stage{
 	{
 		name: "conformance", share: 3, repeat: true,
 		shows: "responses to random queries for random zones match those of NSD, Knot and BIND, or the RFCs where these differ",
 		command: func(r request) []string {
-			return []string{"go", "run", "./cmd/eider-conformance", "-eider", r.bin, "-zones", "200", "-questions", "8000", "-batch", "100", "-seed", decimal(r.seed)}
+			return []string{
+				"go", "run", "./cmd/eider-conformance", "-eider", r.bin, "-zones", "200", "-questions", "8000",
+				"-batch", "100", "-seed", decimal(r.seed),
+			}
 		},
 		statsLine:      regexp.MustCompile(`^(seed|match all|not compared).*`),
 		missingProgram: regexp.MustCompile(`no server to compare with: .*`),
 	},
 	{
 		name: "chaos", share: 4,
-		shows: "under crashes, partitions, disk and clock faults no acknowledged change is lost or duplicated, nodes converge, and running nodes answer",
+		shows: "under crashes, partitions, disk and clock faults no acknowledged change is lost or duplicated, " +
+			"nodes converge, and running nodes answer",
 		command: func(r request) []string {
-			return []string{"go", "run", "./cmd/eider-chaos", "-eider", r.bin, "-duration", r.time.Round(time.Second).String(), "-seed", decimal(r.seed)}
+			return []string{
+				"go", "run", "./cmd/eider-chaos", "-eider", r.bin, "-duration", r.time.Round(time.Second).String(),
+				"-seed", decimal(r.seed),
+			}
 		},
 		statsLine: regexp.MustCompile(`^(chaos: seed|  faults|  changes|  lost|  probes).*`),
 	},
@@ -55,7 +63,10 @@ var stages = []stage{
 		name: "damage", share: 2, repeat: true,
 		shows: "a node with damaged files recovers automatically and never answers incorrectly",
 		command: func(r request) []string {
-			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedDataDirs", "./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed)}
+			return []string{
+				"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedDataDirs",
+				"./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed),
+			}
 		},
 		statsLine: testResults,
 	},
@@ -63,7 +74,10 @@ var stages = []stage{
 		name: "signed", share: 4,
 		shows: "during key rollovers and leader crashes, validating resolvers accept every response and other tools verify the zone",
 		command: func(r request) []string {
-			return []string{"go", "run", "./cmd/eider-chaos", "-only", "dnssec", "-steps", decimal(uint64(max(2, r.time/signedStep))), "-seed", decimal(r.seed)}
+			return []string{
+				"go", "run", "./cmd/eider-chaos", "-only", "dnssec",
+				"-steps", decimal(uint64(max(2, r.time/signedStep))), "-seed", decimal(r.seed),
+			}
 		},
 		statsLine:      regexp.MustCompile(`^(signed zones: seed|  steps|  all resolvers|  transfers|  UPDATEs).*`),
 		missingProgram: regexp.MustCompile(`\S+ is not installed`),
@@ -72,7 +86,10 @@ var stages = []stage{
 		name: "compatibility", share: 1,
 		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {
-			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos"}
+			return []string{
+				"go", "test", "-count", "1", "-v", "-timeout", "0",
+				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos",
+			}
 		},
 		statsLine: testResults,
 	},

@@ -26,7 +26,8 @@ func tsigSignersFor(keys []string) []tsigSigner {
 	wrong := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("w", 32)))
 	list := []tsigSigner{{}, {name: "nobody", secret: updateSecret, invalid: true}}
 	for _, k := range keys {
-		list = append(list, tsigSigner{name: k, secret: updateSecret}, tsigSigner{name: k, secret: wrong, invalid: true}, tsigSigner{name: k, secret: updateSecret, age: time.Hour, invalid: true})
+		list = append(list, tsigSigner{name: k, secret: updateSecret}, tsigSigner{name: k, secret: wrong, invalid: true},
+			tsigSigner{name: k, secret: updateSecret, age: time.Hour, invalid: true})
 	}
 	return list
 }
@@ -150,7 +151,10 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 	}{
 		{"UPDATE", func(zone, owner string) *dns.Msg {
 			m := new(dns.Msg).SetUpdate(zone)
-			m.Insert([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: owner + "." + zone, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)}})
+			m.Insert([]dns.RR{&dns.A{
+				Hdr: dns.RR_Header{Name: owner + "." + zone, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60},
+				A:   net.IPv4(192, 0, 2, 1),
+			}})
 			return m
 		}, func(zone, key string) bool { return zone == "zone.test." && key == "updates" }, true},
 		{
@@ -186,17 +190,22 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 							allowedCount++
 						}
 						if (r.Rcode == dns.RcodeSuccess) != allowed || !allowed && len(r.Answer)+len(r.Ns) > 0 {
-							t.Errorf("%s of %s on node %s over %s, signed %+v, allowed %v: got\n%v", op.name, zone, node.ID, network, s, allowed, r)
+							t.Errorf("%s of %s on node %s over %s, signed %+v, allowed %v: got\n%v",
+								op.name, zone, node.ID, network, s, allowed, r)
 						}
-						if ts := r.IsTsig(); (ts != nil) != (s.name != "") || s.invalid && (r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp) || ts.Error == 0) {
-							t.Errorf("%s of %s over %s signed %+v: rcode %s, signature %v", op.name, zone, network, s, dns.RcodeToString[r.Rcode], ts)
+						ts := r.IsTsig()
+						if (ts != nil) != (s.name != "") ||
+							s.invalid && (r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp) || ts.Error == 0) {
+							t.Errorf("%s of %s over %s signed %+v: rcode %s, signature %v",
+								op.name, zone, network, s, dns.RcodeToString[r.Rcode], ts)
 						}
 					}
 				}
 			}
 		}
 	}
-	if dump := run(t, c, "zone", "dump", "zone.test"); strings.Contains(dump, "false-") || len(regexp.MustCompile(`(?m)^true-\S+\s+\d+\s+IN\s+A\s`).FindAllString(dump, -1)) != 6 {
+	dump := run(t, c, "zone", "dump", "zone.test")
+	if strings.Contains(dump, "false-") || len(regexp.MustCompile(`(?m)^true-\S+\s+\d+\s+IN\s+A\s`).FindAllString(dump, -1)) != 6 {
 		t.Errorf("want the six allowed updates of three nodes, got\n%s", dump)
 	}
 	for _, zone := range []string{"closed.test", "pulled.test"} {

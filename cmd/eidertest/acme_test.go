@@ -38,7 +38,11 @@ func TestACMEWithoutDelay(t *testing.T) {
 		pool.AppendCertsFromPEM(pem)
 		key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 		must(t, err)
-		ca := &acme.Client{Key: key, DirectoryURL: directory, HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}}}
+		ca := &acme.Client{
+			Key:          key,
+			DirectoryURL: directory,
+			HTTPClient:   &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}},
+		}
 		_, err = ca.Register(t.Context(), &acme.Account{}, acme.AcceptTOS)
 		must(t, err)
 		cas = append(cas, ca)

@@ -53,7 +53,9 @@ func TestManualAlerts(t *testing.T) {
 	must(t, node.Start())
 	leaderIndex(t, c)
 	a := alertChecker{t, startPrometheus(t, prometheus, node), string(rules)}
-	for _, alert := range []string{"EiderNoBackup", "EiderCertificateEnds", "EiderZonesNotPulled", "EiderZonesExpired", "EiderDown", "EiderNoLeader"} {
+	for _, alert := range []string{
+		"EiderNoBackup", "EiderCertificateEnds", "EiderZonesNotPulled", "EiderZonesExpired", "EiderDown", "EiderNoLeader",
+	} {
 		a.waitAlert(alert, false)
 	}
 
@@ -83,13 +85,16 @@ func TestManualAlerts(t *testing.T) {
 	runShell(t, c, "eider zone create pulled.test primaries="+strings.Replace(addr, ":", "@", 1))
 	a.waitAlert("EiderZonesNotPulled", true)
 	a.waitAlert("EiderZonesExpired", true)
-	if out := runShell(t, c, "eider cluster status; true"); !strings.Contains(out, "transfer of zone pulled.test. failed") || !strings.Contains(out, "connection refused") {
+	out := runShell(t, c, "eider cluster status; true")
+	if !strings.Contains(out, "transfer of zone pulled.test. failed") || !strings.Contains(out, "connection refused") {
 		t.Errorf("cluster status does not report the cause:\n%s", out)
 	}
 	response := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		m.Authoritative = true
-		for _, text := range []string{"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60"}[:map[bool]int{true: 3, false: 1}[q.Question[0].Qtype == dns.TypeAXFR]] {
+		for _, text := range []string{
+			"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60",
+		}[:map[bool]int{true: 3, false: 1}[q.Question[0].Qtype == dns.TypeAXFR]] {
 			rr, _ := dns.NewRR("pulled.test. 60 " + text)
 			m.Answer = append(m.Answer, rr)
 		}

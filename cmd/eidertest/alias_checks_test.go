@@ -18,7 +18,8 @@ func TestHealthChecksIgnoreAlias(t *testing.T) {
 	if got := healthChecks(a); len(got) != 2 {
 		t.Errorf("health checks: got %+v, want two", got)
 	}
-	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", ""); status != 200 || !strings.Contains(body, `"answers":["192.0.2.10","192.0.2.11"]`) {
+	status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", "")
+	if status != 200 || !strings.Contains(body, `"answers":["192.0.2.10","192.0.2.11"]`) {
 		t.Errorf("GET pools: %d %s", status, body)
 	}
 }

@@ -104,11 +104,13 @@ func TestTakeOverAliasAndLUA(t *testing.T) {
 	createPDNSDatabase(sqliteZone{apex: "old.test", kind: "NATIVE", records: []string{
 		"'', 'ALIAS', 'lb.APEX'", "'lb.', 'A', '192.0.2.9'", `'www.', 'LUA', 'A "ifportup(443, {''192.0.2.10'', ''192.0.2.11''})"'`,
 	}})(t, dir)
-	if out, err := runProgram(t, nil, "DELETE FROM tsigkeys;", requireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil { // TSIG keys need a secret_file
+	// TSIG keys need a secret_file.
+	if out, err := runProgram(t, nil, "DELETE FROM tsigkeys;", requireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	config := filepath.Join(dir, "pdns.conf")
-	must(t, os.WriteFile(config, []byte("launch=gsqlite3\ngsqlite3-database="+dir+"/db\nenable-lua-records=yes\nexpand-alias=yes\n"), 0o600))
+	must(t,
+		os.WriteFile(config, []byte("launch=gsqlite3\ngsqlite3-database="+dir+"/db\nenable-lua-records=yes\nexpand-alias=yes\n"), 0o600))
 	c := startCluster(t, 1, nil)
 	runEider(t, c, "import", config, "--yes", "--no-compare")
 	waitData(t, c.Nodes[0], "old.test.", dns.TypeA, "192.0.2.9")

@@ -22,7 +22,8 @@ func TestManualAnsible(t *testing.T) {
 	must(t, err)
 	must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
 	files, play, _ := strings.Cut(strings.TrimSpace(manualBlock(t, "ansible:")), "\n")
-	cmd := exec.Command("bash", "-c", strings.Join([]string{files, `sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, play}, " &&\n"))
+	cmd := exec.Command("bash",
+		"-c", strings.Join([]string{files, `sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, play}, " &&\n"))
 	cmd.Dir = dir
 	cmd.Env = append(ansibleEnv(dir), "ANSIBLE_SSH_COMMON_ARGS=-o ProxyCommand=false") // no host is reachable
 	out, err := cmd.CombinedOutput()

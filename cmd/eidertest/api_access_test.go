@@ -24,12 +24,24 @@ func TestAccessOverHTTP(t *testing.T) {
 		{"a key", "POST", prefix + "/keys", `{"name":"ddns","algorithm":"hmac-sha256"}`, 201, `"secret":"`},
 		{"keys", "GET", prefix + "/keys", "", 200, `"name":"ddns."`},
 		{"a key's secret", "GET", prefix + "/keys/ddns", "", 200, `"secret":"`},
-		{"a rule for the token", "POST", prefix + "/rules", `{"zone":"zone.test","token":"acme","allow":["update"],"owner":"exact:www.zone.test","types":["A"]}`, 201, `"id":1`},
-		{"a rule for an unknown token", "POST", prefix + "/rules", `{"zone":"zone.test","token":"none","allow":["update"]}`, 404, "create it first"},
-		{"a rule for the key", "POST", prefix + "/rules", `{"zone":"zone.test","key":"ddns","allow":["update"],"owner":"any"}`, 201, `"id":2`},
+		{
+			"a rule for the token", "POST", prefix + "/rules",
+			`{"zone":"zone.test","token":"acme","allow":["update"],"owner":"exact:www.zone.test","types":["A"]}`, 201, `"id":1`,
+		},
+		{
+			"a rule for an unknown token", "POST", prefix + "/rules",
+			`{"zone":"zone.test","token":"none","allow":["update"]}`, 404, "create it first",
+		},
+		{
+			"a rule for the key", "POST", prefix + "/rules",
+			`{"zone":"zone.test","key":"ddns","allow":["update"],"owner":"any"}`, 201, `"id":2`,
+		},
 		{"rules", "GET", prefix + "/rules", "", 200, `"token":"acme"`},
 		{"rules that allow changing an A record", "GET", prefix + "/may?name=www.zone.test.&type=A", "", 200, `--token acme`},
-		{"rules that allow changing a TXT record", "GET", prefix + "/may?name=www.zone.test.&type=TXT", "", 200, `"rules":[{"rule":{"id":2,`},
+		{
+			"rules that allow changing a TXT record", "GET", prefix + "/may?name=www.zone.test.&type=TXT", "", 200,
+			`"rules":[{"rule":{"id":2,`,
+		},
 		{"rules for a name outside of all zones", "GET", prefix + "/may?name=www.else.test.&type=A", "", 404, "no zone"},
 		{"remove a rule", "DELETE", prefix + "/rules/2", "", 204, ""},
 		{"an invalid rule ID", "DELETE", prefix + "/rules/x", "", 404, "invalid rule ID"},
@@ -42,7 +54,8 @@ func TestAccessOverHTTP(t *testing.T) {
 		{"remove the token", "DELETE", prefix + "/tokens/acme", "", 204, ""},
 		{"remove the token again", "DELETE", prefix + "/tokens/acme", "", 404, "does not exist"},
 	} {
-		if status, text, _ := (apiClient{t, c.Nodes[i%3], token}).do(tt.method, tt.path, tt.body); status != tt.status || !strings.Contains(text, tt.want) {
+		status, text, _ := (apiClient{t, c.Nodes[i%3], token}).do(tt.method, tt.path, tt.body)
+		if status != tt.status || !strings.Contains(text, tt.want) {
 			t.Errorf("%s: %s %s: %d %s, want %d %s", tt.rule, tt.method, tt.path, status, text, tt.status, tt.want)
 		}
 	}

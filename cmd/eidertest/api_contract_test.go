@@ -129,7 +129,8 @@ func (c *apiContract) check(method string, u *url.URL, body string, res *http.Re
 		c.requested[method+" "+pattern] = true
 		c.mu.Unlock()
 	}
-	location := "/paths/" + strings.NewReplacer("~", "~0", "/", "~1", "{", "%7B", "}", "%7D").Replace(pattern) + "/" + strings.ToLower(method)
+	location := "/paths/" + strings.NewReplacer("~", "~0", "/", "~1", "{", "%7B", "}", "%7D").Replace(pattern) +
+		"/" + strings.ToLower(method)
 	const media = "/content/application~1json/schema"
 	if res.StatusCode >= 300 {
 		return c.validate(strictSpecURL+"#"+location+"/responses/default"+media, response)

@@ -70,7 +70,8 @@ func TestAPIDNSSEC(t *testing.T) {
 		if status := run(t, c, "dnssec", "status", "zone.test"); !strings.Contains(status, fmt.Sprint(keys[0].ID)) {
 			t.Errorf("the key was removed while the parent zone has its DS record: %s", status)
 		}
-		want("POST", zone+"/cryptokeys", `{"keytype":"ksk","active":true}`, 201, fmt.Sprintf(`"id":%d,"keytype":"csk","active":true`, keys[0].ID))
+		want("POST", zone+"/cryptokeys", `{"keytype":"ksk","active":true}`, 201,
+			fmt.Sprintf(`"id":%d,"keytype":"csk","active":true`, keys[0].ID))
 	}
 	want("POST", zone+"/cryptokeys", `{"keytype":"csk"}`, 422, "signed already")
 	want("PUT", key, `{"active":true,"published":true}`, 204, "")

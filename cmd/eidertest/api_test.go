@@ -45,48 +45,107 @@ func TestPowerDNSRequests(t *testing.T) {
 		{"flush the cache", "PUT", server + "/cache/flush?domain=client.test.", "", 200, `"count":0`},
 		{"a zone with a relative name", "POST", server + "/zones", `{"name":"client.test","kind":"Native"}`, 422, "not canonical"},
 		{"an unknown kind", "POST", server + "/zones", `{"name":"client.test.","kind":"Odd"}`, 422, "kind"},
-		{"create a zone", "POST", server + "/zones", `{"name":"client.test.","kind":"Master","account":"a","nameservers":["ns1.client.test."],"unknown":1}`, 201, `"kind":"Master"`},
+		{
+			"create a zone", "POST", server + "/zones",
+			`{"name":"client.test.","kind":"Master","account":"a","nameservers":["ns1.client.test."],"unknown":1}`, 201, `"kind":"Master"`,
+		},
 		{"a zone that already exists", "POST", server + "/zones", `{"name":"client.test.","kind":"Native"}`, 409, "Conflict"},
-		{"create from a zone file", "POST", server + "/zones?rrsets=false", `{"name":"file.test.","kind":"primary","soa_edit_api":"INCREASE","zone":"@ 60 SOA ns. h. 7 1 2 3 4\n@ 60 NS ns.file.test.\nns 60 A 192.0.2.1\n"}`, 201, `"serial":7`},
+		{
+			"create from a zone file", "POST", server + "/zones?rrsets=false",
+			`{"name":"file.test.","kind":"primary","soa_edit_api":"INCREASE",` +
+				`"zone":"@ 60 SOA ns. h. 7 1 2 3 4\n@ 60 NS ns.file.test.\nns 60 A 192.0.2.1\n"}`,
+			201, `"serial":7`,
+		},
 		{"zones", "GET", server + "/zones", "", 200, `"account":"a"`},
 		{"filter zones by name", "GET", server + "/zones?zone=client.test.&dnssec=false", "", 200, `"id":"client.test."`},
 		{"an uppercase zone name without the final dot", "GET", server + "/zones/CLIENT.test", "", 200, `"rrsets":[`},
 		{"double and trailing slashes", "GET", server + "//zones/client.test./", "", 200, `"name":"client.test."`},
 		{"an unknown zone", "GET", server + "/zones/none.test.", "", 404, "Not Found"},
-		{"an RRset", "PATCH", zone, set("REPLACE", "www.client.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1","disabled":false},{"content":"192.0.2.2"}],"comments":[]`), 204, ""},
-		{"only one name", "GET", zone + "?rrset_name=www.client.test.&rrset_type=A", "", 200, `"rrsets":[{"name":"www.client.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1","disabled":false},{"content":"192.0.2.2","disabled":false}],"comments":[]}]`},
+		{
+			"an RRset", "PATCH", zone,
+			set("REPLACE", "www.client.test.", "A",
+				`,"ttl":60,"records":[{"content":"192.0.2.1","disabled":false},{"content":"192.0.2.2"}],"comments":[]`),
+			204, "",
+		},
+		{
+			"only one name", "GET", zone + "?rrset_name=www.client.test.&rrset_type=A", "", 200,
+			`"rrsets":[{"name":"www.client.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1","disabled":false},` +
+				`{"content":"192.0.2.2","disabled":false}],"comments":[]}]`,
+		},
 		{"add a record", "PATCH", zone, set("EXTEND", "www.client.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.3"}]`), 204, ""},
 		{"remove a record", "PATCH", zone, set("PRUNE", "www.client.test.", "A", `,"records":[{"content":"192.0.2.1"}]`), 204, ""},
-		{"after adding and removing", "GET", zone + "?rrset_name=www.client.test.", "", 200, `"records":[{"content":"192.0.2.2","disabled":false},{"content":"192.0.2.3","disabled":false}]`},
-		{"a CNAME next to other data", "PATCH", zone, set("REPLACE", "www.client.test.", "CNAME", `,"ttl":60,"records":[{"content":"a.client.test."}]`), 422, "CNAME"},
+		{
+			"after adding and removing", "GET", zone + "?rrset_name=www.client.test.", "", 200,
+			`"records":[{"content":"192.0.2.2","disabled":false},{"content":"192.0.2.3","disabled":false}]`,
+		},
+		{
+			"a CNAME next to other data", "PATCH", zone,
+			set("REPLACE", "www.client.test.", "CNAME", `,"ttl":60,"records":[{"content":"a.client.test."}]`), 422, "CNAME",
+		},
 		{
 			"a CNAME replaces other data, in any order", "PATCH", zone,
-			`{"rrsets":[{"changetype":"REPLACE","name":"www.client.test.","type":"CNAME","ttl":60,"records":[{"content":"a.client.test."}]},{"changetype":"DELETE","name":"www.client.test.","type":"A","ttl":null,"records":null}]}`, 204, "",
+			`{"rrsets":[{"changetype":"REPLACE","name":"www.client.test.","type":"CNAME","ttl":60,"records":[` +
+				`{"content":"a.client.test."}]},{"changetype":"DELETE","name":"www.client.test.","type":"A","ttl":null,"records":null}]}`,
+			204, "",
 		},
-		{"unquoted TXT data", "PATCH", zone, set("REPLACE", "t.client.test.", "TXT", `,"ttl":60,"records":[{"content":"a b"}]`), 422, "expected a quoted text"},
-		{"a relative target", "PATCH", zone, set("REPLACE", "c.client.test.", "CNAME", `,"ttl":60,"records":[{"content":"www"}]`), 422, "ends in a dot"},
-		{"a name outside of the zone", "PATCH", zone, set("REPLACE", "www.other.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"}]`), 422, "out of zone"},
-		{"a duplicate record", "PATCH", zone, set("REPLACE", "d.client.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.1"}]`), 422, "Duplicate record"},
+		{
+			"unquoted TXT data", "PATCH", zone,
+			set("REPLACE", "t.client.test.", "TXT", `,"ttl":60,"records":[{"content":"a b"}]`), 422, "expected a quoted text",
+		},
+		{
+			"a relative target", "PATCH", zone,
+			set("REPLACE", "c.client.test.", "CNAME", `,"ttl":60,"records":[{"content":"www"}]`), 422, "ends in a dot",
+		},
+		{
+			"a name outside of the zone", "PATCH", zone,
+			set("REPLACE", "www.other.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"}]`), 422, "out of zone",
+		},
+		{
+			"a duplicate record", "PATCH", zone,
+			set("REPLACE", "d.client.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.1"}]`),
+			422, "Duplicate record",
+		},
 		{"an unknown changetype", "PATCH", zone, set("SWAP", "d.client.test.", "A", ""), 422, "Changetype"},
-		{"an SOA with a lower serial", "PATCH", zone, set("REPLACE", "client.test.", "SOA", `,"ttl":60,"records":[{"content":"ns1.client.test. h.client.test. 0 3600 900 1209600 300"}]`), 204, ""},
+		{
+			"an SOA with a lower serial", "PATCH", zone,
+			set("REPLACE", "client.test.", "SOA",
+				`,"ttl":60,"records":[{"content":"ns1.client.test. h.client.test. 0 3600 900 1209600 300"}]`),
+			204, "",
+		},
 		{"delete the SOA", "PATCH", zone, set("DELETE", "client.test.", "SOA", ""), 204, ""},
 		{"an apex without name servers", "PATCH", zone, set("DELETE", "client.test.", "NS", ""), 204, ""},
 		{"invalid JSON", "PATCH", zone, `{"rrsets":`, 400, "JSON"},
 		{
 			"a conditional transaction across zones", "POST", "/eider/v1/changes",
-			`{"ops":[{"do":"add","name":"m.client.test.","type":"A","records":["192.0.2.9"]},{"do":"replace","name":"m.file.test.","type":"TXT","ttl":60,"records":["\"a b\""]}],"expect":[{"name":"m.client.test.","type":"A","records":null},{"zone":"file.test.","serial":7}],"reason":"CHG-7"}`,
+			`{"ops":[{"do":"add","name":"m.client.test.","type":"A","records":["192.0.2.9"]},` +
+				`{"do":"replace","name":"m.file.test.","type":"TXT","ttl":60,"records":["\"a b\""]}],` +
+				`"expect":[{"name":"m.client.test.","type":"A","records":null},{"zone":"file.test.","serial":7}],"reason":"CHG-7"}`,
 			200, `{"zone":"file.test.","serial":8}`,
 		},
-		{"the same condition is now outdated", "POST", "/eider/v1/changes", `{"ops":[{"do":"delete","name":"m.client.test.","type":"A"}],"expect":[{"zone":"file.test.","serial":7}]}`, 412, "serial"},
-		{"a transaction with an invalid operation", "POST", "/eider/v1/changes", `{"ops":[{"do":"delete","name":"m.client.test.","type":"A"},{"do":"add","name":"m.client.test.","type":"CNAME","records":["www."]},{"do":"add","name":"none.example.","type":"A","records":["192.0.2.1"]}]}`, 404, "none.example"},
+		{
+			"the same condition is now outdated", "POST", "/eider/v1/changes",
+			`{"ops":[{"do":"delete","name":"m.client.test.","type":"A"}],"expect":[{"zone":"file.test.","serial":7}]}`, 412, "serial",
+		},
+		{
+			"a transaction with an invalid operation", "POST", "/eider/v1/changes",
+			`{"ops":[{"do":"delete","name":"m.client.test.","type":"A"},{"do":"add","name":"m.client.test.","type":"CNAME",` +
+				`"records":["www."]},{"do":"add","name":"none.example.","type":"A","records":["192.0.2.1"]}]}`,
+			404, "none.example",
+		},
 		{"the failed transaction changed nothing", "GET", zone + "?rrset_name=m.client.test.", "", 200, "192.0.2.9"},
 		{"a search", "GET", server + "/search-data?q=WWW.client*&max=5", "", 200, `"object_type":"record"`},
 		{"a search for zones", "GET", server + "/search-data?q=*&object_type=zone", "", 200, `"object_type":"zone"`},
 		{"paginated zones", "GET", "/eider/v1/zones?limit=1&q=TEST", "", 200, `"next":"client.test."`},
 		{"the next page", "GET", "/eider/v1/zones?after=client.test.", "", 200, `{"zones":[{"name":"file.test."`},
 		{"the first RRset is the SOA", "GET", "/eider/v1/zones/client.test/rrsets?limit=1", "", 200, `"next":"client.test. SOA"`},
-		{"the other RRsets of the apex follow", "GET", "/eider/v1/zones/client.test/rrsets?limit=1&after=client.test.%20SOA", "", 200, `"type":"NS"`},
-		{"filter RRsets by text", "GET", "/eider/v1/zones/client.test/rrsets?q=2.0.2.9&type=A", "", 200, `"rrsets":[{"name":"m.client.test.","type":"A","ttl":3600,"records":["192.0.2.9"]}]`},
+		{
+			"the other RRsets of the apex follow", "GET",
+			"/eider/v1/zones/client.test/rrsets?limit=1&after=client.test.%20SOA", "", 200, `"type":"NS"`,
+		},
+		{
+			"filter RRsets by text", "GET", "/eider/v1/zones/client.test/rrsets?q=2.0.2.9&type=A", "", 200,
+			`"rrsets":[{"name":"m.client.test.","type":"A","ttl":3600,"records":["192.0.2.9"]}]`,
+		},
 		{"an invalid cursor", "GET", "/eider/v1/zones/client.test/rrsets?after=www", "", 422, "NAME TYPE"},
 		{"the nodes", "GET", "/eider/v1/cluster", "", 200, `"asked":`},
 		{"notify secondaries", "PUT", zone + "/notify", "", 200, `"result":"Notification queued"`},
@@ -97,7 +156,10 @@ func TestPowerDNSRequests(t *testing.T) {
 		{"no such key", "GET", zone + "/cryptokeys/1", "", 404, "no such key"},
 		{"activate an unknown key", "PUT", zone + "/cryptokeys/1", `{"active":true}`, 404, "no such key"},
 		{"delete an unknown key", "DELETE", zone + "/cryptokeys/1", "", 404, "no such key"},
-		{"a response counter", "GET", server + "/statistics?statistic=udp-answers&includerings=false", "", 200, `"type":"StatisticItem","name":"udp-answers","value":"`},
+		{
+			"a response counter", "GET", server + "/statistics?statistic=udp-answers&includerings=false", "", 200,
+			`"type":"StatisticItem","name":"udp-answers","value":"`,
+		},
 		{"export", "GET", zone + "/export", "", 200, "www.client.test."},
 		{"change zone settings", "PUT", zone, `{"kind":"Native","soa_edit_api":"EPOCH","account":"b"}`, 204, ""},
 		{"after changing the settings", "GET", zone + "?rrsets=false", "", 200, `"soa_edit_api":"EPOCH"`},
@@ -161,10 +223,13 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 		_, _, header := apiClient{t, c.Nodes[0], token}.do("GET", path+"?rrsets=false", "")
 		return header.Get("ETag")
 	}
-	patch("kept", `"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.2","disabled":true}],"comments":[{"content":"CHG-7 ü","account":"ann","modified_at":1700000000}]`)
+	patch("kept", `"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.2","disabled":true}],`+
+		`"comments":[{"content":"CHG-7 ü","account":"ann","modified_at":1700000000}]`)
 	before := serial()
 	const comment = `"comments":[{"content":"CHG-7 ü","account":"ann","modified_at":1700000000}]`
-	const kept = `{"name":"kept.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1","disabled":false},{"content":"192.0.2.2","disabled":true}],` + comment + `}`
+	const kept = `{"name":"kept.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1","disabled":false},` +
+		`{"content":"192.0.2.2","disabled":true}],` +
+		comment + `}`
 	wantRRset("as sent", "kept", kept)
 	patch("off", `"ttl":90,"records":[{"content":"192.0.2.3","disabled":true}]`)
 	const off = `{"name":"off.zone.test.","type":"A","ttl":90,"records":[{"content":"192.0.2.3","disabled":true}],"comments":[]}`
@@ -176,7 +241,8 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 		waitData(t, n, "kept.zone.test.", dns.TypeA, "192.0.2.1")
 		waitData(t, n, "off.zone.test.", dns.TypeA)
 	}
-	if text := request("GET", path+"?include_disabled=false", "", 200); strings.Contains(text, "192.0.2.2") || strings.Contains(text, "off.zone") {
+	text := request("GET", path+"?include_disabled=false", "", 200)
+	if strings.Contains(text, "192.0.2.2") || strings.Contains(text, "off.zone") {
 		t.Errorf("without disabled records: %s", text)
 	}
 	if text := request("GET", path+"/export", "", 200); strings.Contains(text, "192.0.2.2") || strings.Contains(text, "CHG-7") {
@@ -193,7 +259,8 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 	patch("kept", `"comments":[]`)
 	wantRRset("changing only comments keeps the records", "kept", strings.Replace(kept, comment, `"comments":[]`, 1))
 	patch("kept", `"ttl":60,"records":[{"content":"192.0.2.2"}]`)
-	wantRRset("a disabled record is enabled", "kept", `{"name":"kept.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.2","disabled":false}],"comments":[]}`)
+	wantRRset("a disabled record is enabled", "kept",
+		`{"name":"kept.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.2","disabled":false}],"comments":[]}`)
 	patch("later", `"comments":[{"content":"now"}]`)
 	runEider(t, c, "restore", "-c", c.Config, "-n", "1", saved)
 	wantRRset("restored", "kept", kept)
@@ -210,12 +277,15 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 	must(t, fresh.StartAll())
 	waitLeaderKnown(t, fresh)
 	runEider(t, fresh, "restore", "-c", fresh.Config, saved)
-	if _, text, _ := (apiClient{t, fresh.Nodes[0], apiToken(t, fresh, "robot", "admin")}).do("GET", path, ""); !strings.Contains(text, kept) || !strings.Contains(text, off) {
+	if _, text, _ := (apiClient{t, fresh.Nodes[0], apiToken(t, fresh, "robot", "admin")}).do("GET", path,
+		""); !strings.Contains(text, kept) || !strings.Contains(text, off) {
 		t.Errorf("restored into another cluster: %s", text)
 	}
 
 	long := strings.Repeat("x", 17<<10)
-	if text := request("PATCH", path, `{"rrsets":[{"changetype":"REPLACE","name":"long.zone.test.","type":"A","comments":[{"content":"`+long+`"}]}]}`, 422); !strings.Contains(text, "at most 16384") {
+	text = request("PATCH", path,
+		`{"rrsets":[{"changetype":"REPLACE","name":"long.zone.test.","type":"A","comments":[{"content":"`+long+`"}]}]}`, 422)
+	if !strings.Contains(text, "at most 16384") {
 		t.Errorf("a long comment: %s", text)
 	}
 }
@@ -232,7 +302,8 @@ func TestAPIConditionalWrites(t *testing.T) {
 	if status, text, _ := first.do("PATCH", path, body, "If-Match", header.Get("ETag")); status != http.StatusNoContent {
 		t.Fatalf("with the current serial: %d %s", status, text)
 	}
-	if status, text, _ := second.do("PATCH", path, strings.Replace(body, "192.0.2.1", "192.0.2.2", 1), "If-Match", header.Get("ETag")); status != http.StatusPreconditionFailed {
+	if status, text, _ := second.do("PATCH", path, strings.Replace(body, "192.0.2.1", "192.0.2.2", 1), "If-Match",
+		header.Get("ETag")); status != http.StatusPreconditionFailed {
 		t.Errorf("with an outdated serial: %d %s", status, text)
 	}
 	waitData(t, c.Nodes[1], "once.zone.test.", dns.TypeA, "192.0.2.1")
@@ -248,10 +319,12 @@ func TestAPIConditionalWrites(t *testing.T) {
 		t.Error("Retry-After is missing")
 	}
 	t.Logf("response after %v", time.Since(start).Round(time.Millisecond))
-	if status, text, header := first.do("PATCH", path+"?dry_run=1", strings.Replace(body, "192.0.2.1", "192.0.2.7", 1)); status != http.StatusOK || !strings.Contains(text, `"rdata":"192.0.2.7"`) || header.Get("ETag") == "" {
+	status, text, header = first.do("PATCH", path+"?dry_run=1", strings.Replace(body, "192.0.2.1", "192.0.2.7", 1))
+	if status != http.StatusOK || !strings.Contains(text, `"rdata":"192.0.2.7"`) || header.Get("ETag") == "" {
 		t.Errorf("dry run without a quorum: %d %s, ETag %q", status, text, header.Get("ETag"))
 	}
-	if status, text, header := first.do("GET", path+"?rrset_name=once.zone.test", ""); status != http.StatusOK || !strings.Contains(text, "192.0.2.1") || header.Get("Eider-Stale") == "" {
+	status, text, header = first.do("GET", path+"?rrset_name=once.zone.test", "")
+	if status != http.StatusOK || !strings.Contains(text, "192.0.2.1") || header.Get("Eider-Stale") == "" {
 		t.Errorf("read without a quorum: %d %s, Eider-Stale %q", status, text, header.Get("Eider-Stale"))
 	}
 }
@@ -265,8 +338,12 @@ func TestLegoForPowerDNS(t *testing.T) {
 	c, token := apiCluster(t)
 	withAndWithoutFailover(t, c, func(t *testing.T, _ int, node *eidertest.Node) {
 		directory, ca := startPebble(t, node)
-		env := []string{"LEGO_CA_CERTIFICATES=" + ca, "PDNS_API_URL=http://" + node.HTTP, "PDNS_API_KEY=" + token, "PDNS_PROPAGATION_TIMEOUT=30", "PDNS_POLLING_INTERVAL=1"}
-		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos", "--email", "hostmaster@zone.test", "--dns", "pdns", "--dns.resolvers", node.Query,
+		env := []string{
+			"LEGO_CA_CERTIFICATES=" + ca, "PDNS_API_URL=http://" + node.HTTP, "PDNS_API_KEY=" + token,
+			"PDNS_PROPAGATION_TIMEOUT=30", "PDNS_POLLING_INTERVAL=1",
+		}
+		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos",
+			"--email", "hostmaster@zone.test", "--dns", "pdns", "--dns.resolvers", node.Query,
 			"--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
 		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
 			t.Errorf("lego: %v\n%s", err, out)
@@ -298,7 +375,11 @@ func TestAPIReadModifyWrite(t *testing.T) {
 						return
 					}
 				}
-				status, text, _ := a.doWithRetry("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":"count.zone.test.","type":"TXT","ttl":%d,"records":[{"content":"\"%d\""}]}]}`, 60+i, count+1), "If-Match", header.Get("ETag"), "Idempotency-Key", fmt.Sprintf("%d, try %d", i, tries))
+				status, text, _ := a.doWithRetry("PATCH", path,
+					fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":"count.zone.test.","type":"TXT",`+
+						`"ttl":%d,"records":[{"content":"\"%d\""}]}]}`,
+						60+i, count+1),
+					"If-Match", header.Get("ETag"), "Idempotency-Key", fmt.Sprintf("%d, try %d", i, tries))
 				switch status {
 				case http.StatusNoContent:
 					done++
@@ -322,7 +403,8 @@ func TestAPIWaitForAll(t *testing.T) {
 	var late atomic.Int64 // counts nodes that missed the 2 seconds that a change waits
 	step := func(client, i int, nodes []*eidertest.Node) (behind string) {
 		name, want := fmt.Sprintf("all%d.zone.test.", client), fmt.Sprintf("%q", fmt.Sprint(i))
-		status, text, header := apiClient{t, nodes[client%len(nodes)], token}.doWithRetry("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
+		status, text, header := apiClient{t, nodes[client%len(nodes)], token}.doWithRetry("PATCH", path,
+			fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
 		if status != http.StatusNoContent {
 			t.Errorf("client %d, step %d: %d %s", client, i, status, text)
 			return ""
@@ -398,7 +480,8 @@ func TestAPIIdempotencyKey(t *testing.T) {
 		runEider(t, c, "record", "remove", "-c", c.Config, name, "A", "-n", c.Nodes[(slices.Index(c.Nodes, leader)+1)%3].ID)
 		must(t, leader.Start())
 		senders.Wait() // a late copy would add a second history entry
-		history := runEider(t, c, "zone", "history", "zone.test", "-c", c.Config, "--diff", "--limit", "0", "--consistency", "linearizable", "-n", leader.ID)
+		history := runEider(t, c, "zone", "history", "zone.test", "-c", c.Config, "--diff", "--limit", "0",
+			"--consistency", "linearizable", "-n", leader.ID)
 		if n := strings.Count(history, "+ "+strings.TrimSuffix(name, ".")); n != 1 {
 			t.Fatalf("round %d: the change was applied %d times:\n%s", round, n, history)
 		}

@@ -59,7 +59,10 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 		{"get an unsupported kind", "GET", path + "/metadata/SOA-EDIT", "", 200, `"metadata":[]`},
 		{"custom metadata", "POST", path + "/metadata", `{"kind":"X-Owner","metadata":["ann"]}`, 201, `"kind":"X-OWNER"`},
 		{"append a value", "POST", path + "/metadata", `{"kind":"X-OWNER","metadata":["bob"]}`, 201, `["ann","bob"]`},
-		{"addresses", "PUT", path + "/metadata/ALLOW-AXFR-FROM", `{"metadata":["192.0.2.7","2001:db8::/32"]}`, 200, `["192.0.2.7","2001:db8::/32"]`},
+		{
+			"addresses", "PUT", path + "/metadata/ALLOW-AXFR-FROM", `{"metadata":["192.0.2.7","2001:db8::/32"]}`,
+			200, `["192.0.2.7","2001:db8::/32"]`,
+		},
 		{"a placeholder for addresses", "PUT", path + "/metadata/ALLOW-AXFR-FROM", `{"metadata":["AUTO-NS"]}`, 422, "AUTO-NS"},
 		{"allow an unknown key", "PUT", path + "/metadata/TSIG-ALLOW-AXFR", `{"metadata":["none"]}`, 422, "none"},
 		{"all kinds", "GET", path + "/metadata", "", 200, `{"type":"Metadata","kind":"X-OWNER","metadata":["ann","bob"]}`},
@@ -76,7 +79,11 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 		{"delete an unused key", "DELETE", keys + "/other", "", 204, ""},
 		{"delete it again", "DELETE", keys + "/other", "", 404, "Not Found"},
 	})
-	transfer := dns.Transfer{DialTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, TsigSecret: map[string]string{"xfr.": updateSecret}}
+	transfer := dns.Transfer{
+		DialTimeout: 5 * time.Second,
+		ReadTimeout: 10 * time.Second,
+		TsigSecret:  map[string]string{"xfr.": updateSecret},
+	}
 	got := 0
 	must(t, eidertest.Until("the key allows a zone transfer", func() bool {
 		query := new(dns.Msg).SetAxfr("zone.test.")
@@ -111,7 +118,10 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 			}
 		}
 	}()
-	runAPISteps(t, c, token, []apiStep{{"set a secondary to notify", "PUT", path + "/metadata/ALSO-NOTIFY", `{"metadata":["` + secondary.LocalAddr().String() + `"]}`, 200, secondary.LocalAddr().String()}})
+	runAPISteps(t, c, token, []apiStep{{
+		"set a secondary to notify", "PUT", path + "/metadata/ALSO-NOTIFY",
+		`{"metadata":["` + secondary.LocalAddr().String() + `"]}`, 200, secondary.LocalAddr().String(),
+	}})
 	for _, n := range c.Nodes {
 		before := notifies.Load()
 		must(t, eidertest.Until("node "+n.ID+" accepts the notify request", func() bool {
@@ -126,7 +136,11 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 
 	host, port := hostPort(t, c.Nodes[0])
 	runAPISteps(t, c, token, []apiStep{
-		{"a secondary zone", "POST", server + "/zones", `{"name":"pulled.test.","kind":"Slave","masters":["` + net.JoinHostPort(host, port) + `"],"slave_tsig_key_ids":["xfr"]}`, 201, `"slave_tsig_key_ids":["xfr."]`},
+		{
+			"a secondary zone", "POST", server + "/zones",
+			`{"name":"pulled.test.","kind":"Slave","masters":["` + net.JoinHostPort(host, port) + `"],"slave_tsig_key_ids":["xfr"]}`,
+			201, `"slave_tsig_key_ids":["xfr."]`,
+		},
 		{"change the primary", "PUT", server + "/zones/pulled.test", `{"masters":["127.0.0.1:1"]}`, 204, ""},
 		{"the key is kept", "GET", server + "/zones/pulled.test", "", 200, `"slave_tsig_key_ids":["xfr."]`},
 		{"delete a key that a secondary zone uses", "DELETE", keys + "/xfr", "", 422, "xfr"},
@@ -140,7 +154,8 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 	done := make(chan int)
 	for i := range 6 {
 		go func() {
-			status, _, _ := apiClient{t, c.Nodes[i%3], token}.do("POST", path+"/metadata", `{"kind":"X-MANY","metadata":["`+string(rune('a'+i))+`"]}`)
+			status, _, _ := apiClient{t, c.Nodes[i%3], token}.do("POST", path+"/metadata",
+				`{"kind":"X-MANY","metadata":["`+string(rune('a'+i))+`"]}`)
 			done <- status
 		}()
 	}
@@ -160,7 +175,8 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 // records.
 func TestImportFromPowerDNSAPI(t *testing.T) {
 	t.Parallel()
-	from, to := startCluster(t, 1, map[string]any{"secret_file": "secret.key"}), newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	from := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	to := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	must(t, to.StartAll())
 	waitLeaderKnown(t, to)
 	for _, c := range []*eidertest.Cluster{from, to} {
@@ -173,7 +189,9 @@ func TestImportFromPowerDNSAPI(t *testing.T) {
 		if i > 0 {
 			body += ","
 		}
-		body += fmt.Sprintf(`{"changetype":"REPLACE","name":"c%d.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.%d","disabled":true}],"comments":[{"content":"%s","modified_at":5}]}`, i, i, strings.Repeat("x", 4000))
+		body += fmt.Sprintf(`{"changetype":"REPLACE","name":"c%d.zone.test.","type":"A","ttl":60,"records":[`+
+			`{"content":"192.0.2.%d","disabled":true}],"comments":[{"content":"%s","modified_at":5}]}`,
+			i, i, strings.Repeat("x", 4000))
 	}
 	runAPISteps(t, from, token, []apiStep{
 		{"comments", "PATCH", path, body + "]}", 204, ""},

@@ -63,7 +63,8 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 				})
 			}); err != nil {
 				for _, n := range status.Nodes {
-					t.Errorf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d", n.ID, n.Applied, n.Commit, n.Checkpointed, n.Lag)
+					t.Errorf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d",
+						n.ID, n.Applied, n.Commit, n.Checkpointed, n.Lag)
 				}
 			}
 		})

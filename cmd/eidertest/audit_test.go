@@ -68,7 +68,9 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 				Outcome string `json:"outcome"`
 			}
 			must(t, json.Unmarshal([]byte(line), &entry))
-			found = found || strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" && !strings.HasPrefix(entry.Who, "node ")
+			found = found ||
+				strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" &&
+					!strings.HasPrefix(entry.Who, "node ")
 		}
 		if !found {
 			t.Errorf("no entry %q with outcome %s and an actor in\n%s", a.what, a.outcome, b)
@@ -117,7 +119,8 @@ func TestUpdatesAreAuditedWithTheirAddress(t *testing.T) {
 	run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update")
 	keyClient{t, c.Nodes[0], "dhcp"}.update(nil, dns.RcodeSuccess, "", "+pc A 192.0.2.1")
 	text, err := os.ReadFile(file)
-	if must(t, err); !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
+	must(t, err)
+	if !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
 		t.Errorf("audit log:\n%s", text)
 	}
 }

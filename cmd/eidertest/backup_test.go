@@ -77,7 +77,8 @@ func TestBackupAndRestore(t *testing.T) {
 	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
 		must(t, eidertest.Until("a change is accepted", func() bool {
 			got, err := source.Line(line)
-			return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
+			return err == nil &&
+				(strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
 		}))
 	}
 	runEider(t, c, "zone", "create", "-c", c.Config, "extra.test")
@@ -195,7 +196,8 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	}
 	// Consumers must not transfer the catalog without its member zone, or they would delete that
 	// zone.
-	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "lacks 1 member zone,") {
+	out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file)
+	if err == nil || !strings.Contains(out, "lacks 1 member zone,") {
 		t.Errorf("restoring only the catalog: %v %s", err, out)
 	}
 	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982
@@ -219,17 +221,20 @@ func TestRestoreOfCatalogs(t *testing.T) {
 				t.Errorf("settings of %s:\n%q\nwant\n%q", zone, got, want)
 			}
 		}
-		if out := runEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test"); strings.Count(out, "PTR\tmember.test.") != 1 && !strings.Contains(out, "PTR member.test.") {
+		out := runEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test")
+		if strings.Count(out, "PTR\tmember.test.") != 1 && !strings.Contains(out, "PTR member.test.") {
 			t.Errorf("restored catalog:\n%s", out)
 		}
 	}
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "another.test", "--ns", "invalid", "catalog=producer")
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "its.test", "member=another.test")
-	if out, err := fresh.Run("zone", "delete", "-c", fresh.Config, "another.test"); err == nil || !strings.Contains(out, "its consumers would delete all members") {
+	out, err = fresh.Run("zone", "delete", "-c", fresh.Config, "another.test")
+	if err == nil || !strings.Contains(out, "its consumers would delete all members") {
 		t.Errorf("deleting a catalog that has a member: %v: %s", err, out)
 	}
 	runEider(t, fresh, "restore", "-c", fresh.Config, "--exact", file)
-	if out := runEider(t, fresh, "zone", "list", "-c", fresh.Config); strings.Contains(out, "another.test") || strings.Contains(out, "its.test") {
+	if out := runEider(t, fresh, "zone", "list", "-c", fresh.Config); strings.Contains(out, "another.test") ||
+		strings.Contains(out, "its.test") {
 		t.Errorf("zones after restore --exact:\n%s", out)
 	}
 }

@@ -60,7 +60,8 @@ var sourcePaths atomic.Pointer[[]string]
 
 // findSource sets sourcePaths and returns the root directory of the module.
 func findSource() (root string, err error) {
-	const format = `{{with .Module}}{{if .Main}}{{.GoMod}}{{"\n"}}{{$.Dir}}{{"\n"}}{{range $.EmbedFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
+	const format = `{{with .Module}}{{if ` +
+		`.Main}}{{.GoMod}}{{"\n"}}{{$.Dir}}{{"\n"}}{{range $.EmbedFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
 	var out []byte
 	Fetching(func() { out, err = exec.Command("go", "list", "-deps", "-f", format, module+"/cmd/eider").Output() })
 	if err != nil {

@@ -24,7 +24,8 @@ func pipelineLines(n *eidertest.Node, lines []string, midway func()) (responses 
 	}
 	go func() { _, _ = conn.Write([]byte(strings.Join(lines, "\n") + "\n")) }() // lines that are not sent get no response
 	for in := bufio.NewScanner(conn); len(responses) < len(lines) && in.Scan(); {
-		if responses = append(responses, in.Text()); len(responses) == len(lines)/3 && midway != nil {
+		responses = append(responses, in.Text())
+		if len(responses) == len(lines)/3 && midway != nil {
 			midway()
 		}
 	}
@@ -60,7 +61,8 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 		name := strings.Fields(lines[i])[1]
 		switch {
 		case strings.Contains(lines[i], "CNAME"):
-			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") && !strings.HasPrefix(a, "UNAVAILABLE") {
+			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") &&
+				!strings.HasPrefix(a, "UNAVAILABLE") {
 				t.Fatalf("%s: %s", lines[i], a)
 			}
 		case strings.HasPrefix(a, "UNAVAILABLE"):
@@ -74,7 +76,8 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 	must(t, c.Nodes[leader].Start())
 	dump := run(t, c, "zone", "dump", "zone.test", "--consistency", "linearizable", "-n", writer.ID)
 	for name, want := range exists {
-		if got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+"."); !unknown[name] && got != want {
+		got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+".")
+		if !unknown[name] && got != want {
 			t.Errorf("%s exists: %t, want %t", name, got, want)
 		}
 	}

@@ -91,7 +91,8 @@ func TestResponsesAreByteStable(t *testing.T) {
 	// A cookie takes space in a response, so wait until every node has the cookie secret.
 	for _, n := range append(other.Nodes, c.Nodes...) {
 		must(t, eidertest.Until("a cookie of node "+n.ID, func() bool {
-			return cookieOf(exchangeOnce(t, dialFrom(t, n, "127.0.0.1"), newQuery("www.zone.test.", "0102030405060708"), 5*time.Second)) != ""
+			return cookieOf(exchangeOnce(t, dialFrom(t, n, "127.0.0.1"),
+				newQuery("www.zone.test.", "0102030405060708"), 5*time.Second)) != ""
 		}))
 	}
 
@@ -115,8 +116,10 @@ func TestResponsesAreByteStable(t *testing.T) {
 			differ := 0
 			for i, got := range stableResponses(t, tt.node, packets, list[0].TCP) {
 				if !bytes.Equal(got, want[i]) {
-					if differ++; differ <= 3 {
-						t.Errorf("%v: a node %s answers\n%x, want\n%x\n%s", list[i], tt.state, got, want[i], messageText(got)+messageText(want[i]))
+					differ++
+					if differ <= 3 {
+						t.Errorf("%v: a node %s answers\n%x, want\n%x\n%s",
+							list[i], tt.state, got, want[i], messageText(got)+messageText(want[i]))
 					}
 				}
 			}

@@ -60,7 +60,9 @@ func TestCaseIsPreserved(t *testing.T) {
 	waitRData := func(rule, name string, qtype uint16, want string) {
 		t.Helper()
 		for i, node := range c.Nodes {
-			must(t, eidertest.Until(fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool { return answerRData(t, node.Query, name, qtype) == want }))
+			must(t, eidertest.Until(fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool {
+				return answerRData(t, node.Query, name, qtype) == want
+			}))
 		}
 	}
 	waitRData("RFC 6763 4.1: an instance name keeps its case", "_ipp._tcp.zone.test.", dns.TypePTR, `Front\ Desk._ipp._tcp.zone.test.`)
@@ -138,7 +140,8 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	var notify []string
 	for i, name := range products {
 		servers = append(servers, startSecondary(t, name, strconv.Itoa(ports[i]), updateSecret, []string{primary}))
-		notify = append(notify, fmt.Sprintf("%s%%%s", strings.Replace(net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i])), ":", "@", 1), xfrKey))
+		notify = append(notify,
+			fmt.Sprintf("%s%%%s", strings.Replace(net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i])), ":", "@", 1), xfrKey))
 	}
 	run(t, c, "zone", "set", "zone.test", "notify="+strings.Join(notify, ","))
 	waitInSync := func() {
@@ -171,10 +174,12 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 			}
 		}
 	}
-	if n := metricValue(t, node, `eider_transfers_total{outcome="axfr"}`) - axfrsBefore - len(changes); n > 0 { // the loop above requests one AXFR per change
+	// The loop above requests one AXFR per change.
+	if n := metricValue(t, node, `eider_transfers_total{outcome="axfr"}`) - axfrsBefore - len(changes); n > 0 {
 		t.Errorf("secondaries used AXFR instead of IXFR %d times", n)
 	}
-	if got, want := answerRData(t, servers[2].query, "_ipp._tcp.zone.test.", dns.TypePTR), `FRONT\ Desk._ipp._tcp.zone.test.`; got != want { // NSD and Knot convert names to lower case
+	// NSD and Knot convert names to lower case.
+	if got, want := answerRData(t, servers[2].query, "_ipp._tcp.zone.test.", dns.TypePTR), `FRONT\ Desk._ipp._tcp.zone.test.`; got != want {
 		t.Errorf("BIND answers %s, want %s", got, want)
 	}
 }

@@ -146,7 +146,8 @@ func TestCatalogConsumer(t *testing.T) {
 	if s := catalogStatus(t, c); s.Zones != many+1 {
 		t.Errorf("%d member zones before the removals were confirmed", s.Zones)
 	}
-	if out := run(t, c, "zone", "refresh", "cat.test", "--confirm-removals", "-n", followerOf(t, c).ID); !strings.Contains(out, "removals=150") {
+	out := run(t, c, "zone", "refresh", "cat.test", "--confirm-removals", "-n", followerOf(t, c).ID)
+	if !strings.Contains(out, "removals=150") {
 		t.Errorf("confirmed: %q", out)
 	}
 	must(t, eidertest.Until("the member zones are removed", func() bool { return catalogStatus(t, c).Zones == 1 }))
@@ -156,7 +157,9 @@ func TestCatalogConsumer(t *testing.T) {
 	}
 
 	o.changeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
-	must(t, eidertest.Until("the catalog version is rejected", func() bool { return strings.Contains(catalogStatus(t, c).Problem, "version") }))
+	must(t, eidertest.Until("the catalog version is rejected", func() bool {
+		return strings.Contains(catalogStatus(t, c).Problem, "version")
+	}))
 	waitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	if out := run(t, c, "zone", "show", "cat.test"); !strings.Contains(out, "NOT APPLIED") {
 		t.Errorf("zone show printed\n%s", out)
@@ -180,7 +183,9 @@ func TestCatalogFromKnot(t *testing.T) {
 		text, _, _ := strings.Cut(string(original), "zone:\n")
 		text += "zone:\n  - domain: cat.test\n    catalog-role: generate\n    zonefile-load: none\n    journal-content: all\n"
 		for _, m := range members {
-			text += fmt.Sprintf("  - domain: %s\n    file: %s.zone\n    catalog-role: member\n    catalog-zone: cat.test\n    catalog-group: blue\n", m, m)
+			text += fmt.Sprintf("  - domain: %s\n    file: %s.zone\n    catalog-role: member\n"+
+				"    catalog-zone: cat.test\n    catalog-group: blue\n",
+				m, m)
 		}
 		must(t, os.WriteFile(o.Config, []byte(text), 0o600))
 		must(t, o.Signal(syscall.SIGHUP))
@@ -213,7 +218,8 @@ func TestManualSecondaryZones(t *testing.T) {
 	o := startPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
 	run(t, c, "zone", "create", "example.org")
 	addr := strings.Replace(o.addr, ":", "@", 1)
-	replacer := strings.NewReplacer("192.0.2.1%transfer-key", addr+"%out", "192.0.2.7%transfer-key", addr+"%out", "192.0.2.1", addr, "192.0.2.2@5353", addr)
+	replacer := strings.NewReplacer("192.0.2.1%transfer-key",
+		addr+"%out", "192.0.2.7%transfer-key", addr+"%out", "192.0.2.1", addr, "192.0.2.2@5353", addr)
 	commands := 0
 	for line := range strings.Lines(blocks) {
 		line, _, _ = strings.Cut(line, "#")

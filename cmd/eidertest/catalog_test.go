@@ -38,8 +38,11 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 		fmt.Fprintf(&primaries, "%s port %s key out; ", host, p)
 	}
 	if m == others.Knot {
-		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n    journal-content: all\n    acl: n\n    master: eider\n    semantic-checks: off\n", s.Dir)
-		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\n    key: out\nacl:\n  - id: n\n    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
+		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
+			"    journal-content: all\n    acl: n\n    master: eider\n    semantic-checks: off\n",
+			s.Dir)
+		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\n    key: out\nacl:\n  - id: n\n"+
+			"    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
 			strings.Join(addrs, ", "), common, common)
 		for _, catalog := range catalogs {
 			s.Config += fmt.Sprintf("  - domain: %s\n    catalog-role: interpret\n    catalog-template: member\n", catalog)
@@ -67,7 +70,8 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 	}
 	must(t, err)
 	t.Cleanup(func() {
-		if server.Stop(); t.Failed() {
+		server.Stop()
+		if t.Failed() {
 			t.Logf("end of the log of PowerDNS:\n%s", server.LogTail())
 		}
 	})
@@ -131,7 +135,8 @@ func TestCatalogProducer(t *testing.T) {
 			waitConsumerRcode("m2.test", dns.RcodeRefused)
 			run(t, c, "zone", "create", "m1.test", "member=cat.test,red", notify)
 			waitConsumerRcode("m1.test", dns.RcodeSuccess)
-			if out, err := c.Run("zone", "set", "-c", c.Config, "m1.test", "member=m2.test"); err == nil || !strings.Contains(out, "not a catalog") {
+			out, err := c.Run("zone", "set", "-c", c.Config, "m1.test", "member=m2.test")
+			if err == nil || !strings.Contains(out, "not a catalog") {
 				t.Errorf("member of a zone that is not a catalog: %v, %q", err, out)
 			}
 		})

@@ -36,10 +36,13 @@ func instrumentedPackages(t *testing.T) string {
 	var out []byte
 	var err error
 	eidertest.Fetching(func() {
-		out, err = exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{end}}{{end}}", "../eider").Output()
+		out, err = exec.Command("go", "list", "-deps",
+			"-f", "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{end}}{{end}}", "../eider").Output()
 	})
 	must(t, err)
-	return strings.Join(slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool { return strings.HasSuffix(p, "/"+counterHookPackage) }), ",")
+	return strings.Join(slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
+		return strings.HasSuffix(p, "/"+counterHookPackage)
+	}), ",")
 }
 
 // A change sent to a follower is encoded once, and decoded only where it must be inspected. The
@@ -54,7 +57,8 @@ func TestLongChangeEncodingCost(t *testing.T) {
 	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(root, counterHookPackage, "counters.go"): hook}})
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
-	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t), "-overlay="+filepath.Join(dir, "overlay.json"))
+	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t),
+		"-overlay="+filepath.Join(dir, "overlay.json"))
 	must(t, err)
 
 	c := newCluster(t, 3, nil)
@@ -75,7 +79,8 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			w.readCounters(t)
 		}
 		start := time.Now()
-		if response, err := c.Nodes[follower].Line(fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i)); err != nil || !strings.HasPrefix(response, "OK") {
+		response, err := c.Nodes[follower].Line(fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i))
+		if err != nil || !strings.HasPrefix(response, "OK") {
 			t.Fatal(response, err)
 		}
 		elapsed := time.Since(start)
@@ -83,7 +88,9 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			w.addChangeSample(w.readCounters(t))
 		}
 		start = time.Now()
-		must(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool { return time.Since(start) > 2*elapsed }))
+		must(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
+			return time.Since(start) > 2*elapsed
+		}))
 		for _, w := range paths {
 			w.addIdleSample(w.readCounters(t))
 		}
@@ -100,7 +107,8 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("a change sent to a follower runs through %d files on the follower and the leader:\n%s", len(files), strings.Join(slices.Sorted(maps.Keys(files)), "\n"))
+	t.Logf("a change sent to a follower runs through %d files on the follower and the leader:\n%s",
+		len(files), strings.Join(slices.Sorted(maps.Keys(files)), "\n"))
 	encode, decode := codecBlock(t, "Change.AppendBinary"), codecBlock(t, "DecodeChange")
 	for i, tt := range []struct {
 		role             string
@@ -109,7 +117,8 @@ func TestLongChangeEncodingCost(t *testing.T) {
 		encoded, decoded := paths[i].minCounts[encode], paths[i].minCounts[decode]
 		t.Logf("the %s encodes it %d times and decodes it %d times", tt.role, encoded, decoded)
 		if encoded > tt.encoded || decoded > tt.decoded {
-			t.Errorf("the %s encodes it %d times and decodes it %d times, more than %d and %d", tt.role, encoded, decoded, tt.encoded, tt.decoded)
+			t.Errorf("the %s encodes it %d times and decodes it %d times, more than %d and %d",
+				tt.role, encoded, decoded, tt.encoded, tt.decoded)
 		}
 	}
 }
@@ -158,7 +167,8 @@ func (w *changePath) addChangeSample(c blockCounts) {
 		w.minCounts = c
 	}
 	for block, n := range w.minCounts {
-		if w.minCounts[block] = min(n, c[block]); w.minCounts[block] == 0 {
+		w.minCounts[block] = min(n, c[block])
+		if w.minCounts[block] == 0 {
 			delete(w.minCounts, block)
 		}
 	}

@@ -29,7 +29,8 @@ func chartTool(t *testing.T, name string) string {
 // renderChart renders the chart with values. It returns either the objects or helm's error output.
 func renderChart(t *testing.T, release, values string) (objects, helmError string) {
 	t.Helper()
-	cmd := exec.Command(chartTool(t, "helm"), "template", release, chartDir, "--namespace", "dns", "--kube-version", "1.30.0", "--values", "-")
+	cmd := exec.Command(chartTool(t, "helm"), "template", release, chartDir, "--namespace", "dns",
+		"--kube-version", "1.30.0", "--values", "-")
 	var out, problems bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(values), &out, &problems
 	if err := cmd.Run(); err != nil {
@@ -63,25 +64,35 @@ const minimalChartValues = "image: {repository: registry.example.org/eider}\ncer
 // An API server accepts all objects of the chart, and eider accepts each generated configuration.
 func TestChart(t *testing.T) {
 	t.Parallel()
-	if out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir, "--set", "image.repository=eider,certificates.nodes=x").CombinedOutput(); err != nil {
+	out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir,
+		"--set", "image.repository=eider,certificates.nodes=x").CombinedOutput()
+	if err != nil {
 		t.Errorf("helm lint: %v\n%s", err, out)
 	}
 	for _, tt := range []struct {
 		name, values string
 		wants        []string
 	}{
-		{"minimal values", minimalChartValues, []string{"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic", `image: "registry.example.org/eider:0.0.0"`}},
+		{"minimal values", minimalChartValues, []string{
+			"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
+			`image: "registry.example.org/eider:0.0.0"`,
+		}},
 		{"one node", minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", nil},
-		{"public addresses as in the manual", minimalChartValues + manualBlocks(t, "kubernetes: addresses")[0], []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"}},
+		{
+			"public addresses as in the manual", minimalChartValues + manualBlocks(t, "kubernetes: addresses")[0],
+			[]string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"},
+		},
 		{"all certificates, a port for each protocol", `
 image: {repository: registry.example.org/eider, tag: "1.0", pullPolicy: Always, pullSecrets: [{name: registry}]}
 certificates: {nodes: eider-nodes, dns: ns-example-org, http: ns-example-org}
 dnsOver: [tls, quic, https]
-service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy: Cluster, annotations: {a: b}, spec: {loadBalancerClass: example.org/internal}}
+service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy: Cluster, annotations: {a: b},
+  spec: {loadBalancerClass: example.org/internal}}
 api: {type: LoadBalancer, annotations: {a: b}}
 metrics: {annotations: false, serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}}
 `, []string{`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true"}},
-		{"configuration keys, a backup volume and pod placement", minimalChartValues + `
+		{
+			"configuration keys, a backup volume and pod placement", minimalChartValues + `
 replicas: 5
 config:
   cluster: prod
@@ -99,10 +110,16 @@ podAnnotations: {a: b}
 podLabels: {c: d}
 nodeSelector: {disk: ssd}
 tolerations: [{key: dns, operator: Exists, effect: NoSchedule}]
-affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: dns, operator: Exists}]}]}}}
+affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution:
+  {nodeSelectorTerms: [{matchExpressions: [{key: dns, operator: Exists}]}]}}}
 priorityClassName: system-cluster-critical
 fullnameOverride: "no"
-`, []string{"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`, `"transfer_rate": 67108864`, `storageClassName: "on"`}},
+`,
+			[]string{
+				"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`,
+				`"transfer_rate": 67108864`, `storageClassName: "on"`,
+			},
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			objects, helmError := renderChart(t, "eider", tt.values)
@@ -229,7 +246,8 @@ kubectl label namespace dns pod-security.kubernetes.io/enforce=restricted
 base="-n dns --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
 helm install eider "$CHART" $base
 helm upgrade eider "$CHART" $base --set certificates.dns=ns
-helm upgrade eider "$CHART" $base --set certificates.dns=ns --set 'dnsOver={tls,quic,https}' --set service.type=LoadBalancer,service.perNode=true
+helm upgrade eider "$CHART" $base --set certificates.dns=ns --set 'dnsOver={tls,quic,https}' \
+  --set service.type=LoadBalancer,service.perNode=true
 ports='{range .ports[*]}{.name}:{.port}{.containerPort}/{.protocol}{"\n"}{end}'
 echo service: $(kubectl -n dns get service eider-0 -o jsonpath="${ports/.ports/.spec.ports}" | sort)
 echo common: $(kubectl -n dns get service eider -o jsonpath="${ports/.ports/.spec.ports}" | sort)
@@ -237,7 +255,8 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 `
 	path, err := filepath.Abs("testdata/kubernetes/apiserver.sh")
 	must(t, err)
-	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private", "bash", path)
+	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
+		"--propagation", "private", "bash", path)
 	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(script)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
 	out, err := cmd.CombinedOutput()
@@ -245,7 +264,11 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 		t.Fatalf("%v\n%s", err, out)
 	}
 	served := "dns-https:443/TCP dns-quic:853/UDP dns-tcp:53/TCP dns-tls:853/TCP dns:53/UDP"
-	for _, want := range []string{"service: " + served, "common: " + served, "pod: dns-https:10443/TCP dns-quic:10854/UDP dns-tcp:10053/TCP dns-tls:10853/TCP dns:10053/UDP"} {
+	for _, want := range []string{
+		"service: " + served,
+		"common: " + served,
+		"pod: dns-https:10443/TCP dns-quic:10854/UDP dns-tcp:10053/TCP dns-tls:10853/TCP dns:10053/UDP",
+	} {
 		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
 			t.Errorf("no line %q in\n%s", want, out)
 		}
@@ -277,19 +300,22 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
 	script := strings.Join([]string{
 		block("start"), block("first zone"),
-		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
+		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n" +
+			"' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
 		"echo 'replicas: 5' >> values.yaml", grow,
 		"kubectl -n dns exec eider-0 -- eider config reload", // the file now expects five nodes, which only matters for bootstrapping
 		"echo five: $(kubectl -n dns exec eider-4 -- eider query @127.0.0.1:10053 a.example.com A | grep -c 192.0.2.11)",
 		// Add records until the upgrade is done. If a node is restarting, try the next one.
-		"(set +x; n=0; until [ -e upgraded ]; do n=$((n+1)); for pod in eider-0 eider-1 eider-2; do kubectl -n dns exec $pod -- eider record add r$n.example.org A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
+		"(set +x; n=0; until [ -e upgraded ]; do n=$((n+1)); for pod in eider-0 eider-1 eider-2; do kubectl -n dns exec $pod -- eider " +
+			"record add r$n.example.org A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
 		"echo 'config: {auto_zone: true}' >> values.yaml", upgrade,
 		"touch upgraded; wait $adds",
 		block("fewer nodes"),
 		"sed -i 's/replicas: 5/replicas: 3/' values.yaml", block("volumes"),
 		block("pause"), "kubectl -n dns rollout status statefulset/eider",
 		"kubectl -n dns exec eider-0 -- eider cluster wait --all --timeout 60s",
-		"for pod in eider-0 eider-1 eider-2; do echo $pod misses $(($(wc -l < added) - $(kubectl -n dns exec $pod -- eider zone dump example.org | grep -c '^r[0-9]'))); done",
+		"for pod in eider-0 eider-1 eider-2; do echo $pod misses " +
+			"$(($(wc -l < added) - $(kubectl -n dns exec $pod -- eider zone dump example.org | grep -c '^r[0-9]'))); done",
 		"wc -l added",
 		"kubectl -n dns exec eider-0 -- eider cluster members",
 	}, "\n")
@@ -302,7 +328,10 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0", "eider-1 misses 0", "eider-2 misses 0"} {
+	for _, want := range []string{
+		"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0",
+		"eider-1 misses 0", "eider-2 misses 0",
+	} {
 		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
 			t.Errorf("no line %q in\n%s", want, out)
 		}

@@ -53,7 +53,8 @@ func (n *Node) Lines(lines ...string) ([]string, error) {
 	responses := make([]string, 0, len(lines))
 	for s := bufio.NewScanner(conn); len(responses) < len(lines); {
 		if !s.Scan() {
-			return responses, fmt.Errorf("the admin socket closed after %d of %d responses: %w", len(responses), len(lines), errors.Join(s.Err(), io.ErrUnexpectedEOF))
+			return responses, fmt.Errorf("the admin socket closed after %d of %d responses: %w",
+				len(responses), len(lines), errors.Join(s.Err(), io.ErrUnexpectedEOF))
 		}
 		responses = append(responses, s.Text())
 	}

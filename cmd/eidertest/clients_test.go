@@ -159,9 +159,16 @@ func startPebble(t *testing.T, node *eidertest.Node) (directory, ca string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 	must(t, err)
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "acme test server"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"localhost"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: "acme test server"},
+		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)},
+		DNSNames:              []string{"localhost"},
+		NotBefore:             time.Now().Add(-time.Hour),
+		NotAfter:              time.Now().Add(24 * time.Hour),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	der, err := x509.CreateCertificate(crand.Reader, template, template, key.Public(), key)
 	must(t, err)
@@ -178,11 +185,15 @@ func startPebble(t *testing.T, node *eidertest.Node) (directory, ca string) {
 	b, err := json.Marshal(config)
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "config.json"), b, 0o644))
-	startDaemon(t, []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}, dir, pebble, "-config", filepath.Join(dir, "config.json"), "-dnsserver", node.Query, "-strict=false")
+	startDaemon(t, []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}, dir, pebble,
+		"-config", filepath.Join(dir, "config.json"), "-dnsserver", node.Query, "-strict=false")
 	directory = fmt.Sprintf("https://127.0.0.1:%d/dir", ports[0])
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	client := http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true}}
+	client := http.Client{
+		Timeout:   time.Second,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true},
+	}
 	must(t, eidertest.Until("the ACME server responds", func() bool {
 		r, err := client.Get(directory)
 		if err != nil {
@@ -224,7 +235,9 @@ func TestCertbot(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	certbot := requireProgram(t, "certbot", "Debian: certbot, python3-certbot-dns-rfc2136")
-	if out, err := runProgram(t, nil, "", certbot, "plugins", "--config-dir", t.TempDir(), "--work-dir", t.TempDir(), "--logs-dir", t.TempDir()); err != nil || !strings.Contains(out, "dns-rfc2136") {
+	out, err := runProgram(t, nil, "", certbot, "plugins", "--config-dir", t.TempDir(), "--work-dir", t.TempDir(),
+		"--logs-dir", t.TempDir())
+	if err != nil || !strings.Contains(out, "dns-rfc2136") {
 		t.Skip("certbot has no dns-rfc2136 (Debian: python3-certbot-dns-rfc2136)")
 	}
 	requireProgram(t, "pebble", "make clients")
@@ -234,10 +247,16 @@ func TestCertbot(t *testing.T) {
 		host, port := hostPort(t, node)
 		dir := t.TempDir()
 		ini := filepath.Join(dir, "rfc2136.ini")
-		must(t, os.WriteFile(ini, fmt.Appendf(nil, "dns_rfc2136_server = %s\ndns_rfc2136_port = %s\ndns_rfc2136_name = acme.\ndns_rfc2136_secret = %s\ndns_rfc2136_algorithm = HMAC-SHA512\n", host, port, secret), 0o600))
-		out, err := runProgram(t, nil, "", certbot, "certonly", "--non-interactive", "--agree-tos", "--register-unsafely-without-email", "--server", directory, "--no-verify-ssl",
+		must(t, os.WriteFile(ini,
+			fmt.Appendf(nil, "dns_rfc2136_server = %s\ndns_rfc2136_port = %s\ndns_rfc2136_name = acme.\n"+
+				"dns_rfc2136_secret = %s\ndns_rfc2136_algorithm = HMAC-SHA512\n",
+				host, port, secret),
+			0o600))
+		out, err := runProgram(t, nil, "", certbot, "certonly", "--non-interactive", "--agree-tos",
+			"--register-unsafely-without-email", "--server", directory, "--no-verify-ssl",
 			"--dns-rfc2136", "--dns-rfc2136-credentials", ini, "--dns-rfc2136-propagation-seconds", "0", "-d", "www.zone.test",
-			"--config-dir", filepath.Join(dir, "config"), "--work-dir", filepath.Join(dir, "work"), "--logs-dir", filepath.Join(dir, "logs"))
+			"--config-dir", filepath.Join(dir, "config"), "--work-dir", filepath.Join(dir, "work"),
+			"--logs-dir", filepath.Join(dir, "logs"))
 		if err != nil || !strings.Contains(out, "Successfully received certificate") {
 			t.Errorf("certbot: %v\n%s", err, out)
 		}
@@ -254,10 +273,12 @@ func TestLego(t *testing.T) {
 	withAndWithoutFailover(t, c, func(t *testing.T, _ int, node *eidertest.Node) {
 		directory, ca := startPebble(t, node)
 		env := []string{
-			"LEGO_CA_CERTIFICATES=" + ca, "RFC2136_NAMESERVER=" + node.Query, "RFC2136_TSIG_KEY=acme.", "RFC2136_TSIG_SECRET=" + secret, "RFC2136_TSIG_ALGORITHM=hmac-sha512.",
+			"LEGO_CA_CERTIFICATES=" + ca, "RFC2136_NAMESERVER=" + node.Query, "RFC2136_TSIG_KEY=acme.",
+			"RFC2136_TSIG_SECRET=" + secret, "RFC2136_TSIG_ALGORITHM=hmac-sha512.",
 			"RFC2136_PROPAGATION_TIMEOUT=30", "RFC2136_POLLING_INTERVAL=1",
 		}
-		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos", "--email", "hostmaster@zone.test", "--dns", "rfc2136", "--dns.resolvers", node.Query,
+		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos",
+			"--email", "hostmaster@zone.test", "--dns", "rfc2136", "--dns.resolvers", node.Query,
 			"--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
 		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
 			t.Errorf("lego: %v\n%s", err, out)
@@ -282,7 +303,8 @@ func TestKea(t *testing.T) {
 		config := fmt.Sprintf(`{"DhcpDdns": {"ip-address": "127.0.0.1", "port": %d, "dns-server-timeout": 500,
  "tsig-keys": [{"name": "ddns.", "algorithm": "HMAC-SHA256", "secret": %q}],
  "forward-ddns": {"ddns-domains": [{"name": "zone.test.", "key-name": "ddns.", "dns-servers": [{"ip-address": %q, "port": %s}]}]},
- "reverse-ddns": {"ddns-domains": []}, "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": "stdout"}], "severity": "DEBUG", "debuglevel": 50}]}}`,
+ "reverse-ddns": {"ddns-domains": []},
+ "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": "stdout"}], "severity": "DEBUG", "debuglevel": 50}]}}`,
 			listen, updateSecret, host, port)
 		must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
 		startDaemon(t, []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir}, dir, d2, "-c", filepath.Join(dir, "d2.json"))
@@ -291,7 +313,8 @@ func TestKea(t *testing.T) {
 		defer conn.Close()
 		name := fmt.Sprintf("host%d.zone.test.", round)
 		sendLeaseEvent := func(kind int, address string) { // a request is JSON with a length prefix
-			body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, "dhcid": "000001%062d", "lease-expires-on": "20301231235959", "lease-length": 600, "use-conflict-resolution": true}`,
+			body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, `+
+				`"dhcid": "000001%062d", "lease-expires-on": "20301231235959", "lease-length": 600, "use-conflict-resolution": true}`,
 				kind, name, address, round+1)
 			_, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...))
 			if err != nil && !strings.Contains(err.Error(), "refused") { // Kea may not be listening yet
@@ -350,15 +373,19 @@ func TestExternalDNS(t *testing.T) {
 		sync := func(records ...*externalDNSEndpoint) {
 			t.Helper()
 			list.Store(&records)
-			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector", "--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
-				"--registry=txt", "--txt-owner-id=test", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0", "--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
-				"--rfc2136-tsig-keyname=ddns", "--rfc2136-tsig-secret="+updateSecret, "--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
+			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector",
+				"--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
+				"--registry=txt", "--txt-owner-id=test", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0",
+				"--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
+				"--rfc2136-tsig-keyname=ddns", "--rfc2136-tsig-secret="+updateSecret,
+				"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
 			if err != nil || strings.Contains(out, "level=error") {
 				t.Fatalf("external-dns: %v\n%s", err, out)
 			}
 		}
 		a, b := fmt.Sprintf("a%d.zone.test", round), fmt.Sprintf("b%d.zone.test", round)
-		sync(&externalDNSEndpoint{a, []string{"192.0.2.1", "192.0.2.2"}, "A", 60}, &externalDNSEndpoint{b, []string{"www.zone.test"}, "CNAME", 60})
+		sync(&externalDNSEndpoint{a, []string{"192.0.2.1", "192.0.2.2"}, "A", 60},
+			&externalDNSEndpoint{b, []string{"www.zone.test"}, "CNAME", 60})
 		waitData(t, node, a+".", dns.TypeA, "192.0.2.1", "192.0.2.2")
 		waitData(t, node, b+".", dns.TypeCNAME, "www.zone.test.")
 		sync(&externalDNSEndpoint{a, []string{"192.0.2.3"}, "A", 60})

@@ -118,7 +118,8 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 	const secondary = "127.0.0.2"
 	serials := map[string]uint32{}
 	for _, zone := range []string{"copy.test.", autoZone + "."} {
-		wantLine(t, node, fmt.Sprintf("ADD: %s 60 TXT %s", zone, strings.Repeat(strings.Repeat("x", 200)+" ", 5)), "OK") // longer than an IXFR
+		// Longer than an IXFR.
+		wantLine(t, node, fmt.Sprintf("ADD: %s 60 TXT %s", zone, strings.Repeat(strings.Repeat("x", 200)+" ", 5)), "OK")
 		serials[zone] = zoneSerial(t, node, zone)
 		run(t, c, "acl", "add", "--zone", zone, "--prefix", secondary, "--allow", "transfer")
 	}
@@ -137,7 +138,8 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 	for zone, serial := range serials {
 		for _, network := range []string{"udp", "tcp"} {
 			got := ixfr(network, zone, serial)
-			if strings.Contains(got, closedHost) || strings.Contains(got, closedAddress) || network == "tcp" && !strings.Contains(got, "xxx") {
+			if strings.Contains(got, closedHost) || strings.Contains(got, closedAddress) ||
+				network == "tcp" && !strings.Contains(got, "xxx") {
 				t.Errorf("%s over %s: %s", zone, network, got)
 			}
 		}

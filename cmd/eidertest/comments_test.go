@@ -13,11 +13,18 @@ func TestCommentsOnRecords(t *testing.T) {
 	pdns := apiClient{t, c.Nodes[1], token}
 	const zone = "/api/v1/servers/localhost/zones/zone.test."
 	o := &nativeAPI{c: c, token: token}
-	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`, nil)
-	if status, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", ""); status != 200 || !strings.Contains(text, `"comments":[{"content":"rack 7","account":"token robot","modified_at":`) {
+	o.request(t, 200, "POST", "changes?wait=all",
+		`{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},`+
+			`{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`,
+		nil)
+	status, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", "")
+	if status != 200 || !strings.Contains(text, `"comments":[{"content":"rack 7","account":"token robot","modified_at":`) {
 		t.Errorf("the PowerDNS API returned %d %s", status, text)
 	}
-	if status, text, _ := pdns.do("PATCH", zone, `{"rrsets":[{"name":"www.zone.test.","type":"A","changetype":"REPLACE","comments":[{"content":"rack 7","account":"ann","modified_at":5},{"content":"ask Bob\nfirst"}]}]}`); status != 204 {
+	status, text, _ = pdns.do("PATCH", zone,
+		`{"rrsets":[{"name":"www.zone.test.","type":"A","changetype":"REPLACE","comments":[`+
+			`{"content":"rack 7","account":"ann","modified_at":5},{"content":"ask Bob\nfirst"}]}]}`)
+	if status != 204 {
 		t.Fatalf("PATCH: %d %s", status, text)
 	}
 	run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.2", "-n", "0")
@@ -44,11 +51,14 @@ func TestCommentsOnRecords(t *testing.T) {
 	}
 
 	run(t, c, "record", "comment", "www.zone.test", "A", "rack 8", "rack 7", "-n", "0")
-	if _, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", ""); !strings.Contains(text, `{"content":"rack 7","account":"ann","modified_at":5}`) || !strings.Contains(text, "rack 8") || strings.Contains(text, "Bob") {
+	_, text, _ = pdns.do("GET", zone+"?rrset_name=www.zone.test.", "")
+	if !strings.Contains(text, `{"content":"rack 7","account":"ann","modified_at":5}`) ||
+		!strings.Contains(text, "rack 8") || strings.Contains(text, "Bob") {
 		t.Errorf("an unchanged comment must keep its time and account: %s", text)
 	}
 	run(t, c, "record", "comment", "www.zone.test", "A", "-n", "0")
-	if show = run(t, c, "record", "show", "www.zone.test", "A", "-n", "0"); strings.Contains(show, ";") {
+	show = run(t, c, "record", "show", "www.zone.test", "A", "-n", "0")
+	if strings.Contains(show, ";") {
 		t.Errorf("the comments were not removed: %s", show)
 	}
 	o.request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)

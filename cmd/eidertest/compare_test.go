@@ -30,7 +30,10 @@ func exampleZone(t *testing.T) string {
 func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *others.Server {
 	t.Helper()
 	requireServers(t, m)
-	zone := others.Zone{Apex: "example.org", File: writeFile(t, filepath.Join(t.TempDir(), "example.org.zone"), run(t, c, "zone", "dump", "example.org"))}
+	zone := others.Zone{
+		Apex: "example.org",
+		File: writeFile(t, filepath.Join(t.TempDir(), "example.org.zone"), run(t, c, "zone", "dump", "example.org")),
+	}
 	if m == others.NSD {
 		zone.More = "  provide-xfr: 127.0.0.1 NOKEY\n"
 	}
@@ -96,7 +99,8 @@ func TestCompare(t *testing.T) {
 	var summary struct {
 		Summary struct{ Questions, Differences int }
 	}
-	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &difference) != nil || difference.Name == "" || difference.Cause == "" || json.Unmarshal([]byte(lines[2]), &summary) != nil || summary.Summary.Differences != 2 || exitCode(err) != 1 {
+	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &difference) != nil || difference.Name == "" || difference.Cause == "" ||
+		json.Unmarshal([]byte(lines[2]), &summary) != nil || summary.Summary.Differences != 2 || exitCode(err) != 1 {
 		t.Errorf("with --json: %v\n%s", err, out)
 	}
 }
@@ -128,7 +132,9 @@ func TestCompareShadow(t *testing.T) {
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	must(t, eidertest.StartBound(cmd))
-	must(t, eidertest.Until("the node is connected to dnstap", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1 }))
+	must(t, eidertest.Until("the node is connected to dnstap", func() bool {
+		return metricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1
+	}))
 	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
 		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
 		must(t, err)
@@ -136,7 +142,8 @@ func TestCompareShadow(t *testing.T) {
 	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
 	must(t, eidertest.Until("the queries were logged", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
 	must(t, cmd.Process.Signal(syscall.SIGINT))
-	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
+	err := cmd.Wait()
+	if err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 }

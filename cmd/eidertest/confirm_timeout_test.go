@@ -46,7 +46,8 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	run(t, c, "zone", "create", "other.test")
 	run(t, c, "zone", "delete", "other.test", "--confirm", timeout)
 	run(t, c, "zone", "create", "made.test", "--confirm", timeout)
-	if out := run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, "other.test.") || strings.Contains(out, "is not waiting for confirmation") {
+	out := run(t, c, "zone", "list", "--deleted")
+	if !strings.Contains(out, "other.test.") || strings.Contains(out, "is not waiting for confirmation") {
 		t.Errorf("deleted zones with their authors:\n%s", out)
 	}
 	confirmed := trialID(t, run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
@@ -76,7 +77,9 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	}
 	waitRcode(t, c, "other.test", dns.RcodeSuccess)
 	waitRcode(t, c, "made.test", dns.RcodeRefused)
-	must(t, eidertest.Until("the setting is restored", func() bool { return strings.Contains(run(t, c, "zone", "show", "zone.test"), "  serial     increment") }))
+	must(t, eidertest.Until("the setting is restored", func() bool {
+		return strings.Contains(run(t, c, "zone", "show", "zone.test"), "  serial     increment")
+	}))
 	history := run(t, c, "changes", "--zone", "zone.test")
 	for _, want := range []string{
 		"not confirmed: undo " + id, "but for shared.zone.test A", "www.zone.test. A (undone)", "kept.zone.test. A (confirmed)",
@@ -122,7 +125,8 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 			return trialID(t, got[3])
 		}},
 		{"HTTP", func() string {
-			status, response, _ := api.doWithRetry("POST", "/eider/v1/changes?confirm=1h", `{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
+			status, response, _ := api.doWithRetry("POST", "/eider/v1/changes?confirm=1h",
+				`{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
 			if status != 200 {
 				t.Fatal(response)
 			}
@@ -167,7 +171,8 @@ func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
 	run(t, c, "confirm", "--undo", trialID(t, run(t, c, "zone", "undelete", "gone.test", "--confirm", "1h")))
 	waitRcode(t, c, "gone.test", dns.RcodeRefused)
 	waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
-	if out, err := c.Run("record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "0s", "-c", c.Config); err == nil || !strings.Contains(out, "it must be from 1s to 24h") {
+	out, err := c.Run("record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "0s", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "it must be from 1s to 24h") {
 		t.Errorf("zero confirmation timeout: %v %s", err, out)
 	}
 }

@@ -20,7 +20,14 @@ func TestLongManualContainers(t *testing.T) {
 	if len(blocks) != 8 {
 		t.Fatalf("docs/containers.md has %d blocks, want 8", len(blocks))
 	}
-	load, singleNode, files, compose, podman, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5], blocks[6], blocks[7]
+	load := blocks[0]
+	singleNode := blocks[1]
+	files := blocks[2]
+	compose := blocks[3]
+	podman := blocks[4]
+	change := blocks[5]
+	upgrade := blocks[6]
+	remove := blocks[7]
 	dir := t.TempDir()
 	makeImage(t, dir, "1.0.0")
 	makeImage(t, dir, "1.0.1")
@@ -56,7 +63,8 @@ func TestLongManualContainers(t *testing.T) {
 			t.Errorf("no line %q in\n%s", want, out)
 		}
 	}
-	if n := strings.Count(output, "\n192.0.2.77\n"); n != 2 || !strings.Contains(output, "\n192.0.2.10\n") || !strings.Contains(output, "\nremoved 192.0.2.78\n") {
+	n := strings.Count(output, "\n192.0.2.77\n")
+	if n != 2 || !strings.Contains(output, "\n192.0.2.10\n") || !strings.Contains(output, "\nremoved 192.0.2.78\n") {
 		t.Errorf("some queries got a wrong response:\n%s", out)
 	}
 }

@@ -64,7 +64,8 @@ func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 		a.checkOwnerRequests(ownerRequest{"a pending change", "POST", "/eider/v1/changes?confirm=1h", step, 200, ""})
 		var trials []struct{ ID string }
 		_, text, _ := a.do("GET", "/eider/v1/trials", "")
-		if must(t, json.Unmarshal([]byte(text), &trials)); len(trials) != 1 {
+		must(t, json.Unmarshal([]byte(text), &trials))
+		if len(trials) != 1 {
 			t.Fatalf("pending changes: %s", text)
 		}
 		return "/eider/v1/trials/" + trials[0].ID

@@ -101,7 +101,9 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 				return
 			}
 			must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
-			if log := node.Log(); !strings.Contains(log, "this is the only node of its cluster") || !strings.Contains(log, "eider restore") || strings.Contains(log, "goroutine ") {
+			log := node.Log()
+			if !strings.Contains(log, "this is the only node of its cluster") ||
+				!strings.Contains(log, "eider restore") || strings.Contains(log, "goroutine ") {
 				t.Errorf("unexpected log:\n%s", tail(log, 1500))
 			}
 		})
@@ -140,12 +142,18 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 		damage     func(t *testing.T, path string)
 		wantLog    string // empty if the node starts
 	}{
-		{"a log with zeroed pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) }, "if you move it away, the node continues from its checkpoint"},
+		{
+			"a log with zeroed pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) },
+			"if you move it away, the node continues from its checkpoint",
+		},
 		{"a truncated log", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "only node of its cluster"},
 		{"a truncated store", "store.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "move store.db away"},
 		{"no store", "store.db", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
 		{"no log", "raft.db", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
-		{"an empty log", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 0)) }, "if you move it away, the node continues from its checkpoint"},
+		{
+			"an empty log", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 0)) },
+			"if you move it away, the node continues from its checkpoint",
+		},
 		{"no commit hint", "commit-hint", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {

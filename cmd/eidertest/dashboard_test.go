@@ -145,7 +145,8 @@ scrape_configs: [{job_name: eider, static_configs: [{targets: [%q]}]}]
 	ports, err := eidertest.FreePorts(1)
 	must(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+config, "--storage.tsdb.path="+dir, "--web.listen-address="+addr)
+	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+config,
+		"--storage.tsdb.path="+dir, "--web.listen-address="+addr)
 	must(t, err)
 	t.Cleanup(server.Stop)
 	if err := eidertest.Until("Prometheus has evaluated all rules", func() bool {

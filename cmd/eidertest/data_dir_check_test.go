@@ -25,18 +25,20 @@ func TestCheckDataDir(t *testing.T) {
 		t.Errorf("while the node runs: %v\n%s", err, out)
 	}
 	node.Kill()
-	if out, err := c.Run("check", node.DataDir); err != nil || !strings.Contains(out, "the next start verifies all files first") || strings.Contains(out, "BAD") {
+	out, err := c.Run("check", node.DataDir)
+	if err != nil || !strings.Contains(out, "the next start verifies all files first") || strings.Contains(out, "BAD") {
 		t.Errorf("killed: %v\n%s", err, out)
 	}
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	wantLine(t, c.Nodes[leaderIndex(t, c)], "ADD: three.zone.test A 192.0.2.3", "OK")
 	runEider(t, c, "cluster", "wait", "--all", "-c", c.Config) // a node answers queries before it has read all its files
-	_, err := node.Stop()
+	_, err = node.Stop()
 	must(t, err)
 	before := fileDigests(t, node.DataDir)
-	out, err := c.Run("check", node.DataDir)
-	if err != nil || !strings.Contains(out, "1 zone,") || !strings.Contains(out, "stopped cleanly") || !strings.Contains(out, "node "+node.ID+" of cluster") {
+	out, err = c.Run("check", node.DataDir)
+	if err != nil || !strings.Contains(out, "1 zone,") || !strings.Contains(out, "stopped cleanly") ||
+		!strings.Contains(out, "node "+node.ID+" of cluster") {
 		t.Errorf("stopped: %v\n%s", err, out)
 	}
 	other := c.Nodes[(leaderIndex(t, c)+1)%3]
@@ -51,10 +53,16 @@ func TestCheckDataDir(t *testing.T) {
 		want       string
 	}{
 		{"a flipped bit in the store", "store.db", flipBit, "damaged"},
-		{"a truncated store", "store.db", func(p string) error { return os.Truncate(p, 8192) }, "the next start moves it to quarantine and refuses queries"},
+		{
+			"a truncated store", "store.db", func(p string) error { return os.Truncate(p, 8192) },
+			"the next start moves it to quarantine and refuses queries",
+		},
 		{"a truncated log", "raft.db", func(p string) error { return os.Truncate(p, 8192) }, "as a non-voter until it has caught up"},
 		{"no log", "raft.db", os.Remove, "its terms and votes are lost"},
-		{"the log of another node", "raft.db", func(p string) error { return copyFile(filepath.Join(other.DataDir, "raft.db"), p) }, "it does not match this directory's identity.json"},
+		{
+			"the log of another node", "raft.db", func(p string) error { return copyFile(filepath.Join(other.DataDir, "raft.db"), p) },
+			"it does not match this directory's identity.json",
+		},
 		{"a missing store is harmless if the log is complete", "store.db", os.Remove, ""},
 		{"no identity", "identity.json", os.Remove, "the owner of the other files is unknown"},
 		{"a flipped bit in the identity", "identity.json", flipBit, "BAD"},

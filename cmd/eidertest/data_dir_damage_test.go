@@ -75,7 +75,12 @@ func TestLongDamagedDataDirs(t *testing.T) {
 			if shard == *damageClusters-1 {
 				config["log_store"] = "bolt"
 			}
-			b := &damageFixture{t: t, foreignDirs: foreignDirs, rand: rand.New(rand.NewPCG(*damageSeed, uint64(shard))), c: startCluster(t, 3, config)}
+			b := &damageFixture{
+				t:           t,
+				foreignDirs: foreignDirs,
+				rand:        rand.New(rand.NewPCG(*damageSeed, uint64(shard))),
+				c:           startCluster(t, 3, config),
+			}
 			b.earlierDirs = map[string]string{}
 			b.quarantined = map[string]int{}
 			for round := shard; round < *damageRounds; round += *damageClusters {
@@ -105,7 +110,8 @@ func (b *damageFixture) round(n int) bool {
 	t, victim := b.t, b.c.Nodes[b.rand.IntN(3)]
 	for range 1 + b.rand.IntN(60) {
 		b.counter++
-		if !b.change(b.c.Nodes[b.rand.IntN(3)], fmt.Sprintf("BEGIN|REMOVE: count.zone.test TXT|ADD: count.zone.test TXT %d|COMMIT", b.counter)) {
+		if !b.change(b.c.Nodes[b.rand.IntN(3)],
+			fmt.Sprintf("BEGIN|REMOVE: count.zone.test TXT|ADD: count.zone.test TXT %d|COMMIT", b.counter)) {
 			return false
 		}
 	}
@@ -220,7 +226,8 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			description = "noise"
 		default:
 			from, origin := b.source(node, kind)
-			if from == "" || name == "identity.json" && foreign["raft.db"] == origin || name == "raft.db" && foreign["identity.json"] == origin {
+			if from == "" || name == "identity.json" && foreign["raft.db"] == origin ||
+				name == "raft.db" && foreign["identity.json"] == origin {
 				continue // both files together would make it the directory of another node
 			}
 			other, err := os.ReadFile(filepath.Join(from, name))

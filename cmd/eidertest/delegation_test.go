@@ -14,7 +14,8 @@ func TestManualDelegation(t *testing.T) {
 	run(t, parent, "zone", "create", "com", "--ns", "a.example.net")
 	runQueries := func() string {
 		t.Helper()
-		lines := strings.NewReplacer("@192.0.2.53", "@"+parent.Nodes[0].Query, "@192.0.2.1", "@"+child.Nodes[0].Query).Replace(manualBlock(t, "delegated:"))
+		lines := strings.NewReplacer("@192.0.2.53", "@"+parent.Nodes[0].Query, "@192.0.2.1",
+			"@"+child.Nodes[0].Query).Replace(manualBlock(t, "delegated:"))
 		dir := t.TempDir()
 		must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
 		out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "", "sh", "-eu", "-c", lines)
@@ -30,7 +31,11 @@ func TestManualDelegation(t *testing.T) {
 	run(t, parent, "record", "add", "example.com", "NS", "ns1.example.com")
 	run(t, parent, "record", "add", "ns1.example.com", "A", "192.0.2.1")
 	out := runQueries()
-	for _, want := range []string{";; AUTHORITY SECTION:\nexample.com.\t3600\tIN\tNS\tns1.example.com.", ";; ADDITIONAL SECTION:\nns1.example.com.\t3600\tIN\tA\t192.0.2.1", "SOA\tns1.example.com."} {
+	for _, want := range []string{
+		";; AUTHORITY SECTION:\nexample.com.\t3600\tIN\tNS\tns1.example.com.",
+		";; ADDITIONAL SECTION:\nns1.example.com.\t3600\tIN\tA\t192.0.2.1",
+		"SOA\tns1.example.com.",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("with a delegation, the output lacks %q:\n%s", want, out)
 		}

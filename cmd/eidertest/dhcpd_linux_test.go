@@ -156,7 +156,8 @@ zone zone.test. { primary 127.0.0.1; key ddns; }
 zone %s. { primary 127.0.0.1; key ddns; }
 subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 `, updateSecret, reverse, 10+round, 10+round), 0o644))
-		startDaemon(t, nil, dir, requireProgram(t, "ip", "Debian: iproute2"), "netns", "exec", server, dhcpd, "-4", "-f", "-d", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "e0")
+		startDaemon(t, nil, dir, requireProgram(t, "ip", "Debian: iproute2"), "netns", "exec", server, dhcpd, "-4",
+			"-f", "-d", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "e0")
 		l := &dhcpClient{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
 		l.exchange(dhcpDiscover, dhcpOffer)
 		l.exchange(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, l.addr.To4()...)...)

@@ -58,7 +58,8 @@ func TestManualDisasterRecovery(t *testing.T) {
 	const runPrinted = " > said\nsed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next"
 
 	run(install[0], strings.TrimSpace(install[1])+runPrinted,
-		"eider record set example.org --ttl 60 SOA 'ns1.example.org. admin.example.org. 1 1 1 1209600 60'", // secondaries refresh every second
+		// Secondaries refresh every second.
+		"eider record set example.org --ttl 60 SOA 'ns1.example.org. admin.example.org. 1 1 1 1209600 60'",
 		"eider zone set example.org dnssec=on", "eider key add xfr-key", "eider acl add --zone example.org --key xfr-key --allow transfer")
 	secret := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(run("eider key export xfr-key"))
 	if secret == nil {
@@ -67,18 +68,30 @@ func TestManualDisasterRecovery(t *testing.T) {
 	secondaries := []string{"198.51.100.7", "198.51.100.8"}
 	for i, m := range []*others.Make{others.NSD, others.Knot} {
 		run("ip addr add " + secondaries[i] + "/32 dev switch")
-		z := others.Zone{Apex: "example.org", File: "example.org", Primaries: []string{"192.0.2.1:53", "192.0.2.2:53", "192.0.2.3:53"}, Key: "xfr-key"}
+		z := others.Zone{
+			Apex:      "example.org",
+			File:      "example.org",
+			Primaries: []string{"192.0.2.1:53", "192.0.2.2:53", "192.0.2.3:53"},
+			Key:       "xfr-key",
+		}
 		if m == others.NSD {
 			z.More = "  provide-xfr: 0.0.0.0/0 NOKEY\n"
 		}
-		m.StartForTest(t, others.Setup{Dir: t.TempDir(), Addr: secondaries[i], Port: 53, Keys: []others.Key{{Name: "xfr-key", Secret: secret[1]}}, Zones: []others.Zone{z}})
+		m.StartForTest(t, others.Setup{
+			Dir:   t.TempDir(),
+			Addr:  secondaries[i],
+			Port:  53,
+			Keys:  []others.Key{{Name: "xfr-key", Secret: secret[1]}},
+			Zones: []others.Zone{z},
+		})
 	}
 	waitSecondaries := func(stage, name string) {
 		t.Helper()
 		for _, addr := range secondaries {
 			must(t, eidertest.Until(fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
 				soa := firstAnswer("192.0.2.2:53", "example.org", dns.TypeSOA)
-				return soa != "" && firstAnswer(addr+":53", "example.org", dns.TypeSOA) == soa && firstAnswer(addr+":53", name, dns.TypeA) != ""
+				return soa != "" && firstAnswer(addr+":53", "example.org", dns.TypeSOA) == soa &&
+					firstAnswer(addr+":53", name, dns.TypeA) != ""
 			}))
 		}
 	}
@@ -88,7 +101,8 @@ func TestManualDisasterRecovery(t *testing.T) {
 		name := fmt.Sprintf("newer%d.example.org", i)
 		run("eider record add " + name + " 60 A 192.0.2.99")
 		waitSecondaries("before the loss", name)
-		wipe := "for host in 192.0.2.1 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; unset EIDER_SOCKET EIDER_CA EIDER_CERT"
+		wipe := "for host in 192.0.2.1 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; " +
+			"rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; unset EIDER_SOCKET EIDER_CA EIDER_CERT"
 		if i == 0 {
 			wipe += "; rm -r prod"
 		}
@@ -104,11 +118,13 @@ func TestManualDisasterRecovery(t *testing.T) {
 	}
 
 	// Then two hosts are lost, and so is the directory with the CA key.
-	run("for host in 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; rm -r prod; unset EIDER_SOCKET EIDER_CA EIDER_CERT")
+	run("for host in 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; " +
+		"rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; rm -r prod; unset EIDER_SOCKET EIDER_CA EIDER_CERT")
 	left := manualBlocks(t, "left:")
 	initOffset := strings.Index(left[0], "eider cluster init")
 	files, join, _ := strings.Cut(left[0][initOffset:], "\n")
-	run(left[0][:initOffset], files+" > said", join, "sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next", left[1], "eider record add last.example.org 60 A 192.0.2.98")
+	run(left[0][:initOffset], files+" > said", join, "sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next",
+		left[1], "eider record add last.example.org 60 A 192.0.2.98")
 	waitSecondaries("with two new hosts", "last.example.org")
 	must(t, eidertest.Until("three nodes are voters", func() bool { return strings.Count(run("eider cluster status"), " yes ") == 3 }))
 }

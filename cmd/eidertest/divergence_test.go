@@ -27,7 +27,8 @@ func makeStoreDiverge(t *testing.T, path string) {
 	}}}).AppendBinary(nil)
 	must(t, err)
 	durable := s.Durable()
-	if res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]; res.Status != record.OK {
+	res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]
+	if res.Status != record.OK {
 		t.Fatalf("%+v", res)
 	}
 	must(t, s.Fold(store.LogPosition{}))

@@ -35,7 +35,11 @@ type serverCertificate struct {
 func newServerCertificate(t *testing.T) *serverCertificate {
 	t.Helper()
 	dir := t.TempDir()
-	c := &serverCertificate{ca: filepath.Join(dir, "ca.pem"), cert: filepath.Join(dir, "fullchain.pem"), key: filepath.Join(dir, "privkey.pem")}
+	c := &serverCertificate{
+		ca:   filepath.Join(dir, "ca.pem"),
+		cert: filepath.Join(dir, "fullchain.pem"),
+		key:  filepath.Join(dir, "privkey.pem"),
+	}
 	var err error
 	c.authority, err = pki.NewCA("anyone", time.Now(), 48*time.Hour)
 	must(t, err)
@@ -47,7 +51,8 @@ func newServerCertificate(t *testing.T) *serverCertificate {
 // renew replaces the certificate files and returns the new expiration time.
 func (c *serverCertificate) renew(t *testing.T, lifetime time.Duration) time.Time {
 	t.Helper()
-	cert, key, err := c.authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"}, []string{tlsServerName}, time.Now(), lifetime)
+	cert, key, err := c.authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"},
+		[]string{tlsServerName}, time.Now(), lifetime)
 	must(t, err)
 	must(t, pki.WritePair(c.cert, c.key, []*x509.Certificate{cert}, key, true))
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
@@ -100,15 +105,23 @@ func TestKdigOverTLS(t *testing.T) {
 		case strings.HasPrefix(transport[0], "+https"):
 			port = strconv.Itoa(ports[1])
 		}
-		out, err := runProgram(t, nil, "", kdig, append(append([]string{"@127.0.0.1", "-p", port, "+retry=0", "+noidn"}, transport...), args...)...)
+		out, err := runProgram(t, nil, "", kdig,
+			append(append([]string{"@127.0.0.1", "-p", port, "+retry=0", "+noidn"}, transport...), args...)...)
 		if err != nil {
 			t.Logf("kdig %v %v: %v", transport, args, err)
 		}
 		return out
 	}
-	tls, quic, tcp := []string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=" + tlsServerName}, []string{"+quic"}, []string{"+tcp"} // kdig 3.2 cannot check certificates over QUIC
+	// Kdig 3.2 cannot check certificates over QUIC.
+	tls, quic, tcp := []string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=" + tlsServerName}, []string{"+quic"}, []string{"+tcp"}
 	https := [][]string{append([]string{"+https"}, tls[1:]...), append([]string{"+https-get"}, tls[1:]...)}
-	for _, query := range [][]string{{"www.zone.test", "A"}, {"a.wild.zone.test", "TXT"}, {"x.child.zone.test", "A"}, {"none.zone.test", "A"}, {"zone.test", "SOA", "+dnssec"}} {
+	for _, query := range [][]string{
+		{"www.zone.test", "A"},
+		{"a.wild.zone.test", "TXT"},
+		{"x.child.zone.test", "A"},
+		{"none.zone.test", "A"},
+		{"zone.test", "SOA", "+dnssec"},
+	} {
 		query = append(query, "+noall", "+header", "+answer", "+authority", "+additional", "+noheader")
 		want := runKdig(tcp, query...)
 		for _, transport := range append(https, tls, quic) {
@@ -117,14 +130,18 @@ func TestKdigOverTLS(t *testing.T) {
 			}
 		}
 	}
-	if out := runKdig([]string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=ns2.example.com"}, "www.zone.test"); strings.Contains(out, "192.0.2.80") {
+	out := runKdig([]string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=ns2.example.com"}, "www.zone.test")
+	if strings.Contains(out, "192.0.2.80") {
 		t.Errorf("the certificate was accepted for a wrong name:\n%s", out)
 	}
 
-	block := strings.NewReplacer(tlsServerName, tlsServerName, "kdig +tls", fmt.Sprintf("%s -p %d +tls +tls-ca=%s", kdig, ports[0], cert.ca), "kdig +quic", fmt.Sprintf("%s -p %d +quic", kdig, ports[0]),
-		"kdig +https", fmt.Sprintf("%s -p %d +https +tls-ca=%s", kdig, ports[1], cert.ca), "192.0.2.1", "127.0.0.1", "example.com", "zone.test",
+	block := strings.NewReplacer(tlsServerName, tlsServerName, "kdig +tls",
+		fmt.Sprintf("%s -p %d +tls +tls-ca=%s", kdig, ports[0], cert.ca), "kdig +quic", fmt.Sprintf("%s -p %d +quic", kdig, ports[0]),
+		"kdig +https", fmt.Sprintf("%s -p %d +https +tls-ca=%s", kdig, ports[1], cert.ca), "192.0.2.1",
+		"127.0.0.1", "example.com", "zone.test",
 		"eider acl add", fmt.Sprintf("%s acl add -c %s", eider, c.Config)).Replace(manualBlock(t, "over tls: commands"))
-	if out, err := runProgram(t, nil, "", "sh", "-euc", block); err != nil || strings.Count(out, "192.0.2.80") != 3 || !strings.Contains(out, "OK index=") {
+	if out, err := runProgram(t, nil, "", "sh", "-euc", block); err != nil ||
+		strings.Count(out, "192.0.2.80") != 3 || !strings.Contains(out, "OK index=") {
 		t.Errorf("the block of docs/dns-over-tls.md: %v\n%s", err, out)
 	}
 
@@ -133,7 +150,8 @@ func TestKdigOverTLS(t *testing.T) {
 		if out := runKdig(transport, axfr...); !strings.Contains(out, "192.0.2.80") || strings.Count(out, "\tSOA\t") != 2 {
 			t.Errorf("AXFR %s:\n%s", transport[0], out)
 		}
-		if out := runKdig(transport, "zone.test", "IXFR=1", "-y", axfr[3]); !strings.Contains(out, "SOA") || strings.Contains(out, "REFUSED") {
+		out := runKdig(transport, "zone.test", "IXFR=1", "-y", axfr[3])
+		if !strings.Contains(out, "SOA") || strings.Contains(out, "REFUSED") {
 			t.Errorf("IXFR %s:\n%s", transport[0], out)
 		}
 	}
@@ -153,11 +171,15 @@ func TestKdigOverTLS(t *testing.T) {
 		if signal {
 			node.Signal(syscall.SIGHUP)
 		}
-		must(t, eidertest.Until("the status reports the renewed certificate", func() bool { return node.Get("/v1/status", &st) == nil && st.End.Equal(expires) }))
-		if addr := fmt.Sprint([]string{fmt.Sprintf("127.0.0.1:%d", ports[0])}); fmt.Sprint(st.Addrs) != addr || fmt.Sprint(st.QUIC) != addr || len(st.HTTPS) != 1 {
+		must(t, eidertest.Until("the status reports the renewed certificate", func() bool {
+			return node.Get("/v1/status", &st) == nil && st.End.Equal(expires)
+		}))
+		addr := fmt.Sprint([]string{fmt.Sprintf("127.0.0.1:%d", ports[0])})
+		if fmt.Sprint(st.Addrs) != addr || fmt.Sprint(st.QUIC) != addr || len(st.HTTPS) != 1 {
 			t.Errorf("the status reports the addresses %v, %v and %v", st.Addrs, st.QUIC, st.HTTPS)
 		}
-		if out := runKdig([]string{"+tls", "+tls-pin=" + strings.TrimPrefix(cert.pin, "pin-sha256=")}, "www.zone.test"); !strings.Contains(out, "192.0.2.80") {
+		out := runKdig([]string{"+tls", "+tls-pin=" + strings.TrimPrefix(cert.pin, "pin-sha256=")}, "www.zone.test")
+		if !strings.Contains(out, "192.0.2.80") {
 			t.Errorf("with the pin of the renewed certificate:\n%s", out)
 		}
 		conn, err := newEncryptedClient(t, node, ports, cert, "127.0.0.1").dialQUIC(t.Context())
@@ -167,15 +189,20 @@ func TestKdigOverTLS(t *testing.T) {
 		}
 		_ = conn.CloseWithError(0, "")
 	}
-	for lifetime, warned := range map[time.Duration]bool{24 * time.Hour: false, 10 * time.Minute: true} { // certificates are backdated by an hour
+	// Certificates are backdated by an hour.
+	for lifetime, warned := range map[time.Duration]bool{24 * time.Hour: false, 10 * time.Minute: true} {
 		expires := cert.renew(t, lifetime)
 		node.Signal(syscall.SIGHUP)
-		must(t, eidertest.Until("the renewed certificate is loaded", func() bool { return node.Get("/v1/status", &st) == nil && st.End.Equal(expires) }))
+		must(t, eidertest.Until("the renewed certificate is loaded", func() bool {
+			return node.Get("/v1/status", &st) == nil && st.End.Equal(expires)
+		}))
 		if out := run(t, c, "cluster", "status"); strings.Contains(out, "the certificate for DNS over TLS expires") != warned {
 			t.Errorf("%v before the certificate expires:\n%s", lifetime, out)
 		}
 	}
-	if n, failed := metricValue(t, node, `eider_dns_tls_connections_total{event="accepted"}`), metricValue(t, node, `eider_dns_tls_connections_total{event="failed"}`); n < 9 || failed < 1 {
+	n := metricValue(t, node, `eider_dns_tls_connections_total{event="accepted"}`)
+	failed := metricValue(t, node, `eider_dns_tls_connections_total{event="failed"}`)
+	if n < 9 || failed < 1 {
 		t.Errorf("counted %d connections, %d failed", n, failed)
 	}
 	if n := metricValue(t, node, `eider_dns_quic_connections_total{event="accepted"}`); n < 9 {
@@ -226,21 +253,30 @@ func TestSecondariesOverTLS(t *testing.T) {
 		t.Run(tool.Name, func(t *testing.T) {
 			requireServers(t, tool.Make)
 			block := ""
-			if path, _ := tool.Path(); tool.Make != others.Knot {
+			path, _ := tool.Path()
+			if tool.Make != others.Knot {
 				block = manualBlock(t, "over tls: "+tool.Name)
 			} else if out, err := runProgram(t, nil, "", path, "--version"); err != nil || knotBefore34.MatchString(out) {
 				t.Skipf("%s cannot transfer over TLS; Knot 3.4 can (%v)", strings.TrimSpace(out), err)
 			}
 			follower := (leaderIndex(t, c) + 1) % len(c.Nodes)
 			dir := t.TempDir()
-			replacer := strings.NewReplacer("DIR", dir, tlsServerName, tlsServerName, "192.0.2.1 port 853", fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
-				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt", cert.ca, "PORT", strconv.Itoa(ports[follower]))
-			server := tool.StartForTest(t, others.Setup{Dir: dir, Keys: []others.Key{{Name: xfrKey, Secret: updateSecret}}, Options: replacer.Replace(tool.options), Config: replacer.Replace(tool.config + block)})
+			replacer := strings.NewReplacer("DIR", dir, tlsServerName, tlsServerName, "192.0.2.1 port 853",
+				fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
+				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt",
+				cert.ca, "PORT", strconv.Itoa(ports[follower]))
+			server := tool.StartForTest(t, others.Setup{
+				Dir:     dir,
+				Keys:    []others.Key{{Name: xfrKey, Secret: updateSecret}},
+				Options: replacer.Replace(tool.options),
+				Config:  replacer.Replace(tool.config + block),
+			})
 			port := server.Addr[strings.LastIndexByte(server.Addr, ':')+1:]
 			run(t, c, "zone", "set", "zone.test", "notify=127.0.0.1@"+port+"%"+xfrKey)
 			for i := range 12 { // NSD 4.6 hung in two transfers of seven
 				serial := serialOf(c.Nodes[follower].Query)
-				if err := eidertest.Until(tool.Name+" has the zone", func() bool { return serialOf("127.0.0.1:"+port) == serial }); err != nil {
+				err := eidertest.Until(tool.Name+" has the zone", func() bool { return serialOf("127.0.0.1:"+port) == serial })
+				if err != nil {
 					t.Fatalf("%v: the secondary has serial %d, the node %d", err, serialOf("127.0.0.1:"+port), serial)
 				}
 				wantLine(t, c.Nodes[follower], fmt.Sprintf("ADD: %s%d.zone.test A 192.0.2.1", tool.Name, i), "OK")
@@ -291,18 +327,21 @@ func TestTransferInOverTLS(t *testing.T) {
 		for _, node := range c.Nodes {
 			waitData(t, node, name, dns.TypeA, "192.0.2.1") // REFRESH is an hour
 		}
-		if out := run(t, c, "zone", "show", "zone.test"); strings.Contains(out, "is not authenticated") != (server == "") || !strings.Contains(out, primary+server) {
+		out := run(t, c, "zone", "show", "zone.test")
+		if strings.Contains(out, "is not authenticated") != (server == "") || !strings.Contains(out, primary+server) {
 			t.Errorf("zone show with %q:\n%s", server, out)
 		}
 	}
-	if out, err := c.Run("zone", "load", "-c", c.Config, "copy.test", "--from-primary", primary+"#"+tlsServerName, "--ca-file", cert.ca); err == nil || !strings.Contains(out, "NOTAUTH") {
+	out, err := c.Run("zone", "load", "-c", c.Config, "copy.test", "--from-primary", primary+"#"+tlsServerName, "--ca-file", cert.ca)
+	if err == nil || !strings.Contains(out, "NOTAUTH") {
 		t.Errorf("zone load of a zone that the primary lacks: %v, %s", err, out)
 	}
 
 	for m, s := range map[*others.Make]others.Setup{
 		others.BIND: {
-			Options: "  listen-on port OWN tls here { 127.0.0.1; };\n  allow-transfer port OWN transport tls { key xfr-key; };\n  notify no;\n",
-			Config:  "tls here { cert-file \"CERT\"; key-file \"KEY\"; };\n",
+			Options: "  listen-on port OWN tls here { 127.0.0.1; };\n" +
+				"  allow-transfer port OWN transport tls { key xfr-key; };\n  notify no;\n",
+			Config: "tls here { cert-file \"CERT\"; key-file \"KEY\"; };\n",
 		},
 		others.NSD: {
 			Options: "  ip-address: 127.0.0.1@OWN\n  tls-port: OWN\n  tls-service-key: \"KEY\"\n  tls-service-pem: \"CERT\"\n",
@@ -314,7 +353,8 @@ func TestTransferInOverTLS(t *testing.T) {
 			must(t, err)
 			apex := m.Name + ".test"
 			replacer := strings.NewReplacer("CERT", cert.cert, "KEY", cert.key, "OWN", strconv.Itoa(free[0]))
-			s.Dir, s.Options, s.Config, s.Keys = t.TempDir(), replacer.Replace(s.Options), replacer.Replace(s.Config), []others.Key{{Name: xfrKey, Secret: updateSecret}}
+			s.Dir, s.Options, s.Config, s.Keys = t.TempDir(), replacer.Replace(s.Options),
+				replacer.Replace(s.Config), []others.Key{{Name: xfrKey, Secret: updateSecret}}
 			if s.Zones == nil {
 				s.Zones = make([]others.Zone, 1)
 			}

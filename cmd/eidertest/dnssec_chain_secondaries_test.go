@@ -66,7 +66,10 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 		t.Helper()
 		for _, z := range zones {
 			for _, s := range servers {
-				if err := eidertest.Until(fmt.Sprintf("%s: %s has %s", stage, s.Name, z), func() bool { return serialAtServer(s.Addr, z) == serialAtServer(node.Query, z) }); err != nil {
+				err := eidertest.Until(fmt.Sprintf("%s: %s has %s", stage, s.Name, z), func() bool {
+					return serialAtServer(s.Addr, z) == serialAtServer(node.Query, z)
+				})
+				if err != nil {
 					t.Fatalf("%v: serial %d, want %d", err, serialAtServer(s.Addr, z), serialAtServer(node.Query, z))
 				}
 			}

@@ -38,19 +38,39 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 		status      int
 		want        string
 	}{
-		{"file", "", []string{"--file", file}, 0, "OK zone=signed.test. serial=10 signatures=16 expires=" + s.expiration.UTC().Format(time.RFC3339)},
+		{
+			"file", "",
+			[]string{"--file", file},
+			0, "OK zone=signed.test. serial=10 signatures=16 expires=" + s.expiration.UTC().Format(time.RFC3339),
+		},
 		{"output of dig", good.text() + good.records()[0].String() + "\n", []string{"--file", "-"}, 0, "OK zone=signed.test."},
-		{"explanation", bad.text(), []string{"signed.test", "--file", "-"}, 1, fmt.Sprintf("error: spoiled.signed.test. A has an invalid signature from key %d\n   Resolvers reject", s.zsk.KeyTag())},
+		{
+			"explanation", bad.text(),
+			[]string{"signed.test", "--file", "-"},
+			1, fmt.Sprintf("error: spoiled.signed.test. A has an invalid signature from key %d\n   Resolvers reject", s.zsk.KeyTag()),
+		},
 		{"transfer", "", []string{"signed.test", "--from-primary", server.addr}, 1, "signed.test. has DNSSEC errors at serial 11"},
 		{"DS from a server", "", []string{"--file", file, "--ds", server.addr, "--strict"}, 0, "OK"},
 		{"DS from a file", "", []string{"--file", file, "--ds", dsset, "--strict"}, 0, "OK"},
 		{"wrong DS", "", []string{"--file", file, "--ds", otherDS}, 1, "matches the DS in the parent zone"},
-		{"no DS", newExternalSigner("other.test.").sign(1).text(), []string{"--file", "-", "--ds", server.addr}, 0, "warning: other.test. has no usable DS"},
+		{
+			"no DS", newExternalSigner("other.test.").sign(1).text(),
+			[]string{"--file", "-", "--ds", server.addr},
+			0, "warning: other.test. has no usable DS",
+		},
 		{"invalid DS", "", []string{"--file", file, "--ds", "missing"}, 2, "--ds"},
 		{"warning", extra.text(), []string{"--file", "-"}, 0, "next to a valid one"},
 		{"strict", extra.text(), []string{"--file", "-", "--strict"}, 1, "has DNSSEC warnings"},
-		{"wrong ZONEMD", s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48)).text(), []string{"--file", "-"}, 1, "does not match its ZONEMD record"},
-		{"unknown ZONEMD", s.sign(10, "@ ZONEMD 10 1 240 "+strings.Repeat("00", 48)).text(), []string{"--file", "-"}, 0, "was not verified"},
+		{
+			"wrong ZONEMD", s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48)).text(),
+			[]string{"--file", "-"},
+			1, "does not match its ZONEMD record",
+		},
+		{
+			"unknown ZONEMD", s.sign(10, "@ ZONEMD 10 1 240 "+strings.Repeat("00", 48)).text(),
+			[]string{"--file", "-"},
+			0, "was not verified",
+		},
 		{"two chains", twoChains.text(), []string{"--file", "-", "--strict"}, 0, "OK"},
 		{"validity", "", []string{"--file", file, "--min-validity", "720h"}, 1, "expires too soon"},
 		{"unsigned", zone, []string{"--file", "-"}, 1, "is not signed"},
@@ -76,7 +96,9 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 		Findings []struct{ Severity, Kind, Name, Type, Explanation string }
 	}
 	must(t, json.NewDecoder(strings.NewReader(out)).Decode(&report))
-	if f := report.Findings; report.Errors != 1 || len(report.Problems) != 1 || len(f) != 1 || f[0].Severity != "error" || f[0].Kind != "signature" || f[0].Name != "spoiled.signed.test." || f[0].Type != "A" || f[0].Explanation == "" {
+	f := report.Findings
+	if report.Errors != 1 || len(report.Problems) != 1 || len(f) != 1 || f[0].Severity != "error" ||
+		f[0].Kind != "signature" || f[0].Name != "spoiled.signed.test." || f[0].Type != "A" || f[0].Explanation == "" {
 		t.Errorf("unexpected JSON: %s", out)
 	}
 
@@ -84,7 +106,8 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 	skipIfSigned(t, "another server signs the zone")
 	run(t, c, "zone", "load", "signed.test="+file)
 	requireTexts(t, run(t, c, "dnssec", "check", "signed.test", "--ds", dsset), "OK zone=signed.test. serial=10")
-	if out, err := c.Run("dnssec", "check", "signed.test", "--ds", otherDS, "-c", c.Config); err == nil || !strings.Contains(out, "matches the DS") {
+	if out, err := c.Run("dnssec", "check", "signed.test", "--ds", otherDS, "-c", c.Config); err == nil ||
+		!strings.Contains(out, "matches the DS") {
 		t.Errorf("served zone with a wrong DS: %v\n%s", err, out)
 	}
 }

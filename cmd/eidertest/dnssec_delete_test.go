@@ -24,10 +24,12 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	const step = `{"ops":[{"do":"delete-zone","name":"example.org."`
 	wantRefused := func(reason string) {
 		t.Helper()
-		if out, err := c.Run("zone", "delete", "example.org", "-c", c.Config); err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
+		out, err := c.Run("zone", "delete", "example.org", "-c", c.Config)
+		if err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
 			t.Errorf("CLI: %v %s", err, out)
 		}
-		if out, err := c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config); err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
+		out, err = c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config)
+		if err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
 			t.Errorf("CLI dry run: %v %s", err, out)
 		}
 		runAPISteps(t, c, token, []apiStep{
@@ -59,7 +61,8 @@ func TestDeleteWithDSInParent(t *testing.T) {
 			t.Errorf("%v: %s", args, out)
 		}
 	}
-	if out, err := c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config); err == nil || !strings.Contains(out, "no such zone") {
+	out, err := c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "no such zone") {
 		t.Errorf("a deleted zone: %v %s", err, out)
 	}
 }
@@ -94,7 +97,8 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 	run(t, c, "zone", "undelete", "sub.top.test")
 	waitDSCount(1)
 	run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields("1 13 2 "+strings.Repeat("AB", 32))...)...)
-	if out := run(t, c, "zone", "delete", "--force", "sub.top.test"); !strings.Contains(out, "still has DS records for sub.top.test., of keys 1:") {
+	out := run(t, c, "zone", "delete", "--force", "sub.top.test")
+	if !strings.Contains(out, "still has DS records for sub.top.test., of keys 1:") {
 		t.Errorf("the output does not name the foreign DS record: %s", out)
 	}
 	waitDSCount(1)

@@ -19,7 +19,12 @@ func TestAPIChangeWithManySignatures(t *testing.T) {
 	serial := exampleSOA(t, c.Nodes[0]).Serial
 	var ops []map[string]any
 	for i := range 3000 {
-		ops = append(ops, map[string]any{"do": "add", "name": fmt.Sprintf("h%d.example.org.", i), "type": "A", "records": []string{"192.0.2.1"}})
+		ops = append(ops, map[string]any{
+			"do":      "add",
+			"name":    fmt.Sprintf("h%d.example.org.", i),
+			"type":    "A",
+			"records": []string{"192.0.2.1"},
+		})
 	}
 	body, err := json.Marshal(map[string]any{"ops": ops})
 	must(t, err)
@@ -36,9 +41,15 @@ func TestAPIChangeWithManySignatures(t *testing.T) {
 		t.Error("the load did not remove the added names")
 	}
 	runAPISteps(t, c, token, []apiStep{
-		{"roll back to the large zone", "POST", fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`},
+		{
+			"roll back to the large zone", "POST",
+			fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`,
+		},
 		{"roll back to the small zone", "POST", fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", serial), "", 200, `"OK"`},
-		{"roll back to the large zone again", "POST", fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`},
+		{
+			"roll back to the large zone again", "POST",
+			fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`,
+		},
 	})
 	if got := c.Nodes[0].Data("h0.example.org.", dns.TypeA); len(got) != 1 {
 		t.Errorf("after the rollback: %q", got)

@@ -19,7 +19,8 @@ func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) 
 	addr, port, err := net.SplitHostPort(node.Query)
 	must(t, err)
 	for _, q := range validationQueries {
-		out, err := runProgram(t, nil, "", requireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr, "-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
+		out, err := runProgram(t, nil, "", requireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr,
+			"-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
 		if err != nil || !strings.Contains(out, "fully validated") {
 			t.Errorf("%s, %s, delv: %v %s", stage, q.description, err, out)
 		}
@@ -66,6 +67,8 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 	run(t, c, "zone", "set", "example.org", "dnssec=on,nsec,propagation=1s")
 	must(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))
 	validateWithDelv(t, node, file, "with NSEC")
-	must(t, eidertest.Until("the NSEC3 chain is removed", func() bool { return !strings.Contains(run(t, c, "zone", "dump", "example.org"), "NSEC3") }))
+	must(t, eidertest.Until("the NSEC3 chain is removed", func() bool {
+		return !strings.Contains(run(t, c, "zone", "dump", "example.org"), "NSEC3")
+	}))
 	verifyZone(t, c, "with NSEC")
 }

@@ -16,7 +16,8 @@ func loadNestedZones(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	run(t, c, "key", "init-secret")
 	for apex, records := range map[string]string{"top.test": "sub NS ns.sub\nns.sub A 127.0.0.1\n", "sub.top.test": "www A 192.0.2.1\n"} {
-		file := writeFile(t, filepath.Join(t.TempDir(), apex), fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\n%s", apex, records))
+		file := writeFile(t, filepath.Join(t.TempDir(), apex),
+			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\n%s", apex, records))
 		run(t, c, "zone", "load", apex+"="+file)
 	}
 }

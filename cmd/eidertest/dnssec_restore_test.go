@@ -63,7 +63,8 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	must(t, withoutSecret.StartAll())
 	leaderIndex(t, withoutSecret)
 	run(t, withoutSecret, "key", "init-secret")
-	if out, err := withoutSecret.Run("restore", "--zone", "example.org", file, "-c", withoutSecret.Config); err == nil || !strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "--without-keys") {
+	out, err := withoutSecret.Run("restore", "--zone", "example.org", file, "-c", withoutSecret.Config)
+	if err == nil || !strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "--without-keys") {
 		t.Errorf("without the secret: %v %s", err, out)
 	} else if strings.Contains(out, "`secret_file`") {
 		t.Errorf("the error also contains the advice of the leader: %s", out)

@@ -23,7 +23,8 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	for apex, records := range map[string]string{"top.test": "sub NS ns.sub\nns.sub A 127.0.0.1\n", "sub.top.test": "www A 192.0.2.1\n"} {
-		file := writeFile(t, filepath.Join(t.TempDir(), apex), fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\n%s", apex, records))
+		file := writeFile(t, filepath.Join(t.TempDir(), apex),
+			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\n%s", apex, records))
 		run(t, c, "zone", "load", apex+"="+file)
 	}
 	run(t, c, "zone", "set", "top.test", "dnssec=on,propagation=1s")
@@ -92,7 +93,8 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	deadline := time.Now().Add(validity * 4 / 10)
 	for queries := 0; time.Now().Before(deadline); queries++ {
 		q := validationQueries[queries%len(validationQueries)]
-		if out, err := runProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype); err != nil || !strings.Contains(out, "fully validated") {
+		out, err := runProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
+		if err != nil || !strings.Contains(out, "fully validated") {
 			t.Fatalf("%s, %v before the deadline: %v %s", q.description, time.Until(deadline), err, out)
 		}
 	}
@@ -100,6 +102,8 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	for _, node := range c.Nodes[1:] {
 		must(t, node.Start())
 	}
-	must(t, eidertest.Until("the signature is renewed", func() bool { return signatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration > before }))
+	must(t, eidertest.Until("the signature is renewed", func() bool {
+		return signatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration > before
+	}))
 	verifyZone(t, c, "with a quorum again")
 }

@@ -92,7 +92,13 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 		must(t, err)
 		_, head, err := dns.UnpackDomainName(wire, 0)
 		must(t, err)
-		signed.Ops = append(signed.Ops, record.Op{Kind: record.OpSign, Zone: apex, Owner: record.MustName(sig.Hdr.Name), Type: record.Type(sig.TypeCovered), Data: [][]byte{wire[head+10 : end]}})
+		signed.Ops = append(signed.Ops, record.Op{
+			Kind:  record.OpSign,
+			Zone:  apex,
+			Owner: record.MustName(sig.Hdr.Name),
+			Type:  record.Type(sig.TypeCovered),
+			Data:  [][]byte{wire[head+10 : end]},
+		})
 	}
 	var changes [][]byte
 	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Owner: apex}}}, signed} {
@@ -120,7 +126,10 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	runShell(t, c, "eider key init-secret -c "+c.Config)
 	waitMetric := func(alert, metric string, want float64) {
 		t.Helper()
-		must(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool { n, err := node.Figure(metric); return err == nil && n == want }))
+		must(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
+			n, err := node.Figure(metric)
+			return err == nil && n == want
+		}))
 	}
 	zones := []string{"long.test", "lost.top.test", "top.test"}
 	for _, z := range []struct{ apex, expire, more string }{
@@ -129,7 +138,8 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 		{"plain.top.test", "3600", ""},
 		{zones[2], "3600", "plain NS ns.plain\nns.plain A 127.0.0.1\nplain DS 1 13 2 " + strings.Repeat("00", 32) + "\n"},
 	} {
-		file := writeFile(t, filepath.Join(c.Dir, z.apex), fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 %s 1\n@ NS ns\nns A 127.0.0.1\n%s", z.apex, z.expire, z.more))
+		file := writeFile(t, filepath.Join(c.Dir, z.apex),
+			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 %s 1\n@ NS ns\nns A 127.0.0.1\n%s", z.apex, z.expire, z.more))
 		runShell(t, c, "eider zone load "+z.apex+"="+file)
 	}
 	for _, zone := range zones {
@@ -142,7 +152,10 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 		{"`status` asks for a lower EXPIRE", "long.test", "reduce the EXPIRE", "sed -i s/9999999/604800/"},
 		{"`status` warns about NSEC3 iterations", "iterated.test", "without iterations", ""},
 		{"resolvers reject an unsigned zone", "top.test", "remove the DS of plain.top.test.", ""},
-		{"resolvers reject a child zone", "top.test", "NS records for lost.top.test.", `sed -i "\$a lost.top.test. 60 NS ns.lost.top.test."`},
+		{
+			"resolvers reject a child zone", "top.test", "NS records for lost.top.test.",
+			`sed -i "\$a lost.top.test. 60 NS ns.lost.top.test."`,
+		},
 	} {
 		manualRow(t, "dnssec", tt.symptom)
 		fix := ""
@@ -201,7 +214,8 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	restart(func() { corruptSignatures(t, filepath.Join(node.DataDir, "store.db"), "top.test.", soa, a) })
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 1)
 	fix := commandsIn(manualRow(t, "dnssec", "`cluster status` reports that responses"))
-	if out, err := tryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0])); err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
+	out, err = tryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0]))
+	if err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
 		t.Errorf("%s: %v %s", fix[0], err, out)
 	}
 	runShell(t, c, strings.ReplaceAll(fix[1], "ZONE", "top.test"))
@@ -216,8 +230,11 @@ func importZoneWithNSEC3Iterations(t *testing.T, c *eidertest.Cluster, apex stri
 	requireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
 	writeFile(t, filepath.Join(c.Dir, apex), "$TTL 60\n@ SOA ns h 1 60 60 3600 1\n@ NS ns\nns A 192.0.2.1\n")
 	for _, line := range []string{
-		"dnssec-keygen -q -a ECDSAP256SHA256 -f KSK " + apex, "dnssec-signzone -S -z -3 ab -H 100 -o " + apex + " -f signed " + apex,
-		"eider zone load " + apex + "=signed", "eider dnssec import " + apex + " K" + apex + ".*.private", "eider zone set " + apex + " dnssec=on",
+		"dnssec-keygen -q -a ECDSAP256SHA256 -f KSK " + apex,
+		"dnssec-signzone -S -z -3 ab -H 100 -o " + apex + " -f signed " + apex,
+		"eider zone load " + apex + "=signed",
+		"eider dnssec import " + apex + " K" + apex + ".*.private",
+		"eider zone set " + apex + " dnssec=on",
 	} {
 		runShell(t, c, line)
 	}

@@ -52,7 +52,8 @@ func TestStatusOfBogusZone(t *testing.T) {
 			m.SetEdns0(1232, true)
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
 			out = run(t, c, "dnssec", "status", "sub.top.test")
-			return err == nil && (r.Rcode == rcode || rcode < 0) && strings.Contains(out, want) && metricValue(t, c.Nodes[0], "eider_dnssec_zones_wrong_ds") == wrongDSCount
+			return err == nil && (r.Rcode == rcode || rcode < 0) && strings.Contains(out, want) &&
+				metricValue(t, c.Nodes[0], "eider_dnssec_zones_wrong_ds") == wrongDSCount
 		}); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

@@ -53,7 +53,8 @@ func verifyZone(t *testing.T, c *eidertest.Cluster, stage string) {
 		if !node.Running() {
 			continue
 		}
-		if out, err := c.Run("dnssec", "check", "example.org", "-n", node.ID, "-c", c.Config); err != nil || !strings.HasPrefix(out, "OK ") {
+		out, err := c.Run("dnssec", "check", "example.org", "-n", node.ID, "-c", c.Config)
+		if err != nil || !strings.HasPrefix(out, "OK ") {
 			t.Errorf("%s, node %s: %v %s", stage, node.ID, err, out)
 		}
 		path := filepath.Join(t.TempDir(), "example.org")
@@ -77,7 +78,8 @@ func verifyZone(t *testing.T, c *eidertest.Cluster, stage string) {
 // trustAnchor returns a trust anchor file for delv and the DNSKEY record of a zone.
 func trustAnchor(t *testing.T, c *eidertest.Cluster, apex string) (file, dnskey string) {
 	t.Helper()
-	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(apex) + `\. IN DNSKEY (\d+ \d+ \d+) (\S+)$`).FindStringSubmatch(run(t, c, "dnssec", "ds", apex))
+	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(apex) + `\. IN DNSKEY (\d+ \d+ \d+) (\S+)$`).FindStringSubmatch(run(t, c,
+		"dnssec", "ds", apex))
 	if m == nil {
 		t.Fatal("dnssec ds printed no DNSKEY")
 	}
@@ -115,13 +117,17 @@ func TestZoneStaysSigned(t *testing.T) {
 	addr, port, err := net.SplitHostPort(followerOf(t, c).Query)
 	must(t, err)
 	key := writeFile(t, filepath.Join(t.TempDir(), "key"), run(t, c, "key", "export", "ddns"))
-	if out, err := runProgram(t, nil, "server "+addr+" "+port+"\nzone example.org\nupdate add dyn.example.org 60 TXT \"by UPDATE\"\nupdate delete www.example.org AAAA\nupdate delete mail.example.org\nsend\n",
-		requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", key); err != nil {
+	out, err := runProgram(t, nil, "server "+addr+" "+port+
+		"\nzone example.org\nupdate add dyn.example.org 60 TXT \"by UPDATE\"\n"+
+		"update delete www.example.org AAAA\nupdate delete mail.example.org\nsend\n",
+		requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", key)
+	if err != nil {
 		t.Fatalf("nsupdate: %v %s", err, out)
 	}
 	verifyZone(t, c, "an UPDATE")
 
-	wantLines(t, followerOf(t, c), "BEGIN", "ADD: a.example.org 60 A 192.0.2.1", "ADD: sub.example.org 60 NS ns1.example.org", "REMOVE: host.deep.example.org A", "COMMIT")
+	wantLines(t, followerOf(t, c), "BEGIN", "ADD: a.example.org 60 A 192.0.2.1",
+		"ADD: sub.example.org 60 NS ns1.example.org", "REMOVE: host.deep.example.org A", "COMMIT")
 	verifyZone(t, c, "a transaction")
 	serial := exampleSOA(t, c.Nodes[0]).Serial
 
@@ -139,7 +145,8 @@ func TestZoneStaysSigned(t *testing.T) {
 	run(t, c, "zone", "delete", "--force", "example.org")
 	run(t, c, "zone", "create", "example.org")
 	run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
-	if out := run(t, c, "zone", "dump", "example.org"); !strings.Contains(out, "a.example.org.") || strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
+	if out := run(t, c, "zone", "dump", "example.org"); !strings.Contains(out, "a.example.org.") ||
+		strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
 		t.Errorf("recreated without DNSSEC and rolled back: %s", out)
 	}
 }
@@ -285,7 +292,8 @@ func signatureOver(t *testing.T, n *eidertest.Node, name string, qtype uint16) *
 func TestImportSignedZoneWithKeys(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
-	keygen, signzone := requireProgram(t, "dnssec-keygen", "Debian: bind9-utils"), requireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
+	keygen := requireProgram(t, "dnssec-keygen", "Debian: bind9-utils")
+	signzone := requireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
 	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	dir := t.TempDir()
@@ -296,24 +304,28 @@ func TestImportSignedZoneWithKeys(t *testing.T) {
 		must(t, err)
 		imports = append(imports, filepath.Join(dir, strings.TrimSpace(string(out))+".private"))
 	}
-	if out, err := exec.Command(signzone, "-S", "-K", dir, "-d", dir, "-o", "example.org", "-f", filepath.Join(dir, "signed"), exampleZoneFile(t)).CombinedOutput(); err != nil {
+	if out, err := exec.Command(signzone, "-S", "-K", dir, "-d", dir, "-o", "example.org",
+		"-f", filepath.Join(dir, "signed"), exampleZoneFile(t)).CombinedOutput(); err != nil {
 		t.Fatalf("dnssec-signzone: %v %s", err, out)
 	}
 	run(t, c, args...)
 	before := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
-	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil || !strings.Contains(out, "eider dnssec import") {
+	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "eider dnssec import") {
 		t.Errorf("signing without importing the keys: %v %s", err, out)
 	}
 	if out, err := c.Run(append(imports[:4:4], "-c", c.Config)...); err != nil {
 		t.Errorf("importing one of two keys: %v %s", err, out)
 	}
-	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil || !strings.Contains(out, "publishes keys that were not imported") {
+	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "publishes keys that were not imported") {
 		t.Errorf("signing with one of two keys: %v %s", err, out)
 	}
 	run(t, c, imports...)
 	run(t, c, "zone", "set", "example.org", "dnssec=on")
 	verifyZone(t, c, "moved")
-	if after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY); !slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
+	after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+	if !slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
 		t.Errorf("the keys changed from %q to %q", before, after)
 	}
 	wantLine(t, c.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")

@@ -87,7 +87,9 @@ var signingErrors = map[string]signingError{
 		editRecord(v, v.name("spoiled"), dns.TypeNSEC, func(r *dns.NSEC) { r.NextDomain = v.name("t") })
 	},
 	"types": func(v, _ *signedVersion) {
-		editRecord(v, v.name("spoiled"), dns.TypeNSEC, func(r *dns.NSEC) { r.TypeBitMap = typeBitmap(append(r.TypeBitMap, dns.TypeTXT)...) })
+		editRecord(v, v.name("spoiled"), dns.TypeNSEC, func(r *dns.NSEC) {
+			r.TypeBitMap = typeBitmap(append(r.TypeBitMap, dns.TypeTXT)...)
+		})
 	},
 	"hash-missing":  func(v, _ *signedVersion) { delete(v.sets, rrsetID{v.hashed("spoiled"), dns.TypeNSEC3}) },
 	"hash-unsigned": func(v, _ *signedVersion) { delete(v.sigs, rrsetID{v.hashed("spoiled"), dns.TypeNSEC3}) },
@@ -119,7 +121,9 @@ var signingErrors = map[string]signingError{
 
 var (
 	intactLines  = []string{"a A 192.0.2.1", "b A 192.0.2.1", "gone A 192.0.2.1", "m A 192.0.2.1", "z A 192.0.2.1"}
-	spoiledLines = []string{"a A 192.0.2.1", "b A 192.0.2.1", "spoiled A 192.0.2.8", "spoiled A 192.0.2.9", "m A 192.0.2.1", "z A 192.0.2.1"}
+	spoiledLines = []string{
+		"a A 192.0.2.1", "b A 192.0.2.1", "spoiled A 192.0.2.8", "spoiled A 192.0.2.9", "m A 192.0.2.1", "z A 192.0.2.1",
+	}
 )
 
 func manyHosts(prefix string, n int) (lines []string) {
@@ -139,7 +143,9 @@ func servedSerial(n *eidertest.Node, apex string) uint32 {
 
 func waitServedSerial(t *testing.T, n *eidertest.Node, apex string, serial uint32) {
 	t.Helper()
-	must(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool { return servedSerial(n, apex) == serial }))
+	must(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool {
+		return servedSerial(n, apex) == serial
+	}))
 }
 
 // waitRefused waits until a node logs the refusal of a serial.
@@ -168,7 +174,8 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 			zones := map[string][3]*signedVersion{} // valid, broken, corrected
 			for name, damage := range signingErrors {
 				s, lines := newExternalSigner(name+".test."), spoiledLines
-				if s.nsec3 = strings.HasPrefix(name, "hash"); name == "load" {
+				s.nsec3 = strings.HasPrefix(name, "hash")
+				if name == "load" {
 					lines = append(manyHosts("h", 1500), lines...)
 				}
 				versions := [3]*signedVersion{s.sign(10, intactLines...), s.sign(11, lines...), s.sign(12, lines...)}
@@ -189,7 +196,8 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 			for step := range 3 {
 				load := []string{"zone", "load", "-c", c.Config}
 				for _, versions := range zones {
-					if v := versions[step]; source == "file" {
+					v := versions[step]
+					if source == "file" {
 						load = append(load, writeFile(t, filepath.Join(c.Dir, v.apex+"zone"), v.text()))
 					} else if step > 0 {
 						primary.publish(v)
@@ -201,7 +209,8 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 					}
 				}
 				for _, versions := range zones {
-					if v := versions[step]; step == 1 {
+					v := versions[step]
+					if step == 1 {
 						waitRefused(t, c, v.apex, v.serial)
 						waitServedSerial(t, node, v.apex, 10)
 					} else {
@@ -245,7 +254,8 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 			if len(lines) > 0 && random.IntN(5) < 2 {
 				at := random.IntN(len(lines))
 				lines = slices.Delete(lines, at, at+1)
-			} else if line := all[random.IntN(len(all))]; !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, line) || strings.HasPrefix(line, l) }) {
+			} else if line := all[random.IntN(len(all))]; !slices.ContainsFunc(lines,
+				func(l string) bool { return strings.HasPrefix(l, line) || strings.HasPrefix(line, l) }) {
 				lines = append(lines, line)
 			}
 		}
@@ -277,8 +287,10 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 		zone.Incremental, zone.Touched = true, draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
 		incremental, err := zone.Validate(t.Context())
 		must(t, err)
-		if outcomes[complete.Errors > 0]++; (complete.Errors > 0) != (incremental.Errors > 0) || damage == 0 && len(complete.Problems) > 0 {
-			t.Fatalf("round %d: complete: %v\nincremental: %v\nfrom:\n%s\nto:\n%s", round, complete.Problems, incremental.Problems, previous.text(), next.text())
+		outcomes[complete.Errors > 0]++
+		if (complete.Errors > 0) != (incremental.Errors > 0) || damage == 0 && len(complete.Problems) > 0 {
+			t.Fatalf("round %d: complete: %v\nincremental: %v\nfrom:\n%s\nto:\n%s",
+				round, complete.Problems, incremental.Problems, previous.text(), next.text())
 		}
 	}
 	if outcomes[true] < 300 || outcomes[false] < 300 {
@@ -309,7 +321,9 @@ func TestMixedOptOutFlags(t *testing.T) {
 		{"it is served already", mixed(), mixed("new A 192.0.2.1"), true},
 	} {
 		next := tt.next.content(t)
-		zone := validator.External{Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5}
+		zone := validator.External{
+			Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5,
+		}
 		report, err := zone.Validate(t.Context())
 		must(t, err)
 		if p := report.Problems; len(p) != 1 || p[0].Kind != validator.KindOptOut || p[0].Warning != tt.warning {
@@ -328,7 +342,9 @@ func TestSecondSignature(t *testing.T) {
 		signingErrors[name](v, nil)
 		v.sigs[id] = append(v.sigs[id], valid...)
 		content := v.content(t)
-		report, err := (&validator.External{Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), Limit: 5}).Validate(t.Context())
+		report, err := (&validator.External{
+			Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), Limit: 5,
+		}).Validate(t.Context())
 		must(t, err)
 		if p := report.Problems; len(p) != 1 || p[0].Warning == isError {
 			t.Errorf("%s: %d errors in %v", name, report.Errors, p)
@@ -347,7 +363,11 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 	linked := func(next string, lines ...string) *signedVersion {
 		v := plain(lines...)
 		editRecord(v, cut, dns.TypeNSEC, func(r *dns.NSEC) { r.NextDomain = below })
-		v.add(&dns.NSEC{Hdr: shortHeader(below, dns.TypeNSEC), NextDomain: s.name(next), TypeBitMap: typeBitmap(dns.TypeNS, dns.TypeRRSIG, dns.TypeNSEC)})
+		v.add(&dns.NSEC{
+			Hdr:        shortHeader(below, dns.TypeNSEC),
+			NextDomain: s.name(next),
+			TypeBitMap: typeBitmap(dns.TypeNS, dns.TypeRRSIG, dns.TypeNSEC),
+		})
 		v.resign(below, dns.TypeNSEC, nil)
 		return v
 	}

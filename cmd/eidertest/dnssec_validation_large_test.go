@@ -42,7 +42,8 @@ func processorTime(pid int) time.Duration {
 func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVersion) {
 	var lines []string
 	for i := range 1_000_000 {
-		if lines = append(lines, fmt.Sprintf("d%06d NS ns", i)); i%10 == 0 {
+		lines = append(lines, fmt.Sprintf("d%06d NS ns", i))
+		if i%10 == 0 {
 			lines = append(lines, fmt.Sprintf("d%06d DS 1 15 2 %064x", i, i))
 		}
 	}
@@ -52,13 +53,16 @@ func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVers
 		v.add(whole.sets[rrsetID{s.apex, dns.TypeSOA}]...)
 		editRecord(v, s.apex, dns.TypeSOA, func(soa *dns.SOA) { soa.Serial = serial })
 		for i := 0; i < 1_000_000; i += 2000 {
-			secure, neighbor, added := s.name(fmt.Sprintf("d%06d", i)), s.name(fmt.Sprintf("d%06d", i+1001)), s.name(fmt.Sprintf("d%06dx", i+1001))
+			secure := s.name(fmt.Sprintf("d%06d", i))
+			neighbor := s.name(fmt.Sprintf("d%06d", i+1001))
+			added := s.name(fmt.Sprintf("d%06dx", i+1001))
 			v.add(whole.sets[rrsetID{secure, dns.TypeDS}]...)
 			editRecord(v, secure, dns.TypeDS, func(ds *dns.DS) { ds.KeyTag += uint16(serial - 10) })
 			v.add(whole.sets[rrsetID{neighbor, dns.TypeNSEC}]...)
 			editRecord(v, neighbor, dns.TypeNSEC, func(nsec *dns.NSEC) {
 				if serial > 10 {
-					v.add(&dns.NS{Hdr: shortHeader(added, dns.TypeNS), Ns: s.name("ns")}, &dns.NSEC{Hdr: shortHeader(added, dns.TypeNSEC), NextDomain: nsec.NextDomain, TypeBitMap: nsec.TypeBitMap})
+					v.add(&dns.NS{Hdr: shortHeader(added, dns.TypeNS), Ns: s.name("ns")},
+						&dns.NSEC{Hdr: shortHeader(added, dns.TypeNSEC), NextDomain: nsec.NextDomain, TypeBitMap: nsec.TypeBitMap})
 					v.resign(added, dns.TypeNSEC, nil)
 					nsec.NextDomain = added
 				}
@@ -76,14 +80,17 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 	skipIfSigned(t, "another server signs the zone")
 	s := newExternalSigner("large.test.")
 	whole, change := millionNames(s)
-	measure := func(t *testing.T, name string, start func(primary string) (addr string, pid int), beforeChange func()) (took time.Duration) {
+	measure := func(
+		t *testing.T, name string, start func(primary string) (addr string, pid int), beforeChange func(),
+	) (took time.Duration) {
 		primary := startVersionServer(t)
 		primary.publish(whole)
 		begin := time.Now()
 		addr, pid := start(strings.Replace(primary.addr, "@", ":", 1))
 		waitSerial := func(serial uint32, interval time.Duration) { // Until is too coarse, and too impatient
 			for deadline := time.Now().Add(30 * time.Minute); ; time.Sleep(interval) {
-				if r, err := dns.Exchange(new(dns.Msg).SetQuestion(s.apex, dns.TypeSOA), addr); err == nil && len(r.Answer) > 0 && r.Answer[0].(*dns.SOA).Serial == serial {
+				r, err := dns.Exchange(new(dns.Msg).SetQuestion(s.apex, dns.TypeSOA), addr)
+				if err == nil && len(r.Answer) > 0 && r.Answer[0].(*dns.SOA).Serial == serial {
 					return
 				}
 				if time.Now().After(deadline) {
@@ -124,7 +131,8 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 			return node.Query, node.Pid()
 		}, func() { before = seconds() })
 		took := seconds() - before
-		if t.Logf("Eider: validation of the zone took %.2f s, of the change %.3f s", before, took); took > 1 {
+		t.Logf("Eider: validation of the zone took %.2f s, of the change %.3f s", before, took)
+		if took > 1 {
 			t.Error("validating the change took more than a second")
 		}
 		c.StopAll()
@@ -132,7 +140,13 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 	t.Run("knot", func(t *testing.T) {
 		theirs = measure(t, "Knot", func(primary string) (string, int) {
 			dir := t.TempDir()
-			knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Options: "  tcp-remote-io-timeout: 0\n", Zones: []others.Zone{{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"}}})
+			knot := others.Knot.StartForTest(t, others.Setup{
+				Dir:     dir,
+				Options: "  tcp-remote-io-timeout: 0\n",
+				Zones: []others.Zone{
+					{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"},
+				},
+			})
 			return knot.Addr, knot.Pid()
 		}, func() {})
 	})

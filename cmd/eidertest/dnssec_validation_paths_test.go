@@ -56,11 +56,15 @@ func TestEnforceValidatesChangesWithSettings(t *testing.T) {
 	s := newExternalSigner("signed.test.")
 	c, _ := startValidatingSecondary(t, 1, s, "enforce")
 	node, apex := client.New(c.Nodes[0].Socket), record.MustName(s.apex)
-	edit := record.Op{Kind: record.OpAdd, Owner: record.MustName(s.name("www")), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
+	edit := record.Op{
+		Kind: record.OpAdd, Owner: record.MustName(s.name("www")), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
+	}
 	requireRefusal := func(setting record.ZoneSetting, value ...[]byte) {
 		t.Helper()
-		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: setting, Data: value}, edit}}})
-		if must(t, err); !strings.Contains(results[0].Reason, "failed DNSSEC validation") {
+		results, err := node.Propose(t.Context(),
+			[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: setting, Data: value}, edit}}})
+		must(t, err)
+		if !strings.Contains(results[0].Reason, "failed DNSSEC validation") {
 			t.Errorf("an edit with setting %d: %+v", setting, results[0])
 		}
 	}

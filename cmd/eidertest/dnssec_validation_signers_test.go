@@ -54,22 +54,30 @@ var signWith = map[string]func(t *testing.T, dir string, cases []signerCase) (pr
 		for _, z := range cases {
 			runSigner(t, dir, "dnssec-keygen -q -a %s -f KSK %s", z.algorithm, z.apex)
 			runSigner(t, dir, "dnssec-keygen -q -a %s %s", z.algorithm, z.apex)
-			runSigner(t, dir, "dnssec-signzone -q -n 1 -S %s -o %s -f %s.signed %[3]s", map[string]string{"nsec3": "-3 -", "optout": "-3 ab -A"}[z.denial], z.apex, z.file)
+			runSigner(t, dir, "dnssec-signzone -q -n 1 -S %s -o %s -f %s.signed %[3]s",
+				map[string]string{"nsec3": "-3 -", "optout": "-3 ab -A"}[z.denial], z.apex, z.file)
 		}
 		return ""
 	},
 	"ldns": func(t *testing.T, dir string, cases []signerCase) string {
 		for _, z := range cases {
-			keys := runSigner(t, dir, "ldns-keygen -a %s -b 1024 -k %s", z.algorithm, z.apex) + " " + runSigner(t, dir, "ldns-keygen -a %s -b 768 %s", z.algorithm, z.apex)
-			runSigner(t, dir, "ldns-signzone %s -o %s %s %s", map[string]string{"nsec3": "-n -t 0", "optout": "-n -p -s ab"}[z.denial], z.apex, z.file, keys)
+			keys := runSigner(t, dir, "ldns-keygen -a %s -b 1024 -k %s", z.algorithm, z.apex) +
+				" " + runSigner(t, dir, "ldns-keygen -a %s -b 768 %s", z.algorithm, z.apex)
+			runSigner(t, dir, "ldns-signzone %s -o %s %s %s",
+				map[string]string{"nsec3": "-n -t 0", "optout": "-n -p -s ab"}[z.denial], z.apex, z.file, keys)
 		}
 		return ""
 	},
 	"knot": func(t *testing.T, dir string, cases []signerCase) string {
 		s := others.Setup{Dir: dir, Config: "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\npolicy:\n"}
 		for i, z := range cases {
-			s.Config += fmt.Sprintf("  - id: p%d\n    algorithm: %s\n    nsec3: %t\n    nsec3-opt-out: %t\n", i, strings.ToLower(z.algorithm), z.denial != "nsec", z.denial == "optout")
-			s.Zones = append(s.Zones, others.Zone{Apex: z.apex, File: z.file, More: fmt.Sprintf("    acl: all\n    dnssec-signing: on\n    dnssec-policy: p%d\n", i)})
+			s.Config += fmt.Sprintf("  - id: p%d\n    algorithm: %s\n    nsec3: %t\n    nsec3-opt-out: %t\n",
+				i, strings.ToLower(z.algorithm), z.denial != "nsec", z.denial == "optout")
+			s.Zones = append(s.Zones, others.Zone{
+				Apex: z.apex,
+				File: z.file,
+				More: fmt.Sprintf("    acl: all\n    dnssec-signing: on\n    dnssec-policy: p%d\n", i),
+			})
 		}
 		return others.Knot.StartForTest(t, s).Addr
 	},
@@ -82,10 +90,12 @@ var signWith = map[string]func(t *testing.T, dir string, cases []signerCase) (pr
 		server := others.PowerDNS.StartForTest(t, s)
 		server.Stop()
 		for _, z := range cases {
-			runSigner(t, dir, "pdnsutil --config-dir=. add-zone-key %s ksk %s active %s", z.apex, map[bool]string{true: "2048"}[strings.HasPrefix(z.algorithm, "RSA")],
+			runSigner(t, dir, "pdnsutil --config-dir=. add-zone-key %s ksk %s active %s",
+				z.apex, map[bool]string{true: "2048"}[strings.HasPrefix(z.algorithm, "RSA")],
 				strings.NewReplacer("ECDSAP256SHA256", "ecdsa256", "ECDSAP384SHA384", "ecdsa384").Replace(z.algorithm))
 			if z.denial != "nsec" {
-				runSigner(t, dir, "pdnsutil --config-dir=. set-nsec3 %s '%s'", z.apex, map[string]string{"nsec3": "1 0 0 -", "optout": "1 1 0 ab"}[z.denial])
+				runSigner(t, dir, "pdnsutil --config-dir=. set-nsec3 %s '%s'",
+					z.apex, map[string]string{"nsec3": "1 0 0 -", "optout": "1 1 0 ab"}[z.denial])
 			}
 		}
 		must(t, server.Restart())
@@ -115,16 +125,22 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			var cases []signerCase
-			for _, algorithm := range []string{"RSASHA1", "RSASHA256", "RSASHA512", "ECDSAP256SHA256", "ECDSAP384SHA384", "ED25519", "ED448"} {
+			for _, algorithm := range []string{
+				"RSASHA1", "RSASHA256", "RSASHA512", "ECDSAP256SHA256", "ECDSAP384SHA384", "ED25519", "ED448",
+			} {
 				for _, denial := range []string{"nsec", "nsec3", "optout"} {
-					if apex := strings.ToLower(algorithm) + "-" + denial + ".test."; algorithm != "RSASHA1" || denial == "nsec" {
-						cases = append(cases, signerCase{apex, algorithm, denial, writeFile(t, filepath.Join(dir, apex+"zone"), "$ORIGIN "+apex+"\n"+zoneForSigners)})
+					apex := strings.ToLower(algorithm) + "-" + denial + ".test."
+					if algorithm != "RSASHA1" || denial == "nsec" {
+						cases = append(cases, signerCase{
+							apex, algorithm, denial, writeFile(t, filepath.Join(dir, apex+"zone"), "$ORIGIN "+apex+"\n"+zoneForSigners),
+						})
 					}
 				}
 			}
 			primary, c := sign(t, dir, cases), startCluster(t, 1, nil)
 			for _, z := range cases {
-				create, check := []string{"zone", "create", z.apex, "dnssec-validation=enforce", "notify=off"}, []string{"dnssec", "check", z.apex, "--strict"}
+				create := []string{"zone", "create", z.apex, "dnssec-validation=enforce", "notify=off"}
+				check := []string{"dnssec", "check", z.apex, "--strict"}
 				if primary == "" {
 					run(t, c, create...)
 					run(t, c, "zone", "load", z.apex+"="+z.file+".signed")
@@ -132,7 +148,8 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					signed, err := os.ReadFile(z.file + ".signed")
 					must(t, err)
 					forged := writeFile(t, z.file+".forged", strings.Replace(string(signed), "192.0.2.2", "192.0.2.3", 1))
-					if out, err := c.Run("dnssec", "check", z.apex, "--file", forged); err == nil || !strings.Contains(out, "A has an invalid signature") {
+					out, err := c.Run("dnssec", "check", z.apex, "--file", forged)
+					if err == nil || !strings.Contains(out, "A has an invalid signature") {
 						t.Errorf("%s with a forged address: %v\n%s", z.apex, err, out)
 					}
 				} else {
@@ -146,7 +163,8 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					t.Errorf("%s: %v\n%s", z.apex, err, out)
 				}
 			}
-			if valid := metricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); valid < len(cases) || strings.Contains(c.Nodes[0].Log(), "failed DNSSEC validation") {
+			valid := metricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`)
+			if valid < len(cases) || strings.Contains(c.Nodes[0].Log(), "failed DNSSEC validation") {
 				t.Errorf("%d of %d zones are valid", valid, len(cases))
 			}
 		})
@@ -158,13 +176,20 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 	skipIfShort(t)
 	skipIfSigned(t, "other servers sign the zones")
 	t.Parallel()
-	const bindPolicy = "dnssec-policy %s { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; nsec3param iterations 0 optout %s salt-length 0; };\n"
+	const bindPolicy = "dnssec-policy %s { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
+		"nsec3param iterations 0 optout %s salt-length 0; };\n"
 	for _, tt := range []struct {
 		signer         *others.Make
 		config, signed string
 	}{
-		{others.BIND, fmt.Sprintf(bindPolicy, "nsec3", "no") + fmt.Sprintf(bindPolicy, "optout", "yes"), "dnssec-policy %s; inline-signing yes; "},
-		{others.Knot, "policy:\n  - id: default\n  - id: nsec3\n    nsec3: on\n  - id: optout\n    nsec3: on\n    nsec3-opt-out: on\n", "    dnssec-signing: on\n    dnssec-policy: %s\n"},
+		{
+			others.BIND, fmt.Sprintf(bindPolicy, "nsec3", "no") + fmt.Sprintf(bindPolicy, "optout", "yes"),
+			"dnssec-policy %s; inline-signing yes; ",
+		},
+		{
+			others.Knot, "policy:\n  - id: default\n  - id: nsec3\n    nsec3: on\n  - id: optout\n    nsec3: on\n    nsec3-opt-out: on\n",
+			"    dnssec-signing: on\n    dnssec-policy: %s\n",
+		},
 	} {
 		t.Run(tt.signer.Name, func(t *testing.T) {
 			t.Parallel()
@@ -216,7 +241,8 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 func collidingKeys(apex string) []signingKey {
 	for byTag := map[uint16][]signingKey{}; ; {
 		k := newSigningKey(apex, 256)
-		if byTag[k.KeyTag()] = append(byTag[k.KeyTag()], k); len(byTag[k.KeyTag()]) == 3 {
+		byTag[k.KeyTag()] = append(byTag[k.KeyTag()], k)
+		if len(byTag[k.KeyTag()]) == 3 {
 			return byTag[k.KeyTag()]
 		}
 	}
@@ -229,7 +255,8 @@ func signWithBIND(t *testing.T, text string, keys ...signingKey) (records []dns.
 	for _, k := range keys {
 		base := filepath.Join(dir, fmt.Sprintf("K%s+015+%05d", k.Hdr.Name, k.KeyTag()))
 		writeFile(t, base+".key", k.String()+"\n")
-		writeFile(t, base+".private", "Private-key-format: v1.2\nAlgorithm: 15 (ED25519)\nPrivateKey: "+base64.StdEncoding.EncodeToString(k.private.Seed())+"\n")
+		writeFile(t, base+".private",
+			"Private-key-format: v1.2\nAlgorithm: 15 (ED25519)\nPrivateKey: "+base64.StdEncoding.EncodeToString(k.private.Seed())+"\n")
 		text += k.String() + "\n"
 	}
 	writeFile(t, filepath.Join(dir, "zone"), text)
@@ -288,8 +315,10 @@ policy.add(policy.all(policy.REFUSE))
 		dir := t.TempDir()
 		free, err := eidertest.FreePorts(1)
 		must(t, err)
-		config := writeFile(t, filepath.Join(dir, "config"), fmt.Sprintf(r.config, dir, free[0], strings.Replace(server, ":", r.portSeparator, 1), anchor.Hdr.Name, anchor.PublicKey))
-		resolver, err := others.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]), requireProgram(t, r.program, "Debian: "+r.debian), append(strings.Fields(r.flags), "-c", config)...)
+		config := writeFile(t, filepath.Join(dir, "config"),
+			fmt.Sprintf(r.config, dir, free[0], strings.Replace(server, ":", r.portSeparator, 1), anchor.Hdr.Name, anchor.PublicKey))
+		resolver, err := others.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]),
+			requireProgram(t, r.program, "Debian: "+r.debian), append(strings.Fields(r.flags), "-c", config)...)
 		must(t, err)
 		t.Cleanup(resolver.Stop)
 		must(t, resolver.Await())
@@ -331,7 +360,8 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	const apex = "de.test."
 	ksk, zsks, dir := newSigningKey(apex, 257), collidingKeys(apex), t.TempDir()
 	writeZone := func(serial int, zsks []signingKey) {
-		text := fmt.Sprintf("$TTL 1\n@ SOA ns host %d 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n%s\n", serial, strings.Join(manyHosts("h", 300), "\n"))
+		text := fmt.Sprintf("$TTL 1\n@ SOA ns host %d 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n%s\n",
+			serial, strings.Join(manyHosts("h", 300), "\n"))
 		var signed [][]dns.RR
 		for _, zsk := range zsks {
 			records := signWithBIND(t, text, ksk, zsk)
@@ -348,13 +378,20 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "zone"), b.String())
 	}
 	writeZone(10, zsks[:1])
-	primary := others.BIND.StartForTest(t, others.Setup{Dir: dir, Options: "  notify no;\n", Zones: []others.Zone{{Apex: apex, File: "zone"}}})
+	primary := others.BIND.StartForTest(t,
+		others.Setup{Dir: dir, Options: "  notify no;\n", Zones: []others.Zone{{Apex: apex, File: "zone"}}})
 	c := startCluster(t, 3, nil)
 	run(t, c, "acl", "add", "--zone", apex, "--prefix", "127.0.0.1/32", "--allow", "transfer")
 	run(t, c, "zone", "create", apex, "primaries="+primary.Addr, "dnssec-validation=enforce", "notify=off")
 	waitServedSerial(t, c.Nodes[0], apex, 10)
-	secondary := others.Knot.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}}})
-	must(t, eidertest.Until("the secondary has the zone", func() bool { _, serial := transferOf(secondary.Addr, "de.test", ""); return serial == 10 }))
+	secondary := others.Knot.StartForTest(t, others.Setup{
+		Dir:   t.TempDir(),
+		Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
+	})
+	must(t, eidertest.Until("the secondary has the zone", func() bool {
+		_, serial := transferOf(secondary.Addr, "de.test", "")
+		return serial == 10
+	}))
 
 	writeZone(11, zsks)
 	primary.Stop()
@@ -362,7 +399,8 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	waitRefused(t, c, apex, 11)
 	for name, resolver := range startForwarders(t, ksk, primary.Addr) {
 		secure := countSecure(resolver, apex, 100)
-		if t.Logf("%s querying the primary: %d of 100 responses are secure", name, secure); secure > 70 {
+		t.Logf("%s querying the primary: %d of 100 responses are secure", name, secure)
+		if secure > 70 {
 			t.Errorf("%s does not reject the broken version", name)
 		}
 	}

@@ -26,7 +26,9 @@ func (s *externalSigner) brokenVersion(serial uint32, lines ...string) *signedVe
 }
 
 // startValidatingSecondary starts a cluster with a secondary zone at serial 10.
-func startValidatingSecondary(t *testing.T, nodes int, s *externalSigner, policy string, lines ...string) (*eidertest.Cluster, *versionServer) {
+func startValidatingSecondary(
+	t *testing.T, nodes int, s *externalSigner, policy string, lines ...string,
+) (*eidertest.Cluster, *versionServer) {
 	t.Helper()
 	skipIfSigned(t, "another server signs the zone")
 	c, primary := startCluster(t, nodes, nil), startVersionServer(t)
@@ -92,7 +94,8 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	primary.publish(s.sign(12, spoiledLines...))
 	waitServedSerial(t, leader, s.apex, 12)
 	waitValidationZones(t, c, "refused", 0)
-	if history := run(t, c, "zone", "history", s.apex, "--json"); regexp.MustCompile(`"(serial|to)": ?11\b`).MatchString(history) || !regexp.MustCompile(`"(serial|to)": ?12\b`).MatchString(history) {
+	history := run(t, c, "zone", "history", s.apex, "--json")
+	if regexp.MustCompile(`"(serial|to)": ?11\b`).MatchString(history) || !regexp.MustCompile(`"(serial|to)": ?12\b`).MatchString(history) {
 		t.Errorf("the broken step of the IXFR was committed:\n%s", history)
 	}
 }
@@ -101,7 +104,9 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 func TestRefusedVersionsOfSeveralPrimaries(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "another server signs the zone")
-	s, c, primaries := newExternalSigner("signed.test."), startCluster(t, 1, nil), []*versionServer{startVersionServer(t), startVersionServer(t)}
+	s := newExternalSigner("signed.test.")
+	c := startCluster(t, 1, nil)
+	primaries := []*versionServer{startVersionServer(t), startVersionServer(t)}
 	for _, p := range primaries {
 		p.publish(s.sign(10))
 	}
@@ -145,7 +150,8 @@ func TestValidationPolicyChanges(t *testing.T) {
 
 	primary.publish(s.sign(13))
 	waitValidationZones(t, c, "invalid", 0)
-	if out, err := c.Run("zone", "set", s.apex, "dnssec-validation=on", "-c", c.Config); err == nil || !strings.Contains(out, "valid values: off, log, enforce") {
+	out, err := c.Run("zone", "set", s.apex, "dnssec-validation=on", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "valid values: off, log, enforce") {
 		t.Errorf("invalid policy: %v\n%s", err, out)
 	}
 }
@@ -298,11 +304,13 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 		{s.brokenVersion(11), []string{"zone", "replace", s.apex, path}},
 	} {
 		writeFile(t, path, step.file.text())
-		if out, err := c.Run(append(step.args, "-c", c.Config, "-n", follower.ID)...); err == nil || !strings.Contains(out, "failed DNSSEC validation") {
+		out, err := c.Run(append(step.args, "-c", c.Config, "-n", follower.ID)...)
+		if err == nil || !strings.Contains(out, "failed DNSSEC validation") {
 			t.Errorf("%v: %v\n%s", step.args, err, out)
 		}
 	}
-	if out, err := c.Run("zone", "replace", s.apex, writeFile(t, path, s.sign(11).text()), "--confirm", "1h", "-c", c.Config); err == nil || !strings.Contains(out, "could not be reverted") {
+	out, err := c.Run("zone", "replace", s.apex, writeFile(t, path, s.sign(11).text()), "--confirm", "1h", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "could not be reverted") {
 		t.Errorf("a change that cannot be reverted: %v\n%s", err, out)
 	}
 	waitServedSerial(t, follower, s.apex, 10)
@@ -310,7 +318,8 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 	run(t, c, "zone", "replace", s.apex, writeFile(t, path, s.sign(11, "www A 192.0.2.2").text()), "-n", follower.ID)
 	waitValidationZones(t, c, "refused", 0)
 	run(t, c, "zone", "set", s.apex, "dnssec-validation=log", "-n", follower.ID)
-	requireTexts(t, run(t, c, "zone", "load", writeFile(t, path, s.brokenVersion(12).text()), "-n", follower.ID), "OK", "failed DNSSEC validation")
+	requireTexts(t, run(t, c, "zone", "load", writeFile(t, path, s.brokenVersion(12).text()), "-n", follower.ID),
+		"OK", "failed DNSSEC validation")
 }
 
 // The setting is refused until all nodes can validate.
@@ -326,7 +335,8 @@ func TestValidationNeedsFeatureLevel(t *testing.T) {
 	must(t, c.StartAll())
 	run(t, c, "cluster", "wait", "--all", "-n", c.Nodes[1].ID)
 	run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[1].ID)
-	if out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[1].ID); err == nil || !strings.Contains(out, "feature level 6") {
+	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[1].ID)
+	if err == nil || !strings.Contains(out, "feature level 6") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[1].ID)
@@ -380,7 +390,8 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	run(t, c, "zone", "set", s.apex, "parent="+parent.addr)
 	_, loadErr := c.Run("zone", "load", writeFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10).text()), "-c", c.Config)
 	must(t, errors.Join(silent.Close(), query.Close()))
-	if editErr := edit.Wait(); editErr != nil && loadErr != nil || loadErr == nil && servedSerial(c.Nodes[0], s.apex) != 10 { // on a slow host, the edit may come first
+	// On a slow host, the edit may come first.
+	if editErr := edit.Wait(); editErr != nil && loadErr != nil || loadErr == nil && servedSerial(c.Nodes[0], s.apex) != 10 {
 		t.Errorf("the signed version is not served unchanged; edit: %v, load: %v", editErr, loadErr)
 	}
 }
@@ -399,7 +410,8 @@ func TestUnverifiedSignaturesAreReported(t *testing.T) {
 		t.Error("the version counts as valid")
 	}
 	for _, source := range [][]string{{"-c", c.Config}, {"--from-primary", primary.addr}} {
-		if out, err := c.Run(append([]string{"dnssec", "check", s.apex}, source...)...); err == nil || !strings.Contains(out, "its signatures cannot be verified") {
+		out, err := c.Run(append([]string{"dnssec", "check", s.apex}, source...)...)
+		if err == nil || !strings.Contains(out, "its signatures cannot be verified") {
 			t.Errorf("dnssec check %v: %v\n%s", source, err, out)
 		}
 	}

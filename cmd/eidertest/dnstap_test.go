@@ -35,7 +35,8 @@ func setNodeConfig(t *testing.T, c *eidertest.Cluster, id string, keys map[strin
 func startDnstapCapture(t *testing.T, listenArgs ...string) (stop func() string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "queries.dnstap")
-	cmd := exec.Command(requireProgram(t, "fstrm_capture", "Debian: fstrm-bin"), append(listenArgs, "-t", "protobuf:dnstap.Dnstap", "-w", file)...)
+	cmd := exec.Command(requireProgram(t, "fstrm_capture", "Debian: fstrm-bin"),
+		append(listenArgs, "-t", "protobuf:dnstap.Dnstap", "-w", file)...)
 	must(t, eidertest.StartBound(cmd))
 	terminate := func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() }
 	t.Cleanup(terminate)
@@ -83,7 +84,8 @@ func TestDnstap(t *testing.T) {
 			must(t, eidertest.Until("the query is sent", func() bool { return metricValue(t, node, "eider_dnstap_sent_total") > before }))
 			got := stop()
 			for _, want := range []string{
-				"type: AUTH_RESPONSE", `identity: "` + node.ID + `"`, `version: "eider `, "socket_protocol: UDP", "socket_protocol: TCP", `query_address: "127.0.0.1"`,
+				"type: AUTH_RESPONSE", `identity: "` + node.ID + `"`, `version: "eider `, "socket_protocol: UDP",
+				"socket_protocol: TCP", `query_address: "127.0.0.1"`,
 				name + "-away.zone.test.\tIN\tMX", name + ".wild.zone.test.\tIN\tTXT", name + ".wild.zone.test.\t300\tIN\tTXT\t\"any\"",
 			} {
 				if !strings.Contains(got, want) {

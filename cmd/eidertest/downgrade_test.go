@@ -168,7 +168,8 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 			answered := false
 			for try := range 3 {
 				r, err := c.Nodes[(i+try)%3].Ask("udp", "fixed.load.test.", dns.TypeA)
-				if answered = err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1; answered {
+				answered = err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1
+				if answered {
 					break
 				}
 			}

@@ -39,8 +39,16 @@ func TestDryRun(t *testing.T) {
 		want                     string // first diff: zone, removed and added records
 	}{
 		{"create a zone", "POST", zones, `{"name":"dry.test.","kind":"Native","nameservers":["ns1.dry.test."]}`, "dry.test. -0 +1 start"},
-		{"an RRset", "PATCH", zones + "/dry.test.", `{"rrsets":[{"changetype":"REPLACE","name":"www.dry.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.2"}]}]}`, "dry.test. -0 +2"},
-		{"another TTL", "POST", "/eider/v1/changes", `{"ops":[{"do":"replace","name":"www.dry.test.","type":"A","ttl":90,"records":["192.0.2.1","192.0.2.2"]}]}`, "dry.test. -2 +2"},
+		{
+			"an RRset", "PATCH", zones + "/dry.test.",
+			`{"rrsets":[{"changetype":"REPLACE","name":"www.dry.test.","type":"A","ttl":60,"records":[` +
+				`{"content":"192.0.2.1"},{"content":"192.0.2.2"}]}]}`,
+			"dry.test. -0 +2",
+		},
+		{
+			"another TTL", "POST", "/eider/v1/changes",
+			`{"ops":[{"do":"replace","name":"www.dry.test.","type":"A","ttl":90,"records":["192.0.2.1","192.0.2.2"]}]}`, "dry.test. -2 +2",
+		},
 		{"no change", "POST", "/eider/v1/changes", `{"ops":[{"do":"add","name":"www.dry.test.","type":"A","records":["192.0.2.1"]}]}`, ""},
 		{"settings", "PUT", zones + "/dry.test.", `{"soa_edit_api":"EPOCH"}`, ""},
 		{"delete a zone", "DELETE", zones + "/dry.test.", "", "dry.test. -3 +0 deleted"},
@@ -79,10 +87,13 @@ func TestDryRun(t *testing.T) {
 		}
 	}
 	a := apiClient{t, c.Nodes[1], token}
-	if status, body, _ := a.do("POST", "/eider/v1/changes?dry_run", `{"ops":[{"do":"add","name":"www.none.test.","type":"A","records":["192.0.2.1"]}]}`); status != http.StatusNotFound {
+	status, body, _ := a.do("POST", "/eider/v1/changes?dry_run",
+		`{"ops":[{"do":"add","name":"www.none.test.","type":"A","records":["192.0.2.1"]}]}`)
+	if status != http.StatusNotFound {
 		t.Errorf("a change that would be refused: %d %s", status, body)
 	}
-	if status, body, _ := a.do("PUT", zones+"/zone.test./notify?dry_run=1", ""); status != http.StatusUnprocessableEntity || !strings.Contains(body, "does not support dry runs") {
+	status, body, _ = a.do("PUT", zones+"/zone.test./notify?dry_run=1", "")
+	if status != http.StatusUnprocessableEntity || !strings.Contains(body, "does not support dry runs") {
 		t.Errorf("a route without dry runs: %d %s", status, body)
 	}
 }

@@ -73,7 +73,16 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 		id := strconv.Itoa(i)
 		addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts[3*i+k])) }
 		data := filepath.Join(dir, "data"+id)
-		node := &Node{ID: id, Raft: addr(0), Query: addr(1), HTTP: addr(2), DataDir: data, Socket: filepath.Join(data, "admin.sock"), cluster: c, config: c.Config}
+		node := &Node{
+			ID:      id,
+			Raft:    addr(0),
+			Query:   addr(1),
+			HTTP:    addr(2),
+			DataDir: data,
+			Socket:  filepath.Join(data, "admin.sock"),
+			cluster: c,
+			config:  c.Config,
+		}
 		c.Nodes = append(c.Nodes, node)
 		nodes[id] = map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "http_loc": node.HTTP, "data_dir": data}
 	}

@@ -36,7 +36,8 @@ func TestMain(m *testing.M) {
 	eidertest.Alone()
 	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
 	os.Exit(func() int {
-		if eider = os.Getenv(namespaceBinaryEnv); eider != "" {
+		eider = os.Getenv(namespaceBinaryEnv)
+		if eider != "" {
 			return m.Run()
 		}
 		dir, err := os.MkdirTemp("", "eider-bin")
@@ -251,7 +252,8 @@ func wantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 		return !slices.ContainsFunc(got, func(a string) bool { return strings.HasPrefix(a, "UNAVAILABLE") })
 	}))
 	for i, a := range got {
-		if word, _, _ := strings.Cut(a, " "); !slices.Contains([]string{"OK", "QUEUED", "UNCHANGED", "NOT-FOUND"}, strings.TrimSuffix(word, ":")) {
+		word, _, _ := strings.Cut(a, " ")
+		if !slices.Contains([]string{"OK", "QUEUED", "UNCHANGED", "NOT-FOUND"}, strings.TrimSuffix(word, ":")) {
 			t.Fatalf("node %s, %q: got %q", n.ID, lines[i], got)
 		}
 	}

@@ -41,7 +41,11 @@ func newEncryptedClient(t *testing.T, node *eidertest.Node, ports []int, cert *s
 	t.Helper()
 	pem, err := os.ReadFile(cert.ca)
 	must(t, err)
-	a := &encryptedClient{from: netip.MustParseAddr(from), addrs: map[string]string{"udp": node.Query, "tcp": node.Query}, tlsConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: tlsServerName}}
+	a := &encryptedClient{
+		from:      netip.MustParseAddr(from),
+		addrs:     map[string]string{"udp": node.Query, "tcp": node.Query},
+		tlsConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: tlsServerName},
+	}
 	a.tlsConfig.RootCAs.AppendCertsFromPEM(pem)
 	for transport, port := range map[string]int{"tls": ports[0], "quic": ports[0], "https": ports[len(ports)/2]} {
 		a.addrs[transport] = fmt.Sprintf("127.0.0.1:%d", port)
@@ -94,7 +98,8 @@ func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, e
 	var response []byte
 	switch transport {
 	case "udp":
-		conn, err := (&net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}).DialContext(ctx, "udp", a.addrs[transport])
+		conn, err := (&net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}).DialContext(ctx, "udp",
+			a.addrs[transport])
 		if err != nil {
 			return nil, err
 		}
@@ -114,9 +119,13 @@ func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, e
 			}
 		}
 	case "https":
-		transport := &http.Transport{TLSClientConfig: a.tlsConfig, ForceAttemptHTTP2: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return a.dial(ctx, a.addrs["https"], nil)
-		}}
+		transport := &http.Transport{
+			TLSClientConfig:   a.tlsConfig,
+			ForceAttemptHTTP2: true,
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return a.dial(ctx, a.addrs["https"], nil)
+			},
+		}
 		defer transport.CloseIdleConnections()
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+tlsServerName+"/dns-query", bytes.NewReader(packet))
 		if err != nil {
@@ -181,7 +190,10 @@ func queryWithCookieAndPadding(t *testing.T, name string) []byte {
 	m.SetQuestion(name, dns.TypeA)
 	m.Id = 0
 	m.SetEdns0(1232, false)
-	m.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: "0123456789abcdef"}, &dns.EDNS0_PADDING{Padding: make([]byte, 8)}}
+	m.IsEdns0().Option = []dns.EDNS0{
+		&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: "0123456789abcdef"},
+		&dns.EDNS0_PADDING{Padding: make([]byte, 8)},
+	}
 	b, err := m.Pack()
 	must(t, err)
 	return b
@@ -224,7 +236,8 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		m.SetEdns0(1232, false)
 		plain, err := m.Pack()
 		must(t, err)
-		if r, err := allowed.exchange(transport, plain); err != nil || (len(r.IsEdns0().Option) == 1) != (transport == "quic") { // RFC 9250 section 5.4
+		// RFC 9250 section 5.4.
+		if r, err := allowed.exchange(transport, plain); err != nil || (len(r.IsEdns0().Option) == 1) != (transport == "quic") {
 			t.Errorf("a query without padding over %s: %v, %v", transport, r, err)
 		}
 		r.Extra = nil
@@ -234,7 +247,8 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		if r.String() != firstResponse {
 			t.Errorf("over %s:\n%v\nand over udp:\n%s", transport, r, firstResponse)
 		}
-		if r, err := denied.exchange(transport, queryWithCookieAndPadding(t, "www.zone.test.")); err != nil || r.Rcode != dns.RcodeRefused || len(r.Answer) > 0 {
+		if r, err := denied.exchange(transport, queryWithCookieAndPadding(t, "www.zone.test.")); err != nil ||
+			r.Rcode != dns.RcodeRefused || len(r.Answer) > 0 {
 			t.Errorf("a denied client over %s: %v, %v", transport, r, err)
 		}
 
@@ -291,12 +305,14 @@ func TestCurlOverHTTPS(t *testing.T) {
 	waitData(t, c.Nodes[0], "here.zone.test.", dns.TypeA, "127.0.0.1")
 	_, port, err := net.SplitHostPort(c.Nodes[0].HTTP)
 	must(t, err)
-	out, err := runProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--doh-insecure", "--doh-url", fmt.Sprintf("https://127.0.0.1:%d/dns-query", ports[1]), "http://here.zone.test:"+port+"/health")
+	out, err := runProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--doh-insecure",
+		"--doh-url", fmt.Sprintf("https://127.0.0.1:%d/dns-query", ports[1]), "http://here.zone.test:"+port+"/health")
 	if err != nil || !strings.Contains(out, "alive") {
 		t.Errorf("%v: %s", err, out)
 	}
 	const soa = "AAABAAABAAAAAAAABHpvbmUEdGVzdAAABgAB" // zone.test
-	out, err = runProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--insecure", "--head", fmt.Sprintf("https://127.0.0.1:%d/dns-query?dns=%s", ports[1], soa))
+	out, err = runProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--insecure",
+		"--head", fmt.Sprintf("https://127.0.0.1:%d/dns-query?dns=%s", ports[1], soa))
 	if err != nil || !strings.Contains(out, " 200") || !strings.Contains(out, "application/dns-message") {
 		t.Errorf("HEAD: %v: %s", err, out)
 	}
@@ -326,7 +342,9 @@ func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n 
 				}
 			} else {
 				var conn net.Conn
-				if conn, err = a.dial(ctx, a.addrs[transport], map[string]*tls.Config{"tls": a.tlsConfigFor("dot"), "https": a.tlsConfigFor("h2")}[transport]); err == nil {
+				conn, err = a.dial(ctx, a.addrs[transport],
+					map[string]*tls.Config{"tls": a.tlsConfigFor("dot"), "https": a.tlsConfigFor("h2")}[transport])
+				if err == nil {
 					closeConns = func() { _ = conn.Close() }
 				}
 			}
@@ -360,12 +378,15 @@ func testIdleConnections(t *testing.T, n int, extra map[string]any) {
 	for _, transport := range allTransports[1:] {
 		start := time.Now()
 		closeConns := idler.openIdleConnections(t, transport, n)
-		t.Logf("%d connections over %s in %v; %d open, the node uses %d MB", n, transport, time.Since(start).Round(time.Millisecond), metricValue(t, node, "eider_dns_"+transport+"_connections"), metricValue(t, node, "process_resident_memory_bytes")>>20)
+		t.Logf("%d connections over %s in %v; %d open, the node uses %d MB", n, transport, time.Since(start).Round(time.Millisecond),
+			metricValue(t, node, "eider_dns_"+transport+"_connections"), metricValue(t, node, "process_resident_memory_bytes")>>20)
 		for _, queryTransport := range allTransports {
 			for range 5 {
 				start := time.Now()
-				if r, err := other.exchange(queryTransport, queryWithCookieAndPadding(t, "www.zone.test.")); err != nil || len(r.Answer) != 1 || r.Answer[0].(*dns.A).A.String() != "192.0.2.80" {
-					t.Errorf("query over %s with %d idle connections over %s, after %v: %v, %v", queryTransport, n, transport, time.Since(start), r, err)
+				r, err := other.exchange(queryTransport, queryWithCookieAndPadding(t, "www.zone.test."))
+				if err != nil || len(r.Answer) != 1 || r.Answer[0].(*dns.A).A.String() != "192.0.2.80" {
+					t.Errorf("query over %s with %d idle connections over %s, after %v: %v, %v",
+						queryTransport, n, transport, time.Since(start), r, err)
 				}
 			}
 		}

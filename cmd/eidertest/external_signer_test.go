@@ -26,7 +26,13 @@ type signingKey struct {
 
 func newSigningKey(apex string, flags uint16) signingKey {
 	public, private, _ := ed25519.GenerateKey(nil) // cannot fail
-	return signingKey{&dns.DNSKEY{Hdr: shortHeader(apex, dns.TypeDNSKEY), Flags: flags, Protocol: 3, Algorithm: dns.ED25519, PublicKey: base64.StdEncoding.EncodeToString(public)}, private}
+	return signingKey{&dns.DNSKEY{
+		Hdr:       shortHeader(apex, dns.TypeDNSKEY),
+		Flags:     flags,
+		Protocol:  3,
+		Algorithm: dns.ED25519,
+		PublicKey: base64.StdEncoding.EncodeToString(public),
+	}, private}
 }
 
 func shortHeader(owner string, t uint16) dns.RR_Header {
@@ -43,7 +49,13 @@ type externalSigner struct {
 }
 
 func newExternalSigner(apex string) *externalSigner {
-	return &externalSigner{apex: apex, ksk: newSigningKey(apex, 257), zsk: newSigningKey(apex, 256), inception: time.Now().Add(-time.Hour), expiration: time.Now().Add(20 * 24 * time.Hour)}
+	return &externalSigner{
+		apex:       apex,
+		ksk:        newSigningKey(apex, 257),
+		zsk:        newSigningKey(apex, 256),
+		inception:  time.Now().Add(-time.Hour),
+		expiration: time.Now().Add(20 * 24 * time.Hour),
+	}
 }
 
 type rrsetID struct {
@@ -81,7 +93,12 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 	}
 	v.add(s.ksk.DNSKEY, s.zsk.DNSKEY)
 	if s.nsec3 {
-		v.add(&dns.NSEC3PARAM{Hdr: shortHeader(s.apex, dns.TypeNSEC3PARAM), Hash: dns.SHA1, Salt: s.salt, SaltLength: uint8(len(s.salt) / 2)})
+		v.add(&dns.NSEC3PARAM{
+			Hdr:        shortHeader(s.apex, dns.TypeNSEC3PARAM),
+			Hash:       dns.SHA1,
+			Salt:       s.salt,
+			SaltLength: uint8(len(s.salt) / 2),
+		})
 	}
 	types := map[string][]uint16{} // of the names in the chain
 	for id := range v.sets {
@@ -89,7 +106,8 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 		if v.isOccluded(id.owner) || isCut && id.t != dns.TypeNS && id.t != dns.TypeDS {
 			continue
 		}
-		if types[id.owner] = append(types[id.owner], id.t); !isCut || id.t == dns.TypeDS {
+		types[id.owner] = append(types[id.owner], id.t)
+		if !isCut || id.t == dns.TypeDS {
 			types[id.owner] = append(types[id.owner], dns.TypeRRSIG)
 			v.resign(id.owner, id.t, nil)
 		}
@@ -113,7 +131,8 @@ func parentName(name string) string { return name[strings.Index(name, ".")+1:] }
 
 func (v *signedVersion) isOccluded(name string) bool {
 	for name != v.apex {
-		if name = parentName(name); name != v.apex && v.sets[rrsetID{name, dns.TypeNS}] != nil {
+		name = parentName(name)
+		if name != v.apex && v.sets[rrsetID{name, dns.TypeNS}] != nil {
 			return true
 		}
 	}
@@ -123,9 +142,15 @@ func (v *signedVersion) isOccluded(name string) bool {
 func typeBitmap(types ...uint16) []uint16 { return slices.Compact(slices.Sorted(slices.Values(types))) }
 
 func (v *signedVersion) addNSEC(types map[string][]uint16) {
-	names := slices.SortedFunc(maps.Keys(types), func(a, b string) int { return bytes.Compare(record.MustName(a).Key(), record.MustName(b).Key()) })
+	names := slices.SortedFunc(maps.Keys(types), func(a, b string) int {
+		return bytes.Compare(record.MustName(a).Key(), record.MustName(b).Key())
+	})
 	for i, name := range names {
-		v.add(&dns.NSEC{Hdr: shortHeader(name, dns.TypeNSEC), NextDomain: names[(i+1)%len(names)], TypeBitMap: typeBitmap(append(types[name], dns.TypeRRSIG, dns.TypeNSEC)...)})
+		v.add(&dns.NSEC{
+			Hdr:        shortHeader(name, dns.TypeNSEC),
+			NextDomain: names[(i+1)%len(names)],
+			TypeBitMap: typeBitmap(append(types[name], dns.TypeRRSIG, dns.TypeNSEC)...),
+		})
 		v.resign(name, dns.TypeNSEC, nil)
 	}
 }
@@ -177,8 +202,15 @@ func (v *signedVersion) resign(owner string, t uint16, edit func(*signatureInput
 		in.key = v.ksk
 	}
 	in.RRSIG = &dns.RRSIG{
-		Hdr: shortHeader(owner, dns.TypeRRSIG), TypeCovered: t, Algorithm: dns.ED25519, Labels: uint8(dns.CountLabel(strings.TrimPrefix(owner, "*."))), OrigTtl: 1,
-		Expiration: uint32(v.expiration.Unix()), Inception: uint32(v.inception.Unix()), KeyTag: in.key.KeyTag(), SignerName: v.apex,
+		Hdr:         shortHeader(owner, dns.TypeRRSIG),
+		TypeCovered: t,
+		Algorithm:   dns.ED25519,
+		Labels:      uint8(dns.CountLabel(strings.TrimPrefix(owner, "*."))),
+		OrigTtl:     1,
+		Expiration:  uint32(v.expiration.Unix()),
+		Inception:   uint32(v.inception.Unix()),
+		KeyTag:      in.key.KeyTag(),
+		SignerName:  v.apex,
 	}
 	for _, rr := range v.sets[id] {
 		in.records = append(in.records, dns.Copy(rr))
@@ -191,10 +223,12 @@ func (v *signedVersion) resign(owner string, t uint16, edit func(*signatureInput
 	for _, rr := range in.records {
 		records = append(records, packedRR(rr))
 	}
-	if slices.SortFunc(records, func(a, b []byte) int { return bytes.Compare(a[rdataAt:], b[rdataAt:]) }); in.reversed {
+	slices.SortFunc(records, func(a, b []byte) int { return bytes.Compare(a[rdataAt:], b[rdataAt:]) })
+	if in.reversed {
 		slices.Reverse(records)
 	}
-	in.Signature = base64.StdEncoding.EncodeToString(ed25519.Sign(in.key.private, append(packedRR(in.RRSIG)[rdataAt:], slices.Concat(records...)...)))
+	in.Signature = base64.StdEncoding.EncodeToString(ed25519.Sign(in.key.private,
+		append(packedRR(in.RRSIG)[rdataAt:], slices.Concat(records...)...)))
 	v.sigs[id] = []dns.RR{in.RRSIG}
 }
 
@@ -252,7 +286,12 @@ type versionServer struct {
 
 func startVersionServer(t *testing.T) *versionServer {
 	t.Helper()
-	s := &versionServer{versions: map[string][]*signedVersion{}, ds: map[string]dns.RR{}, queries: map[rrsetID]int{}, wholeOnly: map[string]bool{}}
+	s := &versionServer{
+		versions:  map[string][]*signedVersion{},
+		ds:        map[string]dns.RR{},
+		queries:   map[rrsetID]int{},
+		wholeOnly: map[string]bool{},
+	}
 	s.addr = strings.Replace(resolvertest.Start(t, &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: s}), ":", "@", 1)
 	return s
 }

@@ -31,7 +31,10 @@ func TestFailedTransferIsReported(t *testing.T) {
 		t.Errorf("the metrics report %d failing zones, want 7", got)
 	}
 	list := run(t, c, "zone", "list")
-	for _, want := range []string{"out0.test.\t0\texpired\n", fmt.Sprintf("zone.test.\t%d\tprimary\n", zoneSerial(t, other, "zone.test."))} {
+	for _, want := range []string{
+		"out0.test.\t0\texpired\n",
+		fmt.Sprintf("zone.test.\t%d\tprimary\n", zoneSerial(t, other, "zone.test.")),
+	} {
 		if !strings.Contains(list, want) {
 			t.Errorf("the list of zones lacks %q:\n%s", want, list)
 		}

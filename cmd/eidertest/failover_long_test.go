@@ -53,7 +53,8 @@ func TestLongFailover(t *testing.T) {
 	const name = "pool.zone.test."
 	setPool := func(addresses ...string) {
 		t.Helper()
-		runEider(t, c, "record", "set", name, "1", "POOL", fmt.Sprintf("%s check=http:%d/ every=%v", strings.Join(addresses, " "), port, probeInterval))
+		runEider(t, c, "record", "set", name, "1", "POOL",
+			fmt.Sprintf("%s check=http:%d/ every=%v", strings.Join(addresses, " "), port, probeInterval))
 	}
 	healthy, _, _ := net.SplitHostPort(web[0].addr)
 	setPool(healthy)
@@ -80,7 +81,8 @@ func TestLongFailover(t *testing.T) {
 			}
 		}
 		took := time.Since(start)
-		if *longest = max(*longest, took); took > limit {
+		*longest = max(*longest, took)
+		if took > limit {
 			t.Errorf("failure %d: the last node removed %s after %v, want at most %v", i, failing, took, limit)
 		}
 		for _, s := range secondaries {
@@ -88,7 +90,8 @@ func TestLongFailover(t *testing.T) {
 			waitData(t, &at, name, dns.TypeA, healthy)
 		}
 		delay := time.Since(start) - took
-		if *latest = max(*latest, delay); delay > secondaryDelayLimit && killed < 0 { // otherwise the secondaries try the dead node first
+		*latest = max(*latest, delay)
+		if delay > secondaryDelayLimit && killed < 0 { // otherwise the secondaries try the dead node first
 			t.Errorf("failure %d: the last secondary followed %v later, want at most %v", i, delay, secondaryDelayLimit)
 		}
 		if killed >= 0 {
@@ -97,8 +100,10 @@ func TestLongFailover(t *testing.T) {
 		}
 	}
 	responses, wrong := stop()
-	t.Logf("%d failures: nodes took at most %v, secondaries %v more; with a leader failure %v and %v; %d validated responses", *failoverDeaths,
-		slowest.Round(time.Millisecond), secondary.Round(time.Millisecond), slowestWithElection.Round(time.Millisecond), secondaryWithElection.Round(time.Millisecond), responses)
+	t.Logf("%d failures: nodes took at most %v, secondaries %v more; with a leader failure %v and %v; %d validated responses",
+		*failoverDeaths,
+		slowest.Round(time.Millisecond), secondary.Round(time.Millisecond),
+		slowestWithElection.Round(time.Millisecond), secondaryWithElection.Round(time.Millisecond), responses)
 	if responses == 0 || len(wrong) > 0 {
 		t.Errorf("of %d validated responses, %d are wrong: %q", responses, len(wrong), wrong[:min(len(wrong), 10)])
 	}
@@ -165,7 +170,8 @@ func TestLongSiteFailure(t *testing.T) {
 		apex := fmt.Sprintf("z%d.test.", z)
 		fmt.Fprintf(&file, "%[1]s 60 SOA ns.%[1]s h.%[1]s 1 3600 600 86400 60\n%[1]s 60 NS ns.%[1]s\nns.%[1]s 60 A 192.0.2.1\n", apex)
 		for i := range poolsPerZone {
-			fmt.Fprintf(&file, ";$ h%d.%s 60 POOL 127.0.0.1 else 192.0.2.7 check=http:%d/%d every=%v\n", i, apex, port, z*poolsPerZone+i, interval)
+			fmt.Fprintf(&file, ";$ h%d.%s 60 POOL 127.0.0.1 else 192.0.2.7 check=http:%d/%d every=%v\n",
+				i, apex, port, z*poolsPerZone+i, interval)
 		}
 		path := filepath.Join(t.TempDir(), apex+"zone")
 		must(t, os.WriteFile(path, []byte(file.String()), 0o600))
@@ -193,7 +199,8 @@ func TestLongSiteFailure(t *testing.T) {
 	var watching sync.WaitGroup
 	for i, node := range c.Nodes {
 		watching.Go(func() {
-			if err := eidertest.Until("node "+node.ID+" returns no address of the failed site", func() bool { return remaining(node) == 0 }); err != nil {
+			err := eidertest.Until("node "+node.ID+" returns no address of the failed site", func() bool { return remaining(node) == 0 })
+			if err != nil {
 				t.Error(err)
 			}
 			delay[i] = time.Since(start) - 3*interval
@@ -201,7 +208,9 @@ func TestLongSiteFailure(t *testing.T) {
 	}
 	watching.Wait()
 	busy := stop()
-	t.Logf("%d pools lost a site: nodes failed over %v after the third probe; other changes took at most %v (p99 %v) during and %v (p99 %v) before the failure", zones*poolsPerZone,
+	t.Logf("%d pools lost a site: nodes failed over %v after the third probe; "+
+		"other changes took at most %v (p99 %v) during and %v (p99 %v) before the failure",
+		zones*poolsPerZone,
 		delay, busy[len(busy)-1], busy[len(busy)*99/100], idle[len(idle)-1], idle[len(idle)*99/100])
 	if slices.Max(delay[:]) > failoverDeadline {
 		t.Errorf("the last node failed over after %v, want at most %v", slices.Max(delay[:]), failoverDeadline)
@@ -243,7 +252,8 @@ func startBackgroundWriter(t *testing.T, c *eidertest.Cluster) (stop func() []ti
 			case <-time.After(20 * time.Millisecond):
 			}
 			start := time.Now()
-			if got, err := c.Nodes[i%3].Line(fmt.Sprintf("ADD: beside%d.zone.test. 60 A 192.0.2.1", start.UnixNano())); err != nil || !strings.HasPrefix(got, "OK") {
+			got, err := c.Nodes[i%3].Line(fmt.Sprintf("ADD: beside%d.zone.test. 60 A 192.0.2.1", start.UnixNano()))
+			if err != nil || !strings.HasPrefix(got, "OK") {
 				t.Errorf("background change: %q %v", got, err)
 			}
 			took = append(took, time.Since(start))

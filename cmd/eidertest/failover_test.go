@@ -39,7 +39,8 @@ func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 		port, list = ports[0], nil
 		for i := range n {
 			s := &webServer{T: t, addr: fmt.Sprintf("127.0.0.%d:%d", i+1, port)}
-			if list = append(list, s); s.start() != nil {
+			list = append(list, s)
+			if s.start() != nil {
 				for _, s := range list {
 					s.stop()
 				}
@@ -135,11 +136,13 @@ func TestFailover(t *testing.T) {
 	}
 	a := apiClient{t, c.Nodes[2], token}
 	for _, s := range healthChecks(a) {
-		if want := map[string]string{one: "up", two: "down"}[s.Address]; s.State != want || (s.Error != "connection refused") != (s.Address == one) {
+		want := map[string]string{one: "up", two: "down"}[s.Address]
+		if s.State != want || (s.Error != "connection refused") != (s.Address == one) {
 			t.Errorf("GET checks: %+v, want %s", s, want)
 		}
 	}
-	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", ""); status != 200 || !strings.Contains(body, `"answers":["127.0.0.1"]`) {
+	status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", "")
+	if status != 200 || !strings.Contains(body, `"answers":["127.0.0.1"]`) {
 		t.Errorf("GET pools: %d %s", status, body)
 	}
 	must(t, web[1].start())
@@ -210,11 +213,13 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 		{"a link-local address through NAT64", "64:ff9b::a9fe:101 check=http:/"},
 		{"one of several", "192.0.2.1 else 172.16.0.1 check=http:/"},
 	} {
-		if got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool); err != nil || !strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ") {
+		got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool)
+		if err != nil || !strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ") {
 			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
 		}
 		body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
-		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 || !strings.Contains(response, "check") {
+		status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body)
+		if status/100 != 4 || !strings.Contains(response, "check") {
 			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, response)
 		}
 		if out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool); err == nil {

@@ -108,7 +108,8 @@ func (m *zoneModel) answer(name, qtype, view string) (rcode int, data []string, 
 				encloser = parentOf(encloser)
 			}
 			owner = "*." + encloser
-			if types = m.node(owner, view); len(types) == 0 {
+			types = m.node(owner, view)
+			if len(types) == 0 {
 				return dns.RcodeNameError, data, false
 			}
 		}
@@ -124,7 +125,8 @@ func (m *zoneModel) answer(name, qtype, view string) (rcode int, data []string, 
 			return dns.RcodeSuccess, data, false
 		}
 		data = append(data, target[0])
-		if name = target[0]; !dns.IsSubDomain(m.apex, name) {
+		name = target[0]
+		if !dns.IsSubDomain(m.apex, name) {
 			slices.Sort(data)
 			return dns.RcodeSuccess, data, false
 		}

@@ -136,9 +136,11 @@ func (f *featureFixture) startSecondaries() {
 	host, port, err := net.SplitHostPort(downstream.Nodes[0].Query)
 	must(f.T, err)
 	bind := others.BIND.StartForTest(f.T, others.Setup{
-		Dir:     f.TempDir(),
-		Options: fmt.Sprintf("  allow-transfer { 127.0.0.1; };\n  notify explicit;\n  also-notify { %s port %s; };\n  notify-delay 0;\n  serial-query-rate 100;\n", host, port),
-		Zones:   []others.Zone{{Apex: "zone.test", File: "zone.test.zone", Primaries: primaries}},
+		Dir: f.TempDir(),
+		Options: fmt.Sprintf("  allow-transfer { 127.0.0.1; };\n  notify explicit;\n"+
+			"  also-notify { %s port %s; };\n  notify-delay 0;\n  serial-query-rate 100;\n",
+			host, port),
+		Zones: []others.Zone{{Apex: "zone.test", File: "zone.test.zone", Primaries: primaries}},
 	})
 	f.servers["bind"], f.servers["secondary"] = bind.Addr, downstream.Nodes[0].Query
 	run(f.T, f.c, "zone", "set", "zone.test", "notify="+strings.Replace(bind.Addr, ":", "@", 1))

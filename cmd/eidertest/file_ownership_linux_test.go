@@ -27,7 +27,8 @@ func runAsServiceUser(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
 		must(t, os.Chmod(dir, 0o755))
 	}
 	n.Bin = filepath.Join(c.Dir, "as-service")
-	must(t, os.WriteFile(n.Bin, fmt.Appendf(nil, "#!/bin/sh\nexec setpriv --reuid=%d --regid=%d --clear-groups %s \"$@\"\n", serviceUID, serviceUID, eider), 0o755))
+	must(t, os.WriteFile(n.Bin,
+		fmt.Appendf(nil, "#!/bin/sh\nexec setpriv --reuid=%d --regid=%d --clear-groups %s \"$@\"\n", serviceUID, serviceUID, eider), 0o755))
 	must(t, os.MkdirAll(n.DataDir, 0o700))
 	must(t, os.Chown(n.DataDir, serviceUID, serviceUID))
 }
@@ -67,7 +68,8 @@ func TestFilesOwnedByRoot(t *testing.T) {
 	_, node := startWithServiceUser(t)
 	segments, err := filepath.Glob(filepath.Join(node.DataDir, "raft.wal", "*"))
 	must(t, err)
-	for _, path := range append(segments, filepath.Join(node.DataDir, "identity.json"), filepath.Join(node.DataDir, "raft.db"), filepath.Join(node.DataDir, "store.db"), filepath.Join(node.DataDir, "commit-hint")) {
+	for _, path := range append(segments, filepath.Join(node.DataDir, "identity.json"), filepath.Join(node.DataDir, "raft.db"),
+		filepath.Join(node.DataDir, "store.db"), filepath.Join(node.DataDir, "commit-hint")) {
 		name := filepath.Base(path)
 		for _, shutdown := range []string{"stopped", "killed"} {
 			if shutdown == "killed" {

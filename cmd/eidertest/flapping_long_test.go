@@ -20,7 +20,8 @@ func TestLongFlapping(t *testing.T) {
 	const period, maxSerials = 15 * time.Second, 20 // per hour
 	c := startCluster(t, 3, map[string]any{"check_allow": []string{"127.0.0.0/8"}})
 	web, port := startWebServers(t, 2)
-	run(t, c, "record", "set", "pool.zone.test", "60", "POOL", "127.0.0.1", "127.0.0.2", fmt.Sprintf("check=http:%d/", port), "every="+probeInterval.String())
+	run(t, c, "record", "set", "pool.zone.test", "60", "POOL", "127.0.0.1", "127.0.0.2",
+		fmt.Sprintf("check=http:%d/", port), "every="+probeInterval.String())
 	waitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
 	serial := func() uint32 {
 		r, err := c.Nodes[0].Ask("udp", "zone.test.", dns.TypeSOA)

@@ -200,7 +200,8 @@ func TestResponseRateLimit(t *testing.T) {
 	flood := dialFrom(t, node, "127.0.9.1")
 	got := sendQueryBurst(t, node, flood, newQuery("www.zone.test.", ""), 100)
 	if limit := 5 + 5*int(time.Since(start)/time.Second+1); got.full < 5 || got.full > limit || got.truncated == 0 || got.dropped == 0 {
-		t.Errorf("of 100 queries, %d were answered (want at most %d), %d truncated, %d dropped", got.full, limit, got.truncated, got.dropped)
+		t.Errorf("of 100 queries, %d were answered (want at most %d), %d truncated, %d dropped",
+			got.full, limit, got.truncated, got.dropped)
 	}
 	if got := sendQueryBurst(t, node, dialFrom(t, node, "127.0.10.1"), newQuery("www.zone.test.", ""), 5); got.full != 5 {
 		t.Errorf("5 queries from another prefix: %+v", got)
@@ -227,7 +228,8 @@ func TestNodeQueryACL(t *testing.T) {
 	c := startCluster(t, 1, map[string]any{"query_acl": map[string]any{"deny": []string{"127.0.9.0/24"}}})
 	node := c.Nodes[0]
 	r := exchangeUntilAnswered(t, dialFrom(t, node, "127.0.9.1"), newQuery("www.zone.test.", ""))
-	if r.Rcode != dns.RcodeRefused || len(r.IsEdns0().Option) != 1 || r.IsEdns0().Option[0].(*dns.EDNS0_EDE).InfoCode != dns.ExtendedErrorCodeProhibited {
+	if r.Rcode != dns.RcodeRefused || len(r.IsEdns0().Option) != 1 ||
+		r.IsEdns0().Option[0].(*dns.EDNS0_EDE).InfoCode != dns.ExtendedErrorCodeProhibited {
 		t.Errorf("denied client: %v", r)
 	}
 	if r := exchangeUntilAnswered(t, dialFrom(t, node, "127.0.8.1"), newQuery("www.zone.test.", "")); r.Rcode != dns.RcodeSuccess {
@@ -262,7 +264,8 @@ func TestLongFloodFromOnePrefix(t *testing.T) {
 			for range floodAttempts {
 				// The filter samples four times per second and engages after two samples. How long
 				// that takes depends on the CPU load.
-				if lost = lostDuringFlood(t, node, packets, queries, rate); lost <= (queries-rate)*5/100 {
+				lost = lostDuringFlood(t, node, packets, queries, rate)
+				if lost <= (queries-rate)*5/100 {
 					return
 				}
 			}

@@ -33,7 +33,8 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			fourth := addNode(t, c, "3", map[string]any{"raft_loc": fmt.Sprintf("%s:%d", host, ports[0])}, c.Nodes[0])
 			runEider(t, c, "cluster", "join", "3", socket(c.Nodes[0]))
 			waitVoters(t, c.Nodes[0], "0 1 2 3")
-			runEider(t, c, "zone", "create", "former.test", "--ns", "ns1.former.test=127.0.0.1", "--ns", "ns3.former.test="+host, socket(c.Nodes[0]))
+			runEider(t, c, "zone", "create", "former.test", "--ns", "ns1.former.test=127.0.0.1",
+				"--ns", "ns3.former.test="+host, socket(c.Nodes[0]))
 			const fix = "eider record remove former.test NS ns3.former.test"
 			if reply := tt.remove(t, c, fourth); !strings.Contains(reply, fix) || strings.Contains(reply, "ns1") {
 				t.Errorf("cluster %s printed: %s", tt.rule, reply)

@@ -99,7 +99,8 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 			}
 			runEider(t, c, "dnssec", "check", "top.test")
 		}
-		if replace(zoneHead); generatedAt(c, "sub.top.test", "DS") != 0 {
+		replace(zoneHead)
+		if generatedAt(c, "sub.top.test", "DS") != 0 {
 			t.Fatalf("%s kept the DS record without its delegation", command)
 		}
 		replace(delegation)

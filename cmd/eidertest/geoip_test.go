@@ -44,7 +44,9 @@ func TestGeoIPViews(t *testing.T) {
 			must(t, eidertest.Until(what, func() bool {
 				var options []dns.EDNS0
 				if client != "" {
-					options = []dns.EDNS0{&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 24, Address: net.ParseIP(client).To4()}}
+					options = []dns.EDNS0{
+						&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 24, Address: net.ParseIP(client).To4()},
+					}
 				}
 				_, data := queryFromClient(t, node, from, "www.zone.test.", dns.TypeA, options...)
 				return slices.Equal(data, []string{want})
@@ -55,7 +57,8 @@ func TestGeoIPViews(t *testing.T) {
 	waitAnswer("without a database, all clients get the default records", german, "192.0.2.80", "")
 
 	smallDB := [][3]string{{german + "/32", "DE", "EU"}, {french + "/32", "FR", "EU"}, {"198.51.100.0/24", "AT", "EU"}}
-	if out := run(t, c, "view", "map", writeGeoIPDatabase(t, c.Dir, smallDB)); !strings.Contains(out, "GeoLite2-Country of 2026-09-") || !strings.Contains(out, "countries: AT DE FR") {
+	out := run(t, c, "view", "map", writeGeoIPDatabase(t, c.Dir, smallDB))
+	if !strings.Contains(out, "GeoLite2-Country of 2026-09-") || !strings.Contains(out, "countries: AT DE FR") {
 		t.Errorf("view map printed %s", out)
 	}
 	waitAnswer("the country selects the view", german, "192.0.2.2", "")
@@ -65,10 +68,12 @@ func TestGeoIPViews(t *testing.T) {
 	if out, err := c.Run("view", "set", "uk", "country=UK", "-c", c.Config); err == nil || !strings.Contains(out, "no address in UK") {
 		t.Errorf("an unknown country: %v %s", err, out)
 	}
-	if out, err := c.Run("view", "set", "other", "country=AT", "-c", c.Config); err == nil || !strings.Contains(out, "already in view dach") {
+	if out, err := c.Run("view", "set", "other", "country=AT", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "already in view dach") {
 		t.Errorf("a country in two views: %v %s", err, out)
 	}
-	if out := run(t, c, "record", "explain", "www.zone.test", "--from", french); !strings.Contains(out, "is in view europe (continent=EU)") {
+	out = run(t, c, "record", "explain", "www.zone.test", "--from", french)
+	if !strings.Contains(out, "is in view europe (continent=EU)") {
 		t.Errorf("record explain printed %s", out)
 	}
 

@@ -74,7 +74,8 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 		if status, response, _ := api.doWithRetry("PATCH", path, body); status != 409 || !strings.Contains(response, `"rule":true`) {
 			t.Errorf("got %d %s", status, response)
 		}
-		if status, response, _ := api.doWithRetry("PATCH", path+"?force=1", body); status != 403 || !strings.Contains(response, "only users") {
+		status, response, _ := api.doWithRetry("PATCH", path+"?force=1", body)
+		if status != 403 || !strings.Contains(response, "only users") {
 			t.Errorf("a token with force=1: %d %s", status, response)
 		}
 		if status, response, _ := api.doWithRetry("PATCH", "/eider/v1/zones/big.test/settings", `{"guard":""}`); status != 403 {

@@ -43,7 +43,8 @@ func TestHTTPSCheckSendsServerName(t *testing.T) {
 
 	// The HTTP API returns the record as it was written.
 	const path = "/api/v1/servers/localhost/zones/zone.test"
-	body := fmt.Sprintf(`{"rrsets":[{"name":"shop.zone.test.","type":"POOL","ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`, data)
+	body := fmt.Sprintf(`{"rrsets":[{"name":"shop.zone.test.","type":"POOL","ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`,
+		data)
 	if status, text, _ := a.do("PATCH", path, body); status != 204 {
 		t.Fatalf("PATCH: %d %s", status, text)
 	}

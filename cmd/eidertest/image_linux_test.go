@@ -22,7 +22,8 @@ func makeImage(t *testing.T, dist, version string) string {
 	t.Helper()
 	requireTools(t, "buildah", "make")
 	requireStaticBinary(t)
-	out, err := exec.Command("make", "-C", "../..", "image", "VERSION=v"+version, "DIST="+dist, "LINUX="+runtime.GOARCH, "BUILT="+eider).CombinedOutput()
+	out, err := exec.Command("make", "-C", "../..", "image", "VERSION=v"+version, "DIST="+dist,
+		"LINUX="+runtime.GOARCH, "BUILT="+eider).CombinedOutput()
 	if err != nil {
 		t.Fatalf("make image: %v\n%s", err, out)
 	}
@@ -138,14 +139,16 @@ func TestImageContents(t *testing.T) {
 			files = append(files, name)
 		}
 		hasTmpDir = hasTmpDir || name == "tmp" && h.Mode&0o7777 == 0o1777
-		if isDataDir := name == "var/lib/eider"; isDataDir != (h.Uid == imageUID) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
+		isDataDir := name == "var/lib/eider"
+		if isDataDir != (h.Uid == imageUID) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
 			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
 		}
 	}
 	if !hasTmpDir {
 		t.Errorf("the image has no /tmp with mode 1777")
 	}
-	if slices.Sort(files); !slices.Equal(files, []string{"etc/eider/cluster-config.json", "usr/bin/eider", "usr/share/doc/eider/LICENSE"}) {
+	slices.Sort(files)
+	if !slices.Equal(files, []string{"etc/eider/cluster-config.json", "usr/bin/eider", "usr/share/doc/eider/LICENSE"}) {
 		t.Errorf("files: %v", files)
 	}
 }

@@ -165,7 +165,8 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 	if o.signed {
 		for _, zone := range o.zones {
 			wantTexts(t, run(t, c, "dnssec", "check", zone), "OK zone="+zone)
-			if before, after := publicKeysOfZone(t, old.Addr, zone), publicKeysOfZone(t, c.Nodes[0].Query, zone); before != after || before == "" {
+			before, after := publicKeysOfZone(t, old.Addr, zone), publicKeysOfZone(t, c.Nodes[0].Query, zone)
+			if before != after || before == "" {
 				t.Errorf("the keys of %s changed from\n%s\nto\n%s", zone, before, after)
 			}
 		}
@@ -184,7 +185,8 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 		if err != nil && allowedNow {
 			t.Errorf("%v: %v", a, err)
 		}
-		if allowedNow && !allowedBefore && a.key != "" && o.make == others.NSD { // NOKEY matches unsigned requests, and any client can omit its key
+		// NOKEY matches unsigned requests, and any client can omit its key.
+		if allowedNow && !allowedBefore && a.key != "" && o.make == others.NSD {
 			a.key = ""
 			allowedBefore, want, err = a.send(old.Addr, timeout)
 			must(t, err)
@@ -195,7 +197,8 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 		case allowedNow && answer != want:
 			t.Errorf("%v: Eider answers\n%s\nthe old server\n%s", a, answer, want)
 		case allowedBefore && !allowedNow:
-			if allowedOnlyBefore++; o.stricterReason == "" {
+			allowedOnlyBefore++
+			if o.stricterReason == "" {
 				t.Errorf("%v is allowed by %s, but not by Eider", a, o.make.Name)
 			}
 		case allowedNow:

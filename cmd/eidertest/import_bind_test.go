@@ -58,8 +58,13 @@ zone "127.in-addr.arpa" { type master; file "DIR/db.debian"; };
 		},
 	},
 	{
-		name: "nested ACLs and blackhole", make: others.BIND, zones: []string{"lists.test", "open.lists.test", "nobody.lists.test"}, keys: []string{"list-a", "list-b"}, owners: []string{"www"},
-		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements("list-a", "list-b") + `
+		name: "nested ACLs and blackhole", make: others.BIND, zones: []string{"lists.test", "open.lists.test", "nobody.lists.test"},
+		keys: []string{"list-a", "list-b"}, owners: []string{"www"},
+		files: map[string]string{
+			"z1": genericZone,
+			"z2": genericZone,
+			"z3": genericZone,
+			"named.conf": bindKeyStatements("list-a", "list-b") + `
 acl bad { 127.0.0.2; };
 acl office { !bad; 127.0.0.0/24; !{ !127.0.1.0/24; any; }; };
 acl "partners" { key list-a; { !localhost; key list-b; }; };
@@ -72,19 +77,35 @@ options {` + bindLoopbackOptions + `
 zone lists.test { type primary; file "z1"; };
 zone open.lists.test IN { type primary; file "z2"; allow-query { any; }; allow-transfer { localnets; }; allow-update { none; }; };
 zone "nobody.lists.test" { type primary; file "z3"; allow-query { none; }; };
-`},
+`,
+		},
 	},
 	{
-		name: "the inner view", make: others.BIND, zones: []string{"corp.views.test"}, keys: []string{"view-in", "view-out"}, owners: []string{"www"},
-		flags: []string{"--view", "inside"}, files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindViewsConf},
+		name: "the inner view", make: others.BIND, zones: []string{"corp.views.test"},
+		keys: []string{"view-in", "view-out"}, owners: []string{"www"},
+		flags: []string{"--view", "inside"},
+		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindViewsConf},
 	},
 	{
-		name: "the outer view", make: others.BIND, zones: []string{"public.views.test"}, keys: []string{"view-in2", "view-out"}, owners: []string{"www"},
-		flags: []string{"--view", "outside"}, files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": strings.NewReplacer("view-in", "view-in2").Replace(bindViewsConf)},
+		name: "the outer view", make: others.BIND, zones: []string{"public.views.test"},
+		keys: []string{"view-in2", "view-out"}, owners: []string{"www"},
+		flags: []string{"--view", "outside"},
+		files: map[string]string{
+			"z1":         genericZone,
+			"z2":         genericZone,
+			"z3":         genericZone,
+			"named.conf": strings.NewReplacer("view-in", "view-in2").Replace(bindViewsConf),
+		},
 	},
 	{
-		name: "update-policy of all kinds", make: others.BIND, zones: []string{"policy.test"}, keys: []string{"pol-a", "pol-b", "pol-c", "self.dyn.policy.test"}, owners: []string{"www", "host.dyn", "x.host.dyn", "self.dyn", "x.self.dyn", "_acme-challenge.www"},
-		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements("pol-a", "pol-b", "pol-c", "self.dyn.policy.test") + `
+		name: "update-policy of all kinds", make: others.BIND, zones: []string{"policy.test"},
+		keys:   []string{"pol-a", "pol-b", "pol-c", "self.dyn.policy.test"},
+		owners: []string{"www", "host.dyn", "x.host.dyn", "self.dyn", "x.self.dyn", "_acme-challenge.www"},
+		files: map[string]string{
+			"z1": genericZone,
+			"z2": genericZone,
+			"z3": genericZone,
+			"named.conf": bindKeyStatements("pol-a", "pol-b", "pol-c", "self.dyn.policy.test") + `
 options {` + bindLoopbackOptions + ` allow-transfer { none; }; };
 zone policy.test { type primary; file "z1"; update-policy {
   deny pol-b name www.policy.test A;
@@ -95,10 +116,12 @@ zone policy.test { type primary; file "z1"; update-policy {
   grant *.dyn.policy.test selfsub . A TXT;
   grant X@REALM krb5-self . A;
 }; };
-`}, stricterReason: "an earlier deny overlaps a grant",
+`,
+		}, stricterReason: "an earlier deny overlaps a grant",
 	},
 	{
-		name: "zones override options", make: others.BIND, zones: []string{"a.inherit.test", "b.inherit.test"}, keys: []string{"inh-a"}, owners: []string{"www"},
+		name: "zones override options", make: others.BIND, zones: []string{"a.inherit.test", "b.inherit.test"},
+		keys: []string{"inh-a"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements("inh-a") + `
 options {` + bindLoopbackOptions + `
   allow-query { 127.0.0.0/24; }; allow-transfer { key inh-a; }; allow-update { 127.0.0.2; 127.0.1.1; };
@@ -116,16 +139,19 @@ zone denied.test { type primary; file "z1"; };
 `},
 	},
 	{
-		name: "signed zones", make: others.BIND, zones: []string{"one.signed.test", "two.signed.test"}, owners: []string{"www"}, signed: true,
+		name: "signed zones", make: others.BIND, zones: []string{"one.signed.test", "two.signed.test"},
+		owners: []string{"www"}, signed: true,
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements() + `
-dnssec-policy strong { keys { ksk lifetime unlimited algorithm ecdsap256sha256; zsk lifetime 30d algorithm ecdsap256sha256; }; nsec3param iterations 0 optout no salt-length 0; };
+dnssec-policy strong { keys { ksk lifetime unlimited algorithm ecdsap256sha256; zsk lifetime 30d algorithm ecdsap256sha256; };
+  nsec3param iterations 0 optout no salt-length 0; };
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; notify no; };
 zone one.signed.test { type primary; file "z1"; dnssec-policy default; inline-signing yes; };
 zone two.signed.test { type primary; file "z2"; dnssec-policy strong; allow-update { 127.0.0.1; }; };
 `}, wantOutput: []string{", signed with 1 existing key", ", signed with 2 existing keys"},
 	},
 	{
-		name: "resolver options and server lists", make: others.BIND, zones: []string{"mixed.test"}, keys: []string{"mix-a"}, owners: []string{"www"},
+		name: "resolver options and server lists", make: others.BIND, zones: []string{"mixed.test"},
+		keys: []string{"mix-a"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements("mix-a") + `
 masters hidden { 127.0.0.99 port 5399; };
 primaries "all" port 5398 { hidden; 127.0.0.98 key mix-a; };
@@ -143,10 +169,16 @@ zone catalog.mixed.test { type secondary; file "catalog"; primaries { all; }; };
 zone pulled.mixed.test { type slave; file "pulled"; masters { hidden; }; allow-notify { 127.0.0.97; }; };
 zone forward.mixed.test { type forward; forwarders { 127.0.0.99; }; };
 zone "." { type hint; file "/usr/share/dns/root.hints"; };
-`}, wantOutput: []string{"zone forward.mixed.test.: unsupported zone type \"forward\"", "catalog.mixed.test. secondary primaries=127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a", "notify=only:127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a"},
+`},
+		wantOutput: []string{
+			"zone forward.mixed.test.: unsupported zone type \"forward\"",
+			"catalog.mixed.test. secondary primaries=127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a",
+			"notify=only:127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a",
+		},
 	},
 	{
-		name: "Red Hat layout", make: others.BIND, zones: []string{"redhat.test"}, owners: []string{"www"}, stricterReason: "without allow-transfer, BIND 9.18 sends zones to everyone",
+		name: "Red Hat layout", make: others.BIND, zones: []string{"redhat.test"}, owners: []string{"www"},
+		stricterReason: "without allow-transfer, BIND 9.18 sends zones to everyone",
 		files: map[string]string{"redhat.test.db": genericZone, "named.localhost": genericZone, "named.rfc1912.zones": `
 zone "localhost.localdomain" IN { type master; file "named.localhost"; allow-update { none; }; };
 zone "redhat.test" IN { type master; file "redhat.test.db"; };
@@ -172,15 +204,19 @@ include "DIR/named.rfc1912.zones";
 `},
 	},
 	{
-		name: "a zone in two views", make: others.BIND, zones: []string{"both.test", "alone.both.test"}, keys: []string{"both-a"}, owners: []string{"www"}, flags: []string{"--view", "second"}, stricterReason: "clients of the first view",
+		name: "a zone in two views", make: others.BIND, zones: []string{"both.test", "alone.both.test"}, keys: []string{"both-a"},
+		owners: []string{"www"}, flags: []string{"--view", "second"}, stricterReason: "clients of the first view",
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements("both-a") + `
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.0/8; }; };
-view first { match-clients { 127.0.0.2; key both-a; }; zone both.test { type primary; file "z1"; allow-query { !127.9.9.9; any; }; allow-update { 127.0.0.0/24; }; }; };
-view second { match-clients { 127/8; }; allow-transfer { 127.0.1.1; }; zone both.test { in-view first; }; zone alone.both.test { type primary; file "z2"; }; };
+view first { match-clients { 127.0.0.2; key both-a; };
+  zone both.test { type primary; file "z1"; allow-query { !127.9.9.9; any; }; allow-update { 127.0.0.0/24; }; }; };
+view second { match-clients { 127/8; }; allow-transfer { 127.0.1.1; }; zone both.test { in-view first; };
+  zone alone.both.test { type primary; file "z2"; }; };
 `},
 	},
 	{
-		name: "statements without an equivalent access rule", make: others.BIND, zones: []string{"odd.test", "fine.odd.test"}, owners: []string{"www"},
+		name: "statements without an equivalent access rule", make: others.BIND,
+		zones: []string{"odd.test", "fine.odd.test"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements() + `
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; rate-limit { responses-per-second 1000; }; };
 zone odd.test { type primary; file "z1"; allow-query-on { 127.0.0.9; }; };

@@ -74,16 +74,22 @@ view-less-thing { };
 	run(t, c, "key", "init-secret")
 	run(t, c, "key", "add", "mine") // with a different secret
 
-	wantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:", "raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
+	wantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:",
+		"raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
 	const ignoreFlag = "--ignore=view-less-thing"
 	out := runImport(t, c, true, ignoreFlag, conf) // no terminal for the confirmation
-	wantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3", "raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11", "signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private", "`view-less-thing` in the configuration is ignored because of --ignore", "use --yes", "with a different secret (unchanged; their access rules are skipped): 1")
+	wantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3",
+		"raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11",
+		"signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private",
+		"`view-less-thing` in the configuration is ignored because of --ignore", "use --yes",
+		"with a different secret (unchanged; their access rules are skipped): 1")
 	if r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA); err != nil || r.Rcode != dns.RcodeRefused {
 		t.Errorf("the zone was imported without confirmation: %v, %v", r, err)
 	}
 	atTerminal := fmt.Sprintf("%s import -c %s %s %s", c.Bin, c.Config, ignoreFlag, conf)
 	for answer, want := range map[string]string{"no\n": "nothing was imported", "": "use --yes"} {
-		if out, err := runProgram(t, nil, answer, requireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null"); err == nil || !strings.Contains(out, want) {
+		out, err := runProgram(t, nil, answer, requireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null")
+		if err == nil || !strings.Contains(out, want) {
 			t.Errorf("answered %q at a terminal: %v\n%s", answer, err, out)
 		}
 	}
@@ -91,14 +97,17 @@ view-less-thing { };
 	if err == nil {
 		t.Error("exit status 0 despite the broken zone")
 	}
-	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rule: eider acl add --zone raw.test. --key mine. --allow transfer", "Imported 0 keys, 0 access rules and 3 zones with 16 records.")
+	wantTexts(t, out, "broken.test",
+		"after replacing it, add its 1 access rule: eider acl add --zone raw.test. --key mine. --allow transfer",
+		"Imported 0 keys, 0 access rules and 3 zones with 16 records.")
 	waitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
 
 	writeFile(t, dir+"/broken", oldZone(9))
 	run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
 	run(t, c, "zone", "set", "told.test", "notify=off")
 	run(t, c, "key", "remove", "mine")
-	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Imported 1 key, 0 access rules and 2 zones with 10 records; skipped 3 existing zones")
+	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"),
+		"Imported 1 key, 0 access rules and 2 zones with 10 records; skipped 3 existing zones")
 	waitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
 	waitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
 	waitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
@@ -116,7 +125,9 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	const zones = 5000
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
-	text := fmt.Sprintf("options { directory %q; allow-transfer { key k; }; also-notify { 127.0.0.3 key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\n", dir, updateSecret)
+	text := fmt.Sprintf("options { directory %q; allow-transfer { key k; }; also-notify { 127.0.0.3 key k; }; };\n"+
+		"key k { algorithm hmac-sha256; secret %q; };\n",
+		dir, updateSecret)
 	for i := range zones {
 		text += fmt.Sprintf("zone z%d.test { type primary; file \"z\"; };\n", i)
 	}
@@ -161,24 +172,36 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
-	hidden := others.BIND.StartForTest(t, others.Setup{Dir: t.TempDir(), Options: "  allow-transfer { any; };\n", Zones: []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}}})
+	hidden := others.BIND.StartForTest(t, others.Setup{
+		Dir:     t.TempDir(),
+		Options: "  allow-transfer { any; };\n",
+		Zones:   []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}},
+	})
 	host, port, err := net.SplitHostPort(hidden.Addr)
 	must(t, err)
 	dir := t.TempDir()
 	free, err := eidertest.FreePorts(1)
 	must(t, err)
-	conf := writeFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
-		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; dnssec-policy default; inline-signing yes; };\n", host, port))
+	conf := writeFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT",
+		strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
+		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; "+
+			"dnssec-policy default; inline-signing yes; };\n",
+			host, port))
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
-	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed with 1 existing key", " 1 zone with ")
-	must(t, eidertest.Until("the zone is transferred and signed", func() bool { return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test") }))
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port,
+		"signed with 1 existing key", " 1 zone with ")
+	must(t, eidertest.Until("the zone is transferred and signed", func() bool {
+		return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test")
+	}))
 	waitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	wantTexts(t, run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
-	if before, after := publicKeysOfZone(t, old.Addr, "pulled.test"), publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test"); before != after || before == "" {
+	before, after := publicKeysOfZone(t, old.Addr, "pulled.test"), publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test")
+	if before != after || before == "" {
 		t.Errorf("keys changed from %s to %s", before, after)
 	}
-	if before, after := requireSerialAt(t, old.Addr, "pulled.test"), requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(after-before) <= 0 {
+	if before, after := requireSerialAt(t, old.Addr, "pulled.test"),
+		requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(after-before) <= 0 {
 		t.Errorf("serial was %d and is %d, want an increase", before, after)
 	}
 }
@@ -205,7 +228,11 @@ func TestImportWithoutSecret(t *testing.T) {
 	waitLeaderKnown(t, c)
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
-	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n", dir, updateSecret))
-	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to create: 1", "The import cannot run yet: the node has no secret", "Nothing was changed.")
+	conf := writeFile(t, dir+"/named.conf",
+		fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\n"+
+			"key k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n",
+			dir, updateSecret))
+	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to create: 1",
+		"The import cannot run yet: the node has no secret", "Nothing was changed.")
 	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was imported: the node has no secret")
 }

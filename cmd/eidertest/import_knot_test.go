@@ -10,7 +10,8 @@ import (
 )
 
 // knotImportZone is the content of most zones in these cases.
-const knotImportZone = "$TTL 300\n@ SOA ns1 hostmaster 2024010107 3600 900 1209600 300\n  NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.2\n*.wild TXT \"any thing\"\n"
+const knotImportZone = "$TTL 300\n@ SOA ns1 hostmaster 2024010107 3600 900 1209600 300\n  NS ns1\n" +
+	"ns1 A 192.0.2.1\nwww A 192.0.2.2\n*.wild TXT \"any thing\"\n"
 
 // knotBaseConfig is common to all cases.
 const knotBaseConfig = `server:
@@ -143,7 +144,12 @@ zone:
 	},
 	{
 		name: "Knot: conf-export format, automatic-acl and includes", Make: others.Knot,
-		files: map[string]string{"a.auto.test.zone": knotImportZone, "b.auto.test.zone": knotImportZone, "zones/20-b.conf": "zone:\n  - domain: \"b.auto.test.\"\n    notify: \"off\"\n", "zones/10-a.conf": "zone:\n  - domain: \"a.auto.test.\"\n    notify: [ \"r\", \"off\" ]\n", "knot.conf": "# Configuration export (Knot DNS 3.2.6)\n\n" + knotBaseConfig + `
+		files: map[string]string{
+			"a.auto.test.zone": knotImportZone,
+			"b.auto.test.zone": knotImportZone,
+			"zones/20-b.conf":  "zone:\n  - domain: \"b.auto.test.\"\n    notify: \"off\"\n",
+			"zones/10-a.conf":  "zone:\n  - domain: \"a.auto.test.\"\n    notify: [ \"r\", \"off\" ]\n",
+			"knot.conf": "# Configuration export (Knot DNS 3.2.6)\n\n" + knotBaseConfig + `
 server:
     automatic-acl: "on"
 
@@ -160,7 +166,8 @@ template:
     storage: "DIR"
 
 include: zones/*.conf
-`},
+`,
+		},
 		zones: []importedZone{{apex: "a.auto.test"}, {apex: "b.auto.test"}},
 	},
 	{
@@ -206,7 +213,8 @@ zone:
 		name: "Knot: journaled zones, signed zones and a catalog", Make: others.Knot,
 		files: map[string]string{
 			"all.zone": knotImportZone, "no-ttl.zone": "@ SOA ns1 hostmaster 7 3600 900 1209600 300\n@ 77 NS ns1\nns1 A 192.0.2.1\n",
-			"catalog.zone": "@ 0 SOA invalid. invalid. 1 3600 600 2147483646 0\n@ 0 NS invalid.\nversion 0 TXT 2\none.zones 0 PTR member.kept.test.\ntwo.zones 0 PTR grouped.kept.test.\ngroup.two.zones 0 TXT closed\n",
+			"catalog.zone": "@ 0 SOA invalid. invalid. 1 3600 600 2147483646 0\n@ 0 NS invalid.\nversion 0 TXT 2\n" +
+				"one.zones 0 PTR member.kept.test.\ntwo.zones 0 PTR grouped.kept.test.\ngroup.two.zones 0 TXT closed\n",
 			"knot.conf": knotBaseConfig + `acl:
   - id: all
     address: 127.0.0.0/8
@@ -262,7 +270,8 @@ zone:
 			for _, zone := range []string{"changed.kept.test", "signed.kept.test"} {
 				for _, owner := range []string{"added.", "and.another."} {
 					must(t, eidertest.Until("Knot accepts an update", func() bool {
-						_, err := runProgram(t, nil, "server 127.0.0.1 "+port+"\nupdate add "+owner+zone+" 60 A 192.0.2.9\nsend\n", requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"))
+						_, err := runProgram(t, nil, "server 127.0.0.1 "+port+"\nupdate add "+owner+zone+" 60 A 192.0.2.9\nsend\n",
+							requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"))
 						return err == nil
 					}))
 				}
@@ -272,7 +281,13 @@ zone:
 			}))
 		},
 		zones: []importedZone{
-			{apex: "changed.kept.test"}, {apex: "no-ttl.kept.test"}, {apex: "signed.kept.test", signed: true}, {apex: "two-keys.kept.test", signed: true}, {apex: "catalog.kept.test"}, {apex: "member.kept.test"}, {apex: "grouped.kept.test"},
+			{apex: "changed.kept.test"},
+			{apex: "no-ttl.kept.test"},
+			{apex: "signed.kept.test", signed: true},
+			{apex: "two-keys.kept.test", signed: true},
+			{apex: "catalog.kept.test"},
+			{apex: "member.kept.test"},
+			{apex: "grouped.kept.test"},
 		},
 	},
 }

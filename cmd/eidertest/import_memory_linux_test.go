@@ -25,7 +25,8 @@ func TestImportMemory(t *testing.T) {
 			must(t, c.StartAll())
 			waitLeaderKnown(t, c)
 			run(t, c, "zone", "create", "large.test")
-			out, err := runProgram(t, nil, text.String(), c.Bin, "api", "POST", "/eider/v1/zones/large.test/import?dry_run=1&mode="+mode, "-", "-c", c.Config, "--timeout=5m")
+			out, err := runProgram(t, nil, text.String(), c.Bin, "api", "POST",
+				"/eider/v1/zones/large.test/import?dry_run=1&mode="+mode, "-", "-c", c.Config, "--timeout=5m")
 			if err != nil || !strings.Contains(out, `"dry_run":true`) {
 				t.Fatalf("%v: %.300s", err, out)
 			}
@@ -33,7 +34,8 @@ func TestImportMemory(t *testing.T) {
 			must(t, err)
 			peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
 			must(t, err)
-			if t.Logf("%d MB for a file of %d MB", peak>>10, size>>20); peak<<10 > 10*size {
+			t.Logf("%d MB for a file of %d MB", peak>>10, size>>20)
+			if peak<<10 > 10*size {
 				t.Errorf("the node used %d MB for a file of %d MB", peak>>10, size>>20)
 			}
 		})

@@ -25,7 +25,8 @@ remote-control:
 // nsdImportCases are typical nsd.conf files.
 var nsdImportCases = []importCase{
 	{
-		name: "patterns and BLOCKED", make: others.NSD, zones: []string{"a.nsd.test", "b.nsd.test"}, keys: []string{"nsd-a"}, owners: []string{"www"},
+		name: "patterns and BLOCKED", make: others.NSD, zones: []string{"a.nsd.test", "b.nsd.test"},
+		keys: []string{"nsd-a"}, owners: []string{"www"},
 		files: map[string]string{"a.nsd.test.zone": genericZone, "nsd/b": genericZone, "nsd.conf": nsdBaseConfig + `
 key:
   name: nsd-a
@@ -52,8 +53,12 @@ zone:
 `},
 	},
 	{
-		name: "example from the NSD manual", make: others.NSD, zones: []string{"manual.nsd.test"}, keys: []string{"tsig.manual"}, owners: []string{"www"},
-		files: map[string]string{"manual/z": strings.TrimPrefix(genericZone, "$TTL 300\n"), "keys.conf": "key:\n\tname: \"tsig.manual.\"\n\talgorithm: hmac-sha256\n\tsecret: \"SECRET\"\n", "nsd.conf": `include: "DIR/keys.conf"
+		name: "example from the NSD manual", make: others.NSD, zones: []string{"manual.nsd.test"},
+		keys: []string{"tsig.manual"}, owners: []string{"www"},
+		files: map[string]string{
+			"manual/z":  strings.TrimPrefix(genericZone, "$TTL 300\n"),
+			"keys.conf": "key:\n\tname: \"tsig.manual.\"\n\talgorithm: hmac-sha256\n\tsecret: \"SECRET\"\n",
+			"nsd.conf": `include: "DIR/keys.conf"
 ` + nsdBaseConfig + `
 tls-auth:
 	name: upstream
@@ -73,7 +78,8 @@ zone:
 	request-xfr: AXFR 127.0.0.99@5399 tsig.manual.
 	request-xfr: 127.0.0.98@8530 NOKEY upstream
 	provide-xfr: 127.0.0.1 NOKEY
-`}, wantOutput: []string{"second.nsd.test. secondary primaries=127.0.0.99@5399%tsig.manual,tls://127.0.0.98@8530#ns1.example.net"},
+`,
+		}, wantOutput: []string{"second.nsd.test. secondary primaries=127.0.0.99@5399%tsig.manual,tls://127.0.0.98@8530#ns1.example.net"},
 	},
 	{
 		name: "all queries blocked", make: others.NSD, zones: []string{"shut.nsd.test", "asked.nsd.test"}, owners: []string{"www"},

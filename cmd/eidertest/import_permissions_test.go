@@ -36,7 +36,15 @@ type importedZone struct {
 }
 
 // attemptedOperations are the owner and operation of each accessAttempt.
-var attemptedOperations = [][2]string{{"@", "query SOA"}, {"@", "transfer"}, {"host", "A"}, {"h.dyn", "A"}, {"dyn", "TXT"}, {"@", "TXT"}, {"k1", "A"}}
+var attemptedOperations = [][2]string{
+	{"@", "query SOA"},
+	{"@", "transfer"},
+	{"host", "A"},
+	{"h.dyn", "A"},
+	{"dyn", "TXT"},
+	{"@", "TXT"},
+	{"k1", "A"},
+}
 
 // probePermissions returns which requests a server allows for a zone, and the zone's records if
 // withRecords is set. A request that is allowed unsigned counts as allowed with any key, since a
@@ -167,16 +175,19 @@ func (z *importedZone) compare(t *testing.T, old, node, report string) {
 			lost = append(lost, op)
 		}
 	}
-	if slices.Sort(gained); len(gained) > 0 {
+	slices.Sort(gained)
+	if len(gained) > 0 {
 		t.Errorf("allowed only by Eider:\n%s", strings.Join(gained, "\n"))
 	}
-	if slices.Sort(lost); len(lost) > 0 && z.wantRemark == "" {
+	slices.Sort(lost)
+	if len(lost) > 0 && z.wantRemark == "" {
 		t.Errorf("allowed only by the old server:\n%s", strings.Join(lost, "\n"))
 	}
 	if z.wantRemark != "" && (len(lost) == 0 && !z.recordsDiffer || !strings.Contains(report, z.wantRemark)) {
 		t.Errorf("lost permissions: %q; want them reported as %q", lost, z.wantRemark)
 	}
-	if isSOA := func(rr string) bool { return strings.Contains(rr, "\tSOA\t") }; z.signed {
+	isSOA := func(rr string) bool { return strings.Contains(rr, "\tSOA\t") }
+	if z.signed {
 		records, imported = slices.DeleteFunc(records, isSOA), slices.DeleteFunc(imported, isSOA)
 	}
 	if records != nil && imported != nil && !slices.Equal(records, imported) {

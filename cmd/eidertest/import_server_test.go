@@ -51,7 +51,9 @@ func writeFile(t *testing.T, path, text string) string {
 
 // oldZone returns the content of zone i.
 func oldZone(i int) string {
-	return fmt.Sprintf("$TTL 300\n@ SOA ns1 hostmaster %d 3600 1 1209600 60\n  NS ns1\nns1 A 192.0.2.1\nwww A 10.0.0.%d\n*.wild TXT \"any thing\"\n", 2024010100+i, i)
+	return fmt.Sprintf("$TTL 300\n@ SOA ns1 hostmaster %d 3600 1 1209600 60\n  NS ns1\nns1 A 192.0.2.1\n"+
+		"www A 10.0.0.%d\n*.wild TXT \"any thing\"\n",
+		2024010100+i, i)
 }
 
 // secondaryStarter returns a function that starts or restarts BIND, NSD and Knot as secondaries of
@@ -74,7 +76,12 @@ func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) 
 				zones, s.Options = oldServerZones, "  notify no;\n  serial-query-rate 1000;\n  transfers-in 50;\n  transfers-per-ns 50;\n"
 			}
 			for z := range zones {
-				s.Zones = append(s.Zones, others.Zone{Apex: fmt.Sprintf("z%d.test", z), File: fmt.Sprintf("%s/z%d", s.Dir, z), Primaries: []string{net.JoinHostPort(addr, port)}, Key: key})
+				s.Zones = append(s.Zones, others.Zone{
+					Apex:      fmt.Sprintf("z%d.test", z),
+					File:      fmt.Sprintf("%s/z%d", s.Dir, z),
+					Primaries: []string{net.JoinHostPort(addr, port)},
+					Key:       key,
+				})
 			}
 			running = append(running, m.StartForTest(t, s))
 		}
@@ -85,7 +92,8 @@ func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) 
 func nsupdateAt(t *testing.T, addr, port, key, line string) error {
 	t.Helper()
 	path := writeFile(t, t.TempDir()+"/key", fmt.Sprintf("key %q { algorithm hmac-sha256; secret %q; };\n", key, updateSecret))
-	out, err := runProgram(t, nil, fmt.Sprintf("server %s %s\nzone z0.test\n%s\nsend\n", addr, port, line), requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", path)
+	out, err := runProgram(t, nil, fmt.Sprintf("server %s %s\nzone z0.test\n%s\nsend\n", addr, port, line),
+		requireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", path)
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
@@ -108,7 +116,13 @@ func firstAnswer(addr, name string, qtype uint16) string {
 // secondaries and clients then need only the new address.
 func TestImportServer(t *testing.T) {
 	skipIfShort(t)
-	for name, old := range map[string]oldServer{"bind": oldBIND, "nsd": oldNSD, "knot": oldKnot, "powerdns": oldPowerDNS(false), "powerdns-api": oldPowerDNS(true)} {
+	for name, old := range map[string]oldServer{
+		"bind":         oldBIND,
+		"nsd":          oldNSD,
+		"knot":         oldKnot,
+		"powerdns":     oldPowerDNS(false),
+		"powerdns-api": oldPowerDNS(true),
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			importServer(t, old)
@@ -149,23 +163,27 @@ func importServer(t *testing.T, old oldServer) {
 		t.Helper()
 		for i, p := range ports {
 			at := fmt.Sprintf("127.0.0.1:%d", p)
-			must(t, eidertest.Until(fmt.Sprintf("secondary %d %s", i, what), func() bool { return firstAnswer(at, name, dns.TypeA) == want }))
+			must(t, eidertest.Until(fmt.Sprintf("secondary %d %s", i, what), func() bool {
+				return firstAnswer(at, name, dns.TypeA) == want
+			}))
 		}
 	}
 	waitSecondaries("has the zone of the old server", "www.z0.test", "10.0.0.0")
 
 	serial := firstAnswer(oldAt, "z0.test", dns.TypeSOA)
-	if out := run(t, c, append([]string{"import", "--dry-run"}, conf...)...); !strings.Contains(out, "Zones to create: 40") || strings.Contains(out, updateSecret) || strings.Contains(out, "NOT imported") {
+	out := run(t, c, append([]string{"import", "--dry-run"}, conf...)...)
+	if !strings.Contains(out, "Zones to create: 40") || strings.Contains(out, updateSecret) || strings.Contains(out, "NOT imported") {
 		t.Fatalf("the plan is\n%s", out)
 	}
-	out := run(t, c, append([]string{"import", "--yes"}, conf...)...)
+	out = run(t, c, append([]string{"import", "--yes"}, conf...)...)
 	if !strings.Contains(out, "Imported 5 keys, ") || !strings.Contains(out, " 40 zones with ") {
 		t.Fatalf("import output:\n%s", out)
 	}
 	wantComparison := " queries, 0 differences"
 	switch {
 	case old.Make == others.PowerDNS && !strings.HasPrefix(conf[0], "http"):
-		wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)" // the database lacks empty non-terminals until `pdnsutil rectify-all-zones`
+		// The database lacks empty non-terminals until `pdnsutil rectify-all-zones`.
+		wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)"
 	case strings.HasPrefix(conf[0], "http"):
 		wantComparison = "its address is unknown; to compare later: eider compare @ADDR @" + c.Nodes[0].Query
 	}
@@ -304,7 +322,10 @@ key:
     action: update
     update-type: TXT
 `
-		text += remotes + acls + fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    file: \"%%s.zone\"\n    zonefile-sync: -1\n    acl: secondaries\n    notify: [s0, s1, s2]\n", dir)
+		text += remotes + acls +
+			fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    file: \"%%s.zone\"\n"+
+				"    zonefile-sync: -1\n    acl: secondaries\n    notify: [s0, s1, s2]\n",
+				dir)
 		text += "zone:\n  - domain: z0.test\n    acl: [secondaries, hosts, certificates]\n"
 		zones := "zone:\n"
 		for i := range oldServerZones {
@@ -330,11 +351,14 @@ func oldPowerDNS(api bool) oldServer {
 			}
 			sql := "BEGIN;\n"
 			for _, key := range oldServerKeys {
-				sql += fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', 'hmac-sha256', '%s');\n", key, updateSecret)
+				sql += fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', 'hmac-sha256', '%s');\n",
+					key, updateSecret)
 			}
 			for i := range oldServerZones {
 				zone := fmt.Sprintf("z%d.test", i)
-				sql += fmt.Sprintf("INSERT INTO domains (id, name, type) VALUES (%d, '%s', 'MASTER');\nINSERT INTO domainmetadata (domain_id, kind, content) VALUES (%d, 'TSIG-ALLOW-AXFR', '%s');\n", i+1, zone, i+1, oldServerKeys[0])
+				sql += fmt.Sprintf("INSERT INTO domains (id, name, type) VALUES (%d, '%s', 'MASTER');\n"+
+					"INSERT INTO domainmetadata (domain_id, kind, content) VALUES (%d, 'TSIG-ALLOW-AXFR', '%s');\n",
+					i+1, zone, i+1, oldServerKeys[0])
 				for _, r := range [][3]string{
 					{zone, "SOA", fmt.Sprintf("ns1.%s hostmaster.%s %d 3600 1 1209600 60", zone, zone, 2024010100+i)},
 					{zone, "NS", "ns1." + zone},
@@ -342,23 +366,32 @@ func oldPowerDNS(api bool) oldServer {
 					{"www." + zone, "A", fmt.Sprintf("10.0.0.%d", i)},
 					{"*.wild." + zone, "TXT", `"any thing"`},
 				} {
-					sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, auth) VALUES (%d, '%s', '%s', '%s', 300, 1);\n", i+1, r[0], r[1], r[2])
+					sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, "+
+						"auth) VALUES (%d, '%s', '%s', '%s', 300, 1);\n",
+						i+1, r[0], r[1], r[2])
 				}
-				sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, prio, auth) VALUES (%d, '%s', 'MX', 'mail.%s', 300, 10, 1);\n", i+1, zone, zone)
+				sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, prio, "+
+					"auth) VALUES (%d, '%s', 'MX', 'mail.%s', 300, 10, 1);\n",
+					i+1, zone, zone)
 			}
 			for _, key := range oldServerKeys[3:] {
 				sql += fmt.Sprintf("INSERT INTO domainmetadata (domain_id, kind, content) VALUES (1, 'TSIG-ALLOW-DNSUPDATE', '%s');\n", key)
 			}
-			sql += `INSERT INTO records (domain_id, name, type, content, ttl, disabled, auth) VALUES (1, 'off.z0.test', 'CNAME', 'www.z0.test', 300, 1, 1);
+			sql += `INSERT INTO records (domain_id, name, type, content, ttl, disabled, auth)
+			VALUES (1, 'off.z0.test', 'CNAME', 'www.z0.test', 300, 1, 1);
 INSERT INTO comments (domain_id, name, type, modified_at, account, comment) VALUES (1, 'www.z0.test', 'A', 1700000000, 'ann', 'CHG-7');
 `
 			db := dir + "/pdns.sqlite3"
-			if out, err := runProgram(t, nil, string(schema)+sql+"COMMIT;\n", requireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db); err != nil {
+			out, err := runProgram(t, nil, string(schema)+sql+"COMMIT;\n", requireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db)
+			if err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
 			web, err := eidertest.FreePorts(1)
 			must(t, err)
-			conf := writeFile(t, dir+"/pdns.conf", strings.NewReplacer("DIR", dir, "OWN", port, "ADDR", oldServerAddr, "WEB", strconv.Itoa(web[0]), "TOLD", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", secondaryPorts[0], secondaryPorts[1], secondaryPorts[2])).Replace(`launch=gsqlite3
+			conf := writeFile(t, dir+"/pdns.conf",
+				strings.NewReplacer("DIR", dir, "OWN", port, "ADDR", oldServerAddr, "WEB", strconv.Itoa(web[0]), "TOLD",
+					fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d",
+						secondaryPorts[0], secondaryPorts[1], secondaryPorts[2])).Replace(`launch=gsqlite3
 gsqlite3-database=DIR/pdns.sqlite3
 local-address=ADDR
 local-port=OWN
@@ -378,7 +411,11 @@ query-cache-ttl=0
 negquery-cache-ttl=0
 `))
 			if api {
-				return conf, []string{fmt.Sprintf("http://127.0.0.1:%d", web[0]), "--api-key-file", writeFile(t, dir+"/api-key", "the-key-of-the-api\n")}
+				return conf, []string{
+					fmt.Sprintf("http://127.0.0.1:%d", web[0]),
+					"--api-key-file",
+					writeFile(t, dir+"/api-key", "the-key-of-the-api\n"),
+				}
 			}
 			return conf, []string{conf}
 		},

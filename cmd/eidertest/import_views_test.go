@@ -71,10 +71,16 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 	t.Helper()
 	free, err := eidertest.FreePorts(1)
 	must(t, err)
-	h := splitHorizon{name: fmt.Sprintf("random-%d", seed), dir: t.TempDir(), port: free[0], clients: []string{"127.70.0.1", "127.71.0.1", "127.0.0.1"}}
+	h := splitHorizon{
+		name:    fmt.Sprintf("random-%d", seed),
+		dir:     t.TempDir(),
+		port:    free[0],
+		clients: []string{"127.70.0.1", "127.71.0.1", "127.0.0.1"},
+	}
 	r := rand.New(rand.NewPCG(seed, 2))
 	defaultNames := randomZoneNames(r, 60)
-	conf := strings.NewReplacer("DIR", h.dir, "PORT", strconv.Itoa(h.port)).Replace("options {" + bindLoopbackOptions + "allow-transfer { any; }; };\ncontrols { };\n")
+	conf := strings.NewReplacer("DIR", h.dir, "PORT",
+		strconv.Itoa(h.port)).Replace("options {" + bindLoopbackOptions + "allow-transfer { any; }; };\ncontrols { };\n")
 	for i, clients := range []string{"127.70/16", "127.71/16", "any"} {
 		viewNames := maps.Clone(defaultNames)
 		if i < 2 {
@@ -89,7 +95,9 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 		writeFile(t, filepath.Join(h.dir, file), zoneTextFromNames(viewNames))
 		child := fmt.Sprintf("child%d", i)
 		writeFile(t, filepath.Join(h.dir, child), zoneTextFromNames(randomZoneNames(r, 15)))
-		conf += fmt.Sprintf("view v%d {\n match-clients { %s; };\n zone example.org { type primary; file %q; };\n zone %c.example.org { type primary; file %q; };\n};\n", i, clients, file, 'a'+rune(i), child)
+		conf += fmt.Sprintf("view v%d {\n match-clients { %s; };\n zone example.org { type primary; file %q; };\n"+
+			" zone %c.example.org { type primary; file %q; };\n};\n",
+			i, clients, file, 'a'+rune(i), child)
 	}
 	writeFile(t, filepath.Join(h.dir, "named.conf"), conf)
 	return h
@@ -106,8 +114,12 @@ func randomZoneNames(r *rand.Rand, n int) map[string]string {
 		if r.IntN(6) == 0 {
 			name = "*." + name
 		}
-		records := []string{"A 192.0.2." + strconv.Itoa(r.IntN(20)), "TXT " + strconv.Itoa(r.IntN(5)), "MX 5 a", "AAAA 2001:db8::" + strconv.Itoa(r.IntN(9))}
-		switch text := ""; r.IntN(12) {
+		records := []string{
+			"A 192.0.2." + strconv.Itoa(r.IntN(20)), "TXT " + strconv.Itoa(r.IntN(5)), "MX 5 a",
+			"AAAA 2001:db8::" + strconv.Itoa(r.IntN(9)),
+		}
+		text := ""
+		switch r.IntN(12) {
 		case 0:
 			names[name] = "CNAME " + string("abcdef"[r.IntN(6)]) + ".a"
 		case 1:
@@ -138,7 +150,8 @@ func randomZoneNames(r *rand.Rand, n int) map[string]string {
 func zoneTextFromNames(names map[string]string) string {
 	maps.DeleteFunc(names, func(name, _ string) bool { // no names may exist below a DNAME
 		for at := strings.IndexByte(name, '.'); at >= 0; at = strings.IndexByte(name, '.') {
-			if name = name[at+1:]; strings.HasPrefix(names[name], "DNAME") {
+			name = name[at+1:]
+			if strings.HasPrefix(names[name], "DNAME") {
 				return true
 			}
 		}
@@ -258,7 +271,8 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			run(t, c, "key", "init-secret")
 			must(t, c.StartAll())
 			waitLeaderKnown(t, c)
-			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "as a client at 127.0.0.1;") || !strings.Contains(out, " queries, 0 differences") {
+			out := run(t, c, "import", "--yes", conf)
+			if !strings.Contains(out, "as a client at 127.0.0.1;") || !strings.Contains(out, " queries, 0 differences") {
 				t.Errorf("import output:\n%s", out)
 			}
 			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "Nothing to import") {
@@ -267,7 +281,8 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			sent := 0
 			for _, from := range h.clients {
 				for _, apex := range h.apexes {
-					if before, after := transferFromAddress(from, old.Addr, apex), transferFromAddress(from, c.Nodes[0].Query, apex); !slices.Equal(before, after) {
+					before, after := transferFromAddress(from, old.Addr, apex), transferFromAddress(from, c.Nodes[0].Query, apex)
+					if !slices.Equal(before, after) {
 						t.Errorf("transfer of %s to %s:\n%s\nwant\n%s", apex, from, strings.Join(after, "\n"), strings.Join(before, "\n"))
 					} else {
 						sent += len(after)
@@ -286,8 +301,10 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 func (h *splitHorizon) compareResponses(t *testing.T, c *eidertest.Cluster, old *others.Server, queries int) {
 	t.Helper()
 	for i, from := range h.clients {
-		list := writeFile(t, filepath.Join(t.TempDir(), "list"), h.randomQueries(rand.New(rand.NewPCG(uint64(i), 1)), queries/len(h.clients)))
-		if out, err := c.Run("compare", "@"+old.Addr, "@"+c.Nodes[0].Query, list, "--from", from, "--rate", "0", "-c", c.Config); err != nil {
+		list := writeFile(t, filepath.Join(t.TempDir(), "list"),
+			h.randomQueries(rand.New(rand.NewPCG(uint64(i), 1)), queries/len(h.clients)))
+		out, err := c.Run("compare", "@"+old.Addr, "@"+c.Nodes[0].Query, list, "--from", from, "--rate", "0", "-c", c.Config)
+		if err != nil {
 			t.Errorf("from %s: %v\n%s", from, err, out)
 		}
 	}
@@ -300,7 +317,12 @@ func TestImportGeoIPViews(t *testing.T) {
 	skipIfSigned(t, "BIND signs none of these zones")
 	h := loadSplitHorizon(t, "testdata/viewsplaced/countries.txtar")
 	h.loadNames(t)
-	database := writeGeoIPDatabase(t, h.dir, [][3]string{{"127.20.0.0/16", "DE", "EU"}, {"127.21.0.0/16", "AT", "EU"}, {"127.22.0.0/16", "FR", "EU"}, {"127.24.0.0/16", "US", "NA"}})
+	database := writeGeoIPDatabase(t, h.dir, [][3]string{
+		{"127.20.0.0/16", "DE", "EU"},
+		{"127.21.0.0/16", "AT", "EU"},
+		{"127.22.0.0/16", "FR", "EU"},
+		{"127.24.0.0/16", "US", "NA"},
+	})
 	must(t, os.Rename(database, filepath.Join(h.dir, "GeoLite2-Country.mmdb")))
 	conf := filepath.Join(h.dir, "named.conf")
 	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
@@ -334,7 +356,11 @@ func TestImportSignedViews(t *testing.T) {
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
 	out := run(t, c, "import", "--yes", "--no-compare", conf)
-	for _, want := range []string{"signed with 1 existing key", "including 2 for view inside", "clients of view inside get the default records for 2 names"} {
+	for _, want := range []string{
+		"signed with 1 existing key",
+		"including 2 for view inside",
+		"clients of view inside get the default records for 2 names",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the plan lacks %q:\n%s", want, out)
 		}
@@ -370,15 +396,23 @@ func startVariantsAPI(t *testing.T) string {
 		return fmt.Sprintf(`{"name":%q,"type":%q,"ttl":60,"records":[%s]}`, name, kind, strings.Join(data, ","))
 	}
 	zone := func(name string, sets ...string) string {
-		sets = append(sets, set("example.org.", "SOA", "ns.example.org. h.example.org. 1 2 3 4 5"), set("example.org.", "NS", "ns.example.org."), set("ns.example.org.", "A", "192.0.2.53"))
+		sets = append(sets, set("example.org.", "SOA", "ns.example.org. h.example.org. 1 2 3 4 5"),
+			set("example.org.", "NS", "ns.example.org."), set("ns.example.org.", "A", "192.0.2.53"))
 		return fmt.Sprintf(`{"name":%q,"url":"%s/zones/%s","kind":"Native","rrsets":[%s]}`, name, base, name, strings.Join(sets, ","))
 	}
 	defaultNames := zone("example.org.", set("www.example.org.", "A", "192.0.2.80"), set("shop.example.org.", "A", "192.0.2.81"))
 	office := zone("example.org..office", set("www.example.org.", "A", "10.0.0.80"), set("wiki.example.org.", "CNAME", "www.example.org."))
 	responses := map[string]string{
-		"/config": `[{"name":"views","value":"yes"}]`, "/tsigkeys": `[]`, "/zones": "[" + defaultNames + "," + office + "]",
-		"/views": `{"views":["inside"]}`, "/views/inside": `{"zones":["example.org..office"]}`, "/networks": `{"networks":[{"network":"127.60.0.0/16","view":"inside"}]}`,
-		"/zones/example.org.": defaultNames, "/zones/example.org..office": office, "/zones/example.org./metadata": `[]`, "/zones/example.org..office/metadata": `[]`,
+		"/config":                             `[{"name":"views","value":"yes"}]`,
+		"/tsigkeys":                           `[]`,
+		"/zones":                              "[" + defaultNames + "," + office + "]",
+		"/views":                              `{"views":["inside"]}`,
+		"/views/inside":                       `{"zones":["example.org..office"]}`,
+		"/networks":                           `{"networks":[{"network":"127.60.0.0/16","view":"inside"}]}`,
+		"/zones/example.org.":                 defaultNames,
+		"/zones/example.org..office":          office,
+		"/zones/example.org./metadata":        `[]`,
+		"/zones/example.org..office/metadata": `[]`,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, ok := responses[strings.TrimPrefix(r.URL.Path, base)]
@@ -407,7 +441,8 @@ func TestImportZoneVariants(t *testing.T) {
 		{"shop.example.org.", "127.60.0.1", "NXDOMAIN", ""},
 		{"shop.example.org.", outsideIP, "NOERROR", "192.0.2.81"},
 	} {
-		if code, data := queryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA); code != tt.code || strings.Join(data, " ") != tt.want {
+		code, data := queryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA)
+		if code != tt.code || strings.Join(data, " ") != tt.want {
 			t.Errorf("%s from %s: %s %q, want %s %q", tt.name, tt.from, code, data, tt.code, tt.want)
 		}
 	}
@@ -427,7 +462,8 @@ func TestImportViewsFromEider(t *testing.T) {
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
-	run(t, c, "import", "--yes", "--no-compare", "--api-key-file", writeFile(t, filepath.Join(t.TempDir(), "key"), token), "http://"+from.Nodes[0].HTTP)
+	run(t, c, "import", "--yes", "--no-compare",
+		"--api-key-file", writeFile(t, filepath.Join(t.TempDir(), "key"), token), "http://"+from.Nodes[0].HTTP)
 	waitAddressesFrom(t, c, officeIP, "www.zone.test.", "10.0.0.10")
 	waitAddressesFrom(t, c, officeIP, "gone.zone.test.")
 	waitAddressesFrom(t, c, outsideIP, "www.zone.test.", "192.0.2.80")

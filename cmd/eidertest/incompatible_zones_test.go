@@ -22,7 +22,8 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "update")
 	file := filepath.Join(c.Dir, "odd.test.zone")
 	must(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.zone.test. h 1 2 3 4 5\n@ NS ns.zone.test.\n*.sub NS ns.zone.test.\n"), 0o644))
-	if out, err := c.Run("zone", "load", "odd.test="+file, "-c", c.Config); err == nil || !strings.Contains(out, "odd.test.zone:4:7: expected an owner that is not a wildcard, got *.sub.odd.test.") {
+	out, err := c.Run("zone", "load", "odd.test="+file, "-c", c.Config)
+	if err == nil || !strings.Contains(out, "odd.test.zone:4:7: expected an owner that is not a wildcard, got *.sub.odd.test.") {
 		t.Errorf("want a wildcard NS to be refused with a reason: %v\n%s", err, out)
 	}
 	run(t, c, "zone", "load", "--lenient", "odd.test="+file)
@@ -34,7 +35,8 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 		}))
 	}
 	waitIncompatible(1)
-	if out := run(t, c, "cluster", "status"); !strings.Contains(out, "secondaries may refuse zone odd.test. because of *.sub.odd.test. NS: expected an owner that is not a wildcard") {
+	if out := run(t, c, "cluster", "status"); !strings.Contains(out,
+		"secondaries may refuse zone odd.test. because of *.sub.odd.test. NS: expected an owner that is not a wildcard") {
 		t.Errorf("the status does not name the record:\n%s", out)
 	}
 	if response, err := node.Line("REMOVE: *.sub.odd.test NS"); err != nil || !strings.HasPrefix(response, "OK") {
@@ -50,7 +52,8 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	if _, err := node.Lines(lines[:bindLimit]...); err != nil {
 		t.Fatal(err)
 	}
-	if response, err := node.Line(lines[bindLimit]); err != nil || !strings.HasPrefix(response, "OK") || !strings.Contains(response, "many.zone.test. has more than 100 A records") {
+	response, err := node.Line(lines[bindLimit])
+	if err != nil || !strings.HasPrefix(response, "OK") || !strings.Contains(response, "many.zone.test. has more than 100 A records") {
 		t.Errorf("record %d: %s, %v", bindLimit+1, response, err)
 	}
 	m := new(dns.Msg)

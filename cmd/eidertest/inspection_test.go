@@ -17,7 +17,9 @@ import (
 // refusingResolver returns a configuration whose only resolver refuses all queries.
 func refusingResolver(t *testing.T) map[string]any {
 	t.Helper()
-	return map[string]any{"resolvers": []string{resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused }).String()}}
+	return map[string]any{
+		"resolvers": []string{resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused }).String()},
+	}
 }
 
 // inspected returns the response to a GET request below /eider/v1.
@@ -73,7 +75,8 @@ func TestQueryStatistics(t *testing.T) {
 		top = inspected[inspect.TopQueries](admin, "statistics/top?period=week")
 		return top.Queries >= 8
 	}))
-	if top.Names[0].Of != "missing.zone.test." || top.Names[0].Queries < 8 || top.Clients[0].Of != "127.0.0.1" || top.Zones[0].Of != "zone.test." || top.Nodes[0].Enabled {
+	if top.Names[0].Of != "missing.zone.test." || top.Names[0].Queries < 8 || top.Clients[0].Of != "127.0.0.1" ||
+		top.Zones[0].Of != "zone.test." || top.Nodes[0].Enabled {
 		t.Errorf("with top_queries on two nodes: %+v", top)
 	}
 	setTopQueries(map[string]any{"keep": "1h"})
@@ -88,7 +91,8 @@ func TestQueryStatistics(t *testing.T) {
 		_, err := n.Stop()
 		must(t, err)
 	}
-	if all := inspected[inspect.QueryStatistics](reader, "statistics"); all.Nodes[0].Queries < 4 || all.Nodes[1].Error == "" || all.Queries != all.Nodes[0].Queries {
+	all := inspected[inspect.QueryStatistics](reader, "statistics")
+	if all.Nodes[0].Queries < 4 || all.Nodes[1].Error == "" || all.Queries != all.Nodes[0].Queries {
 		t.Errorf("without a quorum: %+v", all)
 	}
 	for _, n := range c.Nodes[1:] {
@@ -102,7 +106,8 @@ func TestQueryStatistics(t *testing.T) {
 func TestLookupAtEachNode(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
-	admin, restricted := apiClient{t, c.Nodes[0], apiToken(t, c, "root", "admin")}, apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "rules")}
+	admin := apiClient{t, c.Nodes[0], apiToken(t, c, "root", "admin")}
+	restricted := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "rules")}
 	for _, command := range []string{
 		"zone create other.test",
 		"record add www.other.test A 192.0.2.77",
@@ -120,7 +125,8 @@ func TestLookupAtEachNode(t *testing.T) {
 		waitInspected(admin, "lookup?name=guarded.test&type=SOA&from=10.1.1.1&dnssec=1&node="+n.ID, 200, `"type":"RRSIG"`)
 		waitInspected(admin, "lookup?name=guarded.test&type=SOA&node="+n.ID, 200, `"rcode":"REFUSED"`)
 	}
-	waitInspected(admin, "lookup?name=www.zone.test&node=2", 200, `"nodes":[{"node":"2","rcode":"NOERROR","authoritative":true,"records":[{"section":"answer","owner":"www.zone.test."`)
+	waitInspected(admin, "lookup?name=www.zone.test&node=2", 200,
+		`"nodes":[{"node":"2","rcode":"NOERROR","authoritative":true,"records":[{"section":"answer","owner":"www.zone.test."`)
 	waitInspected(admin, "lookup?name=www.zone.test", 200, `"rdata":"192.0.2.80"`)
 	waitInspected(admin, "lookup?name=www.zone.test&from=10.1.1.1", 200, `"rdata":"10.0.0.80"`)
 	waitInspected(admin, "lookup?name=none.zone.test&type=TYPE65280", 200, `"rcode":"NXDOMAIN"`)
@@ -134,13 +140,15 @@ func TestLookupAtEachNode(t *testing.T) {
 
 	waitInspected(restricted, "lookup?name=www.other.test", 404, "no zone contains")
 	waitInspected(restricted, "lookup?name=www.zone.test&from=10.1.1.1", 403, "client address")
-	if got := inspected[inspect.LookupResult](restricted, "lookup?name=link.zone.test&node=0"); got.Nodes[0].Hidden == 0 || got.Nodes[0].Records[0].Type != "CNAME" || strings.Contains(fmt.Sprint(got), "192.0.2.77") {
+	got := inspected[inspect.LookupResult](restricted, "lookup?name=link.zone.test&node=0")
+	if got.Nodes[0].Hidden == 0 || got.Nodes[0].Records[0].Type != "CNAME" || strings.Contains(fmt.Sprint(got), "192.0.2.77") {
 		t.Errorf("a CNAME to a hidden zone: %+v", got)
 	}
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	if got := inspected[inspect.LookupResult](admin, "lookup?name=www.zone.test"); got.Nodes[0].Rcode != "NOERROR" || got.Nodes[1].Error == "" || got.Nodes[2].Error == "" {
+	got = inspected[inspect.LookupResult](admin, "lookup?name=www.zone.test")
+	if got.Nodes[0].Rcode != "NOERROR" || got.Nodes[1].Error == "" || got.Nodes[2].Error == "" {
 		t.Errorf("without a quorum: %+v", got)
 	}
 }
@@ -175,11 +183,14 @@ func TestVerifyDelegation(t *testing.T) {
 		return ds != nil
 	}))
 	parent := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
-		if m.Authoritative = q.Qtype == dns.TypeDS; m.Authoritative {
+		m.Authoritative = q.Qtype == dns.TypeDS
+		if m.Authoritative {
 			m.Answer = []dns.RR{dns.Copy(ds)}
 			return
 		}
-		m.Ns, m.Extra = []dns.RR{resolvertest.RR("child.zone.test. NS ns1.child.zone.test.")}, []dns.RR{resolvertest.RR("ns1.child.zone.test. A 192.0.2.53")}
+		m.Ns, m.Extra = []dns.RR{resolvertest.RR("child.zone.test. NS ns1.child.zone.test.")}, []dns.RR{
+			resolvertest.RR("ns1.child.zone.test. A 192.0.2.53"),
+		}
 	})
 	run(t, c, "zone", "set", "child.zone.test", fmt.Sprintf("parent=%v@%d", parent.Addr(), parent.Port()))
 	waitInspected(a, path, 200, `{"subject":"ds","status":"ok","text":"the DS record with key tag`)
@@ -207,7 +218,8 @@ func TestRoleChangeAppliesToSessions(t *testing.T) {
 		name, role string
 		status     int
 	}{{"alice", "metrics", 422}, {"alice", "", 422}, {"nobody", "read", 404}, {"alice", "admin", 200}} {
-		if status, text, _ := admin.doWithRetry("POST", "/eider/v1/people/"+tt.name+"/role", `{"role":"`+tt.role+`"}`); status != tt.status {
+		status, text, _ := admin.doWithRetry("POST", "/eider/v1/people/"+tt.name+"/role", `{"role":"`+tt.role+`"}`)
+		if status != tt.status {
 			t.Errorf("role %q for %s: %d %s", tt.role, tt.name, status, text)
 		}
 	}
@@ -219,7 +231,8 @@ func TestRoleChangeAppliesToSessions(t *testing.T) {
 	waitStatus("zones/zone.test.", http.StatusNotFound)
 	run(t, c, "acl", "add", "--zone", "zone.test", "--user", "alice", "--allow", "update", "-n", "0")
 	waitStatus("zones/zone.test.", http.StatusOK)
-	if out := run(t, c, "user", "set-role", "alice", "read", "-n", "0"); !strings.Contains(out, "1 access rule for alice will have no effect") {
+	out := run(t, c, "user", "set-role", "alice", "read", "-n", "0")
+	if !strings.Contains(out, "1 access rule for alice will have no effect") {
 		t.Errorf("no warning: %s", out)
 	}
 	waitStatus("statistics", http.StatusOK)

@@ -54,7 +54,9 @@ func TestManualInstall(t *testing.T) {
 		return "\n" + string(out)
 	}
 	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
-	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin" // a shell that has only the package
+	// A shell that has only the package.
+	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; " +
+		"env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
 
 	run("bash "+hostsScript, strings.Join([]string{
 		install, strings.TrimSpace(files) + " > said",
@@ -75,9 +77,12 @@ func TestManualInstall(t *testing.T) {
 	for _, tt := range []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
 		{
 			"the new release rejects the configuration: the old one keeps running",
-			`for host in ` + strings.Join(hosts, " ") + `; do ssh $host "sed -i 's/\"cluster\"/\"auto_zoen\": true, &/' /etc/eider/cluster-config.json"; done`,
+			`for host in ` + strings.Join(hosts, " ") +
+				`; do ssh $host "sed -i 's/\"cluster\"/\"auto_zoen\": true, &/' /etc/eider/cluster-config.json"; done`,
 			"the node was not restarted", "1 1 1",
-			`for host in ` + strings.Join(hosts, " ") + `; do ! ssh $host systemctl reload eider; ssh $host "sed -i 's/\"auto_zoen\": true, //' /etc/eider/cluster-config.json"; ssh $host systemctl reload eider; done`,
+			`for host in ` + strings.Join(hosts, " ") +
+				`; do ! ssh $host systemctl reload eider; ssh $host "sed -i 's/\"auto_zoen\": true, //' /etc/eider/cluster-config.json"; ` +
+				`ssh $host systemctl reload eider; done`,
 		},
 		{
 			"a node cannot start: the others are not touched",
@@ -85,15 +90,21 @@ func TestManualInstall(t *testing.T) {
 			"ssh 192.0.2.1 'mv /root/node-ns1.key /etc/eider/tls/ && systemctl start eider'",
 		},
 		{
-			"a node is already down: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider", "node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
+			"a node is already down: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider",
+			"node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
 		},
 	} {
 		run(sameShell, tt.breakScript)
-		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
-		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) || !strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
+		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+
+			"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
+		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) ||
+			!strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
 			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
 		}
-		if out := run(sameShell, tt.repairScript); strings.Contains(tt.repairScript, "reload") && (strings.Count(out, "auto_zoen") < len(hosts) || strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied") != len(hosts)) {
+		out = run(sameShell, tt.repairScript)
+		if strings.Contains(tt.repairScript, "reload") &&
+			(strings.Count(out, "auto_zoen") < len(hosts) ||
+				strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied") != len(hosts)) {
 			t.Errorf("systemctl reload does not distinguish an invalid configuration from a valid one:\n%s", out)
 		}
 	}
@@ -114,13 +125,19 @@ func TestManualInstall(t *testing.T) {
 
 	out := run(sameShell, strings.Join([]string{
 		"echo joined $(dig @192.0.2.4 +short new.example.org A)",
-		"for host in " + strings.Join(hosts, " ") + "; do echo after $host $(dig @$host +short new.example.org A) $(dig @$host +short www.example.org A), starts: $(ssh $host grep -c msg=answering /var/log/eider.log); done",
-		`echo "unit: $(ssh 192.0.2.1 'command -v systemd-analyze >/dev/null || exit 0; systemd-analyze verify /usr/lib/systemd/system/eider.service' 2>&1)"`,
+		"for host in " + strings.Join(hosts, " ") +
+			"; do echo after $host $(dig @$host +short new.example.org A) $(dig @$host +short www.example.org A), starts: " +
+			"$(ssh $host grep -c msg=answering /var/log/eider.log); done",
+		`echo "unit: $(ssh 192.0.2.1 'command -v systemd-analyze >/dev/null || exit 0; ` +
+			`systemd-analyze verify /usr/lib/systemd/system/eider.service' 2>&1)"`,
 		"ssh 192.0.2.3 '" + strings.TrimSpace(remove) + "\nls /etc/eider/secret.key /var/lib/eider/store.db && id eider'",
 		"eider record add more.example.org 300 A 192.0.2.78",
 		"echo removed $(dig @192.0.2.2 +short more.example.org A)",
 	}, "\n"))
-	for _, want := range []string{"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 3", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3", "after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db", "removed 192.0.2.78"} {
+	for _, want := range []string{
+		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 3", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
+		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db", "removed 192.0.2.78",
+	} {
 		if !strings.Contains(out, "\n"+want+"\n") {
 			t.Errorf("no line %q in\n%s", want, out)
 		}

@@ -88,7 +88,8 @@ func (d *zoneInterfaces) testDS(t *testing.T) {
 	etag := fmt.Sprintf(`"%d"`, parent.Zones[0].Serial-1)
 	d.nativeRequest(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}]}`, "If-Match", etag)
 	for _, dry := range []string{"", "?dry_run=1"} {
-		refusal := d.nativeRequest(t, 412, "POST", "changes"+dry, `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}],"expect":[{"name":"sub.zone.test.","type":"DS","records":[]}]}`)
+		refusal := d.nativeRequest(t, 412, "POST", "changes"+dry,
+			`{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}],"expect":[{"name":"sub.zone.test.","type":"DS","records":[]}]}`)
 		if !strings.Contains(refusal, "12345 13 2") || !strings.Contains(refusal, `"by":"`) {
 			t.Errorf("response to the failed precondition: %s", refusal)
 		}
@@ -191,7 +192,11 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 		return strings.Contains(run(t, d.c, "record", "list", "www.signed.test"), "RRSIG")
 	}))
 	for _, tt := range []struct{ path, body string }{
-		{"changes", `{"ops":[{"do":"replace","name":"www.signed.test.","type":"A","ttl":77,"records":["192.0.2.2"]},{"do":"delete","name":"gone.signed.test.","type":"A"},{"do":"add","name":"new.signed.test.","type":"A","records":["192.0.2.9"]}]}`},
+		{
+			"changes",
+			`{"ops":[{"do":"replace","name":"www.signed.test.","type":"A","ttl":77,"records":["192.0.2.2"]},{"do":"delete",` +
+				`"name":"gone.signed.test.","type":"A"},{"do":"add","name":"new.signed.test.","type":"A","records":["192.0.2.9"]}]}`,
+		},
 		{"zones/signed.test/import", strings.ReplaceAll(text, "192.0.2.2", "192.0.2.22")},
 		{"zones/signed.test/import?mode=merge", "www 500 A 192.0.2.33\n"},
 		{"zones/signed.test/rollback?serial=1", ""},
@@ -201,7 +206,8 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 			separator = "&"
 		}
 		predicted, applied := d.change(t, tt.path+separator+"dry_run=1", tt.body), d.change(t, tt.path, tt.body)
-		if a, b := fmt.Sprintf("%+v", predicted), fmt.Sprintf("%+v", applied); a != b || len(applied.Diff) != 1 || len(applied.Diff[0].Changes) < 3 {
+		a, b := fmt.Sprintf("%+v", predicted), fmt.Sprintf("%+v", applied)
+		if a != b || len(applied.Diff) != 1 || len(applied.Diff[0].Changes) < 3 {
 			t.Errorf("%s: the dry run predicted\n%s\nbut the change was\n%s", tt.path, a, b)
 		}
 	}

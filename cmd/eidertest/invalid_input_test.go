@@ -92,7 +92,9 @@ func TestGarbageOnEveryInput(t *testing.T) {
 	})
 	t.Run("zone files", func(t *testing.T) {
 		dir := t.TempDir()
-		for i, text := range []string{"", string(junk(3000)), zone + "bad A 1.2.3\n", "$ORIGIN zone2.test.\n@ SOA a b 1 2 3 4 5\n", "$INCLUDE /dev/zero\n"} {
+		for i, text := range []string{
+			"", string(junk(3000)), zone + "bad A 1.2.3\n", "$ORIGIN zone2.test.\n@ SOA a b 1 2 3 4 5\n", "$INCLUDE /dev/zero\n",
+		} {
 			file := filepath.Join(dir, fmt.Sprintf("bad%d.test.zone", i))
 			must(t, os.WriteFile(file, []byte(text), 0o644))
 			out, err := c.Run("zone", "load", "--socket", node.Socket, file)
@@ -102,7 +104,10 @@ func TestGarbageOnEveryInput(t *testing.T) {
 		}
 	})
 	t.Run("config", func(t *testing.T) {
-		for _, text := range []string{"", "{", `{"nodes": {}}`, `{"nodes": {"0": {"raft_loc": "x", "query_loc": 5, "huh": 1}}}`, string(junk(1000)), `{"nodes":{"1":"127.0.0.1:4321"}}`} {
+		for _, text := range []string{
+			"", "{", `{"nodes": {}}`, `{"nodes": {"0": {"raft_loc": "x", "query_loc": 5, "huh": 1}}}`,
+			string(junk(1000)), `{"nodes":{"1":"127.0.0.1:4321"}}`,
+		} {
 			file := filepath.Join(t.TempDir(), "c.json")
 			must(t, os.WriteFile(file, []byte(text), 0o644))
 			out, err := exec.Command(eider, "node", "-n", "0", "-c", file).CombinedOutput()

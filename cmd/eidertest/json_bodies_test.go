@@ -33,7 +33,8 @@ func TestJSONBodies(t *testing.T) {
 		must(t, err)
 		return res.StatusCode, string(b)
 	}
-	parameters := strings.NewReplacer("{server}", "localhost", "{zone}", "zone.test.", "{name}", "robot", "{kind}", "ALLOW-AXFR-FROM", "{ip}/{prefixlen}", "10.0.0.0/8")
+	parameters := strings.NewReplacer("{server}", "localhost", "{zone}", "zone.test.", "{name}", "robot", "{kind}",
+		"ALLOW-AXFR-FROM", "{ip}/{prefixlen}", "10.0.0.0/8")
 	for _, endpoint := range []struct {
 		client            *http.Client
 		base, spec, query string
@@ -55,7 +56,8 @@ func TestJSONBodies(t *testing.T) {
 		requests := 0
 		for path, methods := range spec.Paths {
 			for method, route := range methods {
-				if route.RequestBody.Content["application/json"] == nil || strings.Contains(path, "/account/factor") { // tokens have no second factor
+				// Tokens have no second factor.
+				if route.RequestBody.Content["application/json"] == nil || strings.Contains(path, "/account/factor") {
 					continue
 				}
 				for body, want := range map[string]string{
@@ -64,7 +66,8 @@ func TestJSONBodies(t *testing.T) {
 					"{\"a\": \"Gr\xfcn\"}": "not UTF-8",
 				} {
 					requests++
-					status, response := send(endpoint.client, strings.ToUpper(method), endpoint.base+parameters.Replace(path)+endpoint.query, body)
+					status, response := send(endpoint.client, strings.ToUpper(method),
+						endpoint.base+parameters.Replace(path)+endpoint.query, body)
 					if status < 400 || status >= 500 || !strings.Contains(response, want) {
 						t.Errorf("%s %s %q: %d %s, want %q", method, path, body, status, response, want)
 					}

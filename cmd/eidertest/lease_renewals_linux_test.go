@@ -25,7 +25,11 @@ func TestLongLeaseRenewals(t *testing.T) {
 	eidertest.Long(t)
 	const day = 86400
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key", "log_store": "wal"})
-	for _, args := range []string{"key init-secret", "key add dhcp --secret " + updateSecret, "acl add --zone zone.test --key dhcp --allow update --own"} {
+	for _, args := range []string{
+		"key init-secret",
+		"key add dhcp --secret " + updateSecret,
+		"acl add --zone zone.test --key dhcp --allow update --own",
+	} {
 		run(t, c, strings.Fields(args)...)
 	}
 	requireSameStores(t, c)
@@ -71,10 +75,14 @@ func TestLongLeaseRenewals(t *testing.T) {
 	for host := range *leasedRecords {
 		renew(host)
 	}
-	t.Logf("%d renewals through node %s in %v; leader: node %d", *leasedRecords, node.ID, time.Since(start).Round(time.Second), leaderIndex(t, c))
-	cpuAfter, entriesAfter, memory := figures("process_cpu_seconds_total"), figures("eider_applied_index"), figures("process_resident_memory_bytes")
+	t.Logf("%d renewals through node %s in %v; leader: node %d",
+		*leasedRecords, node.ID, time.Since(start).Round(time.Second), leaderIndex(t, c))
+	cpuAfter := figures("process_cpu_seconds_total")
+	entriesAfter := figures("eider_applied_index")
+	memory := figures("process_resident_memory_bytes")
 	for i, node := range c.Nodes {
-		t.Logf("node %s: %.1f s of CPU time, %.0f entries; resident memory: %.0f MB empty, %.0f MB with the records, %.0f MB after the renewals",
+		t.Logf("node %s: %.1f s of CPU time, %.0f entries; "+
+			"resident memory: %.0f MB empty, %.0f MB with the records, %.0f MB after the renewals",
 			node.ID, cpuAfter[i]-cpu[i], entriesAfter[i]-entries[i], empty[i]/1e6, loaded[i]/1e6, memory[i]/1e6)
 		waitLeases(t, node, float64(*leasedRecords))
 		if got := node.Data("zone.test.", dns.TypeSOA); !slices.Equal(got, soa) {

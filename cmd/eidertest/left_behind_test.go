@@ -103,10 +103,14 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	must(t, second.Start())
 	must(t, eidertest.Until("three nodes are voters again", func() bool { return voterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
 	waitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 || !strings.Contains(absent.Log(), "rejoining the recovered cluster with the existing checkpoint") {
+	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 ||
+		!strings.Contains(absent.Log(), "rejoining the recovered cluster with the existing checkpoint") {
 		t.Errorf("the node did not keep its data:\n%s", tail(absent.Log(), 2000))
 	}
-	must(t, eidertest.Until("the node is ready", func() bool { code, text := readiness(absent); return code == http.StatusOK && text == "ready" }))
+	must(t, eidertest.Until("the node is ready", func() bool {
+		code, text := readiness(absent)
+		return code == http.StatusOK && text == "ready"
+	}))
 	wantLine(t, absent, "ADD: three.zone.test A 192.0.2.3", "OK")
 }
 
@@ -143,10 +147,15 @@ func TestLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 		must(t, eidertest.Until("three nodes are voters again", func() bool { return voterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
 		waitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
 		waitData(t, n, "left0.zone.test.", dns.TypeA)
-		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 || len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 || !strings.Contains(n.Log(), "not part of the recovered history") {
+		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 ||
+			len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 ||
+			!strings.Contains(n.Log(), "not part of the recovered history") {
 			t.Errorf("node %s did not move its files to quarantine:\n%s", n.ID, tail(n.Log(), 3000))
 		}
-		must(t, eidertest.Until("the node is ready", func() bool { code, text := readiness(n); return code == http.StatusOK && text == "ready" }))
+		must(t, eidertest.Until("the node is ready", func() bool {
+			code, text := readiness(n)
+			return code == http.StatusOK && text == "ready"
+		}))
 	}
 	wantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")
 }

@@ -103,7 +103,8 @@ func TestHistoryIsLinearizable(t *testing.T) {
 					word, end = "unknown", 1<<62
 				}
 				mu.Lock()
-				history = append(history, porcupine.Operation{ClientId: len(history), Input: in, Output: word, Call: int64(call), Return: int64(end)})
+				history = append(history,
+					porcupine.Operation{ClientId: len(history), Input: in, Output: word, Call: int64(call), Return: int64(end)})
 				mu.Unlock()
 			}
 		})

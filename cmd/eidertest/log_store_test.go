@@ -58,7 +58,9 @@ func TestSwitchLogStore(t *testing.T) {
 	c := startCluster(t, 3, map[string]any{"log_store": "bolt"})
 	forAll := func(v string) []string { return []string{v, v, v} }
 	total := 0
-	for round, kinds := range [][]string{{"wal", "", ""}, {"wal", "wal", ""}, forAll("wal"), {"bolt", "wal", "wal"}, forAll(""), forAll("wal")} {
+	for round, kinds := range [][]string{
+		{"wal", "", ""}, {"wal", "wal", ""}, forAll("wal"), {"bolt", "wal", "wal"}, forAll(""), forAll("wal"),
+	} {
 		for i := range 5 {
 			waitWritable(t, c.Nodes[i%3], fmt.Sprintf("ADD: r%d.zone.test A 192.0.2.9", total))
 			total++
@@ -116,7 +118,8 @@ func TestRaftDir(t *testing.T) {
 				t.Fatalf("unexpected log:\n%s", tail(log, 1000))
 			}
 			for _, name := range []string{"raft.db", "raft.wal"} {
-				if err := os.Rename(filepath.Join(node.DataDir, name), filepath.Join(dir, name)); err != nil && (kind == "wal" || name == "raft.db") {
+				err := os.Rename(filepath.Join(node.DataDir, name), filepath.Join(dir, name))
+				if err != nil && (kind == "wal" || name == "raft.db") {
 					t.Fatal(err)
 				}
 			}

@@ -22,7 +22,9 @@ import (
 func TestManualTLS(t *testing.T) {
 	t.Parallel()
 	out := runManualBlock(t, "tls")
-	for _, want := range []string{"node ns3", "eider://prod/node/ns1", "OK index=", "leader ns", "only the newest CA", "operator alice", "example.org."} {
+	for _, want := range []string{
+		"node ns3", "eider://prod/node/ns1", "OK index=", "leader ns", "only the newest CA", "operator alice", "example.org.",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("block output lacks %q:\n%s", want, out)
 		}
@@ -77,7 +79,10 @@ func manualBlocks(t *testing.T, marker string) (blocks []string) {
 // an argument, so they must not contain comments.
 func TestManualBlocksArePortable(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history", "guards", "records", "input-lines", "migrate-hosted"} {
+	for _, page := range []string{
+		"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history",
+		"guards", "records", "input-lines", "migrate-hosted",
+	} {
 		text, err := os.ReadFile("../../docs/" + page + ".md")
 		must(t, err)
 		for _, rest := range strings.Split(string(text), "\n```sh\n")[1:] {
@@ -185,7 +190,10 @@ func TestManualQuickStart(t *testing.T) {
 
 	second := exec.Command("sh", "examples/run.sh", "bin/eider")
 	second.Dir = workspace.Dir
-	if out, err := second.CombinedOutput(); err == nil || !regexp.MustCompile(`node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`).Match(out) {
+	if out, err := second.CombinedOutput(); err == nil ||
+		!regexp.MustCompile(
+			`node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`,
+		).Match(out) {
 		t.Errorf("second concurrent run: %v:\n%s", err, out)
 	}
 }
@@ -269,7 +277,11 @@ func TestManualMembers(t *testing.T) {
 	nodes := map[string]*eidertest.Node{}
 	for i := 1; i <= 6; i++ {
 		id := strconv.Itoa(i)
-		nodes[id] = &eidertest.Node{ID: id, Query: remapPorts("127.0.0.1:1014" + id), Socket: filepath.Join(cmd.Dir, "eider-data", id, "admin.sock")}
+		nodes[id] = &eidertest.Node{
+			ID:     id,
+			Query:  remapPorts("127.0.0.1:1014" + id),
+			Socket: filepath.Join(cmd.Dir, "eider-data", id, "admin.sock"),
+		}
 	}
 	type acknowledged struct {
 		name, by string

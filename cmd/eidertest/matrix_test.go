@@ -49,7 +49,9 @@ func (z matrixZone) apex() string {
 // NOTIFY.
 func (z matrixZone) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "$ORIGIN %s.\n$TTL 300\n@ SOA ns1 hostmaster 5 1 1 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n*.wild TXT any\nchild NS ns.child\nns.child A 192.0.2.53\n", z.apex())
+	fmt.Fprintf(&b, "$ORIGIN %s.\n$TTL 300\n@ SOA ns1 hostmaster 5 1 1 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n"+
+		"*.wild TXT any\nchild NS ns.child\nns.child A 192.0.2.53\n",
+		z.apex())
 	for i := range z.hosts {
 		fmt.Fprintf(&b, "h%d A 10.0.%d.%d\n", i, i>>8, i&255)
 	}
@@ -66,10 +68,18 @@ var matrixServers = []struct {
 	in, out       bool
 	options, zone string
 }{
-	{others.BIND, true, true, "  notify no;\n  allow-transfer { 127.0.0.1; };\n  min-refresh-time 1;\n  serial-query-rate 1000;\n  transfers-in 50;\n  transfers-per-ns 50;\n  max-ixfr-ratio unlimited;\n", ""},
+	{
+		others.BIND, true, true,
+		"  notify no;\n  allow-transfer { 127.0.0.1; };\n  min-refresh-time 1;\n  serial-query-rate 1000;\n" +
+			"  transfers-in 50;\n  transfers-per-ns 50;\n  max-ixfr-ratio unlimited;\n",
+		"",
+	},
 	{others.Knot, true, true, "", ""},
 	{others.NSD, true, false, "", "  provide-xfr: 127.0.0.1 NOKEY\n"},
-	{others.PowerDNS, false, false, "secondary=yes\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\nquery-local-address=127.0.0.1\n", ""},
+	{
+		others.PowerDNS, false, false,
+		"secondary=yes\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\nquery-local-address=127.0.0.1\n", "",
+	},
 }
 
 // matrixRelay is another server and a node that is its secondary.
@@ -83,7 +93,8 @@ type matrixRelay struct {
 // countIncrements returns the number of incremental transfers that a node sent and received.
 func countIncrements(t *testing.T, c *eidertest.Cluster) (sent, received int) {
 	t.Helper()
-	return metricValue(t, c.Nodes[0], `eider_transfers_total{outcome="ixfr"}`), metricValue(t, c.Nodes[0], `eider_secondary_transfers_total{by="ixfr"}`)
+	return metricValue(t, c.Nodes[0], `eider_transfers_total{outcome="ixfr"}`),
+		metricValue(t, c.Nodes[0], `eider_secondary_transfers_total{by="ixfr"}`)
 }
 
 // TestMatrix uses Eider as the primary and as the secondary of each other server, with unsigned and
@@ -176,13 +187,19 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 		s := others.Setup{Dir: t.TempDir(), Options: m.options}
 		if m.Make == others.PowerDNS { // it needs a database to serve signed zones
 			db := filepath.Join(s.Dir, "dnssec.db")
-			if out, err := runProgram(t, nil, "", requireProgram(t, "pdnsutil", m.Debian), "--config-dir="+s.Dir, "create-bind-db", db); err != nil {
+			out, err := runProgram(t, nil, "", requireProgram(t, "pdnsutil", m.Debian), "--config-dir="+s.Dir, "create-bind-db", db)
+			if err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
 			s.Options += "bind-dnssec-db=" + db + "\n"
 		}
 		for _, z := range zones {
-			s.Zones = append(s.Zones, others.Zone{Apex: z.apex(), File: filepath.Join(s.Dir, z.apex()), Primaries: []string{primary.Nodes[0].Query}, More: m.zone})
+			s.Zones = append(s.Zones, others.Zone{
+				Apex:      z.apex(),
+				File:      filepath.Join(s.Dir, z.apex()),
+				Primaries: []string{primary.Nodes[0].Query},
+				More:      m.zone,
+			})
 		}
 		r := &matrixRelay{name: m.Name, out: m.out, server: m.StartForTest(t, s), cluster: matrixNode(t)}
 		notify = append(notify, strings.Replace(r.server.Addr, ":", "@", 1))
@@ -206,7 +223,10 @@ func sameAtRelays(t *testing.T, when string, primary *eidertest.Cluster, relays 
 	var wg sync.WaitGroup
 	for _, r := range relays {
 		wg.Go(func() {
-			for _, to := range []struct{ name, addr string }{{r.name, r.server.Addr}, {"the node behind " + r.name, r.cluster.Nodes[0].Query}} {
+			for _, to := range []struct {
+				name,
+				addr string
+			}{{r.name, r.server.Addr}, {"the node behind " + r.name, r.cluster.Nodes[0].Query}} {
 				var want, got []string
 				var wanted, serial uint32
 				if err := eidertest.Until("the serial of the primary", func() bool {
@@ -215,8 +235,12 @@ func sameAtRelays(t *testing.T, when string, primary *eidertest.Cluster, relays 
 					return wanted == serial && serial != 0
 				}); err != nil {
 					t.Errorf("%s, %s, %s: %v: it has %d, the primary %d", zone, when, to.name, err, serial, wanted)
-				} else if got, want = withoutParamTTL(got), withoutParamTTL(want); !slices.Equal(got, want) {
-					t.Errorf("%s, %s, %s: at serial %d it lacks %q and has %q", zone, when, to.name, serial, missingLines(want, got), missingLines(got, want))
+				} else {
+					got, want = withoutParamTTL(got), withoutParamTTL(want)
+					if !slices.Equal(got, want) {
+						t.Errorf("%s, %s, %s: at serial %d it lacks %q and has %q",
+							zone, when, to.name, serial, missingLines(want, got), missingLines(got, want))
+					}
 				}
 			}
 		})

@@ -239,7 +239,8 @@ func TestGrowAndShrink(t *testing.T) {
 	for i := 1; i < 5; i++ {
 		id := fmt.Sprint(i)
 		if i%2 == 1 { // approve before the join request; otherwise after it
-			if out := runEider(t, c, "cluster", "join", id, socket(c.Nodes[0])); !strings.Contains(out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft) {
+			out := runEider(t, c, "cluster", "join", id, socket(c.Nodes[0]))
+			if !strings.Contains(out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft) {
 				t.Errorf("approval before the join request: %s", out)
 			}
 		}
@@ -280,7 +281,8 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	before := len(leader.Log())
 	must(t, leader.Start()) // its data directory can never rejoin
-	if !leader.Wait(eidertest.Patience) || !strings.Contains(leader.Log(), "removed from cluster") || strings.Contains(leader.Log()[before:], "msg=answering") {
+	if !leader.Wait(eidertest.Patience) || !strings.Contains(leader.Log(), "removed from cluster") ||
+		strings.Contains(leader.Log()[before:], "msg=answering") {
 		t.Errorf("the node that left started again:\n%s", tail(leader.Log(), 1000))
 	}
 	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service does not restart on this status
@@ -312,7 +314,9 @@ func TestReplaceDeadNode(t *testing.T) {
 	}
 	must(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
 	must(t, dead.Start())
-	must(t, eidertest.Until("the log suggests the join command", func() bool { return strings.Contains(dead.Log(), "eider cluster join "+dead.ID) }))
+	must(t, eidertest.Until("the log suggests the join command", func() bool {
+		return strings.Contains(dead.Log(), "eider cluster join "+dead.ID)
+	}))
 	dead.Kill()
 	l.stopAndVerify(append(others, replacement)...)
 }
@@ -446,7 +450,8 @@ func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	if err == nil || !strings.Contains(out, "eider cluster leave -n "+healthy.ID) || !strings.Contains(out, "--force") {
 		t.Errorf("removing a healthy node: %v\n%s", err, out)
 	}
-	if out, err := c.Run("cluster", "leave", healthy.ID, socket(leader)); err == nil || !strings.Contains(out, "connected to node "+leader.ID+",") {
+	out, err = c.Run("cluster", "leave", healthy.ID, socket(leader))
+	if err == nil || !strings.Contains(out, "connected to node "+leader.ID+",") {
 		t.Errorf("leave sent to the wrong node: %v\n%s", err, out)
 	}
 	dead.Kill()

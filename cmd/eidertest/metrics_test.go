@@ -38,7 +38,11 @@ func TestMetricsAndReadiness(t *testing.T) {
 	wants := []string{
 		`eider_dns_replies_total\{rcode="NXDOMAIN",transport="udp",type="MX"\} [1-9]`,
 		`eider_dns_replies_total\{rcode="NOERROR",transport="tcp",type="A"\} [1-9]`,
-		"eider_raft_leader 1\n", "eider_zones 1\n", "eider_apply_changes_total [1-9]", `eider_checkpoint_folds_total\{outcome="ok"\} [1-9]`, "eider_build_info",
+		"eider_raft_leader 1\n",
+		"eider_zones 1\n",
+		"eider_apply_changes_total [1-9]",
+		`eider_checkpoint_folds_total\{outcome="ok"\} [1-9]`,
+		"eider_build_info",
 	}
 	has := func(body, want string) bool { return regexp.MustCompile("(?m)^" + want).MatchString(body) }
 	var body string

@@ -22,7 +22,8 @@ func TestManualHostedDNS(t *testing.T) {
 	must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
 	script := "cd " + dir + "\n" + manualBlock(t, "cloudflare:") + manualBlock(t, "route53:") + manualBlock(t, "hosted switch:") +
 		"eider zone dump example.com\neider zone dump example.net\n"
-	out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "", "sh", "-euc", script)
+	out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
+		"", "sh", "-euc", script)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

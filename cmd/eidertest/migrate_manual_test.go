@@ -24,13 +24,15 @@ func TestManualMigration(t *testing.T) {
 
 	dir := t.TempDir()
 	must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
-	must(t, os.WriteFile(filepath.Join(dir, "queries.pcap"), pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
+	must(t, os.WriteFile(filepath.Join(dir, "queries.pcap"),
+		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
 	const conf = "/etc/bind/named.conf"
 	script := strings.NewReplacer(
 		conf+"\n", old.Config+" --yes\n", conf, old.Config, "primaries=192.0.2.1", "primaries="+strings.Replace(old.Addr, ":", "@", 1),
 		"@192.0.2.53", "@"+c.Nodes[0].Query, "@192.0.2.1", "@"+old.Addr,
 	).Replace(strings.Join(manualBlocks(t, "moving:"), ""))
-	out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "", "sh", "-euxc", "cd "+dir+"\n"+script)
+	out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
+		"", "sh", "-euxc", "cd "+dir+"\n"+script)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

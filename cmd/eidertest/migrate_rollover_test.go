@@ -27,8 +27,13 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	dir := t.TempDir()
 	old := others.BIND.StartForTest(t, others.Setup{
 		Dir: dir, Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n",
-		Config: fmt.Sprintf("dnssec-policy old { dnskey-ttl %d; keys { ksk lifetime unlimited algorithm 13; zsk lifetime unlimited algorithm 13; }; };\n", oldKeyTTL/time.Second),
-		Zones:  []others.Zone{{Apex: "example.org", File: writeFile(t, filepath.Join(dir, "example.org"), migrationZone), More: "dnssec-policy old; inline-signing yes; "}},
+		Config: fmt.Sprintf("dnssec-policy old { dnskey-ttl %d; "+
+			"keys { ksk lifetime unlimited algorithm 13; zsk lifetime unlimited algorithm 13; }; };\n",
+			oldKeyTTL/time.Second),
+		Zones: []others.Zone{{
+			Apex: "example.org", File: writeFile(t, filepath.Join(dir, "example.org"), migrationZone),
+			More: "dnssec-policy old; inline-signing yes; ",
+		}},
 	})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return len(exampleDNSKEYs(old.Addr)) == 2 }))
 	before := exampleDNSKEYs(old.Addr)
@@ -36,37 +41,47 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	f := startDNSBalancer(t, old.Addr)
 	var stops []func() int
 	for range 3 { // they fetch the DNSKEY RRset at different times
-		stops = append(stops, monitorValidation(t, startResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr})))
+		stops = append(stops, monitorValidation(t,
+			startResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr})))
 		baseline := f.answeredBy(old.Addr)
 		must(t, eidertest.Until("the resolver sends queries", func() bool { return f.answeredBy(old.Addr) > baseline+40 }))
 	}
 
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
-	for _, command := range manualCommands(t, "bind with keys:", "192.0.2.1", strings.Replace(old.Addr, ":", "@", 1), "/var/cache/bind", dir, "dnssec=on", "dnssec=on,propagation=1s") {
+	for _, command := range manualCommands(t, "bind with keys:", "192.0.2.1",
+		strings.Replace(old.Addr, ":", "@", 1), "/var/cache/bind", dir, "dnssec=on", "dnssec=on,propagation=1s") {
 		run(t, c, command...)
 	}
 	servers := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
 	run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
 	dir = t.TempDir()
-	secondary := others.NSD.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}}})
+	secondary := others.NSD.StartForTest(t, others.Setup{
+		Dir:   dir,
+		Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}},
+	})
 	run(t, c, "zone", "set", "example.org", "notify="+strings.Replace(secondary.Addr, ":", "@", 1))
 	must(t, eidertest.Until("the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil }))
 	all := append([]string{secondary.Addr}, servers...)
 	f.setServers(append([]string{old.Addr}, all...)...)
-	must(t, eidertest.Until("all servers receive queries", func() bool { return f.answeredBy(secondary.Addr) > 20 && f.answeredBy(old.Addr) > 20 }))
+	must(t, eidertest.Until("all servers receive queries", func() bool {
+		return f.answeredBy(secondary.Addr) > 20 && f.answeredBy(old.Addr) > 20
+	}))
 	f.setServers(all...)
 	migrated := time.Now()
 	old.Stop()
 	run(t, c, "dnssec", "roll", "--zsk", "example.org")
 
 	oldTag := signatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).KeyTag
-	must(t, eidertest.Until("another key signs", func() bool { return signatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).KeyTag != oldTag }))
+	must(t, eidertest.Until("another key signs", func() bool {
+		return signatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).KeyTag != oldTag
+	}))
 	if waited := time.Since(migrated); waited < oldKeyTTL {
 		t.Errorf("the new key signs after %v, but resolvers may cache a DNSKEY RRset without it for %v", waited, oldKeyTTL)
 	}
 	must(t, eidertest.Until("the old key is gone", func() bool {
-		return len(exampleDNSKEYs(c.Nodes[0].Query)) == 2 && len(exampleDNSKEYs(secondary.Addr)) == 2 && !keyTagSet(exampleDNSKEYs(secondary.Addr))[oldTag]
+		return len(exampleDNSKEYs(c.Nodes[0].Query)) == 2 && len(exampleDNSKEYs(secondary.Addr)) == 2 &&
+			!keyTagSet(exampleDNSKEYs(secondary.Addr))[oldTag]
 	}))
 	for _, stop := range stops {
 		t.Logf("%d responses validated", stop())

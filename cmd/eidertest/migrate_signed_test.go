@@ -202,8 +202,16 @@ var signingServers = []struct {
 	more  string // per-zone configuration
 	dir   string // key directory used in the manual
 }{
-	{others.BIND, others.Setup{Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n"}, "dnssec-policy default; inline-signing yes; ", "/var/cache/bind"},
-	{others.Knot, others.Setup{Config: "acl:\n  - id: any\n    address: 127.0.0.1\n    action: transfer\n"}, "    dnssec-signing: on\n    acl: any\n", "/var/lib/knot"},
+	{
+		others.BIND,
+		others.Setup{Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n"},
+		"dnssec-policy default; inline-signing yes; ", "/var/cache/bind",
+	},
+	{
+		others.Knot,
+		others.Setup{Config: "acl:\n  - id: any\n    address: 127.0.0.1\n    action: transfer\n"},
+		"    dnssec-signing: on\n    acl: any\n", "/var/lib/knot",
+	},
 }
 
 // The manual's commands migrate a signed zone and its keys from another server. Every response
@@ -226,11 +234,13 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 			before := exampleDNSKEYs(old.Addr)
 			anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
 			f := startDNSBalancer(t, old.Addr)
-			stop := monitorValidation(t, startResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr}))
+			stop := monitorValidation(t,
+				startResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr}))
 
 			c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 			run(t, c, "key", "init-secret")
-			for _, command := range manualCommands(t, s.make.Name+" with keys:", "192.0.2.1", strings.Replace(old.Addr, ":", "@", 1), s.dir, setup.Dir) {
+			for _, command := range manualCommands(t, s.make.Name+" with keys:", "192.0.2.1",
+				strings.Replace(old.Addr, ":", "@", 1), s.dir, setup.Dir) {
 				run(t, c, command...)
 			}
 			verifyZone(t, c, "moved")

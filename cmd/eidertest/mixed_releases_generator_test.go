@@ -65,7 +65,8 @@ func (d *changeGenerator) randomCase(name string) string {
 }
 
 func (d *changeGenerator) nameIn(apex string) string {
-	label := pickRandom(d, "", "", "www.", "x.", "y.", "y.", "*.", "*.x.", "w.*.", "cut.", "ns.cut.", "a.b.cut.", "dn.", "w.dn.", "deep.ent.", "sub.", "_sip._tcp.", `o\.dd\200.`)
+	label := pickRandom(d, "", "", "www.", "x.", "y.", "y.", "*.", "*.x.", "w.*.", "cut.", "ns.cut.", "a.b.cut.",
+		"dn.", "w.dn.", "deep.ent.", "sub.", "_sip._tcp.", `o\.dd\200.`)
 	if d.chance(20) {
 		label = fmt.Sprintf("h%d.", d.IntN(200))
 	}
@@ -112,7 +113,11 @@ func (d *changeGenerator) typeAndRData() (rrtype, rdata string) {
 		{"NSEC", name + " A RRSIG"},
 		{"NSEC3PARAM", fmt.Sprintf("1 0 %d -", n)},
 		{"ZONEMD", fmt.Sprintf("%d 1 1 %s%s", d.serial(pickRandom(d, generatedApexes...)), hex, hex[:32])},
-		{"RRSIG", fmt.Sprintf("%s 13 2 300 20300101000000 20200101000000 %d %s AAAA", pickRandom(d, "A", "TXT", "SOA", "NS"), n, pickRandom(d, generatedApexes...))},
+		{
+			"RRSIG",
+			fmt.Sprintf("%s 13 2 300 20300101000000 20200101000000 %d %s AAAA",
+				pickRandom(d, "A", "TXT", "SOA", "NS"), n, pickRandom(d, generatedApexes...)),
+		},
 	}
 	pair := choices[d.IntN(len(choices))]
 	return pair[0], pair[1]
@@ -201,12 +206,16 @@ func (d *changeGenerator) zoneCommand() (args []string, file string) {
 	case 10:
 		return []string{"zone", "undelete", apex}, ""
 	}
-	return []string{"zone", "set", apex, pickRandom(d, "serial=dateserial", "serial=increment", "serial=unixtime", "journal=count:20", "zonemd=sha384", "zonemd=off")}, ""
+	return []string{
+		"zone", "set", apex,
+		pickRandom(d, "serial=dateserial", "serial=increment", "serial=unixtime", "journal=count:20", "zonemd=sha384", "zonemd=off"),
+	}, ""
 }
 
 func (d *changeGenerator) zoneFile(apex string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s 300 SOA ns.%s h.%s %d 3600 600 86400 60\n%s 300 NS ns.%s\n", d.randomCase(apex), apex, apex, d.serial(apex), apex, apex)
+	fmt.Fprintf(&b, "%s 300 SOA ns.%s h.%s %d 3600 600 86400 60\n%s 300 NS ns.%s\n",
+		d.randomCase(apex), apex, apex, d.serial(apex), apex, apex)
 	for i := range d.IntN(60) {
 		fmt.Fprintf(&b, "f%d.%s %d A 192.0.2.%d\n", i, d.randomCase(apex), d.ttl(), d.IntN(8))
 	}
@@ -292,7 +301,14 @@ func (d *changeGenerator) flags() (f uint8) {
 		flag    uint8
 		percent int
 		level   int
-	}{{record.OpKeepTTL, 15, 0}, {record.OpLenient, 8, 0}, {record.OpIfAbsent, 3, 0}, {record.OpUpdate, 15, 0}, {record.OpPulled, 2, 0}, {record.OpNoted, 5, 4}} {
+	}{
+		{record.OpKeepTTL, 15, 0},
+		{record.OpLenient, 8, 0},
+		{record.OpIfAbsent, 3, 0},
+		{record.OpUpdate, 15, 0},
+		{record.OpPulled, 2, 0},
+		{record.OpNoted, 5, 4},
+	} {
 		if d.level >= option.level && d.chance(option.percent) {
 			f |= option.flag
 		}
@@ -356,7 +372,11 @@ func (d *changeGenerator) zoneOp() record.Op {
 			record.Op{Kind: record.OpZoneReturn, Owner: apex, TTL: d.serial(text)},
 			record.Op{Kind: record.OpZoneReturn, Owner: apex, TTL: d.serial(text)},
 			record.Op{Kind: record.OpTouch, Owner: apex},
-			record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 3600, Octets: uint64(d.IntN(1 << 20))}.Append(nil)}},
+			record.Op{
+				Kind: record.OpSetting,
+				Type: record.SettingKept,
+				Data: [][]byte{record.KeptBounds{Age: 3600, Octets: uint64(d.IntN(1 << 20))}.Append(nil)},
+			},
 		)
 	}
 	return choices[d.IntN(len(choices))]
@@ -393,7 +413,10 @@ func (d *changeGenerator) loadOps(id record.LoadID) (ops []record.Op) {
 		ops = append(ops, op)
 	}
 	if len(ops) == 0 || d.chance(60) {
-		ops = append(ops, record.Op{Kind: pickRandom(d, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadAbort), Load: d.load})
+		ops = append(ops, record.Op{
+			Kind: pickRandom(d, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadAbort),
+			Load: d.load,
+		})
 	}
 	return ops
 }

@@ -88,7 +88,8 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 		runEider(t, c, "view", "set", "-c", c.Config, generatedView, "10.0.0.0/8")
 	}
 	for i, node := range c.Nodes {
-		if node.Bin = bin(i); node.Bin == oldest {
+		node.Bin = bin(i)
+		if node.Bin == oldest {
 			continue
 		}
 		_, err := node.Stop()
@@ -167,7 +168,8 @@ func (m *mixedCluster) sendLines(node *eidertest.Node) {
 	must(m.T, err)
 	for _, a := range responses[:len(lines)] {
 		word, _, _ := strings.Cut(a, " ")
-		switch word = strings.TrimSuffix(word, ":"); word {
+		word = strings.TrimSuffix(word, ":")
+		switch word {
 		case "ERROR", "UNAVAILABLE", "UNKNOWN", "QUEUED":
 			m.outcomes["line "+word]++
 		default:

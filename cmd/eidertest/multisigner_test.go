@@ -24,7 +24,8 @@ func startParentRegistry(t *testing.T) *parentRegistry {
 	t.Helper()
 	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
-	file := writeFile(t, filepath.Join(t.TempDir(), "org"), "$ORIGIN org.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\nexample NS ns1.example\nns1.example A 127.0.0.1\n")
+	file := writeFile(t, filepath.Join(t.TempDir(), "org"),
+		"$ORIGIN org.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\nexample NS ns1.example\nns1.example A 127.0.0.1\n")
 	run(t, c, "zone", "load", "org="+file)
 	run(t, c, "zone", "set", "org", "dnssec=on")
 	return &parentRegistry{c, t}
@@ -83,7 +84,8 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	parent.setDS(ds)
 	_, anchor := trustAnchor(t, parent.Cluster, "org")
 	f := startDNSBalancer(t, provider.Addr)
-	stop := monitorValidation(t, startResolver(t, unbound, anchor, [2]string{"example.org", f.addr}, [2]string{"org", parent.Nodes[0].Query}))
+	stop := monitorValidation(t,
+		startResolver(t, unbound, anchor, [2]string{"example.org", f.addr}, [2]string{"org", parent.Nodes[0].Query}))
 
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
@@ -109,8 +111,11 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 			return cond()
 		}))
 	}
-	until("the status lists missing keys", func() bool { return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others" })
-	if out := run(t, c, "dnssec", "status", "example.org"); !strings.Contains(out, "ask the other signers to publish the keys") || !strings.Contains(out, "do not direct resolvers") {
+	until("the status lists missing keys", func() bool {
+		return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others"
+	})
+	out := run(t, c, "dnssec", "status", "example.org")
+	if !strings.Contains(out, "ask the other signers to publish the keys") || !strings.Contains(out, "do not direct resolvers") {
 		t.Errorf("unexpected instructions for the first step:\n%s", out)
 	}
 	provider.publishKeys(t, run(t, c, "dnssec", "ds", "example.org"))
@@ -119,7 +124,9 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 		t.Errorf("the parent has %q", parent.ds())
 	}
 	f.setServers(append(all, provider.Addr)...)
-	must(t, eidertest.Until("both signers receive queries", func() bool { return f.answeredBy(all[2]) > 40 && f.answeredBy(provider.Addr) > 40 }))
+	must(t, eidertest.Until("both signers receive queries", func() bool {
+		return f.answeredBy(all[2]) > 40 && f.answeredBy(provider.Addr) > 40
+	}))
 
 	f.setServers(all...)
 	run(t, c, "zone", "set", "example.org", withShortPropagation("dnssec=on"))
@@ -160,7 +167,8 @@ var signingProviders = []signingProviderKind{
 	}, "dnssec-policy own; allow-update { 127.0.0.1; }; "},
 	{others.Knot, others.Setup{
 		Config: "acl:\n  - id: customers\n    address: 127.0.0.1\n    action: [transfer, update]\n" +
-			"policy:\n  - id: own\n    single-type-signing: on\n    dnskey-ttl: 1\n    dnskey-management: incremental\n    delete-delay: 1d\n",
+			"policy:\n  - id: own\n    single-type-signing: on\n    dnskey-ttl: 1\n" +
+			"    dnskey-management: incremental\n    delete-delay: 1d\n",
 	}, "    dnssec-signing: on\n    dnssec-policy: own\n    acl: customers\n    zonefile-sync: -1\n"},
 }
 

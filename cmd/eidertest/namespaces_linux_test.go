@@ -32,7 +32,8 @@ func runInNamespaces(t *testing.T, env ...string) bool {
 	self, err := os.Executable()
 	must(t, err)
 	// The shell is PID 1 in the namespace and reaps orphaned processes.
-	cmd := exec.Command("unshare", append(unshareFlags, "sh", "-c", `"$@"; exit $?`, "sh", self, "-test.v", "-test.run", "^"+t.Name()+"$")...)
+	cmd := exec.Command("unshare",
+		append(unshareFlags, "sh", "-c", `"$@"; exit $?`, "sh", self, "-test.v", "-test.run", "^"+t.Name()+"$")...)
 	cmd.Env = append(append(os.Environ(), namespaceBinaryEnv+"="+eider), env...)
 	output, err := os.CreateTemp(t.TempDir(), "said")
 	must(t, err)

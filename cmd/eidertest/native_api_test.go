@@ -56,7 +56,8 @@ func TestNativeAPI(t *testing.T) {
 // Two edits conflict only on the same RRset. The loser receives the current records and their
 // author.
 func (o *nativeAPI) concurrentEdits(t *testing.T) {
-	const www = `{"ops":[{"do":"replace","name":"desk.zone.test.","type":"A","ttl":60,"records":["%"]}],"expect":[{"name":"desk.zone.test.","type":"A","records":%%}]}`
+	const www = `{"ops":[{"do":"replace","name":"desk.zone.test.","type":"A","ttl":60,"records":["%"]}],` +
+		`"expect":[{"name":"desk.zone.test.","type":"A","records":%%}]}`
 	edit := func(to, from string) string {
 		return strings.Replace(strings.Replace(www, "%%", from, 1), "%", to, 1)
 	}
@@ -69,7 +70,10 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	if len(result.Diff) != 1 || result.Diff[0].By != "token robot: CHG-1" {
 		t.Errorf("result of the change: %+v", result)
 	}
-	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`, nil)
+	o.request(t, 200, "POST", "changes",
+		`{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],`+
+			`"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`,
+		nil)
 	type refusal struct {
 		Errors []string
 		Now    struct {
@@ -86,20 +90,29 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	for _, dry := range []string{"", "?dry_run=1"} {
 		var rejected refusal
 		o.request(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
-		if now := rejected.Now.RRsets; len(now) != 1 || now[0].Name != "desk.zone.test." || now[0].Records[0] != "192.0.2.2" || now[0].By != "token robot: CHG-1" {
+		now := rejected.Now.RRsets
+		if len(now) != 1 || now[0].Name != "desk.zone.test." || now[0].Records[0] != "192.0.2.2" || now[0].By != "token robot: CHG-1" {
 			t.Errorf("conflict response: %+v", rejected)
 		}
 	}
 	var rejected refusal
-	o.request(t, 412, "POST", "changes", `{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
+	o.request(t, 412, "POST", "changes",
+		`{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
 	if now := rejected.Now.Zones; len(now) != 1 || now[0].Serial != result.Zones[0].Serial+1 {
 		t.Errorf("conflict on an old serial: %+v, after %+v", rejected, result)
 	}
-	o.request(t, 422, "POST", "changes", `{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`, &rejected)
-	if len(rejected.Errors) != 3 || !strings.HasPrefix(rejected.Errors[0], "expect[0]: ") || !strings.HasPrefix(rejected.Errors[1], "ops[0]: ") || !strings.HasPrefix(rejected.Errors[2], "ops[2]: ") {
+	o.request(t, 422, "POST", "changes",
+		`{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},`+
+			`{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`,
+		&rejected)
+	if len(rejected.Errors) != 3 || !strings.HasPrefix(rejected.Errors[0], "expect[0]: ") ||
+		!strings.HasPrefix(rejected.Errors[1], "ops[0]: ") || !strings.HasPrefix(rejected.Errors[2], "ops[2]: ") {
 		t.Errorf("want all errors with their positions, got %q", rejected.Errors)
 	}
-	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},{"do":"delete","name":"post.zone.test.","type":"A"}]}`, nil)
+	o.request(t, 200, "POST", "changes",
+		`{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},`+
+			`{"do":"delete","name":"post.zone.test.","type":"A"}]}`,
+		nil)
 }
 
 // With any page size, each zone and RRset is listed once, in canonical order. Searches work across
@@ -107,7 +120,10 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 func (o *nativeAPI) pagination(t *testing.T) {
 	var ops []string
 	for _, name := range []string{"b.page.test.", "a.page.test.", "page.test.", "x.a.page.test.", "*.page.test."} {
-		ops = append(ops, fmt.Sprintf(`{"do":"add","name":%q,"type":"A","records":["192.0.2.1"]},{"do":"add","name":%[1]q,"type":"TXT","records":["\"Some text\""]}`, name))
+		ops = append(ops,
+			fmt.Sprintf(`{"do":"add","name":%q,"type":"A","records":["192.0.2.1"]},`+
+				`{"do":"add","name":%[1]q,"type":"TXT","records":["\"Some text\""]}`,
+				name))
 	}
 	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
 	type page struct {
@@ -128,13 +144,15 @@ func (o *nativeAPI) pagination(t *testing.T) {
 			for _, set := range p.RRsets {
 				names = append(names, set.Name+" "+set.Type)
 			}
-			if after = p.Next; after == "" {
+			after = p.Next
+			if after == "" {
 				return names
 			}
 		}
 	}
 	unpaged := walk("")
-	want := "page.test. SOA,page.test. A,page.test. NS,page.test. TXT,*.page.test. A,*.page.test. TXT,a.page.test. A,a.page.test. TXT,x.a.page.test. A,x.a.page.test. TXT,b.page.test. A,b.page.test. TXT"
+	want := "page.test. SOA,page.test. A,page.test. NS,page.test. TXT,*.page.test. A,*.page.test. " +
+		"TXT,a.page.test. A,a.page.test. TXT,x.a.page.test. A,x.a.page.test. TXT,b.page.test. A,b.page.test. TXT"
 	if got := strings.Join(unpaged, ","); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -180,7 +198,8 @@ func (o *nativeAPI) pagination(t *testing.T) {
 				t.Errorf("%+v", z)
 			}
 		}
-		if after = p.Next; after == "" {
+		after = p.Next
+		if after == "" {
 			break
 		}
 	}
@@ -197,7 +216,8 @@ func (o *nativeAPI) pagination(t *testing.T) {
 			for _, set := range p.RRsets {
 				found = append(found, set.Zone+set.Name+set.Type)
 			}
-			if after = p.Next; after == "" {
+			after = p.Next
+			if after == "" {
 				return found
 			}
 		}
@@ -236,21 +256,31 @@ func (o *nativeAPI) history(t *testing.T) {
 	serials := []uint32{}
 	for i := range 4 {
 		var d result
-		o.request(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.past.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[1]d"}`, i+1), &d)
+		o.request(t, 200, "POST", "changes?wait=all",
+			fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.past.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}],`+
+				`"reason":"step %[1]d"}`,
+				i+1),
+			&d)
 		serials = append(serials, d.Zones[0].Serial)
 	}
-	for _, path := range []string{"zones/past.test/history?", "changes?since=2026-01-01T00:00:00Z&by=ROBOT&", "changes?name=WWW.past.test&type=a&until=2200-01-01T00:00:00Z&"} {
+	for _, path := range []string{
+		"zones/past.test/history?",
+		"changes?since=2026-01-01T00:00:00Z&by=ROBOT&",
+		"changes?name=WWW.past.test&type=a&until=2200-01-01T00:00:00Z&",
+	} {
 		var all []zoneChange
 		for before := uint64(0); ; {
 			var p page
 			o.request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
 			all = append(all, p.Changes...)
-			if before = p.Next; before == 0 || len(all) == 4 {
+			before = p.Next
+			if before == 0 || len(all) == 4 {
 				break
 			}
 		}
 		for i, e := range all[:4] {
-			if want := fmt.Sprintf("token robot: step %d", 4-i); e.Zone != "past.test." || e.By != want || e.To != serials[3-i] || len(e.Changes) < 3 {
+			want := fmt.Sprintf("token robot: step %d", 4-i)
+			if e.Zone != "past.test." || e.By != want || e.To != serials[3-i] || len(e.Changes) < 3 {
 				t.Errorf("%s: change %d is %+v, want %s", path, i, e, want)
 			}
 		}
@@ -263,8 +293,10 @@ func (o *nativeAPI) history(t *testing.T) {
 	o.request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
 	o.request(t, 422, "GET", "changes?type=CHEESE", "", nil)
 	var warned struct{ Diff []struct{ Warnings []string } } // a dry run includes the warnings of `eider zone check`
-	o.request(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
-	if len(warned.Diff) != 1 || len(warned.Diff[0].Warnings) != 1 || !strings.Contains(warned.Diff[0].Warnings[0], "which has no A or AAAA") {
+	o.request(t, 200, "POST", "changes?dry_run=1",
+		`{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
+	if len(warned.Diff) != 1 || len(warned.Diff[0].Warnings) != 1 ||
+		!strings.Contains(warned.Diff[0].Warnings[0], "which has no A or AAAA") {
 		t.Errorf("MX target without an address: %+v", warned)
 	}
 	rollback := fmt.Sprintf("zones/past.test/rollback?serial=%d", serials[1])
@@ -288,7 +320,8 @@ func (o *nativeAPI) history(t *testing.T) {
 		t.Errorf("deleted zones: %+v", deleted)
 	}
 	var deletedHistory page
-	if o.request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory); !deletedHistory.Changes[0].Deleted {
+	o.request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory)
+	if !deletedHistory.Changes[0].Deleted {
 		t.Errorf("last change of a deleted zone: %+v", deletedHistory)
 	}
 	o.request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
@@ -330,7 +363,8 @@ func (o *nativeAPI) settings(t *testing.T) {
 	o.request(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
 	o.request(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
 	var m struct{ Nodes []struct{ Voter bool } }
-	if o.request(t, 200, "GET", "members", "", &m); len(m.Nodes) != 3 || !m.Nodes[0].Voter {
+	o.request(t, 200, "GET", "members", "", &m)
+	if len(m.Nodes) != 3 || !m.Nodes[0].Voter {
 		t.Errorf("members are %+v", m)
 	}
 	o.request(t, 200, "POST", "members/transfer?id=1", "", nil)
@@ -351,7 +385,8 @@ func (o *nativeAPI) imports(t *testing.T) {
 		Errors []string
 	}
 	file := func(records ...string) string {
-		return "$TTL 300\n@ SOA ns.in.test. h.in.test. 7 3600 600 86400 300\n@ NS ns.in.test.\nns A 192.0.2.1\n" + strings.Join(records, "\n") + "\n"
+		return "$TTL 300\n@ SOA ns.in.test. h.in.test. 7 3600 600 86400 300\n@ NS ns.in.test.\nns A 192.0.2.1\n" +
+			strings.Join(records, "\n") + "\n"
 	}
 	large := make([]string, 12000)
 	for i := range large {
@@ -387,7 +422,8 @@ func (o *nativeAPI) imports(t *testing.T) {
 			t.Errorf("%s: -%d +%d, want -%d +%d", tt.name, removed, added, tt.removed, tt.added)
 		}
 		var p struct{ Total int }
-		if o.request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p); p.Total != tt.total {
+		o.request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p)
+		if p.Total != tt.total {
 			t.Errorf("%s: %d RRsets, want %d", tt.name, p.Total, tt.total)
 		}
 	}
@@ -406,7 +442,8 @@ func (o *nativeAPI) imports(t *testing.T) {
 		key := []string{"Idempotency-Key", fmt.Sprint(len(records))}
 		o.request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
 		o.request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
-		if o.request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...); retried.Index != first.Index {
+		o.request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...)
+		if retried.Index != first.Index {
 			t.Errorf("retry committed at index %d, want %d", retried.Index, first.Index)
 		}
 	}
@@ -436,11 +473,15 @@ func (o *nativeAPI) exports(t *testing.T) {
 		}
 		return names
 	}
-	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
-	if got := files("GET", "export?q=export.test", ""); !slices.Equal(got, []string{"a_b.export.test.zone", "a_b.export.test-2.zone"}) && !slices.Equal(got, []string{"a_b.export.test.zone", "a__b.export.test.zone"}) {
+	o.request(t, 200, "POST", "changes?wait=all",
+		`{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
+	got := files("GET", "export?q=export.test", "")
+	if !slices.Equal(got, []string{"a_b.export.test.zone", "a_b.export.test-2.zone"}) &&
+		!slices.Equal(got, []string{"a_b.export.test.zone", "a__b.export.test.zone"}) {
 		t.Errorf("export by search: %q", got)
 	}
-	if got := files("POST", "export", `{"zones":["zone.test.","page.test"]}`); !slices.Equal(got, []string{"zone.test.zone", "page.test.zone"}) {
+	got = files("POST", "export", `{"zones":["zone.test.","page.test"]}`)
+	if !slices.Equal(got, []string{"zone.test.zone", "page.test.zone"}) {
 		t.Errorf("export by name: %q", got)
 	}
 	o.request(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
@@ -470,6 +511,7 @@ func (o *nativeAPI) queries(t *testing.T) {
 		}()
 		o.request(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
 		<-sent
-		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" && got.Names[0].Queries == got.Queries && len(got.Rcodes) == 1
+		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" &&
+			got.Names[0].Queries == got.Queries && len(got.Rcodes) == 1
 	}))
 }

@@ -130,7 +130,9 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 		wg.Go(func() {
 			for i := w; i < changes; i += 6 {
 				// A transaction adds both names or neither.
-				lines := []string{"BEGIN", fmt.Sprintf("ADD: a%d.zone.test A 192.0.2.1", i), fmt.Sprintf("ADD: b%d.zone.test A 192.0.2.1", i), "COMMIT"}
+				lines := []string{
+					"BEGIN", fmt.Sprintf("ADD: a%d.zone.test A 192.0.2.1", i), fmt.Sprintf("ADD: b%d.zone.test A 192.0.2.1", i), "COMMIT",
+				}
 				responses, err := c.Nodes[w%3].Lines(lines...)
 				if err != nil {
 					return // the node was killed
@@ -160,7 +162,8 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 	if err := eidertest.Until("the node has reapplied its log", func() bool { // on a slow host it answers queries before that
 		return c.Nodes[0].Get("/v1/status", &restarted) == nil && restarted.Applied >= applied.Applied
 	}); err != nil || restarted.Role == "leader" {
-		t.Errorf("restarted alone, the node is a %s at index %d; before the kill it had applied %d", restarted.Role, restarted.Applied, applied.Applied)
+		t.Errorf("restarted alone, the node is a %s at index %d; before the kill it had applied %d",
+			restarted.Role, restarted.Applied, applied.Applied)
 	}
 	must(t, c.Nodes[1].Start())
 	must(t, c.Nodes[2].Start())
@@ -194,7 +197,9 @@ func TestRemoveStaysRemoved(t *testing.T) {
 		must(t, c.Nodes[0].Start("-z", zoneFile(c)))
 		waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 		wantLine(t, c.Nodes[0], "ADD: marker.zone.test TXT x", "")
-		must(t, eidertest.Until("the node has skipped the zone file", func() bool { return strings.Contains(c.Nodes[0].Log(), "already exists") }))
+		must(t, eidertest.Until("the node has skipped the zone file", func() bool {
+			return strings.Contains(c.Nodes[0].Log(), "already exists")
+		}))
 		waitData(t, c.Nodes[0], "gone.zone.test.", dns.TypeA)
 	}
 }

@@ -31,7 +31,8 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 				return
 			}
 			now := time.Now().UnixNano()
-			if before := last.Swap(now); n > 100 {
+			before := last.Swap(now)
+			if n > 100 {
 				gap.Store(now - before)
 			}
 		}
@@ -42,7 +43,8 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	var ops []string
 	for i := range zones {
 		ops = append(ops, fmt.Sprintf(`{"do":"create-zone","name":"z%d.test.","servers":["ns.invalid."]},`+
-			`{"do":"set-zone","name":"z%[1]d.test.","settings":{"notify":"only:%s"}}`, i, strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)))
+			`{"do":"set-zone","name":"z%[1]d.test.","settings":{"notify":"only:%s"}}`,
+			i, strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)))
 	}
 	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
 	if status, body, _ := a.do("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`); status != http.StatusOK {

@@ -35,7 +35,12 @@ func startOneShotSecondary(t *testing.T, zone string, nodes []string) *oneShotSe
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
 	must(t, err)
-	s := &oneShotSecondary{addr: "127.0.0.1:" + strconv.Itoa(ports[0]), nodes: nodes, zone: zone + ".", ignore: func(int) bool { return false }}
+	s := &oneShotSecondary{
+		addr:   "127.0.0.1:" + strconv.Itoa(ports[0]),
+		nodes:  nodes,
+		zone:   zone + ".",
+		ignore: func(int) bool { return false },
+	}
 	var refreshes sync.WaitGroup
 	t.Cleanup(refreshes.Wait) // after the server has stopped
 	server := &dns.Server{Addr: s.addr, Net: "udp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
@@ -43,11 +48,17 @@ func startOneShotSecondary(t *testing.T, zone string, nodes []string) *oneShotSe
 		m.Authoritative = true
 		s.mu.Lock()
 		if q.Opcode == dns.OpcodeNotify {
-			if s.notifies++; !s.ignore(s.notifies) {
+			s.notifies++
+			if !s.ignore(s.notifies) {
 				refreshes.Go(s.refresh)
 			}
 		} else if s.serial > 0 {
-			m.Answer = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: s.zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60}, Ns: "ns.", Mbox: "h.", Serial: s.serial}}
+			m.Answer = []dns.RR{&dns.SOA{
+				Hdr:    dns.RR_Header{Name: s.zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60},
+				Ns:     "ns.",
+				Mbox:   "h.",
+				Serial: s.serial,
+			}}
 		}
 		s.mu.Unlock()
 		_ = w.WriteMsg(m)
@@ -107,7 +118,9 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 		_, text, _ := strings.Cut(response, "serial=")
 		serial, err := strconv.ParseUint(strings.Fields(text + " 0")[0], 10, 32)
 		must(t, err)
-		if err := eidertest.Until(fmt.Sprintf("the secondary has change %d", count), func() bool { now, _ := s.state(); return int32(now-uint32(serial)) >= 0 }); err != nil {
+		err = eidertest.Until(fmt.Sprintf("the secondary has change %d", count),
+			func() bool { now, _ := s.state(); return int32(now-uint32(serial)) >= 0 })
+		if err != nil {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			t.Fatalf("%v: the secondary has serial %d, want %d, after %d NOTIFYs; %s", err, s.serial, serial, s.notifies, s.lastResult)

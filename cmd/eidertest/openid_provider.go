@@ -104,8 +104,14 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 
 func (p *Provider) discovery(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{
-		"issuer": p.URL, "authorization_endpoint": p.URL + "/authorize", "token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys",
-		"userinfo_endpoint": p.URL + "/who", "id_token_signing_alg_values_supported": []string{"ES256"}, "response_types_supported": []string{"code"}, "subject_types_supported": []string{"public"},
+		"issuer":                                p.URL,
+		"authorization_endpoint":                p.URL + "/authorize",
+		"token_endpoint":                        p.URL + "/token",
+		"jwks_uri":                              p.URL + "/keys",
+		"userinfo_endpoint":                     p.URL + "/who",
+		"id_token_signing_alg_values_supported": []string{"ES256"},
+		"response_types_supported":              []string{"code"},
+		"subject_types_supported":               []string{"public"},
 	})
 }
 
@@ -118,14 +124,22 @@ func (p *Provider) keys(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"keys": []any{map[string]any{
-		"kty": "EC", "crv": "P-256", "use": "sig", "alg": "ES256", "kid": "one", "x": base64URL.EncodeToString(point[1:33]), "y": base64URL.EncodeToString(point[33:]),
+		"kty": "EC",
+		"crv": "P-256",
+		"use": "sig",
+		"alg": "ES256",
+		"kid": "one",
+		"x":   base64URL.EncodeToString(point[1:33]),
+		"y":   base64URL.EncodeToString(point[33:]),
 	}}})
 }
 
 func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	redirect, err := url.Parse(q.Get("redirect_uri"))
-	if err != nil || q.Get("client_id") != p.ClientID || q.Get("response_type") != "code" || q.Get("code_challenge_method") != "S256" || q.Get("state") == "" || q.Get("nonce") == "" {
+	isCodeFlow := q.Get("response_type") == "code" && q.Get("code_challenge_method") == "S256"
+	isBound := q.Get("state") != "" && q.Get("nonce") != ""
+	if err != nil || q.Get("client_id") != p.ClientID || !isCodeFlow || !isBound {
 		http.Error(w, "not an authorization code request with PKCE", http.StatusBadRequest)
 		return
 	}
@@ -162,7 +176,14 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, map[string]any{"error": "invalid_grant"})
 		return
 	}
-	claims := map[string]any{"iss": p.URL, "aud": p.ClientID, "sub": "1", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(), "nonce": t.nonce}
+	claims := map[string]any{
+		"iss":   p.URL,
+		"aud":   p.ClientID,
+		"sub":   "1",
+		"iat":   time.Now().Unix(),
+		"exp":   time.Now().Add(time.Hour).Unix(),
+		"nonce": t.nonce,
+	}
 	maps.Copy(claims, t.claims)
 	if p.tamper != nil {
 		p.tamper(claims)

@@ -62,8 +62,10 @@ func TestOpenIDProviders(t *testing.T) {
 		v := newRedirectClient(t)
 		v.get(n, openIDSignInPath)
 		var session struct{ Who, Role string }
-		if _, status, text := v.get(n, "/eider/v1/session"); status != http.StatusOK || json.Unmarshal([]byte(text), &session) != nil || session.Who != claims.Who || session.Role != claims.Role {
-			t.Errorf("%s: signed in as %+v, want %s with the role %s: %d %s\n%s", name, session, claims.Who, claims.Role, status, text, tail(n.Log(), 1000))
+		if _, status, text := v.get(n, "/eider/v1/session"); status != http.StatusOK ||
+			json.Unmarshal([]byte(text), &session) != nil || session.Who != claims.Who || session.Role != claims.Role {
+			t.Errorf("%s: signed in as %+v, want %s with the role %s: %d %s\n%s",
+				name, session, claims.Who, claims.Role, status, text, tail(n.Log(), 1000))
 		}
 
 		p.Is(claims.Refused)
@@ -99,7 +101,9 @@ func TestExternalURL(t *testing.T) {
 	p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"})
 	for _, start := range []string{external, "http://" + n.HTTP} {
 		v := newRedirectClient(t)
-		v.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the certificate of the proxy above
+		v.Transport = &http.Transport{
+			TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+		} //nolint:gosec // the certificate of the proxy above
 		res, err := v.Get(start + openIDSignInPath)
 		must(t, err)
 		res.Body.Close()

@@ -22,7 +22,12 @@ func openIDCluster(t *testing.T, n int) (*eidertest.Cluster, *eidertest.Provider
 	t.Cleanup(p.Close)
 	file := filepath.Join(t.TempDir(), "openid.secret")
 	must(t, os.WriteFile(file, []byte(p.Secret+"\n"), 0o600))
-	openid := map[string]any{"issuer": p.URL, "client_id": p.ClientID, "secret_file": file, "roles": map[string]any{"dns admins": "admin", "web": "rules", "staff": "read"}}
+	openid := map[string]any{
+		"issuer":      p.URL,
+		"client_id":   p.ClientID,
+		"secret_file": file,
+		"roles":       map[string]any{"dns admins": "admin", "web": "rules", "staff": "read"},
+	}
 	c := startCluster(t, n, map[string]any{"secret_file": "secret.key", "openid": openid})
 	run(t, c, "key", "init-secret")
 	return c, p, openid
@@ -68,13 +73,22 @@ func TestOpenIDSignIn(t *testing.T) {
 		role    string
 	}{
 		{"a group with a role", func() {}, "", "admin"},
-		{"two groups, one takes precedence", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) }, "", "rules"},
+		{
+			"two groups, one takes precedence",
+			func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) }, "", "rules",
+		},
 		{"one group as a string", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"}) }, "", "read"},
 		{"claims from the UserInfo endpoint", func() { p.Is(nil); p.TellsLater(alice) }, "", "admin"},
-		{"no group that has a role", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"other"}}) }, "nobody", ""},
+		{
+			"no group that has a role",
+			func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"other"}}) }, "nobody", "",
+		},
 		{"no group at all", func() { p.Is(map[string]any{"preferred_username": "alice"}) }, "nobody", ""},
 		{"no name", func() { p.Is(map[string]any{"groups": "staff"}) }, "wrong", ""},
-		{"name that could forge an author", func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) }, "wrong", ""},
+		{
+			"name that could forge an author",
+			func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) }, "wrong", "",
+		},
 		{"provider denies access", func() { p.Denies("access_denied") }, "denied", ""},
 		{"wrong audience", func() { p.Spoils(false, func(c map[string]any) { c["aud"] = "other" }) }, "wrong", ""},
 		{"wrong issuer", func() { p.Spoils(false, func(c map[string]any) { c["iss"] = "https://other.test" }) }, "wrong", ""},
@@ -86,7 +100,8 @@ func TestOpenIDSignIn(t *testing.T) {
 		tt.set()
 		v := newRedirectClient(t)
 		finalURL, _, _ := v.get(n, openIDSignInPath)
-		if finalURL.Host != n.HTTP || finalURL.Path != "/ui/" || finalURL.Fragment != strings.TrimSuffix("refused="+tt.refusal, "refused=") {
+		if finalURL.Host != n.HTTP || finalURL.Path != "/ui/" ||
+			finalURL.Fragment != strings.TrimSuffix("refused="+tt.refusal, "refused=") {
 			t.Errorf("%s: redirected to %s", tt.name, finalURL)
 		}
 		_, status, text := v.get(n, "/eider/v1/session")
@@ -131,7 +146,8 @@ func TestOpenIDGroups(t *testing.T) {
 	t.Parallel()
 	c, p, openid := openIDCluster(t, 2)
 	run(t, c, "zone", "create", secretWord+".test", "-n", "0")
-	run(t, c, "acl", "add", "--zone", "zone.test", "--group", "web", "--allow", "update", "--owner", "www.zone.test", "--type", "A", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--group", "web", "--allow", "update",
+		"--owner", "www.zone.test", "--type", "A", "-n", "0")
 	p.Is(map[string]any{"preferred_username": "bob", "groups": []string{"web"}})
 	v := newRedirectClient(t)
 	v.get(c.Nodes[0], openIDSignInPath)

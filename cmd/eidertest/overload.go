@@ -175,7 +175,11 @@ func (c *Cluster) waitIdle(o *Overload) error {
 
 // controlTCP sends each query on a new connection until ctx is canceled.
 func (n *Node) controlTCP(ctx context.Context, name string) (a Answers) {
-	client := dns.Client{Net: "tcp", Timeout: probeTimeout, Dialer: &net.Dialer{Timeout: probeTimeout, LocalAddr: &net.TCPAddr{IP: net.ParseIP(controlAddress)}}}
+	client := dns.Client{
+		Net:     "tcp",
+		Timeout: probeTimeout,
+		Dialer:  &net.Dialer{Timeout: probeTimeout, LocalAddr: &net.TCPAddr{IP: net.ParseIP(controlAddress)}},
+	}
 	tick := time.NewTicker(time.Second / controlTCP)
 	defer tick.Stop()
 	for {

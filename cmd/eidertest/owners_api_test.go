@@ -26,7 +26,8 @@ func (a apiClient) checkOwnerRequests(requests ...ownerRequest) {
 	a.Helper()
 	for _, r := range requests {
 		status, text, header := a.do(r.method, r.path, r.body)
-		if text += header.Get("Eider-Warning"); status != r.status || !strings.Contains(text, r.want) {
+		text += header.Get("Eider-Warning")
+		if status != r.status || !strings.Contains(text, r.want) {
 			a.Errorf("%s: %s %s: %d %s, want %d %s", r.rule, r.method, r.path, status, text, r.status, r.want)
 		}
 	}
@@ -58,20 +59,44 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 	}
 	a.checkOwnerRequests(
 		ownerRequest{"a new name", "PATCH", ownersZonePath, replace("shop"), 204, ""},
-		ownerRequest{"the rest is applied", "PATCH", ownersZonePath, replace("foreign", "blog"), 204, "foreign.zone.test. has records of others"},
-		ownerRequest{"PowerDNS clients continue after a conflict", "PATCH", ownersZonePath, replace("foreign2"), 204, "has records of others"},
+		ownerRequest{
+			"the rest is applied", "PATCH", ownersZonePath, replace("foreign", "blog"), 204, "foreign.zone.test. has records of others",
+		},
+		ownerRequest{
+			"PowerDNS clients continue after a conflict", "PATCH", ownersZonePath, replace("foreign2"), 204, "has records of others",
+		},
 		ownerRequest{"only a conflict", "POST", changes, addressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others"},
-		ownerRequest{"a dry run of a conflict", "POST", changes + "?dry_run=1", addressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others"},
-		ownerRequest{"a partial conflict", "POST", changes, `{"ops":[{"do":"delete","name":"foreign.zone.test.","type":"A"},{"do":"add","name":"wiki.zone.test.","type":"A","records":["192.0.2.2"]}]}`, 200, `"conflict":true`},
-		ownerRequest{"a lease", "POST", changes + "?expires=1h&owner=self", addressStep("add", "demo", "192.0.2.3"), 200, `"owned_by":"token:k8s"`},
-		ownerRequest{"another owner", "POST", changes + "?owner=git", addressStep("remove", "foreign2", "203.0.113.2"), 403, "cannot choose an owner"},
+		ownerRequest{
+			"a dry run of a conflict", "POST", changes + "?dry_run=1",
+			addressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others",
+		},
+		ownerRequest{
+			"a partial conflict", "POST", changes,
+			`{"ops":[{"do":"delete","name":"foreign.zone.test.","type":"A"},` +
+				`{"do":"add","name":"wiki.zone.test.","type":"A","records":["192.0.2.2"]}]}`,
+			200, `"conflict":true`,
+		},
+		ownerRequest{
+			"a lease", "POST", changes + "?expires=1h&owner=self", addressStep("add", "demo", "192.0.2.3"), 200, `"owned_by":"token:k8s"`,
+		},
+		ownerRequest{
+			"another owner", "POST", changes + "?owner=git", addressStep("remove", "foreign2", "203.0.113.2"), 403,
+			"cannot choose an owner",
+		},
 		ownerRequest{"force", "POST", changes + "?force=1", addressStep("remove", "foreign2", "203.0.113.2"), 409, "has records of others"},
-		ownerRequest{"limited and unlimited zones", "POST", changes, `{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"},{"do":"delete","name":"a.other.test.","type":"A"}]}`, 422, "separate requests"},
+		ownerRequest{
+			"limited and unlimited zones", "POST", changes,
+			`{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"},{"do":"delete","name":"a.other.test.","type":"A"}]}`,
+			422, "separate requests",
+		},
 		ownerRequest{"a rollback", "POST", "/eider/v1/zones/zone.test/rollback?serial=1", "", 403, "limited to its own records"},
 		ownerRequest{"a diff", "GET", "/eider/v1/zones/zone.test/diff?from=1", "", 403, "limited to its own records"},
 		ownerRequest{"taking records", "POST", "/eider/v1/owners", `{"zone":"zone.test.","to":"self"}`, 403, ""},
 		ownerRequest{"the count", "GET", "/eider/v1/zones/zone.test", "", 200, `"rrsets":6`},
-		ownerRequest{"owners", "GET", "/eider/v1/zones/zone.test/owners", "", 200, `[{"zone":"zone.test.","owner":"token:k8s","records":4,"leased":1}]`},
+		ownerRequest{
+			"owners", "GET", "/eider/v1/zones/zone.test/owners", "", 200,
+			`[{"zone":"zone.test.","owner":"token:k8s","records":4,"leased":1}]`,
+		},
 		ownerRequest{"the SOA", "GET", ownersZonePath, "", 200, `"type":"SOA"`},
 		ownerRequest{"the name servers", "GET", ownersZonePath, "", 200, `"type":"NS"`},
 	)
@@ -81,32 +106,43 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 		ownersZonePath, ownersZonePath + "/export", "/api/v1/servers/localhost/search-data?q=*",
 		"/eider/v1/rrsets", "/eider/v1/zones/zone.test/rrsets", "/eider/v1/changes?diff=1", "/eider/v1/zones/zone.test/history?diff=1",
 	} {
-		if _, text, _ := a.do("GET", path, ""); !strings.Contains(text, "shop.zone.test.") || strings.Contains(text, "foreign") || strings.Contains(text, "203.0.113.") {
+		_, text, _ := a.do("GET", path, "")
+		if !strings.Contains(text, "shop.zone.test.") || strings.Contains(text, "foreign") || strings.Contains(text, "203.0.113.") {
 			t.Errorf("GET %s does not show exactly the own records: %s", path, text)
 		}
 	}
 
 	expecting := func(address string) string {
-		return strings.TrimSuffix(addressStep("replace", "shop", "192.0.2.9"), "}") + `,"expect":[{"name":"shop.zone.test.","type":"A","records":["` + address + `"]}]}`
+		return strings.TrimSuffix(addressStep("replace", "shop", "192.0.2.9"), "}") +
+			`,"expect":[{"name":"shop.zone.test.","type":"A","records":["` + address + `"]}]}`
 	}
 	a.checkOwnerRequests(
 		ownerRequest{"a wrong expectation", "POST", changes, expecting("192.0.2.7"), 412, `"records":["192.0.2.1"]`},
 		ownerRequest{"expecting the own part of a shared RRset", "POST", changes, expecting("192.0.2.1"), 200, ""},
 	)
-	for name, want := range map[string][]string{"shop": {"192.0.2.9", "203.0.113.3"}, "blog": {"192.0.2.1"}, "foreign": {"203.0.113.1"}, "foreign2": {"203.0.113.2"}} {
+	for name, want := range map[string][]string{
+		"shop":     {"192.0.2.9", "203.0.113.3"},
+		"blog":     {"192.0.2.1"},
+		"foreign":  {"203.0.113.1"},
+		"foreign2": {"203.0.113.2"},
+	} {
 		if got := slices.Sorted(slices.Values(c.Nodes[0].Data(name+".zone.test.", dns.TypeA))); !slices.Equal(got, want) {
 			t.Errorf("%s has %v, want %v", name, got, want)
 		}
 	}
-	if log := c.Nodes[0].Log(); !strings.Contains(log, "WRITER owner=token:k8s limited") || !strings.Contains(log, "has records of others") {
+	log := c.Nodes[0].Log()
+	if !strings.Contains(log, "WRITER owner=token:k8s limited") || !strings.Contains(log, "has records of others") {
 		t.Errorf("the audit log does not report the conflicts:\n%s", tail(log, 3000))
 	}
 
 	// Undoing a removal returns the record to its owner.
-	a.checkOwnerRequests(ownerRequest{"a pending removal", "POST", changes + "?confirm=1h", addressStep("remove", "blog", "192.0.2.1"), 200, ""})
+	a.checkOwnerRequests(ownerRequest{
+		"a pending removal", "POST", changes + "?confirm=1h", addressStep("remove", "blog", "192.0.2.1"), 200, "",
+	})
 	var trials []struct{ ID string }
 	_, text, _ := a.do("GET", "/eider/v1/trials", "")
-	if must(t, json.Unmarshal([]byte(text), &trials)); len(trials) != 1 {
+	must(t, json.Unmarshal([]byte(text), &trials))
+	if len(trials) != 1 {
 		t.Fatalf("pending changes: %s", text)
 	}
 	a.checkOwnerRequests(
@@ -132,10 +168,19 @@ func TestTokensCannotOverrideOwners(t *testing.T) {
 		ownerRequest{"an owner of the cluster", "POST", changes + "?owner=auto:reverse", removal, 422, "invalid name"},
 		ownerRequest{"an invalid lease", "POST", changes + "?expires=soon", removal, 422, "invalid duration"},
 		ownerRequest{"taking a record", "POST", owners + "?force=1", `{"from":"key:dhcp","to":"self"}`, 403, "only users"},
-		ownerRequest{"self in a dry run", "POST", changes + "?owner=self&dry_run=1", addressStep("add", "a", "192.0.2.2"), 200, `"owned_by":"token:robot"`},
+		ownerRequest{
+			"self in a dry run", "POST", changes + "?owner=self&dry_run=1", addressStep("add", "a", "192.0.2.2"),
+			200, `"owned_by":"token:robot"`,
+		},
 		ownerRequest{"self", "POST", changes + "?owner=self&expires=7d", addressStep("add", "a", "192.0.2.2"), 200, ""},
-		ownerRequest{"claims", "GET", "/eider/v1/rrsets?owned_by=self", "", 200, `"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`},
-		ownerRequest{"a reason that imitates an owner", "POST", changes, `{"reason":"x [owner: git]",` + addressStep("add", "b", "192.0.2.3")[1:], 200, `"reason":"x [owner: git]"`},
+		ownerRequest{
+			"claims", "GET", "/eider/v1/rrsets?owned_by=self", "", 200,
+			`"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`,
+		},
+		ownerRequest{
+			"a reason that imitates an owner", "POST", changes,
+			`{"reason":"x [owner: git]",` + addressStep("add", "b", "192.0.2.3")[1:], 200, `"reason":"x [owner: git]"`,
+		},
 		ownerRequest{"a record without an owner", "POST", owners, `{"name":"b.zone.test.","to":"git"}`, 200, `"records":1`},
 		ownerRequest{"a plain name", "POST", changes + "?owner=git", addressStep("remove", "b", "192.0.2.3"), 200, ""},
 		ownerRequest{"owners", "GET", owners, "", 200, `"owner":"key:dhcp","records":1`},
@@ -180,7 +225,9 @@ func TestOwnersInSignedZone(t *testing.T) {
 		ops = append(ops, fmt.Sprintf(`{"do":"add","name":"h%d.zone.test.","type":"A","records":["192.0.2.4"]}`, i))
 	}
 	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
-	a.checkOwnerRequests(ownerRequest{"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, ""})
+	a.checkOwnerRequests(ownerRequest{
+		"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, "",
+	})
 	if text := eider("owner", "set", "git", "--from", "token:robot"); !strings.Contains(text, fmt.Sprintf("records=%d", hosts)) {
 		t.Errorf("reassigning %d records: %s", hosts, text)
 	}

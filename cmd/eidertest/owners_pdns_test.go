@@ -29,7 +29,9 @@ func (a apiClient) syncLikeOctoDNS(want map[string]string) (changed int, warning
 	var sets []string
 	change := func(changeType, key, content string) {
 		name, typ, _ := strings.Cut(key, " ")
-		sets = append(sets, fmt.Sprintf(`{"name":%q,"type":%q,"ttl":300,"changetype":%q,"records":[{"content":%q,"disabled":false}]}`, name, typ, changeType, content))
+		sets = append(sets,
+			fmt.Sprintf(`{"name":%q,"type":%q,"ttl":300,"changetype":%q,"records":[{"content":%q,"disabled":false}]}`,
+				name, typ, changeType, content))
 	}
 	missing := maps.Clone(want)
 	for _, set := range zone.RRsets {
@@ -75,7 +77,10 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 	before := records()
 	for round, wants := range [][2]map[string]string{
 		{
-			{"app.zone.test. A": "192.0.2.1", "app.zone.test. TXT": `"v=DKIM1\; k=rsa"`, "app.zone.test. LOC": "31 58 52.100 S 115 49 11.700 E 20.00m 10.00m 10.00m 2.00m"},
+			{
+				"app.zone.test. A": "192.0.2.1", "app.zone.test. TXT": `"v=DKIM1\; k=rsa"`,
+				"app.zone.test. LOC": "31 58 52.100 S 115 49 11.700 E 20.00m 10.00m 10.00m 2.00m",
+			},
 			{"shop.zone.test. ALIAS": "app.zone.test.", "web.zone.test. HTTPS": "1 . alpn=h3,h2 ipv4hint=192.0.2.1"},
 		},
 		{{"app.zone.test. CNAME": "shop.zone.test."}, {"shop.zone.test. A": "192.0.2.2"}},
@@ -107,7 +112,8 @@ func TestLimitedClientsDeleteAtTheApex(t *testing.T) {
 	waitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT, `"own"`)
 	const deletion = `{"name":"zone.test.","changetype":"DELETE","type":%q}`
 	body := fmt.Sprintf(`{"rrsets":[`+deletion+","+deletion+","+deletion+"]}", "SOA", "NS", "TXT")
-	if status, text, header := client.do("PATCH", ownersZonePath, body); status != http.StatusNoContent || header.Get("Eider-Warning") != "" {
+	status, text, header := client.do("PATCH", ownersZonePath, body)
+	if status != http.StatusNoContent || header.Get("Eider-Warning") != "" {
 		t.Fatalf("%d %s %s", status, text, header.Get("Eider-Warning"))
 	}
 	waitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT)

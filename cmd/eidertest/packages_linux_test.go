@@ -29,7 +29,8 @@ func makePackages(t *testing.T) (dist string) {
 	defer packageCache.Unlock()
 	if packageCache.dist == "" {
 		packed := filepath.Join(filepath.Dir(eider), "packages")
-		out, err := exec.Command("make", "-C", "../..", "packages", "VERSION=v1.0.0", "DIST="+packed, "LINUX="+runtime.GOARCH, "BUILT="+eider).CombinedOutput()
+		out, err := exec.Command("make", "-C", "../..", "packages", "VERSION=v1.0.0", "DIST="+packed,
+			"LINUX="+runtime.GOARCH, "BUILT="+eider).CombinedOutput()
 		if err != nil {
 			t.Fatalf("make packages: %v\n%s", err, out)
 		}
@@ -85,14 +86,19 @@ func TestLongPackagesPassLinters(t *testing.T) {
 		"non-standard-dir-perm",            // keys are in /etc/eider
 		"syntax-error-in-debian-changelog", // ours is Markdown
 	}
-	out, _ := exec.Command("lintian", "--no-cfg", "--allow-root", filepath.Join(dist, "eider_1.0.0_"+runtime.GOARCH+".deb")).CombinedOutput() // the expected findings also cause a nonzero status
+	// The expected findings also cause a nonzero status.
+	out, _ := exec.Command("lintian", "--no-cfg",
+		"--allow-root", filepath.Join(dist, "eider_1.0.0_"+runtime.GOARCH+".deb")).CombinedOutput()
 	found := 0
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
 		if len(words) < 3 || words[1] != "eider:" {
 			t.Errorf("lintian: %s", line)
-		} else if found++; !slices.Contains(expected, words[2]) {
-			t.Errorf("lintian: %s", line)
+		} else {
+			found++
+			if !slices.Contains(expected, words[2]) {
+				t.Errorf("lintian: %s", line)
+			}
 		}
 	}
 	if found == 0 {

@@ -51,7 +51,8 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 	run(t, c, "zone", "create", "pdns.test", "primaries="+at)
 	must(t, eidertest.Until("cluster status names the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
-		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. as TYPE65401; set outgoing-axfr-expand-alias=yes there")
+		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. "+
+			"as TYPE65401; set outgoing-axfr-expand-alias=yes there")
 	}))
 	if !strings.Contains(c.Nodes[0].Log(), "name without address in a transferred zone") {
 		t.Error("the log does not mention the name without an address")

@@ -70,7 +70,8 @@ func runPDNSClients(t *testing.T, url, key string, httpClient *http.Client, conc
 	wg.Go(func() {
 		slots <- struct{}{}
 		defer func() { <-slots }()
-		if err := runGoPowerDNS(t.Context(), powerdns.New(url, "localhost", powerdns.WithAPIKey(key), powerdns.WithHTTPClient(httpClient))); err != nil {
+		err := runGoPowerDNS(t.Context(), powerdns.New(url, "localhost", powerdns.WithAPIKey(key), powerdns.WithHTTPClient(httpClient)))
+		if err != nil {
 			t.Errorf("go-powerdns: %v", err)
 		}
 	})
@@ -87,7 +88,8 @@ func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		start := time.Now()
 		res, err := http.DefaultTransport.RoundTrip(req)
 		elapsed := time.Since(start)
-		unknown := err == nil && res.StatusCode == http.StatusGatewayTimeout && req.Method != http.MethodPost && req.Method != http.MethodDelete
+		unknown := err == nil && res.StatusCode == http.StatusGatewayTimeout && req.Method != http.MethodPost &&
+			req.Method != http.MethodDelete
 		if err != nil || !unknown && (res.StatusCode != http.StatusServiceUnavailable || elapsed < 4*time.Second) {
 			return res, err
 		}
@@ -201,7 +203,8 @@ func runGoPowerDNS(ctx context.Context, client *powerdns.Client) error {
 			return fmt.Errorf("change: %w", err)
 		}
 		sets, err := client.Records.Get(ctx, zone, name, powerdns.RRTypePtr(powerdns.RRTypeA))
-		if err != nil || len(sets) != 1 || len(sets[0].Records) != len(data) || *sets[0].TTL != 300 || *sets[0].Records[0].Content != data[0] {
+		if err != nil || len(sets) != 1 || len(sets[0].Records) != len(data) || *sets[0].TTL != 300 ||
+			*sets[0].Records[0].Content != data[0] {
 			return fmt.Errorf("after a change to %v: %+v, %w", data, sets, err)
 		}
 	}

@@ -72,8 +72,15 @@ func TestPowerDNSViews(t *testing.T) {
 		{"PUT", "/networks/127.0.0.2/32", `{"view":"office"}`, 204, ""},
 		{"PUT", "/networks/10.1.2.3/8", `{"view":"office"}`, 204, ""},
 		{"PUT", "/networks/2001:DB8:0::/32", `{"view":"lab"}`, 204, ""},
-		{"GET", "/networks", "", 200, `{"networks":[{"network":"10.0.0.0/8","view":"office"},{"network":"127.0.0.2/32","view":"office"},{"network":"2001:db8::/32","view":"lab"}]}`},
-		{"GET", "/networks/2001%3Adb8%3A%3A/32", "", 200, `{"network":"2001:db8::/32","view":"lab","networks":[{"network":"2001:db8::/32","view":"lab"}]}`},
+		{
+			"GET", "/networks", "", 200,
+			`{"networks":[{"network":"10.0.0.0/8","view":"office"},{"network":"127.0.0.2/32","view":"office"},` +
+				`{"network":"2001:db8::/32","view":"lab"}]}`,
+		},
+		{
+			"GET", "/networks/2001%3Adb8%3A%3A/32", "", 200,
+			`{"network":"2001:db8::/32","view":"lab","networks":[{"network":"2001:db8::/32","view":"lab"}]}`,
+		},
 		{"GET", "/networks/10.0.0.0/9", "", 404, "no view contains the network 10.0.0.0/9"},
 		{"PUT", "/networks/10.0.0.0/33", `{"view":"lab"}`, 422, "invalid network"},
 		{"PUT", "/networks/office/8", `{"view":"lab"}`, 422, "invalid network"},
@@ -81,7 +88,10 @@ func TestPowerDNSViews(t *testing.T) {
 		{"PUT", "/networks/10.0.0.0/8", `{"view":"The Lab"}`, 422, "invalid view name"},
 		{"PUT", "/networks/10.0.0.0/8?dry_run=1", `{"view":"lab"}`, 422, "does not support dry runs"},
 		{"PUT", "/networks/10.0.0.0/8", `{"view":"lab"}`, 204, ""}, // moves the network
-		{"GET", "/eider/v1/views", "", 200, `[{"name":"lab","prefixes":["10.0.0.0/8","2001:db8::/32"],"names":0},{"name":"office","prefixes":["127.0.0.2/32"],"names":0}]`},
+		{
+			"GET", "/eider/v1/views", "", 200,
+			`[{"name":"lab","prefixes":["10.0.0.0/8","2001:db8::/32"],"names":0},{"name":"office","prefixes":["127.0.0.2/32"],"names":0}]`,
+		},
 		{"PUT", "/networks/10.0.0.0/8", `{"view":""}`, 204, ""},
 		{"PUT", "/networks/10.0.0.0/8", `{"view":""}`, 204, ""},
 		{"GET", "/views", "", 200, `{"views":["lab","office"]}`},
@@ -89,19 +99,38 @@ func TestPowerDNSViews(t *testing.T) {
 		{"GET", "/views", "", 200, `{"views":["office"]}`},
 		{"GET", "/views/office", "", 200, `{"zones":[]}`},
 
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")), 404, "zone zone.test..office does not exist"},
-		{"POST", "/zones", `{"name":"zone.test..office","kind":"Master","account":"team","soa_edit_api":"SOA-EDIT-INCREASE","nameservers":["ns1.zone.test."]}`, 201, `"id":"zone.test..office","name":"zone.test..office","url":"/api/v1/servers/localhost/zones/zone.test..office","kind":"Master"`},
+		{
+			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")),
+			404, "zone zone.test..office does not exist",
+		},
+		{
+			"POST", "/zones",
+			`{"name":"zone.test..office","kind":"Master","account":"team","soa_edit_api":"SOA-EDIT-INCREASE",` +
+				`"nameservers":["ns1.zone.test."]}`,
+			201,
+			`"id":"zone.test..office","name":"zone.test..office","url":"/api/v1/servers/localhost/zones/zone.test..office","kind":"Master"`,
+		},
 		{"POST", "/zones", `{"name":"zone.test..office"}`, 409, "the zone zone.test..office already exists"},
 		{"GET", "/views/office", "", 200, `{"zones":["zone.test..office"]}`},
 		{"GET", "/zones", "", 200, `"name":"zone.test..office"`},
 		{"GET", "/zones?zone=zone.test..office", "", 200, `"account":"team"`},
 		{"GET", "/zones?zone=zone.test..lab", "", 200, `[]`},
 		{"GET", "/zones/ZONE.test%2E%2EOffice", "", 200, `"soa_edit_api":"SOA-EDIT-INCREASE"`},
-		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, `"records":[{"content":"192.0.2.80","disabled":false}]`}, // a new variant equals the zone
-		{"GET", "/eider/v1/views/office", "", 200, `"records":[]`},                                                                      // and has no records of its own
+		// A new variant equals the zone.
+		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, `"records":[{"content":"192.0.2.80","disabled":false}]`},
+		// And has no records of its own.
+		{"GET", "/eider/v1/views/office", "", 200, `"records":[]`},
 
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10"), replaceRRsetJSON("printer.zone.test.", "A", "10.0.0.20"), deleteRRsetJSON("gone.zone.test.", "A"), replaceRRsetJSON("ns1.zone.test.", "A", "192.0.2.1")), 204, ""},
-		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, `"records":[{"content":"10.0.0.10","disabled":false}],"comments":[]}]`},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10"), replaceRRsetJSON("printer.zone.test.", "A", "10.0.0.20"),
+				deleteRRsetJSON("gone.zone.test.", "A"), replaceRRsetJSON("ns1.zone.test.", "A", "192.0.2.1")),
+			204, "",
+		},
+		{
+			"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200,
+			`"records":[{"content":"10.0.0.10","disabled":false}],"comments":[]}]`,
+		},
 		{"GET", "/zones/zone.test..office?rrset_name=gone.zone.test.", "", 200, `"rrsets":[]`},
 		{"GET", "/zones/zone.test.?rrset_name=gone.zone.test.", "", 200, `192.0.2.99`},
 		{"GET", "/eider/v1/views/office", "", 200, `gone.zone.test.@office\t0\tIN\tNOTHING`},
@@ -113,32 +142,67 @@ func TestPowerDNSViews(t *testing.T) {
 	waitAddressesFrom(t, c, outsideIP, "printer.zone.test.")
 
 	sendViewSteps(t, c, token, []viewStep{
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"EXTEND","records":[{"content":"10.0.0.11"}]}`), 204, ""},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"PRUNE","records":[{"content":"10.0.0.10"}]}`), 204, ""},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"EXTEND","records":[{"content":"10.0.0.11"}]}`), 204, "",
+		},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"PRUNE","records":[{"content":"10.0.0.10"}]}`), 204, "",
+		},
 		{"GET", "/eider/v1/zones/zone.test./rrsets?name=www.zone.test.&type=VIEW", "", 200, `"records":["office 300 A 10.0.0.11"]`},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "CNAME", "ns1.zone.test.")), 422, "cannot add a CNAME record to www.zone.test. in view office"},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(deleteRRsetJSON("www.zone.test.", "A"), replaceRRsetJSON("www.zone.test.", "CNAME", "ns1.zone.test.")), 204, ""},
+		{
+			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "CNAME", "ns1.zone.test.")),
+			422, "cannot add a CNAME record to www.zone.test. in view office",
+		},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(deleteRRsetJSON("www.zone.test.", "A"), replaceRRsetJSON("www.zone.test.", "CNAME", "ns1.zone.test.")), 204, "",
+		},
 		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, `!"type":"A"`},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("zone.test.", "SOA", "ns1.zone.test. other.zone.test. 1 2 3 4 5")), 422, "the SOA is the same in all views"},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"REPLACE","comments":[{"content":"rack 7"}]}`), 422, "comments or disabled records"},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "VIEW", "lab 60 A 10.0.0.1")), 422, "cannot contain VIEW records"},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("sub.zone.test.", "DS", "1 13 2 "+strings.Repeat("ab", 32))), 422, "cannot add DS records to a view"},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(replaceRRsetJSON("zone.test.", "SOA", "ns1.zone.test. other.zone.test. 1 2 3 4 5")), 422,
+			"the SOA is the same in all views",
+		},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"REPLACE","comments":[{"content":"rack 7"}]}`),
+			422, "comments or disabled records",
+		},
+		{
+			"PATCH", "/zones/zone.test..office",
+			rrsetPatch(replaceRRsetJSON("www.zone.test.", "VIEW", "lab 60 A 10.0.0.1")), 422, "cannot contain VIEW records",
+		},
+		{
+			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("sub.zone.test.", "DS", "1 13 2 "+strings.Repeat("ab", 32))),
+			422, "cannot add DS records to a view",
+		},
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.other.test.", "A", "10.0.0.1")), 422, "out of zone"},
 		{"PATCH", "/zones/zone.test..office", `{}`, 422, "No rrsets given"},
-		{"PATCH", "/zones/zone.test..office?dry_run=1", rrsetPatch(replaceRRsetJSON("x.zone.test.", "A", "10.0.0.1")), 200, `"rrsets":["x.zone.test.@office A"]`},
+		{
+			"PATCH", "/zones/zone.test..office?dry_run=1",
+			rrsetPatch(replaceRRsetJSON("x.zone.test.", "A", "10.0.0.1")), 200, `"rrsets":["x.zone.test.@office A"]`,
+		},
 		{"PUT", "/zones/zone.test..office", `{"kind":"Slave","masters":["192.0.2.1"]}`, 422, "the same in all views"},
 		{"PUT", "/zones/zone.test..office", `{"dnssec":true}`, 422, "dnssec is the same in all views"},
 		{"PUT", "/zones/zone.test..office", `{"kind":"Native","account":"other"}`, 204, ""},
 		{"GET", "/zones/zone.test..office?rrsets=false", "", 200, `"account":"other"`},
 		{"GET", "/zones/zone.test.?rrsets=false", "", 200, `"account":""`},
 		{"GET", "/zones/zone.test..office/cryptokeys", "", 200, `[]`},
-		{"POST", "/zones/zone.test..office/cryptokeys", `{"keytype":"csk","active":true}`, 422, "the same in all views; use the zone zone.test."},
+		{
+			"POST", "/zones/zone.test..office/cryptokeys", `{"keytype":"csk","active":true}`, 422,
+			"the same in all views; use the zone zone.test.",
+		},
 		{"GET", "/zones/zone.test..office/metadata", "", 200, `[]`},
 		{"PUT", "/zones/zone.test..office/rectify", "", 200, "Rectified"},
 		{"GET", "/eider/v1/zones/zone.test..office/rrsets", "", 422, "the same in all views"},
 
 		// PUT replaces the whole content.
-		{"PUT", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.12"), replaceRRsetJSON("ns1.zone.test.", "A", "192.0.2.1")), 204, ""},
+		{
+			"PUT", "/zones/zone.test..office",
+			rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.12"), replaceRRsetJSON("ns1.zone.test.", "A", "192.0.2.1")), 204, "",
+		},
 		{"GET", "/zones/zone.test..office", "", 200, `!gone.zone.test.`},
 	})
 	waitAddressesFrom(t, c, officeIP, "www.zone.test.", "10.0.0.12")
@@ -179,7 +243,11 @@ func TestPowerDNSViews(t *testing.T) {
 		// Terraform's sequence: create the zone, add it to the view, add the network; then the
 		// reverse.
 		{"POST", "/zones", `{"name":"none.test..1st_floor","kind":"Native"}`, 422, "zone none.test. does not exist; create it first"},
-		{"POST", "/zones", `{"name":"zone.test..1st_floor","kind":"Native","rrsets":[` + replaceRRsetJSON("www.zone.test.", "A", "10.0.0.40") + `]}`, 201, `"id":"zone.test..1st=5Ffloor","name":"zone.test..1st_floor"`},
+		{
+			"POST", "/zones",
+			`{"name":"zone.test..1st_floor","kind":"Native","rrsets":[` + replaceRRsetJSON("www.zone.test.", "A", "10.0.0.40") + `]}`,
+			201, `"id":"zone.test..1st=5Ffloor","name":"zone.test..1st_floor"`,
+		},
 		{"POST", "/views/1st_floor", `{"name":"zone.test..1st_floor"}`, 204, ""},
 		{"PUT", "/networks/127.0.0.4/32", `{"view":"1st_floor"}`, 204, ""},
 		{"GET", "/zones/zone.test..1st=5Ffloor", "", 200, `!ns1.zone.test.","type":"A"`},
@@ -212,10 +280,22 @@ func TestDNSControlViews(t *testing.T) {
 	sendViewSteps(t, c, token, []viewStep{
 		{"PATCH", "/zones/zone.test.", patch(replaceRRsetJSON("zone.test.", "ALIAS", "www.zone.test.")), 204, ""},
 		{"GET", "/zones/zone.test..inside", "", 404, ""},
-		{"POST", "/zones", `{"name":"zone.test..inside","type":"Zone","kind":"Native","soa_edit_api":"DEFAULT","nameservers":["ns1.zone.test."]}`, 201, `"name":"zone.test..inside"`},
+		{
+			"POST", "/zones",
+			`{"name":"zone.test..inside","type":"Zone","kind":"Native","soa_edit_api":"DEFAULT","nameservers":["ns1.zone.test."]}`,
+			201, `"name":"zone.test..inside"`,
+		},
 		{"GET", "/zones/zone.test..inside", "", 200, `"type":"ALIAS"`}, // inherited, so dnscontrol deletes what is not in its configuration
-		{"PATCH", "/zones/zone.test..inside", patch(deleted("zone.test.", "ALIAS"), deleted("gone.zone.test.", "A"), deleted("*.wild.zone.test.", "TXT"), deleted("www.zone.test.", "A")), 204, ""},
-		{"PATCH", "/zones/zone.test..inside", patch(replaceRRsetJSON("zone.test.", "A", "10.0.0.1"), replaceRRsetJSON("www.zone.test.", "CNAME", "zone.test.")), 204, ""},
+		{
+			"PATCH", "/zones/zone.test..inside",
+			patch(deleted("zone.test.", "ALIAS"), deleted("gone.zone.test.", "A"),
+				deleted("*.wild.zone.test.", "TXT"), deleted("www.zone.test.", "A")),
+			204, "",
+		},
+		{
+			"PATCH", "/zones/zone.test..inside",
+			patch(replaceRRsetJSON("zone.test.", "A", "10.0.0.1"), replaceRRsetJSON("www.zone.test.", "CNAME", "zone.test.")), 204, "",
+		},
 		{"GET", "/zones/zone.test..inside/cryptokeys", "", 200, `[]`},
 		{"PUT", "/networks/127.0.0.2/32", `{"view":"inside"}`, 204, ""},
 		{"GET", "/zones/zone.test.", "", 200, `!VIEW`}, // dnscontrol fails on this type
@@ -234,13 +314,17 @@ func TestDNSControlViews(t *testing.T) {
 			got = append(got, s.Name+" "+s.Type+" "+s.Records[0].Content)
 		}
 	}
-	if want := "zone.test. A 10.0.0.1, zone.test. NS ns1.zone.test., ns1.zone.test. A 192.0.2.1, www.zone.test. CNAME zone.test."; strings.Join(got, ", ") != want {
+	want := "zone.test. A 10.0.0.1, zone.test. NS ns1.zone.test., ns1.zone.test. A 192.0.2.1, www.zone.test. CNAME zone.test."
+	if strings.Join(got, ", ") != want {
 		t.Errorf("got\n%s, want\n%s", strings.Join(got, ", "), want)
 	}
 	waitAddressesFrom(t, c, officeIP, "zone.test.", "10.0.0.1")
 	waitAddressesFrom(t, c, officeIP, "www.zone.test.", "10.0.0.1", "zone.test.")
 	waitAddressesFrom(t, c, officeIP, "gone.zone.test.")
-	sendViewSteps(t, c, token, []viewStep{{"GET", "/zones/zone.test..inside/export", "", 200, "www.zone.test.\t300\tIN\tCNAME\tzone.test."}, {"GET", "/zones/zone.test..inside/export", "", 200, "!192.0.2.80"}})
+	sendViewSteps(t, c, token, []viewStep{
+		{"GET", "/zones/zone.test..inside/export", "", 200, "www.zone.test.\t300\tIN\tCNAME\tzone.test."},
+		{"GET", "/zones/zone.test..inside/export", "", 200, "!192.0.2.80"},
+	})
 }
 
 // In a signed zone, a view may change data but not the set of types. Other changes are refused with
@@ -256,8 +340,14 @@ func TestVariantsOfSignedZones(t *testing.T) {
 	sendViewSteps(t, c, token, []viewStep{
 		{"POST", "/zones", `{"name":"zone.test..office","dnssec":true,"nameservers":["ns1.zone.test."]}`, 201, `"dnssec":true`},
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")), 204, ""},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(deleteRRsetJSON("gone.zone.test.", "A")), 422, "cannot hide gone.zone.test. in view office: zone.test. is signed"},
-		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("printer.zone.test.", "A", "10.0.0.20")), 422, "zone.test. is signed, so a name has the same types in all views"},
+		{
+			"PATCH", "/zones/zone.test..office", rrsetPatch(deleteRRsetJSON("gone.zone.test.", "A")), 422,
+			"cannot hide gone.zone.test. in view office: zone.test. is signed",
+		},
+		{
+			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("printer.zone.test.", "A", "10.0.0.20")),
+			422, "zone.test. is signed, so a name has the same types in all views",
+		},
 		{"PUT", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.11")), 422, "is signed"},
 		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, "10.0.0.10"},
 		{"GET", "/zones/zone.test..office/cryptokeys", "", 200, `"active":true`},
@@ -289,16 +379,19 @@ func TestVariantConditionalRequests(t *testing.T) {
 	_, _, header := a.do("GET", zones+"/zone.test..office", "")
 	patch := rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.11"))
 	expect(a, "PATCH", zones+"/zone.test..office", patch, 204, "", "If-Match", header.Get("ETag"))
-	expect(a, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.12")), 412, "has serial", "If-Match", header.Get("ETag"))
+	expect(a, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.12")),
+		412, "has serial", "If-Match", header.Get("ETag"))
 
 	out := run(t, c, "token", "add", "few", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	restricted := apiClient{t, c.Nodes[0], token}
 	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--owner", "www.zone.test", "--type", "A")
-	expect(restricted, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.13")), 403, "www.zone.test. VIEW")
+	expect(restricted, "PATCH", zones+"/zone.test..office",
+		rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.13")), 403, "www.zone.test. VIEW")
 	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--owner", "www.zone.test", "--type", "VIEW")
 	expect(restricted, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.13")), 204, "")
-	expect(restricted, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("x.zone.test.", "A", "10.0.0.13")), 403, "x.zone.test. VIEW")
+	expect(restricted, "PATCH", zones+"/zone.test..office",
+		rrsetPatch(replaceRRsetJSON("x.zone.test.", "A", "10.0.0.13")), 403, "x.zone.test. VIEW")
 	expect(restricted, "GET", zones+"/zone.test..office?rrset_name=www.zone.test.", "", 200, "10.0.0.13")
 	expect(restricted, "DELETE", zones+"/zone.test..office", "", 403, "")
 }
@@ -323,7 +416,8 @@ func TestVariantConcurrentChanges(t *testing.T) {
 		want++
 		wg.Go(func() {
 			a := apiClient{t, c.Nodes[i%3], token}
-			if status, text, _ := a.do("PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON(name, rrtype, data))); status != 204 {
+			status, text, _ := a.do("PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON(name, rrtype, data)))
+			if status != 204 {
 				t.Errorf("%s %s: %d %s", name, rrtype, status, text)
 			}
 		})

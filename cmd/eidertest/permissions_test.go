@@ -24,7 +24,8 @@ func signInNewUser(t *testing.T, c *eidertest.Cluster, name, role string) *brows
 	must(t, json.Unmarshal([]byte(run(t, c, "person", "add", name, "--role", role, "-n", "0", "--json")), &created))
 	_, invite, _ := strings.Cut(created.Link, "/ui/#invite=")
 	b := &browser{t, map[string]string{}}
-	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/session", `{"invite":"`+invite+`","password":"`+goodPassword+`"}`); status != http.StatusOK {
+	status, text := b.do(c.Nodes[0], "POST", "/eider/v1/session", `{"invite":"`+invite+`","password":"`+goodPassword+`"}`)
+	if status != http.StatusOK {
 		t.Fatalf("%s cannot sign in: %d %s", name, status, text)
 	}
 	return b
@@ -49,21 +50,31 @@ func TestRoutePermissions(t *testing.T) {
 	} {
 		run(t, c, append(args, "-n", "0")...)
 	}
-	reader, restricted, anonymous := signInNewUser(t, c, "bob", "read"), signInNewUser(t, c, "carol", "rules"), &browser{t, map[string]string{}}
+	reader := signInNewUser(t, c, "bob", "read")
+	restricted := signInNewUser(t, c, "carol", "rules")
+	anonymous := &browser{t, map[string]string{}}
 	signInNewUser(t, c, "alice", "admin")
-	run(t, c, "acl", "add", "--zone", "zone.test", "--person", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--person", "carol", "--allow", "update",
+		"--owner", "www.zone.test", "--type", "A", "-n", "0")
 	out := run(t, c, "token", "add", "robot", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
-	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update", "--owner", "www.zone.test", "--type", "A", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update",
+		"--owner", "www.zone.test", "--type", "A", "-n", "0")
 
 	query := map[string]string{ // required query parameters by route
-		"/api/v1/servers/{server}/search-data": "?q=*&max=1000", "/eider/v1/zones/{zone}/diff": "?from=1", "/eider/v1/zones/{zone}/rollback": "?serial=1",
-		"/eider/v1/lookup": "?name=www.{zone}.&type=TXT",
-		"/eider/v1/may":    "?name=www.{zone}.&type=A", "/eider/v1/changes": "?diff=1", "/eider/v1/zones/{zone}/history": "?diff=1",
+		"/api/v1/servers/{server}/search-data": "?q=*&max=1000",
+		"/eider/v1/zones/{zone}/diff":          "?from=1",
+		"/eider/v1/zones/{zone}/rollback":      "?serial=1",
+		"/eider/v1/lookup":                     "?name=www.{zone}.&type=TXT",
+		"/eider/v1/may":                        "?name=www.{zone}.&type=A",
+		"/eider/v1/changes":                    "?diff=1",
+		"/eider/v1/zones/{zone}/history":       "?diff=1",
 	}
 	body := map[string]string{
-		"POST /eider/v1/changes":                      `{"ops":[{"do":"replace","name":"www.{zone}.","type":"A","records":["192.0.2.1"]}],"expect":[{"name":"www.{zone}.","type":"A","records":["192.0.2.1"]}]}`,
-		"PATCH /api/v1/servers/{server}/zones/{zone}": `{"rrsets":[{"changetype":"REPLACE","name":"www.{zone}.","type":"A","ttl":3600,"records":[{"content":"192.0.2.1"}]}]}`,
+		"POST /eider/v1/changes": `{"ops":[{"do":"replace","name":"www.{zone}.","type":"A",` +
+			`"records":["192.0.2.1"]}],"expect":[{"name":"www.{zone}.","type":"A","records":["192.0.2.1"]}]}`,
+		"PATCH /api/v1/servers/{server}/zones/{zone}": `{"rrsets":[{"changetype":"REPLACE","name":"www.{zone}.",` +
+			`"type":"A","ttl":3600,"records":[{"content":"192.0.2.1"}]}]}`,
 	}
 	var lines []string
 	routes := apiContractOf(t, n).Paths
@@ -78,7 +89,8 @@ func TestRoutePermissions(t *testing.T) {
 				q = ""
 			}
 			request := func(do func(method, path, body string) (int, string), zone string) (int, string) {
-				replacer := strings.NewReplacer("{zone}", zone, "{server}", "localhost", "{act}", "leave", "{kind}", "X-A", "{id}", "1", "{name}", "none", "{view}", "none", "{ip}", "10.0.0.0", "{prefixlen}", "8")
+				replacer := strings.NewReplacer("{zone}", zone, "{server}", "localhost", "{act}", "leave", "{kind}",
+					"X-A", "{id}", "1", "{name}", "none", "{view}", "none", "{ip}", "10.0.0.0", "{prefixlen}", "8")
 				return do(method, replacer.Replace(pattern+q), strings.ReplaceAll(cmp.Or(body[method+" "+pattern], "{}"), "{zone}", zone))
 			}
 			asBrowser := func(b *browser) func(method, path, body string) (int, string) {
@@ -99,7 +111,8 @@ func TestRoutePermissions(t *testing.T) {
 				if strings.Contains(text, secretWord) {
 					t.Errorf("%s %s, %s: %s", method, pattern, client.name, text)
 				}
-				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") && !strings.Contains(text, "alice or the operator of the nodes can grant the permission") {
+				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") &&
+					!strings.Contains(text, "alice or the operator of the nodes can grant the permission") {
 					t.Errorf("%s %s, %s: the response does not name an admin who can grant access: %s", method, pattern, client.name, text)
 				}
 				if !strings.Contains(pattern+q+body[method+" "+pattern], "{zone}") {
@@ -108,8 +121,10 @@ func TestRoutePermissions(t *testing.T) {
 				}
 				hidden, hiddenBody := request(client.do, secretWord+".test")
 				absent, absentBody := request(client.do, "nowhere.test")
-				if normalized := strings.ReplaceAll(hiddenBody, secretWord+".test", "nowhere.test"); hidden != absent || normalized != absentBody && strings.Contains(pattern, "{zone}") {
-					t.Errorf("%s %s, %s: hidden zone: %d %s\nmissing zone: %d %s", method, pattern, client.name, hidden, hiddenBody, absent, absentBody)
+				normalized := strings.ReplaceAll(hiddenBody, secretWord+".test", "nowhere.test")
+				if hidden != absent || normalized != absentBody && strings.Contains(pattern, "{zone}") {
+					t.Errorf("%s %s, %s: hidden zone: %d %s\nmissing zone: %d %s",
+						method, pattern, client.name, hidden, hiddenBody, absent, absentBody)
 				}
 				row = append(row, fmt.Sprintf("%s=%d,%d", client.name, status, hidden))
 			}

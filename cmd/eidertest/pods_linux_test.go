@@ -42,12 +42,15 @@ func newPods(t *testing.T, archive string) *pods {
 	p.image = unpackImage(t, archive, p.root)
 	p.run("mount", "-t", "tmpfs", "tmpfs", "/run")
 	must(t, os.Mkdir("/run/netns", 0o755))
-	for _, line := range []string{"link set lo up", "link add name switch type bridge", "addr add 192.0.2.254/24 dev switch", "link set switch up"} {
+	for _, line := range []string{
+		"link set lo up", "link add name switch type bridge", "addr add 192.0.2.254/24 dev switch", "link set switch up",
+	} {
 		p.run("ip", strings.Fields(line)...)
 	}
 	must(t, os.WriteFile(p.path("resolv.conf"), []byte("nameserver 192.0.2.254\n"), 0o644))
 
-	kube := newCluster(t, 1, map[string]any{"nodes": map[string]any{"0": map[string]any{"raft_loc": "127.0.0.1:4321", "query_loc": "192.0.2.254:53"}}})
+	kube := newCluster(t, 1,
+		map[string]any{"nodes": map[string]any{"0": map[string]any{"raft_loc": "127.0.0.1:4321", "query_loc": "192.0.2.254:53"}}})
 	p.clusterDNS = kube.Nodes[0]
 	p.clusterDNS.Query = "192.0.2.254:53"
 	must(t, p.clusterDNS.Start("-d", p.clusterDNS.DataDir))
@@ -94,7 +97,11 @@ func (p *pods) add(expect int) *eidertest.Node {
 		"tls": map[string]any{"ca_file": "/etc/eider/tls/ca.pem"}, "secret_file": "/etc/eider/secret.key",
 		"limits": map[string]any{"rrl": 0}, // all queries come from one client
 		"nodes": map[string]any{n.ID: map[string]any{
-			"raft_loc": n.ID + "." + headlessService + ":4321", "raft_listen": ":4321", "query_loc": ":10053", "http_loc": ":9153", "data_dir": "/var/lib/eider",
+			"raft_loc":    n.ID + "." + headlessService + ":4321",
+			"raft_listen": ":4321",
+			"query_loc":   ":10053",
+			"http_loc":    ":9153",
+			"data_dir":    "/var/lib/eider",
 		}},
 	})
 	must(p.t, err)
@@ -127,7 +134,9 @@ func (p *pods) writeSpec(n *eidertest.Node) {
 		},
 		"mounts": []any{
 			map[string]any{"destination": "/proc", "type": "proc", "source": "proc"},
-			mount("/var/lib/eider", n.DataDir), mount("/etc/eider", p.path("init"), "ro"), mount("/etc/resolv.conf", p.path("resolv.conf"), "ro"),
+			mount("/var/lib/eider", n.DataDir),
+			mount("/etc/eider", p.path("init"), "ro"),
+			mount("/etc/resolv.conf", p.path("resolv.conf"), "ro"),
 		},
 		"linux": map[string]any{"namespaces": []any{
 			map[string]any{"type": "pid"},

@@ -29,13 +29,15 @@ func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
 		out = run(t, c, "check", "--json")
 		return strings.Contains(out, "not probed: check_allow")
 	}))
-	if out = run(t, c, "check"); strings.Contains(out, "addressnot") {
+	out = run(t, c, "check")
+	if strings.Contains(out, "addressnot") {
 		t.Errorf("check: %s", out)
 	}
 
 	a := apiClient{t, node, apiToken(t, c, "robot", "admin")}
 	for path, body := range map[string]string{
-		"/eider/v1/changes?dry_run=1":                           `{"ops":[{"do":"add","name":"q.zone.test.","type":"POOL","records":["` + pool + `"]}]}`,
+		"/eider/v1/changes?dry_run=1": `{"ops":[{"do":"add","name":"q.zone.test.","type":"POOL","records":["` +
+			pool + `"]}]}`,
 		"/eider/v1/zones/zone.test/import?dry_run=1&mode=merge": "q.zone.test. 60 POOL " + pool + "\n",
 	} {
 		if status, text, _ := a.do("POST", path, body); status != http.StatusUnprocessableEntity || !strings.Contains(text, "check_allow") {

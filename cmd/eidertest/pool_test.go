@@ -34,7 +34,8 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 		t.Errorf("record list: %s", out)
 	}
 	run(t, c, "record", "ttl", "www.zone.test", "POOL", "30")
-	wantLine(t, c.Nodes[1], "ADD: www.zone.test A 192.0.2.9", "REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
+	wantLine(t, c.Nodes[1], "ADD: www.zone.test A 192.0.2.9",
+		"REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
 	wantLine(t, c.Nodes[1], "ADD: line.zone.test 60 POOL 192.0.2.12", "OK")
 	waitOnAllNodes("line.zone.test.", "192.0.2.12")
 	wantLine(t, c.Nodes[2], "REMOVE: line.zone.test", "OK")
@@ -43,7 +44,8 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 	const path = "/api/v1/servers/localhost/zones/zone.test"
 	a := apiClient{t, c.Nodes[1], token}
 	alias := func(name, changetype string) string {
-		return `{"rrsets":[{"name":"` + name + `","type":"ALIAS","ttl":60,"changetype":"` + changetype + `","records":[{"content":"lb.provider.example."}]}]}`
+		return `{"rrsets":[{"name":"` + name + `","type":"ALIAS","ttl":60,"changetype":"` + changetype +
+			`","records":[{"content":"lb.provider.example."}]}]}`
 	}
 	for range 2 { // clients resend it on each run
 		if status, text, _ := a.do("PATCH", path, alias("gone.zone.test.", "REPLACE")); status != 204 {
@@ -51,7 +53,9 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 		}
 	}
 	waitOnAllNodes("gone.zone.test.", "192.0.2.99") // keeps its addresses until the target is resolved
-	if status, text, _ := a.do("PATCH", path, strings.NewReplacer("ALIAS", "A", "lb.provider.example.", "192.0.2.9").Replace(alias("www.zone.test.", "REPLACE"))); status != 422 || !strings.Contains(text, "POOL") {
+	status, text, _ := a.do("PATCH", path,
+		strings.NewReplacer("ALIAS", "A", "lb.provider.example.", "192.0.2.9").Replace(alias("www.zone.test.", "REPLACE")))
+	if status != 422 || !strings.Contains(text, "POOL") {
 		t.Errorf("PATCH of addresses at a POOL name: %d %s", status, text)
 	}
 	var shown struct {
@@ -62,7 +66,7 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 			Answered   []string
 		}
 	}
-	_, text, _ := a.do("GET", path, "")
+	_, text, _ = a.do("GET", path, "")
 	must(t, json.Unmarshal([]byte(text), &shown))
 	var got []string
 	for _, s := range shown.RRsets {
@@ -70,7 +74,11 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 			got = append(got, fmt.Sprint(s.Name, " ", s.TTL, " ", s.Type, " ", s.Records[0].Content, " ", s.Answered))
 		}
 	}
-	if want := []string{"gone.zone.test. 60 ALIAS lb.provider.example. [192.0.2.99]", "www.zone.test. 30 POOL " + poolData + " [192.0.2.10 192.0.2.11]"}; !slices.Equal(got, want) {
+	want := []string{
+		"gone.zone.test. 60 ALIAS lb.provider.example. [192.0.2.99]",
+		"www.zone.test. 30 POOL " + poolData + " [192.0.2.10 192.0.2.11]",
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("GET shows %q, want %q", got, want)
 	}
 	if status, text, _ := a.do("PATCH", path, alias("gone.zone.test.", "DELETE")); status != 204 {
@@ -83,7 +91,8 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 		t.Errorf("changes: %d %s", status, text)
 	}
 	waitOnAllNodes("own.zone.test.", "192.0.2.13")
-	if _, text, _ := a.do("GET", "/eider/v1/zones/zone.test/rrsets", ""); !strings.Contains(text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`) {
+	_, text, _ = a.do("GET", "/eider/v1/zones/zone.test/rrsets", "")
+	if !strings.Contains(text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`) {
 		t.Errorf("rrsets: %s", text)
 	}
 
@@ -130,8 +139,11 @@ func TestPoolRequiresExplicitAccessRule(t *testing.T) {
 			if (name == "pools") == (rrtype == "POOL") {
 				want = 204
 			}
-			body := fmt.Sprintf(`{"rrsets":[{"name":"%s-%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`, name, strings.ToLower(rrtype), rrtype, data)
-			if status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", "/api/v1/servers/localhost/zones/zone.test", body); status != want {
+			body := fmt.Sprintf(`{"rrsets":[{"name":"%s-%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[`+
+				`{"content":%q}]}]}`,
+				name, strings.ToLower(rrtype), rrtype, data)
+			status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", "/api/v1/servers/localhost/zones/zone.test", body)
+			if status != want {
 				t.Errorf("%s with a rule for %s: %d %s, want %d", rrtype, name, status, text, want)
 			}
 		}
@@ -164,8 +176,11 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			requireServers(t, m)
 			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
-			must(t, eidertest.Until(m.Name+" has the zone", func() bool { return firstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != "" }))
-			if out := run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0"); !strings.Contains(out, " 0 differences") {
+			must(t, eidertest.Until(m.Name+" has the zone", func() bool {
+				return firstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
+			}))
+			out := run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0")
+			if !strings.Contains(out, " 0 differences") {
 				t.Errorf("got\n%s", out)
 			}
 		})
@@ -206,7 +221,8 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 			r, err := node.Ask("tcp", name, qtype)
 			must(t, err)
 			r.Question = nil
-			if text := r.String(); strings.Contains(text, "TYPE24") || strings.Contains(text, "health") || strings.Contains(text, "provider") {
+			text := r.String()
+			if strings.Contains(text, "TYPE24") || strings.Contains(text, "health") || strings.Contains(text, "provider") {
 				t.Errorf("query for type %d of %s returned\n%s", qtype, name, text)
 			}
 		}
@@ -214,7 +230,8 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 	verifyZone(t, c, "with pools")
 	for _, from := range []uint32{0, serial} {
 		m := new(dns.Msg)
-		if m.SetAxfr("example.org."); from > 0 {
+		m.SetAxfr("example.org.")
+		if from > 0 {
 			m.SetIxfr("example.org.", from, "ns1.example.org.", "h.example.org.")
 		}
 		tr := &dns.Transfer{DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second}

@@ -64,7 +64,8 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 				last.want, why, _ = strings.Cut(why[1:], "`")
 				last.want = strings.ReplaceAll(last.want, "{z}", zone)
 			}
-			if last.reason = strings.TrimSpace(why); last.reason == "" {
+			last.reason = strings.TrimSpace(why)
+			if last.reason == "" {
 				t.Fatalf("%s: the deviation has no reason", position)
 			}
 		default:
@@ -73,7 +74,8 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 			r := comparedRequest{position: position, rule: rule, zone: zone}
 			r.path, r.body, _ = strings.Cut(rest, " ")
 			var jsonWanted bool
-			if r.method, jsonWanted = strings.CutSuffix(method, "+json"); jsonWanted {
+			r.method, jsonWanted = strings.CutSuffix(method, "+json")
+			if jsonWanted {
 				r.accept = "application/json"
 			}
 			list = append(list, r)
@@ -101,7 +103,8 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 	if strings.HasPrefix(r.path, "/api") {
 		path = r.path
 	}
-	req, err := http.NewRequest(r.method, url+strings.ReplaceAll(path, "{key}", *id), strings.NewReader(strings.ReplaceAll(r.body, "{key}", *id)))
+	req, err := http.NewRequest(r.method, url+strings.ReplaceAll(path, "{key}", *id),
+		strings.NewReader(strings.ReplaceAll(r.body, "{key}", *id)))
 	if err != nil {
 		return a, err
 	}
@@ -123,7 +126,9 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 }
 
 // serverSpecificMembers lists the JSON members whose values may differ between the servers.
-var serverSpecificMembers = []string{"serial", "edited_serial", "notified_serial", "last_check", "dnskey", "ds", "privatekey", "modified_at", "url"}
+var serverSpecificMembers = []string{
+	"serial", "edited_serial", "notified_serial", "last_check", "dnskey", "ds", "privatekey", "modified_at", "url",
+}
 
 // soaSerialPattern captures the fields before and after the serial of an SOA record.
 var soaSerialPattern = regexp.MustCompile(`^(\S+ \S+) \d+( \d+ \d+ \d+ \d+)$`)
@@ -178,7 +183,8 @@ func (a comparedResponse) diff(b comparedResponse) string {
 	if a.status >= 300 {
 		return ""
 	}
-	if a.contentType != b.contentType && !(a.contentType == "" || b.contentType == "") && strings.Split(a.contentType, ";")[0] != strings.Split(b.contentType, ";")[0] {
+	if a.contentType != b.contentType && !(a.contentType == "" || b.contentType == "") &&
+		strings.Split(a.contentType, ";")[0] != strings.Split(b.contentType, ";")[0] {
 		return "different Content-Type"
 	}
 	if a.contentType != "application/json" {
@@ -288,7 +294,8 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 		default:
 			continue
 		}
-		t.Errorf("%s: %s: %s\n%s %s %.600s\nPowerDNS %d %.700s\nEider    %d %.700s", r.position, r.rule, why, r.method, r.path, r.body, want.status, want.body, got.status, got.body)
+		t.Errorf("%s: %s: %s\n%s %s %.600s\nPowerDNS %d %.700s\nEider    %d %.700s",
+			r.position, r.rule, why, r.method, r.path, r.body, want.status, want.body, got.status, got.body)
 	}
 }
 

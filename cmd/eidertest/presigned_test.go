@@ -21,7 +21,12 @@ func presignedZoneText(t *testing.T, serial uint32) string {
 		return rr
 	}
 	soa := parse(fmt.Sprintf("signed.test. 60 IN SOA ns.signed.test. host.signed.test. %d 3600 900 604800 60", serial))
-	key := &dns.DNSKEY{Hdr: dns.RR_Header{Name: "signed.test.", Rrtype: dns.TypeDNSKEY, Class: dns.ClassINET, Ttl: 60}, Flags: 257, Protocol: 3, Algorithm: dns.ECDSAP256SHA256}
+	key := &dns.DNSKEY{
+		Hdr:       dns.RR_Header{Name: "signed.test.", Rrtype: dns.TypeDNSKEY, Class: dns.ClassINET, Ttl: 60},
+		Flags:     257,
+		Protocol:  3,
+		Algorithm: dns.ECDSAP256SHA256,
+	}
 	private, err := key.Generate(256)
 	must(t, err)
 	sig := &dns.RRSIG{
@@ -29,7 +34,8 @@ func presignedZoneText(t *testing.T, serial uint32) string {
 		Inception: uint32(time.Now().Add(-time.Hour).Unix()), Expiration: uint32(time.Now().Add(time.Hour).Unix()),
 	}
 	must(t, sig.Sign(private.(crypto.Signer), []dns.RR{soa}))
-	return fmt.Sprintln(soa) + fmt.Sprintln(sig) + fmt.Sprintln(key) + "signed.test. 60 IN NS ns.signed.test.\nns.signed.test. 60 IN A 192.0.2.1\n"
+	return fmt.Sprintln(soa) + fmt.Sprintln(sig) + fmt.Sprintln(key) +
+		"signed.test. 60 IN NS ns.signed.test.\nns.signed.test. 60 IN A 192.0.2.1\n"
 }
 
 // A change to the serial of a presigned zone warns that the SOA signature is no longer valid.

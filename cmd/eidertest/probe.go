@@ -119,7 +119,8 @@ func (p *Probe) Stop() error {
 	close(p.stop)
 	p.done.Wait()
 	if p.Lost > 0 || p.Wrong > 0 {
-		return fmt.Errorf("%d queries: %d correct, %d wrong, %d unanswered; first wrong response: %s", p.Sent, p.Right, p.Wrong, p.Lost, p.WrongAnswer)
+		return fmt.Errorf("%d queries: %d correct, %d wrong, %d unanswered; first wrong response: %s",
+			p.Sent, p.Right, p.Wrong, p.Lost, p.WrongAnswer)
 	}
 	return nil
 }

@@ -36,7 +36,8 @@ func startDnsdist(t *testing.T, dir, conf string) (proxyAddr string) {
 	proxyAddr = fmt.Sprintf("127.0.0.1:%d", ports[0])
 	file := filepath.Join(dir, "dnsdist.conf")
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", proxyAddr)+`setSecurityPollSuffix("")`+"\n"), 0o600))
-	server, err := others.Run("dnsdist", dir, proxyAddr, requireProgram(t, "dnsdist", "Debian: dnsdist"), "-C", file, "--supervised", "--disable-syslog")
+	server, err := others.Run("dnsdist", dir, proxyAddr, requireProgram(t, "dnsdist", "Debian: dnsdist"),
+		"-C", file, "--supervised", "--disable-syslog")
 	must(t, err)
 	t.Cleanup(func() {
 		server.Stop()
@@ -61,7 +62,8 @@ func TestBehindDnsdist(t *testing.T) {
 	c := startCluster(t, 1, map[string]any{"proxy_from": []string{proxy}, "query_acl": map[string]any{"deny": []string{denied}}})
 	node := c.Nodes[0]
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", client, "--allow", "update")
-	proxyAddr := startDnsdist(t, c.Dir, strings.NewReplacer("192.0.2.5:53", "FRONT", "192.0.2.1:53", node.Query, "example.com.", "zone.test.", "useProxyProtocol=true", `useProxyProtocol=true, source="`+proxy+`"`).
+	proxyAddr := startDnsdist(t, c.Dir, strings.NewReplacer("192.0.2.5:53", "FRONT", "192.0.2.1:53", node.Query,
+		"example.com.", "zone.test.", "useProxyProtocol=true", `useProxyProtocol=true, source="`+proxy+`"`).
 		Replace(manualBlock(t, "proxy: dnsdist")))
 
 	for _, network := range []string{"udp", "tcp"} {
@@ -111,7 +113,11 @@ func TestBehindDnsdistOverTLS(t *testing.T) {
 	c, ports := startEncryptedCluster(t, 1, cert)
 	editConfig(t, c, map[string]any{"proxy_from": []string{"127.0.0.1"}, "query_acl": map[string]any{"deny": []string{"127.0.0.66"}}}, nil)
 	run(t, c, "config", "reload")
-	proxyAddr := startDnsdist(t, c.Dir, fmt.Sprintf("setLocal(\"FRONT\")\nnewServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n", ports[0], cert.ca, tlsServerName))
+	proxyAddr := startDnsdist(t, c.Dir,
+		fmt.Sprintf("setLocal(\"FRONT\")\n"+
+			"newServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, "+
+			"useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n",
+			ports[0], cert.ca, tlsServerName))
 	for address, want := range map[string]int{"127.0.0.9": dns.RcodeSuccess, "127.0.0.66": dns.RcodeRefused} {
 		var r *dns.Msg
 		var err error

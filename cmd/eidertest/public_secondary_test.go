@@ -21,7 +21,8 @@ func TestManualPublicSecondary(t *testing.T) {
 
 	dir := t.TempDir()
 	must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
-	lines := strings.NewReplacer("example.com", "zone.test", "@192.0.2.1", "@"+c.Nodes[0].Query, "@198.51.100.7", "@"+nsd.query).Replace(manualBlock(t, "front:"))
+	lines := strings.NewReplacer("example.com", "zone.test", "@192.0.2.1", "@"+c.Nodes[0].Query, "@198.51.100.7",
+		"@"+nsd.query).Replace(manualBlock(t, "front:"))
 	change, compare, _ := strings.Cut(lines, "eider compare")
 	env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}
 	out, err := runProgram(t, env, "", "sh", "-eu", "-c", change)
@@ -29,7 +30,8 @@ func TestManualPublicSecondary(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	must(t, eidertest.Until("NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
-	if out, err = runProgram(t, env, "", "sh", "-eu", "-c", "eider compare"+compare); err != nil || !strings.Contains(out, ", 0 differences") {
+	out, err = runProgram(t, env, "", "sh", "-eu", "-c", "eider compare"+compare)
+	if err != nil || !strings.Contains(out, ", 0 differences") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	c.StopAll()

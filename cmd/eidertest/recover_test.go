@@ -55,7 +55,9 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 				must(t, n.Start())
 			}
 			for _, n := range lost {
-				must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool { return strings.Contains(n.Log(), "left behind by a recovery") }))
+				must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
+					return strings.Contains(n.Log(), "left behind by a recovery")
+				}))
 				must(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
 					var m memberList
 					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
@@ -139,7 +141,8 @@ func TestRecoverShowsChecksums(t *testing.T) {
 	checksumsAtIndex := map[string]int{}
 	for k, n := range stopped { // nodes may stop at different indexes, but each index has one checksum
 		index, _, _ := strings.Cut(k, " ")
-		if checksumsAtIndex[index]++; checksumsAtIndex[index] > 1 || n < 1 {
+		checksumsAtIndex[index]++
+		if checksumsAtIndex[index] > 1 || n < 1 {
 			t.Errorf("stopped nodes show %v", stopped)
 		}
 	}
@@ -163,7 +166,9 @@ func TestRecoveryNeverReusesSerials(t *testing.T) {
 	runEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
 	must(t, survivor.Start())
 	must(t, eidertest.Until("the survivor is the only voter", func() bool { return voterIDs(survivor) == survivor.ID }))
-	must(t, eidertest.Until("the serial increases without a change", func() bool { return int(zoneSerial(t, survivor, "zone.test.")) > serial+1000 }))
+	must(t, eidertest.Until("the serial increases without a change", func() bool {
+		return int(zoneSerial(t, survivor, "zone.test.")) > serial+1000
+	}))
 	if got := serialInResponse(t, wantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
 		t.Errorf("serial %d after a recovery is too close to the earlier %d", got, serial)
 	}

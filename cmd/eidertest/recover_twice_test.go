@@ -48,7 +48,8 @@ func waitYielded(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
 	}))
 	got, err := n.Line("ADD: late.zone.test A 192.0.2.9")
 	must(t, err)
-	if !strings.HasPrefix(got, "UNAVAILABLE") || !strings.Contains(got, "recovered twice") || !strings.Contains(got, "eider cluster recover --yes "+n.DataDir) {
+	if !strings.HasPrefix(got, "UNAVAILABLE") || !strings.Contains(got, "recovered twice") ||
+		!strings.Contains(got, "eider cluster recover --yes "+n.DataDir) {
 		t.Errorf("change on the node that yielded: %s", got)
 	}
 	if out, _ := c.Run("cluster", "status", "--socket", n.Socket); !strings.Contains(out, "recovered twice") {
@@ -137,7 +138,8 @@ func TestRecoveredTwice(t *testing.T) {
 				waitLeader(t, winner)
 				wantLine(t, winner, "ADD: goes-on.zone.test A 192.0.2.4", "OK")
 			} else {
-				if out := run(t, c, append(strings.Fields(strings.Replace(commandsIn(fix)[0], "ZONE", "zone.test", 1))[1:], socket(loser))...); !strings.Contains(out, "before") {
+				out := run(t, c, append(strings.Fields(strings.Replace(commandsIn(fix)[0], "ZONE", "zone.test", 1))[1:], socket(loser))...)
+				if !strings.Contains(out, "before") {
 					t.Errorf("the loser's data was not saved: %s", out)
 				}
 				loser.Kill()

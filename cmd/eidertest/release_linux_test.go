@@ -29,7 +29,8 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 		source = tree // same commit, even if the original tree changes
 		must(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
 		must(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
-		cmd := exec.Command("unshare", "--net", "make", "archives", "packages", "image", "chart", "sums", "VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
+		cmd := exec.Command("unshare", "--net", "make", "archives", "packages", "image", "chart", "sums",
+			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
 		cmd.Dir, cmd.Env = tree, append(os.Environ(), "GOPROXY=off")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)

@@ -62,7 +62,8 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 	}
 	token := apiToken(t, c, "api", "admin")
 	must(t, os.WriteFile(filepath.Join(c.Dir, tokenFile), []byte(token), 0o600))
-	const disabled = `{"rrsets":[{"name":"off.made.test.","type":"A","ttl":60,"changetype":"REPLACE","records":[{"content":"192.0.2.50","disabled":true},{"content":"192.0.2.51"}]}]}`
+	const disabled = `{"rrsets":[{"name":"off.made.test.","type":"A","ttl":60,"changetype":"REPLACE","records":[` +
+		`{"content":"192.0.2.50","disabled":true},{"content":"192.0.2.51"}]}]}`
 	if status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", featureZonePath, disabled); status != 204 {
 		t.Fatalf("a disabled record: %d %s", status, text)
 	}
@@ -103,7 +104,8 @@ func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 	if _, data := queryFromClient(t, node, officeIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"10.0.0.10"}) {
 		t.Errorf("a client in the view gets %q", data)
 	}
-	if _, data := queryFromClient(t, node, outsideIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"192.0.2.10", "192.0.2.11"}) {
+	_, data := queryFromClient(t, node, outsideIP, "www.made.test.", dns.TypeA)
+	if !slices.Equal(data, []string{"192.0.2.10", "192.0.2.11"}) {
 		t.Errorf("other clients get %q", data)
 	}
 	waitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")

@@ -39,13 +39,19 @@ func TestReleasedRoutes(t *testing.T) {
 		defer c.StopAll()
 	}
 	runEider(t, c, "key", "init-secret", "-c", c.Config)
-	must(t, os.WriteFile(zoneFile(c), []byte("$ORIGIN zone.test.\n$TTL 300\n@ SOA ns1 host 5 7200 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.2\n@ MX 5 ns1\n"), 0o644))
+	must(t, os.WriteFile(zoneFile(c),
+		[]byte("$ORIGIN zone.test.\n$TTL 300\n@ SOA ns1 host 5 7200 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n"+
+			"www A 192.0.2.2\n@ MX 5 ns1\n"),
+		0o644))
 	must(t, c.Nodes[0].Start("-z", zoneFile(c)))
 	runEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "--timeout", "1m", "-c", c.Config)
 
-	socket := &http.Client{Timeout: eidertest.Patience, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", c.Nodes[0].Socket)
-	}}}
+	socket := &http.Client{
+		Timeout: eidertest.Patience,
+		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return (&net.Dialer{}).DialContext(ctx, "unix", c.Nodes[0].Socket)
+		}},
+	}
 	defer socket.CloseIdleConnections()
 	var recorded strings.Builder
 	for _, part := range strings.Split("\n"+string(text), "\n> ")[1:] {
@@ -64,7 +70,8 @@ func TestReleasedRoutes(t *testing.T) {
 
 var (
 	// volatileResponsePattern matches the parts of a response that depend on the time, the node or the current user.
-	volatileResponsePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|eider_[\w-]+|(http://|#)[^"]*|"file":"[^"]*|file /[^"]*|"index":\d+|user [^"]+`)
+	volatileResponsePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|eider_[\w-]+|` +
+		`(http://|#)[^"]*|"file":"[^"]*|file /[^"]*|"index":\d+|user [^"]+`)
 	// errorBodyPattern matches error messages, whose wording may change.
 	errorBodyPattern = regexp.MustCompile(`^{"error":"(.+)"}$`)
 )

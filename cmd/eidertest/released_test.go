@@ -92,7 +92,10 @@ func writeReleasedDataDir(t *testing.T) {
 	} {
 		runEider(t, c, append(args, "-c", c.Config)...)
 	}
-	for _, line := range []string{"ADD: Big.second.test MX 5 Mail.Example.", "ADD: one.zone.test A 192.0.2.11", "REMOVE: one.zone.test A", `ADD: two.zone.test TXT "Two"`, "ADD: old.deleted.test A 192.0.2.12"} {
+	for _, line := range []string{
+		"ADD: Big.second.test MX 5 Mail.Example.", "ADD: one.zone.test A 192.0.2.11", "REMOVE: one.zone.test A",
+		`ADD: two.zone.test TXT "Two"`, "ADD: old.deleted.test A 192.0.2.12",
+	} {
 		wantLine(t, node, line, "OK")
 	}
 	runEider(t, c, "zone", "delete", "-c", c.Config, "deleted.test")
@@ -232,7 +235,10 @@ func stripTimeDependent(text string) string {
 	return timeDependentLines.ReplaceAllString(text, "")
 }
 
-var timeDependentLines = regexp.MustCompile(`(?m)^; (zone signed\.test\.|not before|do not publish before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`)
+var timeDependentLines = regexp.MustCompile(
+	`(?m)^; (zone signed\.test\.|not before|do not publish before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|` +
+		`^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`,
+)
 
 func isCompatibleOutput(want, got string) bool {
 	a, b := strings.Split(strings.TrimSpace(want), "\n"), strings.Split(strings.TrimSpace(got), "\n")
@@ -314,7 +320,8 @@ func checkReleasedDataDir(t *testing.T, commit string) {
 			continue
 		}
 		must(t, err)
-		if got := runEider(t, c, append(q, "-c", c.Config)...); !isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got)) {
+		got := runEider(t, c, append(q, "-c", c.Config)...)
+		if !isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got)) {
 			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 		}
 	}

@@ -66,7 +66,9 @@ func TestConfigReload(t *testing.T) {
 		"query_acl": map[string]any{"deny": []string{"127.0.0.66"}}, "auto_zone": true, "backup": map[string]any{"dir": backups},
 		"limits": map[string]any{"rrl": 0, "udp_size": 1400, "transfers": 3},
 	}, map[string]any{"labels": map[string]string{"site": "north"}, "audit_file": audit})
-	waitConfigDiffers(1, "configuration file has changes of auto_zone, backup.dir, backup.every, backup.keep, limits.transfers, nodes.0.audit_file, nodes.0.labels, query_acl.deny, which apply after `eider config reload`; it has changes of limits.udp_size, which apply after a restart")
+	waitConfigDiffers(1, "configuration file has changes of auto_zone, backup.dir, backup.every, backup.keep, "+
+		"limits.transfers, nodes.0.audit_file, nodes.0.labels, query_acl.deny, which apply after `eider config reload`; "+
+		"it has changes of limits.udp_size, which apply after a restart")
 	if got := rcode("127.0.0.66"); got != "NOERROR" {
 		t.Errorf("before the reload, the client to be denied gets %s", got)
 	}
@@ -104,10 +106,12 @@ func TestConfigReload(t *testing.T) {
 			editConfig(t, c, map[string]any{"query_acl": map[string]any{}, "limits": map[string]any{"rrl": "many"}}, nil)
 		},
 		`nodes.0.audit_file: `: func() {
-			editConfig(t, c, map[string]any{"query_acl": map[string]any{}}, map[string]any{"audit_file": filepath.Join(c.Dir, "none", "audit")})
+			editConfig(t, c, map[string]any{"query_acl": map[string]any{}},
+				map[string]any{"audit_file": filepath.Join(c.Dir, "none", "audit")})
 		},
 		`unknown node "0"`: func() {
-			must(t, os.WriteFile(c.Config, []byte(`{"nodes": {"9": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}}`), 0o644))
+			must(t,
+				os.WriteFile(c.Config, []byte(`{"nodes": {"9": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}}`), 0o644))
 		},
 	} {
 		breakConfig()
@@ -125,7 +129,10 @@ func TestConfigReload(t *testing.T) {
 	must(t, eidertest.Until("the reload error is logged", func() bool {
 		return strings.Contains(node.Log(), "failed to reload the configuration, the old one stays in use")
 	}))
-	must(t, eidertest.Until("the metric reports the difference", func() bool { n, err := node.Figure("eider_config_differs"); return err == nil && n == 1 }))
+	must(t, eidertest.Until("the metric reports the difference", func() bool {
+		n, err := node.Figure("eider_config_differs")
+		return err == nil && n == 1
+	}))
 	must(t, os.WriteFile(c.Config, valid, 0o644))
 }
 
@@ -159,8 +166,9 @@ func TestQueriesDuringReloads(t *testing.T) {
 	defer operator.Close()
 	for i := range 50 {
 		editConfig(t, c, map[string]any{
-			"query_acl": map[string]any{"deny": []string{"192.0.2.1", "198.51.100.0/24"}[i%2:]}, "proxy_from": []string{"192.0.2.5", "192.0.2.6"}[i%2:],
-			"limits": map[string]any{"rrl": i % 2 * 100_000, "tcp_connections": 100 + i},
+			"query_acl":  map[string]any{"deny": []string{"192.0.2.1", "198.51.100.0/24"}[i%2:]},
+			"proxy_from": []string{"192.0.2.5", "192.0.2.6"}[i%2:],
+			"limits":     map[string]any{"rrl": i % 2 * 100_000, "tcp_connections": 100 + i},
 		}, map[string]any{"labels": map[string]string{"turn": string(rune('a' + i%26))}})
 		if result, err := operator.Reload(t.Context()); err != nil || len(result.Changed) < 4 || len(result.Waits) > 0 {
 			t.Errorf("reload %d: %v, %+v", i, err, result)

@@ -71,12 +71,15 @@ func TestRemoteOperators(t *testing.T) {
 	runEider(t, remote, with(alice, "record", "add", "by-alice.zone.test", "A", "192.0.2.1", "--socket", addrs[1])...)
 	waitData(t, c.Nodes[0], "by-alice.zone.test.", dns.TypeA, "192.0.2.1")
 
-	if out := runEider(t, remote, with(alice, "api", "/eider/v1/session", "--socket", addrs[1])...); !strings.Contains(out, `"who":"operator alice"`) {
+	out := runEider(t, remote, with(alice, "api", "/eider/v1/session", "--socket", addrs[1])...)
+	if !strings.Contains(out, `"who":"operator alice"`) {
 		t.Errorf("native API at operator_loc: %s", out)
 	}
 
 	token := strings.TrimSpace(strings.Split(runEider(t, remote, with(alice, "token", "add", "ci", "--socket", addrs[2])...), "\n")[0])
-	metricsToken := strings.TrimSpace(strings.Split(runEider(t, c, "token", "add", "probe", "--role", "metrics", "--expires", "1h", "-c", c.Config, "-n", "0"), "\n")[0])
+	metricsToken := strings.TrimSpace(strings.Split(runEider(t, c, "token", "add", "probe", "--role", "metrics",
+		"--expires", "1h", "-c", c.Config, "-n", "0"),
+		"\n")[0])
 	for _, text := range []string{token, metricsToken} {
 		if !strings.HasPrefix(text, "eider_") {
 			t.Fatalf("no token: %q", text)
@@ -95,7 +98,8 @@ func TestRemoteOperators(t *testing.T) {
 	}))
 	runEider(t, remote, with(ci, "record", "add", "by-ci.zone.test", "A", "192.0.2.2", "--socket", addrs[0])...)
 	waitData(t, c.Nodes[2], "by-ci.zone.test.", dns.TypeA, "192.0.2.2")
-	if out := runEider(t, remote, with(alice, "changes", "--since", "1h", "--by", "OPERATOR alice", "--socket", addrs[1])...); strings.Count(out, "\n") != 1 || !strings.Contains(out, "+1 by-alice.zone.test. A") {
+	out = runEider(t, remote, with(alice, "changes", "--since", "1h", "--by", "OPERATOR alice", "--socket", addrs[1])...)
+	if strings.Count(out, "\n") != 1 || !strings.Contains(out, "+1 by-alice.zone.test. A") {
 		t.Errorf("changes by alice:\n%s", out)
 	}
 	if out := runEider(t, c, "token", "list", "-c", c.Config, "-n", "1"); !strings.Contains(out, "ci") || strings.Contains(out, token) {
@@ -112,11 +116,21 @@ func TestRemoteOperators(t *testing.T) {
 		{"no credentials", []string{"zone", "list", "--socket", addrs[0], "--ca", "ca.pem"}, "(--socket): authentication required"},
 		{"a token for metrics", []string{"zone", "list", "--socket", addrs[0], "--ca", "ca.pem", "--token-file", "probe"}, "metrics"},
 		{"no CA certificate", []string{"zone", "list", "--socket", addrs[0], "--token-file", "token"}, "--ca is missing"},
-		{"an operator of another cluster", []string{"zone", "list", "--socket", addrs[0], "--ca", "ca.pem", "--cert", "tls/operator-eve.pem"}, "rejects the client certificate: tls: bad certificate"},
-		{"the CA of another cluster", []string{"zone", "list", "--socket", addrs[0], "--ca", "tls/ca.pem", "--cert", "tls/operator-eve.pem"}, "does not belong to the cluster of the trusted CA"},
+		{
+			"an operator of another cluster",
+			[]string{"zone", "list", "--socket", addrs[0], "--ca", "ca.pem", "--cert", "tls/operator-eve.pem"},
+			"rejects the client certificate: tls: bad certificate",
+		},
+		{
+			"the CA of another cluster",
+			[]string{"zone", "list", "--socket", addrs[0], "--ca", "tls/ca.pem", "--cert", "tls/operator-eve.pem"},
+			"does not belong to the cluster of the trusted CA",
+		},
 		{"no TLS", []string{"zone", "list", "--socket", addrs[0]}, "requires TLS: add --ca"},
 	} {
-		if out, err := remote.Run(tt.args...); err == nil || strings.Contains(out, "zone.test") || !strings.Contains(out, tt.want) || strings.Contains(out, "no node responds") {
+		out, err := remote.Run(tt.args...)
+		if err == nil || strings.Contains(out, "zone.test") || !strings.Contains(out, tt.want) ||
+			strings.Contains(out, "no node responds") {
 			t.Errorf("%s: %v\n%s", tt.name, err, out)
 		}
 	}
@@ -143,7 +157,11 @@ func TestRemoteOperators(t *testing.T) {
 		audit += string(b)
 	}
 	for _, want := range []string{
-		`"who":"operator alice","from":"127.0.0.1:`, `"what":"ADD by-alice.zone.test. A","index":`, `"who":"token ci","from":"127.0.0.1:`, `"what":"ADD by-ci.zone.test. A"`, `"outcome":"OK"`,
+		`"who":"operator alice","from":"127.0.0.1:`,
+		`"what":"ADD by-alice.zone.test. A","index":`,
+		`"who":"token ci","from":"127.0.0.1:`,
+		`"what":"ADD by-ci.zone.test. A"`,
+		`"outcome":"OK"`,
 	} {
 		if !strings.Contains(audit, want) {
 			t.Errorf("the audit log lacks %s:\n%s", want, tail(audit, 4000))
@@ -163,12 +181,20 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	// A generic client, which verifies the host name instead of the eider:// URI.
-	client := http.Client{Timeout: eidertest.Patience, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	client := http.Client{
+		Timeout:   eidertest.Patience,
+		Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}},
+	}
 	for _, tt := range []struct {
 		path, token string
 		want        int
 	}{
-		{"/health", "", 200}, {"/ready", "", 200}, {"/metrics", "", 401}, {"/metrics", token, 200}, {"/metrics", "eider_x", 401}, {"/debug/pprof/", "", 401},
+		{"/health", "", 200},
+		{"/ready", "", 200},
+		{"/metrics", "", 401},
+		{"/metrics", token, 200},
+		{"/metrics", "eider_x", 401},
+		{"/debug/pprof/", "", 401},
 	} {
 		req, err := http.NewRequest(http.MethodGet, "https://"+c.Nodes[0].HTTP+tt.path, nil)
 		must(t, err)
@@ -186,7 +212,10 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(c.Dir, "tls", "operator-alice.pem"), filepath.Join(c.Dir, "tls", "operator-alice.key"))
 	must(t, err)
-	client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}}
+	client.Transport = &http.Transport{
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}},
+	}
 	for path, want := range map[string]string{"/metrics": "eider_dns", "/eider/v1/session": `"who":"operator alice"`} {
 		r, err := client.Get("https://" + c.Nodes[0].HTTP + path)
 		must(t, err)
@@ -204,7 +233,12 @@ func TestNodeFlagsOverrideEnvironment(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	c.Env = []string{"EIDER_SOCKET=" + c.Nodes[0].Socket}
-	for args, want := range map[string]string{"": "0", "-n 1 -c " + c.Config: "1", "-d " + c.Nodes[2].DataDir: "2", "--socket " + c.Nodes[1].Socket: "1"} {
+	for args, want := range map[string]string{
+		"":                              "0",
+		"-n 1 -c " + c.Config:           "1",
+		"-d " + c.Nodes[2].DataDir:      "2",
+		"--socket " + c.Nodes[1].Socket: "1",
+	} {
 		out := runEider(t, c, append([]string{"cluster", "status", "--json"}, strings.Fields(args)...)...)
 		var status struct {
 			Asked string `json:"asked"`
@@ -235,7 +269,9 @@ func TestConsoleReportsUnfinishedLines(t *testing.T) {
 		cmd := exec.Command(c.Bin, "console", "-c", c.Config)
 		cmd.Dir, cmd.Stdin = c.Dir, strings.NewReader(in)
 		out, _ := cmd.CombinedOutput()
-		if got := cmd.ProcessState.ExitCode(); got != want.status || !strings.Contains(string(out), want.output) || strings.Contains(string(out), "bye") != strings.Contains(in, "QUIT") {
+		got := cmd.ProcessState.ExitCode()
+		if got != want.status || !strings.Contains(string(out), want.output) ||
+			strings.Contains(string(out), "bye") != strings.Contains(in, "QUIT") {
 			t.Errorf("%q: status %d, want %d:\n%s", in, got, want.status, out)
 		}
 	}
@@ -267,7 +303,8 @@ func serveOneLineAndClose(l net.Listener) error {
 			return err
 		}
 		if strings.HasPrefix(first, "GET ") {
-			_, err = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}")
+			_, err = io.WriteString(conn,
+				"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}")
 			conn.Close()
 			if err != nil {
 				return err

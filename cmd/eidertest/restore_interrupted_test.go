@@ -50,7 +50,8 @@ func restoreInSteps(t *testing.T, c *eidertest.Cluster, check func(), args ...st
 	for writes := int64(1); ; writes++ {
 		writesLeft.Store(writes)
 		out, err := c.Run(append([]string{"restore", "--socket", socket}, args...)...)
-		if check(); t.Failed() {
+		check()
+		if t.Failed() {
 			t.Fatalf("after %d writes: %s", writes, out)
 		}
 		if err == nil {

@@ -32,7 +32,8 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	c := startSigningCluster(t, 1, "on")
 	node, zones := c.Nodes[0], []string{"example.org"}
 	for _, z := range serialPolicyZones {
-		file := writeFile(t, filepath.Join(t.TempDir(), z.apex), "$TTL 60\n@ SOA ns h "+z.serial+" 3600 1 1209600 60\n@ NS ns\nns A 192.0.2.1\nkept A 192.0.2.2\n")
+		file := writeFile(t, filepath.Join(t.TempDir(), z.apex),
+			"$TTL 60\n@ SOA ns h "+z.serial+" 3600 1 1209600 60\n@ NS ns\nns A 192.0.2.1\nkept A 192.0.2.2\n")
 		run(t, c, "zone", "load", z.apex+"="+file)
 		run(t, c, "zone", "set", z.apex, z.setting)
 		zones = append(zones, z.apex)
@@ -61,7 +62,8 @@ func TestSecondariesFollowRestore(t *testing.T) {
 			serial := zoneSerial(t, node, apex+".")
 			for _, addr := range addrs {
 				must(t, eidertest.Until(fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
-					return strings.Contains(firstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) && firstAnswer(addr, with+"."+apex, dns.TypeA) != ""
+					return strings.Contains(firstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) &&
+						firstAnswer(addr, with+"."+apex, dns.TypeA) != ""
 				}))
 				if got := firstAnswer(addr, without+"."+apex, dns.TypeA); got != "" {
 					t.Errorf("%s, %s at %s has %s: %s", when, apex, addr, without, got)
@@ -91,10 +93,12 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		wantRefused := func(when string) {
 			t.Helper()
 			out, err := c.Run("restore", backup, "-c", c.Config)
-			if err == nil || !strings.Contains(out, "nothing was changed") || !strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "secret.key") {
+			if err == nil || !strings.Contains(out, "nothing was changed") ||
+				!strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "secret.key") {
 				t.Errorf("%s: %v %s", when, err, out)
 			}
-			if out := run(t, c, "zone", "list") + run(t, c, "acl", "list"); strings.Contains(out, "test") || strings.Contains(out, "transfer") {
+			if out := run(t, c, "zone", "list") + run(t, c, "acl", "list"); strings.Contains(out, "test") ||
+				strings.Contains(out, "transfer") {
 				t.Errorf("%s: the refused restore left\n%s", when, out)
 			}
 		}

@@ -54,7 +54,8 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 		must(t, err)
 		defer conn.Close()
 		must(t, cmd.Process.Signal(syscall.SIGHUP))
-		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+		err = cmd.Wait()
+		if cmd.ProcessState.ExitCode() != 1 {
 			t.Errorf("the command ended with %v, want status 1", err)
 		}
 	})

@@ -37,7 +37,8 @@ func TestRestoreOneZone(t *testing.T) {
 		{"sub.other.test", "similar names: other.test."},
 		{"nothing-like-it.example", "no similar name among its 2 zones"},
 	} {
-		if out, err := c.Run("restore", "-c", c.Config, "--zone", tt.zone, file); err == nil || !strings.Contains(out, "the backup has no zone "+tt.zone) || !strings.Contains(out, tt.want) {
+		out, err := c.Run("restore", "-c", c.Config, "--zone", tt.zone, file)
+		if err == nil || !strings.Contains(out, "the backup has no zone "+tt.zone) || !strings.Contains(out, tt.want) {
 			t.Errorf("%s: %s", tt.zone, out)
 		}
 	}
@@ -72,10 +73,12 @@ func TestRestoreOneZone(t *testing.T) {
 	secret := runEider(t, c, "key", "export", "-c", c.Config, "later")
 	runEider(t, c, "zone", "create", "-c", c.Config, "closed.test")
 	runEider(t, c, "acl", "add", "-c", c.Config, "--zone", "closed.test", "--key", "later", "--allow", "query")
-	if out := runEider(t, c, "restore", "-c", c.Config, file); !strings.Contains(out, "eider acl add --zone zone.test. --prefix 198.51.100.0/24 --allow update") {
+	out := runEider(t, c, "restore", "-c", c.Config, file)
+	if !strings.Contains(out, "eider acl add --zone zone.test. --prefix 198.51.100.0/24 --allow update") {
 		t.Errorf("the removal of an access rule was not reported: %s", out)
 	}
-	if out := runEider(t, c, "acl", "list", "-c", c.Config); !strings.Contains(out, "--zone closed.test. --key later. --allow query") || strings.Contains(out, "zone.test") {
+	out = runEider(t, c, "acl", "list", "-c", c.Config)
+	if !strings.Contains(out, "--zone closed.test. --key later. --allow query") || strings.Contains(out, "zone.test") {
 		t.Errorf("rules after the restore: %s", out)
 	}
 	if out := runEider(t, c, "key", "export", "-c", c.Config, "later"); out != secret {
@@ -103,8 +106,11 @@ func TestDeletedZoneRetention(t *testing.T) {
 		}
 		return n
 	}
-	must(t, eidertest.Until("the deleted zone expires", func() bool { return metric("eider_deleted_zones") == 0 && metric("eider_kept_bytes") == 0 }))
-	if out, err := c.Run("zone", "undelete", "-c", c.Config, "zone.test"); err == nil || !strings.Contains(out, "cannot restore zone zone.test.: no deleted version") {
+	must(t, eidertest.Until("the deleted zone expires", func() bool {
+		return metric("eider_deleted_zones") == 0 && metric("eider_kept_bytes") == 0
+	}))
+	out, err := c.Run("zone", "undelete", "-c", c.Config, "zone.test")
+	if err == nil || !strings.Contains(out, "cannot restore zone zone.test.: no deleted version") {
 		t.Errorf("undelete succeeded after the retention period: %s", out)
 	}
 }

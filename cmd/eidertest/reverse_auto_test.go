@@ -39,7 +39,8 @@ func TestManualReverseAuto(t *testing.T) {
 	}
 
 	// With --reverse, the setting applies to the reverse zones, and no record is manual.
-	runEider(t, c, "zone", "create", "home.arpa", "--ns", "ns1.home.arpa=192.168.1.2,fd00::2", "--reverse", "192.168.1.0/24", "--reverse", "fd00::/64", "reverse=auto")
+	runEider(t, c, "zone", "create", "home.arpa", "--ns", "ns1.home.arpa=192.168.1.2,fd00::2",
+		"--reverse", "192.168.1.0/24", "--reverse", "fd00::/64", "reverse=auto")
 	waitPTR(t, c.Nodes, "192.168.1.2", "ns1.home.arpa.")
 	waitPTR(t, c.Nodes, "fd00::2", "ns1.home.arpa.")
 	wantLine(t, c.Nodes[0], "SET: ns1.home.arpa. 60 A 192.168.1.3", "OK")
@@ -162,7 +163,8 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 	must(t, eidertest.Until("cluster status, the log and the metrics report the refusal", func() bool {
 		out, _ := c.Run("cluster", "status")
 		outdated, _ := node.Figure("eider_reverse_records_outdated")
-		return strings.Contains(out, "1 outdated PTR record") && strings.Contains(node.Log(), "failed to update PTR records") && outdated == 1
+		return strings.Contains(out, "1 outdated PTR record") &&
+			strings.Contains(node.Log(), "failed to update PTR records") && outdated == 1
 	}))
 	runEider(t, c, "zone", "set", autoZone, "guard=")
 	waitPTR(t, c.Nodes, "198.51.100.2")

@@ -41,7 +41,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	run(t, c, "key", "init-secret")
 	secret := ""
 	var notifyCommand []string // the last command, which sets the NOTIFY targets
-	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%", fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
+	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%",
+		fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
 	for line := range strings.Lines(manualBlock(t, "transfers:")) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(replacer.Replace(strings.TrimPrefix(line, "eider ")))
@@ -63,7 +64,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	}
 	var servers []*secondaryServer
 	for i, name := range names {
-		servers = append(servers, startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
+		servers = append(servers,
+			startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
 	}
 	// waitInSync waits until all secondaries match node 0, and returns the zone.
 	waitInSync := func(what string) (serial uint32, content string) {
@@ -118,7 +120,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 			responses, err := node.Lines(part...)
 			must(t, err)
 			for i, response := range responses {
-				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") && !strings.HasPrefix(response, "NOT-FOUND") {
+				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") &&
+					!strings.HasPrefix(response, "NOT-FOUND") {
 					t.Fatalf("%s: %s", part[i], response)
 				}
 			}
@@ -182,7 +185,8 @@ func TestNotifyFromUnknownClients(t *testing.T) {
 			r, err := exchangeRaw(c.Nodes[0], network, packet)
 			must(t, err)
 			r.Question, r.Id = nil, 0
-			if want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused}); r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {
+			want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused})
+			if r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {
 				t.Errorf("%s over %s: %v", zone, network, r)
 			}
 		}

@@ -56,10 +56,12 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	cmd.Dir, cmd.WaitDelay = workspace.Dir, 10*time.Second
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
-	if elapsed := time.Since(start); err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
+	elapsed := time.Since(start)
+	if err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
 		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
-	if log, err := os.ReadFile(filepath.Join(workspace.Dir, "eider-data", "2.log")); err != nil || !strings.Contains(string(log), "node=2") {
+	log, err := os.ReadFile(filepath.Join(workspace.Dir, "eider-data", "2.log"))
+	if err != nil || !strings.Contains(string(log), "node=2") {
 		t.Errorf("the log of a node: %q, %v", log, err)
 	}
 }

@@ -207,9 +207,11 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 		line = strings.TrimSpace(line)
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
 		head, last := cells[0], cells[len(cells)-1]
-		switch title := strings.TrimLeft(line, "#"); {
+		title := strings.TrimLeft(line, "#")
+		switch {
 		case strings.HasPrefix(line, "##"):
-			if title = strings.TrimSpace(title); strings.HasPrefix(title, "When ") || page == "recovery" {
+			title = strings.TrimSpace(title)
+			if strings.HasPrefix(title, "When ") || page == "recovery" {
 				list = append(list, page+": "+title)
 			}
 		case !strings.HasPrefix(line, "|"):
@@ -217,7 +219,8 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 		case inRunbook && !strings.HasPrefix(line, "|--"):
 			list = append(list, page+": "+head)
 		case last == "do" || last == "then" || last == "what to do":
-			if inRunbook = slices.Contains(symptomHeaders, head); !inRunbook && !slices.Contains(choiceHeaders, head) {
+			inRunbook = slices.Contains(symptomHeaders, head)
+			if !inRunbook && !slices.Contains(choiceHeaders, head) {
 				t.Errorf("docs/%s.md: table header %q is in neither symptomHeaders nor choiceHeaders", page, head)
 			}
 		}

@@ -45,7 +45,8 @@ func TestSecondFactor(t *testing.T) {
 	body := func(fields string) string {
 		return `{"password":"` + goodPassword + `","secret":"` + offer.Secret + `",` + fields + `}`
 	}
-	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"12345x"`)); status != http.StatusForbidden || !strings.Contains(text, `"code":true`) {
+	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"12345x"`))
+	if status != http.StatusForbidden || !strings.Contains(text, `"code":true`) {
 		t.Errorf("setup with a wrong code: %d %s", status, text)
 	}
 	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
@@ -54,12 +55,14 @@ func TestSecondFactor(t *testing.T) {
 	if status != http.StatusOK || len(enrolled.Paper) != 10 {
 		t.Fatalf("%d %s", status, text)
 	}
-	if status, text := b.do(c.Nodes[1], "GET", "/eider/v1/session", ""); status != http.StatusOK || !strings.Contains(text, `"factor":true`) {
+	status, text = b.do(c.Nodes[1], "GET", "/eider/v1/session", "")
+	if status != http.StatusOK || !strings.Contains(text, `"factor":true`) {
 		t.Errorf("the session that set it up: %d %s", status, text)
 	}
 	signIn := func(rule string, node int, otp string, want int) {
 		t.Helper()
-		status, text, _ := apiClient{t, c.Nodes[node], ""}.doWithRetry("POST", "/eider/v1/session", `{"name":"alice","password":"`+goodPassword+`","code":"`+otp+`"}`)
+		status, text, _ := apiClient{t, c.Nodes[node], ""}.doWithRetry("POST", "/eider/v1/session",
+			`{"name":"alice","password":"`+goodPassword+`","code":"`+otp+`"}`)
 		if status != want {
 			t.Errorf("%s: %d %s, want %d", rule, status, text, want)
 		}
@@ -89,15 +92,18 @@ func TestSecondFactor(t *testing.T) {
 		_, text := b.do(c.Nodes[0], "GET", "/eider/v1/account/factor", "")
 		must(t, json.Unmarshal([]byte(text), &offer))
 		status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
-		if must(t, json.Unmarshal([]byte(text), &enrolled)); status != http.StatusOK {
+		must(t, json.Unmarshal([]byte(text), &enrolled))
+		if status != http.StatusOK {
 			t.Fatalf("setting up another factor: %d %s", status, text)
 		}
 	}
 	enroll()
-	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"12345x"`)); status != http.StatusForbidden {
+	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"12345x"`))
+	if status != http.StatusForbidden {
 		t.Errorf("removal with a wrong code: %d %s", status, text)
 	}
-	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"`+enrolled.Paper[0]+`"`)); status != http.StatusNoContent {
+	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"`+enrolled.Paper[0]+`"`))
+	if status != http.StatusNoContent {
 		t.Errorf("removal with a recovery code: %d %s", status, text)
 	}
 	enroll()

@@ -24,7 +24,8 @@ import (
 
 var (
 	lagTestZones   = flag.Int("arrival-zones", 1200, "number of zones in TestLongLaggingSecondariesAreReported")
-	lagTestTimeout = flag.Duration("arrival-wait", 10*time.Minute, "time limit for the secondaries to transfer all zones and for the cluster to confirm it")
+	lagTestTimeout = flag.Duration("arrival-wait", 10*time.Minute,
+		"time limit for the secondaries to transfer all zones and for the cluster to confirm it")
 )
 
 // lagTestChanges is the number of zones that change around the leader's death. All lagging zones
@@ -48,8 +49,12 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 	}
 	switch m {
 	case others.Knot:
-		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n    journal-content: none\n    acl: n\n    master: eider\n    semantic-checks: off\n", s.Dir)
-		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\nacl:\n  - id: n\n    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n  - domain: cat.test\n    catalog-role: interpret\n    catalog-template: member\n",
+		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
+			"    journal-content: none\n    acl: n\n    master: eider\n    semantic-checks: off\n",
+			s.Dir)
+		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\nacl:\n  - id: n\n"+
+			"    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n"+
+			"%szone:\n  - domain: cat.test\n    catalog-role: interpret\n    catalog-template: member\n",
 			strings.Join(knotAddrs, ", "), common, common)
 	case others.BIND:
 		list := ""
@@ -57,14 +62,19 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 			host, primaryPort, _ := net.SplitHostPort(p)
 			list += fmt.Sprintf("%s port %s; ", host, primaryPort)
 		}
-		s.Options = fmt.Sprintf("  notify no;\n  allow-notify { 127.0.0.1; };\n  allow-transfer { 127.0.0.1; };\n  serial-query-rate 1000;\n  transfers-in 100;\n  transfers-per-ns 100;\n  catalog-zones { zone \"cat.test\" default-primaries { %s} in-memory yes min-update-interval 1s; };\n", list)
+		s.Options = fmt.Sprintf("  notify no;\n  allow-notify { 127.0.0.1; };\n  allow-transfer { 127.0.0.1; };\n"+
+			"  serial-query-rate 1000;\n  transfers-in 100;\n  transfers-per-ns 100;\n"+
+			"  catalog-zones { zone \"cat.test\" default-primaries { %s} in-memory yes min-update-interval 1s; };\n",
+			list)
 		s.Config = fmt.Sprintf("zone \"cat.test\" { type secondary; primaries { %s}; file \"cat.db\"; };\n", list)
 	default:
-		if s.Options = "  xfrd-reload-timeout: 1\n"; m == others.PowerDNS {
+		s.Options = "  xfrd-reload-timeout: 1\n"
+		if m == others.PowerDNS {
 			s.Options = "secondary=yes\nallow-notify-from=127.0.0.1\nretrieval-threads=8\nxfr-cycle-interval=5\n"
 		}
 		for i := range zones {
-			s.Zones = append(s.Zones, others.Zone{Apex: lagTestZone(i), File: filepath.Join(s.Dir, fmt.Sprintf("z%d", i)), Primaries: primaries})
+			s.Zones = append(s.Zones,
+				others.Zone{Apex: lagTestZone(i), File: filepath.Join(s.Dir, fmt.Sprintf("z%d", i)), Primaries: primaries})
 		}
 	}
 	return m.StartForTest(t, s)
@@ -145,7 +155,9 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 	}
 	start := time.Now()
 	changeLagTestZones(t, apiClient{t, c.Nodes[leaderIndex(t, c)], token}, all, func(zone string) string {
-		return fmt.Sprintf(`{"do":"create-zone","name":%q,"servers":["ns1.zone.test."]},{"do":"set-zone","name":%q,"settings":{"member":"cat.test","notify":%q}}`, zone, zone, notify)
+		return fmt.Sprintf(`{"do":"create-zone","name":%q,"servers":["ns1.zone.test."]},`+
+			`{"do":"set-zone","name":%q,"settings":{"member":"cat.test","notify":%q}}`,
+			zone, zone, notify)
 	})
 	t.Logf("%d zones created in %v", n, time.Since(start).Round(time.Second))
 
@@ -186,7 +198,8 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 			for _, row := range page.Behind {
 				got[row.Zone+" "+row.Secondary] = true
 			}
-			if after = page.Next; after == "" {
+			after = page.Next
+			if after == "" {
 				return got, page.Complete
 			}
 		}
@@ -252,19 +265,22 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 	missed, falseReports := 0, 0
 	for zoneAndTarget := range before {
 		if after[zoneAndTarget] && !reported[zoneAndTarget] { // ignore transfers that finished during the check
-			if missed++; missed < 5 {
+			missed++
+			if missed < 5 {
 				t.Errorf("%s lags, but is not reported", zoneAndTarget)
 			}
 		}
 	}
 	for zoneAndTarget := range reported {
 		if !before[zoneAndTarget] && !after[zoneAndTarget] {
-			if falseReports++; falseReports < 5 {
+			falseReports++
+			if falseReports < 5 {
 				t.Logf("%s is reported, but does not lag", zoneAndTarget)
 			}
 		}
 	}
-	t.Logf("%v after the leader died: %d lagging, %d reported, %d false reports, %d missed", lagReportDeadline, len(after), len(reported), falseReports, missed)
+	t.Logf("%v after the leader died: %d lagging, %d reported, %d false reports, %d missed",
+		lagReportDeadline, len(after), len(reported), falseReports, missed)
 	if !complete || missed > 0 || len(after) < len(changed) || falseReports > len(reported)/100 {
 		t.Errorf("%d missed, %d false reports; list complete: %v", missed, falseReports, complete)
 	}

@@ -121,7 +121,8 @@ func TestSessions(t *testing.T) {
 	}
 	run(t, c, "session", "end", "--user", "root", "-n", "2")
 	waitSignedOut(t, c, admin.cookies)
-	if out, err := c.Run("session", "end", "--user", "root", "-n", "2", "-c", c.Config); err == nil || !strings.Contains(out, "no open session") {
+	out, err := c.Run("session", "end", "--user", "root", "-n", "2", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "no open session") {
 		t.Errorf("ending sessions when there are none: %v %s", err, out)
 	}
 }

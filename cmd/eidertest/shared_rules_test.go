@@ -56,9 +56,11 @@ func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
 	limited, admin := apiClient{t, c.Nodes[0], apiToken(t, c, "k8s", "rules")}, apiClient{t, c.Nodes[0], apiToken(t, c, "all", "admin")}
-	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own", "--owner", "subtree:k.zone.test", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own",
+		"--owner", "subtree:k.zone.test", "-n", "0")
 	set := func(name, typ, content string) string {
-		return fmt.Sprintf(`{"name":"%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}`, name, typ, content)
+		return fmt.Sprintf(`{"name":"%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}`,
+			name, typ, content)
 	}
 	patch := func(sets ...string) string { return `{"rrsets":[` + strings.Join(sets, ",") + `]}` }
 	withAlias := patch(set("k", "ALIAS", "www.zone.test."), set("a.k", "A", "192.0.2.1"))
@@ -74,7 +76,8 @@ func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {
 	_, own, _ := limited.do("GET", ownersZonePath, "")
 	_, all, _ := admin.do("GET", ownersZonePath, "")
 	for _, text := range []string{"192.0.2.50", "standby"} {
-		if strings.Contains(own, text) || !strings.Contains(all, text) || !strings.Contains(own, "192.0.2.2") || strings.Contains(all, "ALIAS") {
+		if strings.Contains(own, text) || !strings.Contains(all, text) || !strings.Contains(own, "192.0.2.2") ||
+			strings.Contains(all, "ALIAS") {
 			t.Errorf("%s: the token sees %s\nthe zone is %s", text, own, all)
 		}
 	}

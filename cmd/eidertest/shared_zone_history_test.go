@@ -47,13 +47,17 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 		writer, network := string(change.OwnerID), 0
 		if i := slices.IndexFunc(systems, func(z *zoneSystem) bool { return z.owner == writer }); i >= 0 {
 			network = systems[i].network
-		} else if writer = change.By; writer != leases.Author {
-			t.Errorf("index %d: unknown writer: %+v", change.Index, change)
+		} else {
+			writer = change.By
+			if writer != leases.Author {
+				t.Errorf("index %d: unknown writer: %+v", change.Index, change)
+			}
 		}
 		counts[writer]++
 		for _, line := range change.Changes {
 			key := recordKey(line.Owner, line.Type, line.RData)
-			switch previous := names[line.Owner][key]; {
+			previous := names[line.Owner][key]
+			switch {
 			case line.Type == "SOA":
 			case line.Sign == "-":
 				if writer == leases.Author {

@@ -76,7 +76,8 @@ func (s *sharedZone) watchLeaseEnd(name string, earliest time.Time) {
 		polls.Go(func() {
 			epoch := s.epochs[i].Load()
 			var seen time.Time
-			for deadline := time.Now().Add(eidertest.Patience); epoch%2 == 0 && s.epochs[i].Load() == epoch && !s.t.Failed(); pause(s.t.Context(), 25*time.Millisecond) {
+			for deadline := time.Now().Add(eidertest.Patience); epoch%2 == 0 && s.epochs[i].Load() == epoch &&
+				!s.t.Failed(); pause(s.t.Context(), 25*time.Millisecond) {
 				sent := time.Now()
 				switch data := node.Data(name, dns.TypeA); {
 				case sent.After(deadline):
@@ -103,7 +104,8 @@ func (s *sharedZone) watchLeaseEnd(name string, earliest time.Time) {
 	last := len(present) - 1
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leaseEnds = append(s.leaseEnds, leaseEnd{name, present[last].Sub(absent[0]), absent[last].Sub(present[0]), absent[last].Sub(earliest)})
+	s.leaseEnds = append(s.leaseEnds,
+		leaseEnd{name, present[last].Sub(absent[0]), absent[last].Sub(present[0]), absent[last].Sub(earliest)})
 }
 
 // checkLeaseEnd requires that a name had a lease, and that all leases that were acknowledged before
@@ -129,7 +131,8 @@ func (s *sharedZone) logLeaseEnds() {
 			list = append(list, value(end).Round(time.Millisecond))
 		}
 		slices.Sort(list)
-		return fmt.Sprintf("minimum %v, median %v, 99%% %v, maximum %v", list[0], list[len(list)/2], list[len(list)*99/100], list[len(list)-1])
+		return fmt.Sprintf("minimum %v, median %v, 99%% %v, maximum %v",
+			list[0], list[len(list)/2], list[len(list)*99/100], list[len(list)-1])
 	}
 	s.t.Logf("watched the end of %d leases", len(s.leaseEnds))
 	s.t.Logf("time between the first and the last node, at most: %s", summary(func(e leaseEnd) time.Duration { return e.maxSpread }))

@@ -141,7 +141,8 @@ func (z *administeredZone) list() (records []listedRecord) {
 	requireSameStores(z.t, z.cluster)
 	for line := range strings.Lines(z.run("record", "list", "--zone", "zone.test", "--json")) {
 		var r listedRecord
-		if must(z.t, json.Unmarshal([]byte(line), &r)); r.Type != "SOA" {
+		must(z.t, json.Unmarshal([]byte(line), &r))
+		if r.Type != "SOA" {
 			records = append(records, r)
 		}
 	}
@@ -179,7 +180,8 @@ func (z *administeredZone) overwrite(options string) history.ChangeEntry {
 			if r.label() == "" {
 				continue
 			}
-			if lines = append(lines, "REMOVE "+r.Name+" "+r.Type); r.Type == "A" {
+			lines = append(lines, "REMOVE "+r.Name+" "+r.Type)
+			if r.Type == "A" {
 				lines = append(lines, "ADD "+r.Name+" 60 A 192.0.2.66")
 			}
 		}
@@ -212,8 +214,9 @@ func (z *administeredZone) disable() history.ChangeEntry {
 	var sets []string
 	for _, r := range z.list() {
 		if r.Owner != "" && r.label() != "" && !r.isMarker() {
-			sets = append(sets, fmt.Sprintf(`{"name":%q,"type":%q,"ttl":%d,"changetype":"REPLACE","records":[{"content":%q,"disabled":true}]}`,
-				r.Name, r.Type, r.TTL, r.RData))
+			sets = append(sets,
+				fmt.Sprintf(`{"name":%q,"type":%q,"ttl":%d,"changetype":"REPLACE","records":[{"content":%q,"disabled":true}]}`,
+					r.Name, r.Type, r.TTL, r.RData))
 		}
 	}
 	status, text := z.admin.do(z.cluster.Nodes[0], "PATCH", ownersZonePath+"?force=1", `{"rrsets":[`+strings.Join(sets, ",")+`]}`)

@@ -160,7 +160,8 @@ func dnscontrolProgram(t *testing.T, token string) programRun {
 		return imitatedAPIProgram(t, token)
 	}
 	return func(node *eidertest.Node, want []listedRecord) error {
-		creds := fmt.Sprintf(`{"eider": {"TYPE": "POWERDNS", "apiUrl": "http://%s", "apiKey": %q, "serverName": "localhost"}}`, node.HTTP, token)
+		creds := fmt.Sprintf(`{"eider": {"TYPE": "POWERDNS", "apiUrl": "http://%s", "apiKey": %q, "serverName": "localhost"}}`,
+			node.HTTP, token)
 		script := `D("zone.test", NewRegistrar("none"), DnsProvider(NewDnsProvider("eider"))`
 		for _, r := range want {
 			script += fmt.Sprintf(",\n%s(%q, %q)", r.Type, r.Name, strings.Trim(r.RData, `"`))

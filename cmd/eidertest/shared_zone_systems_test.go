@@ -156,7 +156,9 @@ func imitateExternalDNS(node *eidertest.Node, key string, want map[string]string
 	has := func(name string, rrtype uint16) bool {
 		return slices.ContainsFunc(records, func(rr dns.RR) bool { return rr.Header().Name == name && rr.Header().Rrtype == rrtype })
 	}
-	create, change, remove := new(dns.Msg).SetUpdate("zone.test."), new(dns.Msg).SetUpdate("zone.test."), new(dns.Msg).SetUpdate("zone.test.")
+	create := new(dns.Msg).SetUpdate("zone.test.")
+	change := new(dns.Msg).SetUpdate("zone.test.")
+	remove := new(dns.Msg).SetUpdate("zone.test.")
 	for name, address := range want {
 		if !has(name, dns.TypeA) {
 			create.Insert(withMarker(name, address))
@@ -239,7 +241,8 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 		if add {
 			kind = 0
 		}
-		body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, "dhcid": "000001%x", "lease-expires-on": "20401231235959", "lease-length": 600, "use-conflict-resolution": %t}`,
+		body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, `+
+			`"dhcid": "000001%x", "lease-expires-on": "20401231235959", "lease-length": 600, "use-conflict-resolution": %t}`,
 			kind, name, address, sha256.Sum256([]byte(name)), checkConflicts)
 		earlier := len(logged(outcome))
 		if _, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...)); err != nil {
@@ -296,12 +299,14 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 		for _, node := range s.cluster.Nodes {
 			directory, ca := startPebble(s.t, node)
 			env := []string{
-				"LEGO_CA_CERTIFICATES=" + ca, "RFC2136_NAMESERVER=" + node.Query, "RFC2136_TSIG_KEY=lego.", "RFC2136_TSIG_SECRET=" + updateSecret,
+				"LEGO_CA_CERTIFICATES=" + ca, "RFC2136_NAMESERVER=" + node.Query, "RFC2136_TSIG_KEY=lego.",
+				"RFC2136_TSIG_SECRET=" + updateSecret,
 				"RFC2136_TSIG_ALGORITHM=hmac-sha256.", "RFC2136_PROPAGATION_TIMEOUT=30", "RFC2136_POLLING_INTERVAL=1",
 			}
 			path := s.t.TempDir()
 			runs[node] = func() error {
-				return withOutput(runProgram(s.t, env, "", program, "--server", directory, "--accept-tos", "--email", "hostmaster@zone.test", "--dns", "rfc2136",
+				return withOutput(runProgram(s.t, env, "", program, "--server", directory, "--accept-tos",
+					"--email", "hostmaster@zone.test", "--dns", "rfc2136",
 					"--dns.resolvers", node.Query, "--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", path, "run"))
 			}
 		}

@@ -120,7 +120,9 @@ func (s *sharedZone) startCluster() {
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key", "limits": map[string]any{"update_lease_min": "1s"}})
 	s.cluster = c
 	file := filepath.Join(c.Dir, "reverse.zone")
-	must(t, os.WriteFile(file, []byte(reverseZone+" 60 SOA ns1.zone.test. hostmaster.zone.test. 1 3600 900 1209600 60\n"+reverseZone+" 60 NS ns1.zone.test.\n"), 0o644))
+	must(t, os.WriteFile(file,
+		[]byte(reverseZone+" 60 SOA ns1.zone.test. hostmaster.zone.test. 1 3600 900 1209600 60\n"+reverseZone+" 60 NS ns1.zone.test.\n"),
+		0o644))
 	commands := []string{
 		"key init-secret",
 		"zone set zone.test journal=count:100000,bytes:67108864",
@@ -131,7 +133,8 @@ func (s *sharedZone) startCluster() {
 		"acl add --zone " + reverseZone + " --key observer --allow transfer",
 	}
 	for _, key := range []string{"k8s1", "k8s2", "kea", "lego", "lease"} {
-		commands = append(commands, "key add "+key+" --secret "+updateSecret, "acl add --zone zone.test --allow update,transfer --own --key "+key)
+		commands = append(commands, "key add "+key+" --secret "+updateSecret,
+			"acl add --zone zone.test --allow update,transfer --own --key "+key)
 	}
 	for _, command := range commands {
 		run(t, c, strings.Fields(command)...)
@@ -177,7 +180,8 @@ func (s *sharedZone) killLeaders(ctx context.Context) (kills int) {
 		must(s.t, eidertest.Until("the killed node has caught up", func() bool {
 			var own, leader status
 			return s.cluster.Nodes[leaderIndex(s.t, s.cluster)].Get("/v1/status", &leader) == nil &&
-				node.Get("/v1/status", &own) == nil && own.Leader != "" && own.Applied >= leader.Applied && node.Data("zone.test.", dns.TypeSOA) != nil
+				node.Get("/v1/status", &own) == nil && own.Leader != "" && own.Applied >= leader.Applied &&
+				node.Data("zone.test.", dns.TypeSOA) != nil
 		}))
 		s.epochs[i].Add(1)
 	}

@@ -18,7 +18,9 @@ func TestSIGHUPDuringStart(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
 	must(t, node.Start())
-	must(t, eidertest.Until("its ports are open", func() bool { return strings.Contains(node.Log(), "listening for queries") || !node.Running() }))
+	must(t, eidertest.Until("its ports are open", func() bool {
+		return strings.Contains(node.Log(), "listening for queries") || !node.Running()
+	}))
 	node.Signal(syscall.SIGHUP)
 	must(t, eidertest.Until("the node accepts a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")

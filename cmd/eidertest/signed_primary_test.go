@@ -30,10 +30,16 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 		zoneConfig map[string]string // by apex
 		ixfr       bool              // whether IXFR is expected
 	}{
-		{others.BIND, "dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; nsec3param iterations 0 optout no salt-length 0; };\n", map[string]string{
-			"nsec.test":  "dnssec-policy default; inline-signing yes; ",
-			"nsec3.test": "dnssec-policy nsec3; inline-signing yes; ",
-		}, true},
+		{
+			others.BIND,
+			"dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
+				"nsec3param iterations 0 optout no salt-length 0; };\n",
+			map[string]string{
+				"nsec.test":  "dnssec-policy default; inline-signing yes; ",
+				"nsec3.test": "dnssec-policy nsec3; inline-signing yes; ",
+			},
+			true,
+		},
 		{others.Knot, "policy:\n  - id: nsec3\n    nsec3: on\n", map[string]string{
 			"nsec.test":  "    dnssec-signing: on\n",
 			"nsec3.test": "    dnssec-signing: on\n    dnssec-policy: nsec3\n",
@@ -110,7 +116,8 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 			runEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 			runEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", updateSecret)
 			runEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
-			primary := startPrimaryWith(t, others.BIND, c, 3600, "", map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
+			primary := startPrimaryWith(t, others.BIND, c, 3600, "",
+				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
 			must(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.signs(zone) }))
 			runEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.addr, ":", "@", 1)+"%out")
 			addServer := func(name string) {

@@ -59,10 +59,12 @@ func TestSignInByLink(t *testing.T) {
 	if status, text := b.do(c.Nodes[0], "GET", session, ""); status != http.StatusUnauthorized {
 		t.Errorf("before signing in: %d %s", status, text)
 	}
-	if status, text := b.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`, "Sec-Fetch-Site", "cross-site"); status != http.StatusForbidden {
+	status, text := b.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`, "Sec-Fetch-Site", "cross-site")
+	if status != http.StatusForbidden {
 		t.Errorf("cross-site sign-in: %d %s", status, text)
 	}
-	if status, text := b.do(c.Nodes[1], "POST", session, `{"link": "`+link+`"}`); status != http.StatusOK || !strings.Contains(text, `"role":"admin"`) {
+	status, text = b.do(c.Nodes[1], "POST", session, `{"link": "`+link+`"}`)
+	if status != http.StatusOK || !strings.Contains(text, `"role":"admin"`) {
 		t.Fatalf("the link: %d %s", status, text)
 	}
 	const zone = "/api/v1/servers/localhost/zones/zone.test"
@@ -155,7 +157,10 @@ func TestSignInByPassword(t *testing.T) {
 		{"a wrong password", "POST", session, `{"name":"alice","password":"wrong"}`, 401},
 		{"the correct password", "POST", session, `{"name":"alice","password":"` + good + `"}`, 200},
 		{"a change", "POST", "/eider/v1/changes", change, 200},
-		{"password change with a wrong old password", "POST", session, `{"name":"alice","password":"wrong","new_password":"` + good + ` staple"}`, 401},
+		{
+			"password change with a wrong old password", "POST", session,
+			`{"name":"alice","password":"wrong","new_password":"` + good + ` staple"}`, 401,
+		},
 		{"new password too short", "POST", session, `{"name":"alice","password":"` + good + `","new_password":"short"}`, 422},
 		{"password change", "POST", session, `{"name":"alice","password":"` + good + `","new_password":"` + good + ` staple"}`, 200},
 		{"the old password", "POST", session, `{"name":"alice","password":"` + good + `"}`, 401},

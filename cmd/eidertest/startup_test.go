@@ -50,7 +50,8 @@ func TestLegacyInterface(t *testing.T) {
 			for _, network := range []string{"udp", "tcp"} {
 				r, err := node.Ask(network, strings.ToUpper(apex), dns.TypeNS)
 				must(t, err)
-				if !r.Authoritative || r.RecursionAvailable || r.Rcode != dns.RcodeSuccess || len(r.Answer) != 2 || r.Question[0].Name != strings.ToUpper(apex) {
+				if !r.Authoritative || r.RecursionAvailable || r.Rcode != dns.RcodeSuccess || len(r.Answer) != 2 ||
+					r.Question[0].Name != strings.ToUpper(apex) {
 					t.Errorf("node %s, %s NS over %s: %v", node.ID, apex, network, r)
 				}
 			}
@@ -149,7 +150,8 @@ func TestThousandsOfZones(t *testing.T) {
 	must(t, os.Mkdir(dir, 0o755))
 	const zones = 2000
 	for i := range zones {
-		must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.example.zone", i)), []byte("@ 300 SOA ns1 h 1 2 3 4 5\n@ 300 NS ns1\nns1 300 A 192.0.2.1\n"), 0o644))
+		must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.example.zone", i)),
+			[]byte("@ 300 SOA ns1 h 1 2 3 4 5\n@ 300 NS ns1\nns1 300 A 192.0.2.1\n"), 0o644))
 	}
 	start := time.Now()
 	must(t, c.Nodes[0].Start("-z", dir))
@@ -175,7 +177,9 @@ func TestSeveralAddresses(t *testing.T) {
 	} else {
 		l.Close()
 	}
-	b, err := json.Marshal(map[string]any{"nodes": map[string]any{"0": map[string]any{"raft_loc": node.Raft, "query_loc": addrs, "data_dir": node.DataDir}}})
+	b, err := json.Marshal(map[string]any{
+		"nodes": map[string]any{"0": map[string]any{"raft_loc": node.Raft, "query_loc": addrs, "data_dir": node.DataDir}},
+	})
 	must(t, err)
 	must(t, os.WriteFile(c.Config, b, 0o644))
 	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
@@ -391,7 +395,9 @@ func TestDig(t *testing.T) {
 		args []string
 		want []string
 	}{
-		{"a positive answer has aa and no warning", []string{"www.zone.test", "A"}, []string{"status: NOERROR", "flags: qr aa;", "192.0.2.80"}},
+		{"a positive answer has aa and no warning", []string{"www.zone.test", "A"}, []string{
+			"status: NOERROR", "flags: qr aa;", "192.0.2.80",
+		}},
 		{"NXDOMAIN has the SOA", []string{"nobody.zone.test", "A"}, []string{"status: NXDOMAIN", "AUTHORITY: 1", "hostmaster.zone.test."}},
 		{"+nsid returns the node ID", []string{"+nsid", "www.zone.test", "A"}, []string{`NSID: 30 ("0")`}},
 		{"CH id.server returns the node ID", []string{"CH", "TXT", "id.server"}, []string{`"0"`}},
@@ -423,7 +429,8 @@ func TestLoadWithoutQuorum(t *testing.T) {
 	}))
 	out, err := c.Run("zone", "load", "--retry-for", "200ms", socket(isolated), zoneFile(c))
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" || !strings.HasPrefix(lines[1], "eider: zone load: "+zoneFile(c)+": zone zone.test.: ") {
+	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" ||
+		!strings.HasPrefix(lines[1], "eider: zone load: "+zoneFile(c)+": zone zone.test.: ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -44,6 +44,8 @@ func TestZoneFileFromPipe(t *testing.T) {
 	node.Bin = filepath.Join(c.Dir, "from-a-command")
 	must(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, eider, zoneFile(c)), 0o755))
 	must(t, node.Start("--strict"))
-	must(t, eidertest.Until("the zone is loaded or the node exits", func() bool { return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running() }))
+	must(t, eidertest.Until("the zone is loaded or the node exits", func() bool {
+		return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running()
+	}))
 	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }

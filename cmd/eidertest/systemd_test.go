@@ -33,7 +33,8 @@ func TestSystemdNotify(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v; wanted %q after %q", err, want, text)
 			}
-			if text = string(b[:n]); strings.Contains(text+"\n", want+"\n") {
+			text = string(b[:n])
+			if strings.Contains(text+"\n", want+"\n") {
 				return
 			}
 		}

@@ -43,7 +43,8 @@ func TestTail(t *testing.T) {
 			return false
 		}
 	}))
-	if !regexp.MustCompile(`^\d\d:\d\d:\d\d\.\d{3}  127\.0\.0\.1 +tcp +\\027\[31mred\.wild\.zone\.test\. +TXT +NOERROR +\d+$`).MatchString(line) {
+	if !regexp.MustCompile(`^\d\d:\d\d:\d\d\.\d{3}  127\.0\.0\.1 +tcp +\\027\[31mred\.wild\.zone\.test\. +TXT +NOERROR +\d+$`).
+		MatchString(line) {
 		t.Errorf("got %q", line)
 	}
 	must(t, cmd.Process.Signal(syscall.SIGINT))

@@ -16,10 +16,14 @@ func TestTemplates(t *testing.T) {
 	c, token := apiCluster(t)
 	o := &nativeAPI{c: c, token: token}
 	file := filepath.Join(t.TempDir(), "mail.records")
-	must(t, os.WriteFile(file, []byte("@ NS ns1.example.net.\n@ MX 10 mail.{zone}.\nmail 5m A 192.0.2.25\n_dmarc TXT \"rua=mailto:dns@{zone}\"\n"), 0o644))
+	must(t, os.WriteFile(file,
+		[]byte("@ NS ns1.example.net.\n@ MX 10 mail.{zone}.\nmail 5m A 192.0.2.25\n_dmarc TXT \"rua=mailto:dns@{zone}\"\n"), 0o644))
 	run(t, c, "template", "set", "mail", file, "serial=unixtime", "-n", "0")
 	run(t, c, "zone", "create", "one.test", "--template", "mail", "-n", "1")
-	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"two.test.","template":"mail","servers":["ns9.example.net."]},{"do":"create-zone","name":"three.test."}]}`, nil)
+	o.request(t, 200, "POST", "changes?wait=all",
+		`{"ops":[{"do":"create-zone","name":"two.test.","template":"mail","servers":["ns9.example.net."]},`+
+			`{"do":"create-zone","name":"three.test."}]}`,
+		nil)
 	for _, n := range c.Nodes {
 		waitData(t, n, "_dmarc.one.test.", dns.TypeTXT, `"rua=mailto:dns@one.test"`)
 		waitData(t, n, "two.test.", dns.TypeMX, "10 mail.two.test.")
@@ -42,12 +46,14 @@ func TestTemplates(t *testing.T) {
 	runEider(t, c, "backup", "--socket", c.Nodes[0].Socket, backup)
 	run(t, c, "template", "remove", "mail", "-n", "0")
 	var list []struct{ Name string }
-	if o.request(t, 200, "GET", "templates", "", &list); len(list) != 0 {
+	o.request(t, 200, "GET", "templates", "", &list)
+	if len(list) != 0 {
 		t.Errorf("templates after the removal: %v", list)
 	}
 	o.request(t, 404, "DELETE", "templates/mail", "", nil)
 	run(t, c, "restore", backup, "-n", "0")
-	if o.request(t, 200, "GET", "templates", "", &list); len(list) != 1 || list[0].Name != "mail" {
+	o.request(t, 200, "GET", "templates", "", &list)
+	if len(list) != 1 || list[0].Name != "mail" {
 		t.Errorf("templates after the restore: %v", list)
 	}
 	o.request(t, 204, "DELETE", "templates/mail", "", nil)

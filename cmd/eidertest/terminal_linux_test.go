@@ -40,7 +40,8 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
 	ptmx, terminal := openTerminal(t)
-	shell := exec.Command("sh", "-c", `set -m; setpriv --pdeathsig KILL "$@" & read line; fg`, "sh", eider, "node", "-n", node.ID, "-c", c.Config)
+	shell := exec.Command("sh", "-c", `set -m; setpriv --pdeathsig KILL "$@" & read line; fg`, "sh", eider, "node",
+		"-n", node.ID, "-c", c.Config)
 	shell.Stdin, shell.Stdout, shell.Stderr = terminal, terminal, terminal
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	must(t, shell.Start())
@@ -74,12 +75,15 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	waitData(t, node, "back.zone.test.", dns.TypeA, "192.0.2.1")
 	_, err := ptmx.WriteString("\n")
 	must(t, err)
-	must(t, eidertest.Until("the job is in the foreground", func() bool { return shows("eider node") || shows(eider+" node") || shows(`"$@"`) }))
+	must(t, eidertest.Until("the job is in the foreground", func() bool {
+		return shows("eider node") || shows(eider+" node") || shows(`"$@"`)
+	}))
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
 	must(t, err)
 	waitData(t, node, "front.zone.test.", dns.TypeA, "192.0.2.2")
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
 	must(t, err)
-	must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("msg=stopped") })) // the output may lag behind the exit
+	// The output may lag behind the exit.
+	must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("msg=stopped") }))
 	_ = shell.Wait()
 }

@@ -80,7 +80,8 @@ func TestThreadTuningDisabled(t *testing.T) {
 			if attrs := schedAttrs(thread); attrs != "" && attrs != first {
 				t.Fatalf("thread %d has %s, the first one %s", thread, attrs, first)
 			}
-			if b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", pid, thread)); err == nil && strings.HasPrefix(string(b), fmt.Sprintf("%d ", unix.SYS_RECVMMSG)) {
+			b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", pid, thread))
+			if err == nil && strings.HasPrefix(string(b), fmt.Sprintf("%d ", unix.SYS_RECVMMSG)) {
 				waiting++
 			}
 		}

@@ -21,7 +21,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var clusterTLSConfig = map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 50}}
+var clusterTLSConfig = map[string]any{
+	"tls":    map[string]any{"ca_file": "tls/ca.pem"},
+	"limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 50},
+}
 
 // startTLSCluster starts a cluster with certificates from `eider certificate init`.
 func startTLSCluster(t *testing.T, n int) *eidertest.Cluster {
@@ -94,7 +97,10 @@ func TestTLSKillsAndRotation(t *testing.T) {
 			before := certificateExpiry(node)
 			runEider(t, c, "certificate", "node", node.ID, "--force", "--days", fmt.Sprint(100+rand.IntN(200)), "-c", c.Config)
 			node.Signal(syscall.SIGHUP)
-			must(t, eidertest.Until("the new certificate", func() bool { e := certificateExpiry(node); return !e.IsZero() && !e.Equal(before) }))
+			must(t, eidertest.Until("the new certificate", func() bool {
+				e := certificateExpiry(node)
+				return !e.IsZero() && !e.Equal(before)
+			}))
 			waitProgress("changes while certificates are rotated")
 		}
 	}
@@ -135,7 +141,8 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	pid := node.Pid()
 	runEider(t, c, "certificate", "operator", "alice", "-c", c.Config)
 	other := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(other, "cluster-config.json"), []byte(`{"tls": {"ca_file": "`+other+`/ca.pem"}, "nodes": {"1": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}}`), 0o644))
+	must(t, os.WriteFile(filepath.Join(other, "cluster-config.json"),
+		[]byte(`{"tls": {"ca_file": "`+other+`/ca.pem"}, "nodes": {"1": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}}`), 0o644))
 	runEider(t, c, "certificate", "init", "-c", filepath.Join(other, "cluster-config.json"))
 	for _, tt := range []struct {
 		name, dir, certFile string
@@ -152,14 +159,19 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 			pair, err := tls.LoadX509KeyPair(filepath.Join(tt.dir, tt.certFile+".pem"), filepath.Join(tt.dir, tt.certFile+".key"))
 			must(t, err)
 			conn, err := tls.DialWithDialer(&net.Dialer{Timeout: eidertest.Patience}, "tcp", node.Raft, &tls.Config{
-				InsecureSkipVerify: true, MinVersion: tls.VersionTLS12, MaxVersion: tt.maxVersion, Certificates: []tls.Certificate{pair}, NextProtos: []string{"eider-cluster"},
+				InsecureSkipVerify: true,
+				MinVersion:         tls.VersionTLS12,
+				MaxVersion:         tt.maxVersion,
+				Certificates:       []tls.Certificate{pair},
+				NextProtos:         []string{"eider-cluster"},
 			})
 			answered := false
 			if err == nil {
 				defer conn.Close()
 				answered = peerResponds(conn, "1")
 			}
-			if id := "1"; answered != tt.ok {
+			id := "1"
+			if answered != tt.ok {
 				t.Errorf("answered as node %s: %v, want %v", id, answered, tt.ok)
 			}
 		})
@@ -185,7 +197,11 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	defer r.Body.Close()
 	body, err := io.ReadAll(r.Body)
 	must(t, err)
-	for _, want := range []string{`eider_cluster_port_refused_total{reason="certificate"}`, `eider_cluster_port_refused_total{reason="tls"}`, `eider_tls_certificate_expires_seconds{of="ca"}`} {
+	for _, want := range []string{
+		`eider_cluster_port_refused_total{reason="certificate"}`,
+		`eider_cluster_port_refused_total{reason="tls"}`,
+		`eider_tls_certificate_expires_seconds{of="ca"}`,
+	} {
 		if !strings.Contains(string(body), want) || strings.Contains(string(body), want+" 0\n") {
 			t.Errorf("metric %s is missing or zero", want)
 		}

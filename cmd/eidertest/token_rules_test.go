@@ -18,11 +18,13 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 		t.Errorf("a rule for an unknown token was accepted: %s", text)
 	}
 	token := apiToken(t, c, "acme", "rules")
-	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update", "--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT", "-n", "1")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update",
+		"--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT", "-n", "1")
 
 	const zones = "/api/v1/servers/localhost/zones"
 	patch := func(name, typ, data string) string {
-		return `{"rrsets":[{"changetype":"REPLACE","name":"` + name + `","type":"` + typ + `","ttl":60,"records":[{"content":"` + data + `"}]}]}`
+		return `{"rrsets":[{"changetype":"REPLACE","name":"` + name + `","type":"` + typ +
+			`","ttl":60,"records":[{"content":"` + data + `"}]}]}`
 	}
 	step := func(name, typ, data string) string {
 		return `{"do":"replace","name":"` + name + `","type":"` + typ + `","records":["` + data + `"]}`
@@ -38,13 +40,22 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 		{"below the name", "PATCH", zones + "/zone.test", patch("www._acme-challenge.zone.test.", "TXT", `\"a\"`), 204},
 		{"another type", "PATCH", zones + "/zone.test", patch("_acme-challenge.zone.test.", "A", "192.0.2.1"), 403},
 		{"another name", "PATCH", zones + "/zone.test", patch("www.zone.test.", "TXT", `\"a\"`), 403},
-		{"one forbidden operation of two", "POST", "/eider/v1/changes", `{"ops":[` + allowed + `,` + step("www.zone.test.", "TXT", `\"a\"`) + `]}`, 403},
+		{
+			"one forbidden operation of two", "POST", "/eider/v1/changes",
+			`{"ops":[` + allowed + `,` + step("www.zone.test.", "TXT", `\"a\"`) + `]}`, 403,
+		},
 		{"forbidden dry run", "POST", "/eider/v1/changes?dry_run=1", `{"ops":[` + step("www.zone.test.", "A", "192.0.2.1") + `]}`, 403},
 		{"its own zone", "GET", zones + "/zone.test", "", 200},
 		{"zone without a rule", "GET", zones + "/other.test", "", 404},
 		{"change in a zone without a rule", "PATCH", zones + "/other.test", patch("a.other.test.", "TXT", `\"a\"`), 404},
-		{"change in a zone without a rule, native API", "POST", "/eider/v1/changes", `{"ops":[` + step("a.other.test.", "TXT", `\"a\"`) + `]}`, 404},
-		{"precondition on a zone without a rule", "POST", "/eider/v1/changes", `{"ops":[` + allowed + `],"expect":[{"name":"other.test.","type":"NS","records":null}]}`, 404},
+		{
+			"change in a zone without a rule, native API", "POST", "/eider/v1/changes",
+			`{"ops":[` + step("a.other.test.", "TXT", `\"a\"`) + `]}`, 404,
+		},
+		{
+			"precondition on a zone without a rule", "POST", "/eider/v1/changes",
+			`{"ops":[` + allowed + `],"expect":[{"name":"other.test.","type":"NS","records":null}]}`, 404,
+		},
 		{"a new zone", "POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"new.test."}]}`, 403},
 		{"deleting its zone", "POST", "/eider/v1/changes", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`, 403},
 	} {
@@ -53,7 +64,8 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 		}
 	}
 	a := apiClient{t, c.Nodes[2], token}
-	if _, text, _ := a.do("GET", "/eider/v1/session", ""); !strings.Contains(text, "--owner subtree:_acme-challenge.zone.test. --type TXT") {
+	_, text, _ := a.do("GET", "/eider/v1/session", "")
+	if !strings.Contains(text, "--owner subtree:_acme-challenge.zone.test. --type TXT") {
 		t.Errorf("the session does not list the token's rule: %s", text)
 	}
 	for _, path := range []string{zones, "/eider/v1/zones"} {
@@ -64,12 +76,14 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 
 	out := run(t, c, "token", "add", "fast", "--wait", "all", "-n", "0")
 	fast, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
-	if status, text, header := (apiClient{t, c.Nodes[0], fast}).do("PATCH", zones+"/zone.test", patch("fast.zone.test.", "A", "192.0.2.3")); status != http.StatusNoContent || header.Get("Eider-Serving") != "0,1,2" {
+	if status, text, header := (apiClient{t, c.Nodes[0], fast}).do("PATCH", zones+"/zone.test",
+		patch("fast.zone.test.", "A", "192.0.2.3")); status != http.StatusNoContent || header.Get("Eider-Serving") != "0,1,2" {
 		t.Errorf("a token that waits for all nodes: %d %s, served by %q", status, text, header.Get("Eider-Serving"))
 	}
 
 	run(t, c, "acl", "remove", "1", "-n", "0")
-	if status, text, _ := a.do("PATCH", zones+"/zone.test", patch("_acme-challenge.zone.test.", "TXT", `\"c\"`)); status != http.StatusNotFound {
+	status, text, _ := a.do("PATCH", zones+"/zone.test", patch("_acme-challenge.zone.test.", "TXT", `\"c\"`))
+	if status != http.StatusNotFound {
 		t.Errorf("without its rule: %d %s", status, text)
 	}
 	if got := c.Nodes[0].Data("_acme-challenge.zone.test.", dns.TypeTXT); len(got) != 1 || got[0] != `"b"` {

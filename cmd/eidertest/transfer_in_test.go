@@ -41,7 +41,9 @@ func startPrimary(t *testing.T, m *others.Make, c *eidertest.Cluster, expire int
 }
 
 // startPrimaryWith is startPrimary with additional configuration, for the server and for each zone.
-func startPrimaryWith(t *testing.T, m *others.Make, c *eidertest.Cluster, expire int, config string, zoneConfig map[string]string, zones ...string) *externalPrimary {
+func startPrimaryWith(
+	t *testing.T, m *others.Make, c *eidertest.Cluster, expire int, config string, zoneConfig map[string]string, zones ...string,
+) *externalPrimary {
 	t.Helper()
 	s := others.Setup{Dir: t.TempDir(), Keys: []others.Key{{Name: "out", Secret: updateSecret}}}
 	zoneOptions := "allow-update { key out; }; "
@@ -72,7 +74,9 @@ func knotPrimaryConfig(c *eidertest.Cluster, dir string) string {
 		fmt.Fprintf(&b, "  - id: n%s\n    address: %s\n    key: out\n", n.ID, strings.Replace(n.Query, ":", "@", 1))
 		fmt.Fprintf(&ids, "n%s,", n.ID)
 	}
-	fmt.Fprintf(&b, "acl:\n  - id: out\n    key: out\n    action: [transfer, update]\ntemplate:\n  - id: default\n    storage: %q\n    zonefile-sync: -1\n    zonefile-load: whole\n    journal-content: changes\n    semantic-checks: off\n    acl: out\n    notify: [%s]\n",
+	fmt.Fprintf(&b, "acl:\n  - id: out\n    key: out\n    action: [transfer, update]\ntemplate:\n"+
+		"  - id: default\n    storage: %q\n    zonefile-sync: -1\n    zonefile-load: whole\n"+
+		"    journal-content: changes\n    semantic-checks: off\n    acl: out\n    notify: [%s]\n",
 		dir, strings.TrimSuffix(ids.String(), ","))
 	return b.String()
 }
@@ -202,7 +206,11 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 				o.update(t, "out.test", func(m *dns.Msg) {
 					for range 1 + rnd.IntN(5) {
 						name := fmt.Sprintf("h%d.out.test.", rnd.IntN(12))
-						rr, err := dns.NewRR([]string{name + " 60 A 192.0.2." + strconv.Itoa(rnd.IntN(9)), name + " 300 TXT \"" + strconv.Itoa(rnd.IntN(5)) + "\"", name + " 60 MX 5 www.out.test."}[rnd.IntN(3)])
+						rr, err := dns.NewRR([]string{
+							name + " 60 A 192.0.2." + strconv.Itoa(rnd.IntN(9)),
+							name + " 300 TXT \"" + strconv.Itoa(rnd.IntN(5)) + "\"",
+							name + " 60 MX 5 www.out.test.",
+						}[rnd.IntN(3)])
 						must(t, err)
 						switch rnd.IntN(4) {
 						case 0:
@@ -236,7 +244,8 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 			if ixfr == 0 {
 				t.Error("no IXFR was used")
 			}
-			if out, err := c.Run("record", "add", "-c", c.Config, "x.out.test", "60", "A", "192.0.2.1"); err == nil || !strings.Contains(out, "secondary zone") {
+			out, err := c.Run("record", "add", "-c", c.Config, "x.out.test", "60", "A", "192.0.2.1")
+			if err == nil || !strings.Contains(out, "secondary zone") {
 				t.Errorf("direct change to a secondary zone: %v, %q", err, out)
 			}
 		})
@@ -275,7 +284,10 @@ func TestSecondaryExpires(t *testing.T) {
 	}
 	o.Stop()
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("the zone has expired", func() bool { rcode, ede := query(n, "out.test"); return rcode == dns.RcodeServerFailure && ede }))
+		must(t, eidertest.Until("the zone has expired", func() bool {
+			rcode, ede := query(n, "out.test")
+			return rcode == dns.RcodeServerFailure && ede
+		}))
 		if lines, _ := transferOf(n.Query, "out.test", "out."); len(lines) > 0 {
 			t.Errorf("node %s transfers an expired zone", n.ID)
 		}
@@ -326,7 +338,8 @@ func TestLoadFromPrimary(t *testing.T) {
 				{"unknown key", "nokey", []string{"out.test", "--from-primary", primaryAddr, "--key", "nokey"}},
 				{"primary is down", "refused", []string{"out.test", "--from-primary", "127.0.0.1@1"}},
 			} {
-				if out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...); err == nil || !strings.Contains(out, tt.want) {
+				out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
+				if err == nil || !strings.Contains(out, tt.want) {
 					t.Errorf("%s: %v, %q", tt.name, err, out)
 				}
 			}
@@ -352,7 +365,8 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 		w.WriteMsg(m)
 	})}
 	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", resolvertest.Start(t, primary)}
-	if out, err := c.Run(load...); err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
+	out, err := c.Run(load...)
+	if err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
 		t.Errorf("%v, %q", err, out)
 	}
 	waitData(t, c.Nodes[0], "edit1.moved.test.", dns.TypeA, "192.0.2.9")

@@ -73,7 +73,8 @@ func startSecondary(t *testing.T, name, port, secret string, primaries []string)
 		text += "  provide-xfr: 127.0.0.1 NOKEY\n  max-retry-time: 1\n"
 	case "knot":
 		s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    zonefile-sync: -1\n    retry-max-interval: 1\n", s.Dir)
-		text = strings.Replace(strings.Replace(text, "acl:\n", "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n", 1), "acl: from-eider", "acl: [from-eider, all]", 1)
+		text = strings.Replace(strings.Replace(text, "acl:\n", "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n", 1),
+			"acl: from-eider", "acl: [from-eider, all]", 1)
 	case "bind":
 		s.Options = `  notify no;
   allow-transfer { 127.0.0.1; };
@@ -244,7 +245,8 @@ func (w *zoneWriter) step() {
 		var err error
 		response, err = w.c.Nodes[rand.IntN(len(w.c.Nodes))].Line(verb + text)
 		w.attempts.Add(1)
-		if err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED") || strings.HasPrefix(response, "NOT-FOUND")) {
+		if err == nil &&
+			(strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED") || strings.HasPrefix(response, "NOT-FOUND")) {
 			return true
 		}
 		w.abandoned[text] = true
@@ -409,7 +411,11 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 	must(t, err)
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
-			s := others.Setup{Dir: t.TempDir(), Options: "notify no; allow-transfer { 127.0.0.1; };\n", Zones: []others.Zone{{Apex: "zone.test", File: zoneFile(c)}}}
+			s := others.Setup{
+				Dir:     t.TempDir(),
+				Options: "notify no; allow-transfer { 127.0.0.1; };\n",
+				Zones:   []others.Zone{{Apex: "zone.test", File: zoneFile(c)}},
+			}
 			if m == others.Knot {
 				s.Options, s.Config = "", "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
 				s.Zones[0].More = "    acl: all\n    zonefile-sync: -1\n"

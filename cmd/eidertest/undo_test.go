@@ -84,7 +84,9 @@ func (u *undoScenario) startWriters() (stop func()) {
 		dump, total := runEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test"), 0
 		for _, owners := range written {
 			for _, owner := range owners {
-				if label, _, _ := strings.Cut(owner, "."); !strings.Contains(dump, "\n"+label+"\t") && !strings.Contains(dump, "\n"+label+" ") && !strings.Contains(dump, "\n"+owner) {
+				label, _, _ := strings.Cut(owner, ".")
+				if !strings.Contains(dump, "\n"+label+"\t") && !strings.Contains(dump, "\n"+label+" ") &&
+					!strings.Contains(dump, "\n"+owner) {
 					u.Errorf("%s was acknowledged but is missing", owner)
 				}
 				total++
@@ -139,7 +141,8 @@ func runUndoScenario(t *testing.T, apex string, hosts int) {
 	serial := u.serial(apex)
 
 	u.step(hasAddress(host, ""), "zone", "delete", apex)
-	if out := runEider(t, c, "zone", "list", "--deleted", "-c", c.Config); !strings.Contains(out, apex+".\t"+strconv.Itoa(serial)+"\tdeleted=") {
+	out := runEider(t, c, "zone", "list", "--deleted", "-c", c.Config)
+	if !strings.Contains(out, apex+".\t"+strconv.Itoa(serial)+"\tdeleted=") {
 		t.Errorf("deleted: %s", out)
 	}
 	u.step(hasAddress(host, "192.0.2.70"), "zone", "undelete", apex)
@@ -159,7 +162,8 @@ func runUndoScenario(t *testing.T, apex string, hosts int) {
 			t.Errorf("the history of %s has no %q:\n%s", apex, part, history)
 		}
 	}
-	if out := runEider(t, c, "zone", "diff", "-c", c.Config, apex, strconv.Itoa(serial-1)); !strings.Contains(out, "+ first."+apex+". ") || strings.Contains(out, "192.0.2.66") {
+	out = runEider(t, c, "zone", "diff", "-c", c.Config, apex, strconv.Itoa(serial-1))
+	if !strings.Contains(out, "+ first."+apex+". ") || strings.Contains(out, "192.0.2.66") {
 		t.Errorf("diff against the first version: %.500s", out)
 	}
 	if out := runEider(t, c, "zone", "show", "-c", c.Config, apex); !strings.Contains(out, "notify     off") {

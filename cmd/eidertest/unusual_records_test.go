@@ -104,7 +104,8 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 			everywhere = everywhere && h != nil && (h[zoneIndex] || peer.Secondaries[i].Name == others.PowerDNS.Name)
 		}
 		refusedByWireCheck := wire.Check(z.owner, z.form.Type, z.data) != nil // rather than by the state machine
-		if !z.accepted && everywhere && refusedByWireCheck && !slices.ContainsFunc(stricterRefusals, func(s string) bool { return strings.Contains(z.response, s) }) {
+		if !z.accepted && everywhere && refusedByWireCheck &&
+			!slices.ContainsFunc(stricterRefusals, func(s string) bool { return strings.Contains(z.response, s) }) {
 			t.Errorf("%v is refused, but NSD, Knot and BIND accept it: %s", z.form, z.response)
 		}
 	}
@@ -143,7 +144,8 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 	responses, err := node.Lines(lines...)
 	must(t, err)
 	for i, z := range typed {
-		if z.response = responses[i]; strings.HasPrefix(z.response, "OK") || strings.HasPrefix(z.response, "UNCHANGED") {
+		z.response = responses[i]
+		if strings.HasPrefix(z.response, "OK") || strings.HasPrefix(z.response, "UNCHANGED") {
 			z.accepted = true
 		}
 	}

@@ -22,7 +22,9 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 	at, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3]
 	message := func() []byte {
 		msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
-			m.Insert([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "away.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)}})
+			m.Insert([]dns.RR{
+				&dns.A{Hdr: dns.RR_Header{Name: "away.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)},
+			})
 		})
 		return msg
 	}

@@ -127,7 +127,8 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 
 	waitLog(t, node, "update partially applied")
 	for outcome, want := range map[string]int{"partial": 1, "refused": 3, "protected": 1} {
-		if got := metricValue(t, node, fmt.Sprintf("eider_dns_update_conflicts_total{outcome=%q}", outcome)); got < want { // more after a retry
+		// More after a retry.
+		if got := metricValue(t, node, fmt.Sprintf("eider_dns_update_conflicts_total{outcome=%q}", outcome)); got < want {
 			t.Errorf("%s: counted %d messages, want %d", outcome, got, want)
 		}
 	}
@@ -136,7 +137,8 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 		nsupdate := requireProgram(t, "nsupdate", "Debian: bind9-dnsutils")
 		host, port := hostPort(t, node)
 		send := func(updates string) (string, error) {
-			return runProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates), nsupdate, "-y", "hmac-sha256:dhcp:"+updateSecret)
+			return runProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates),
+				nsupdate, "-y", "hmac-sha256:dhcp:"+updateSecret)
 		}
 		if out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4"); err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -157,7 +159,8 @@ func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
 	one, two, all := keyClient{t, node, "one"}, keyClient{t, node, "two"}, keyClient{t, node, "all"}
 	run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
-	if out := run(t, c, "acl", "add", "--zone", "zone.test", "--key", "one", "--allow", "transfer", "--view", "office"); !strings.Contains(out, "also limits rule") {
+	out := run(t, c, "acl", "add", "--zone", "zone.test", "--key", "one", "--allow", "transfer", "--view", "office")
+	if !strings.Contains(out, "also limits rule") {
 		t.Errorf("no warning for a rule of a limited key: %s", out)
 	}
 	axfr := func() *dns.Msg { return new(dns.Msg).SetAxfr("zone.test.") }
@@ -195,7 +198,8 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")
 	must(t, err)
 	defer secondary.Close()
-	if out := run(t, c, "zone", "set", "zone.test", fmt.Sprintf("notify=only:%[1]s%%one,%[1]s%%all", secondary.LocalAddr())); strings.Count(out, "gets no NOTIFY") != 1 {
+	out := run(t, c, "zone", "set", "zone.test", fmt.Sprintf("notify=only:%[1]s%%one,%[1]s%%all", secondary.LocalAddr()))
+	if strings.Count(out, "gets no NOTIFY") != 1 {
 		t.Errorf("want one warning: %s", out)
 	}
 	keyClient{t, c.Nodes[0], "one"}.update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
@@ -210,7 +214,8 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 			t.Fatalf("got a message with the key %s", key)
 		}
 	}
-	if out := run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own"); strings.Count(out, "gets no NOTIFY") != 2 {
+	out = run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own")
+	if strings.Count(out, "gets no NOTIFY") != 2 {
 		t.Errorf("want two warnings: %s", out)
 	}
 }
@@ -235,10 +240,12 @@ func TestUpdateLease(t *testing.T) {
 	node := followerOf(t, c)
 	one, all := keyClient{t, node, "one"}, keyClient{t, node, "all"}
 	const hour, key = 3600, "+host KEY 512 3 13 AAAA"
-	if got := one.update(&dns.EDNS0_UL{Lease: 1 << 31}, dns.RcodeSuccess, "", "+long A 192.0.2.1"); got == nil || got.Lease != 24*hour || got.KeyLease != 0 {
+	got := one.update(&dns.EDNS0_UL{Lease: 1 << 31}, dns.RcodeSuccess, "", "+long A 192.0.2.1")
+	if got == nil || got.Lease != 24*hour || got.KeyLease != 0 {
 		t.Errorf("granted %v, want the maximum", got)
 	}
-	if got := one.update(&dns.EDNS0_UL{Lease: 1, KeyLease: hour}, dns.RcodeSuccess, "", "+host A 192.0.2.1", key); got == nil || got.Lease != 1 || got.KeyLease != hour {
+	got = one.update(&dns.EDNS0_UL{Lease: 1, KeyLease: hour}, dns.RcodeSuccess, "", "+host A 192.0.2.1", key)
+	if got == nil || got.Lease != 1 || got.KeyLease != hour {
 		t.Errorf("granted %v, want the requested leases", got)
 	}
 	all.update(&dns.EDNS0_UL{Lease: hour}, dns.RcodeSuccess, "", "+renewed A 192.0.2.1")
@@ -301,7 +308,9 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
 		return err == nil
 	}))
-	must(t, eidertest.Until("a lease is granted", func() bool { return client.update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil }))
+	must(t, eidertest.Until("a lease is granted", func() bool {
+		return client.update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil
+	}))
 	runEider(t, c, ownRule...)
 }
 
@@ -330,9 +339,12 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 					_ = conn.Close()
 				}
 			}()
-			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector", "--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
-				"--registry="+registry, "--txt-owner-id=default", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0", "--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
-				"--rfc2136-tsig-keyname="+key, "--rfc2136-tsig-secret="+updateSecret, "--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
+			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector",
+				"--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
+				"--registry="+registry, "--txt-owner-id=default", "--domain-filter=zone.test",
+				"--metrics-address=127.0.0.1:0", "--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
+				"--rfc2136-tsig-keyname="+key, "--rfc2136-tsig-secret="+updateSecret,
+				"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
 			if err != nil || strings.Contains(out, "level=error") {
 				t.Fatalf("external-dns with the registry %s: %v\n%s", registry, err, out)
 			}

@@ -71,7 +71,9 @@ func TestMalformedUpdateAndNotify(t *testing.T) {
 	loc := func(rdata string) *dns.Msg {
 		m := new(dns.Msg)
 		m.SetUpdate("zone.test.")
-		m.Ns = []dns.RR{&dns.RFC3597{Hdr: dns.RR_Header{Name: "loc.zone.test.", Rrtype: dns.TypeLOC, Class: dns.ClassINET, Ttl: 60}, Rdata: rdata}}
+		m.Ns = []dns.RR{
+			&dns.RFC3597{Hdr: dns.RR_Header{Name: "loc.zone.test.", Rrtype: dns.TypeLOC, Class: dns.ClassINET, Ttl: 60}, Rdata: rdata},
+		}
 		return m
 	}
 	const fullLOC = "00121613" + "80000000" + "80000000" + "00989680"
@@ -117,7 +119,8 @@ func TestNsupdate(t *testing.T) {
 		must(t, os.WriteFile(keys[name], []byte(run(t, c, "key", "export", name)), 0o600))
 	}
 	keys["wrong"] = filepath.Join(c.Dir, "wrong.key")
-	must(t, os.WriteFile(keys["wrong"], []byte(`key "ddns" { algorithm hmac-sha256; secret "d3Jvbmd3cm9uZ3dyb25nd3Jvbmd3cm9uZ3dyb25nd3I="; };`), 0o600))
+	must(t, os.WriteFile(keys["wrong"],
+		[]byte(`key "ddns" { algorithm hmac-sha256; secret "d3Jvbmd3cm9uZ3dyb25nd3Jvbmd3cm9uZ3dyb25nd3I="; };`), 0o600))
 	keys["unknown"] = filepath.Join(c.Dir, "unknown.key")
 	must(t, os.WriteFile(keys["unknown"], []byte(`key "nobody" { algorithm hmac-sha256; secret "`+updateSecret+`"; };`), 0o600))
 	var many strings.Builder
@@ -133,25 +136,65 @@ func TestNsupdate(t *testing.T) {
 		qtype             uint16
 		data              []string
 	}{
-		{"add", "ddns", "update add a.zone.test 60 A 192.0.2.1\nupdate add a.zone.test 60 A 192.0.2.2", "", "a.zone.test.", dns.TypeA, []string{"192.0.2.1", "192.0.2.2"}},
+		{
+			"add", "ddns", "update add a.zone.test 60 A 192.0.2.1\nupdate add a.zone.test 60 A 192.0.2.2", "", "a.zone.test.", dns.TypeA,
+			[]string{"192.0.2.1", "192.0.2.2"},
+		},
 		{"delete one record", "ddns", "update delete a.zone.test A 192.0.2.1", "", "a.zone.test.", dns.TypeA, []string{"192.0.2.2"}},
 		{"delete an RRset", "ddns", "update delete a.zone.test A", "", "a.zone.test.", dns.TypeA, nil},
 		{"delete a name", "ddns", "update delete gone.zone.test", "", "gone.zone.test.", dns.TypeA, nil},
-		{"delete and add in one message", "ddns", "update delete www.zone.test A\nupdate add www.zone.test 60 A 192.0.2.81", "", "www.zone.test.", dns.TypeA, []string{"192.0.2.81"}},
-		{"replace data with a CNAME", "ddns", "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.", "", "www.zone.test.", dns.TypeCNAME, []string{"ns1.zone.test."}},
-		{"yxdomain holds", "ddns", "prereq yxdomain ns1.zone.test\nupdate add b.zone.test 60 A 192.0.2.3", "", "b.zone.test.", dns.TypeA, []string{"192.0.2.3"}},
-		{"yxdomain fails", "ddns", "prereq yxdomain none.zone.test\nupdate add c.zone.test 60 A 192.0.2.3", "NXDOMAIN", "c.zone.test.", dns.TypeA, nil},
-		{"nxdomain fails", "ddns", "prereq nxdomain ns1.zone.test\nupdate add c.zone.test 60 A 192.0.2.3", "YXDOMAIN", "c.zone.test.", dns.TypeA, nil},
-		{"yxrrset fails", "ddns", "prereq yxrrset ns1.zone.test TXT\nupdate add c.zone.test 60 A 192.0.2.3", "NXRRSET", "c.zone.test.", dns.TypeA, nil},
-		{"yxrrset with data fails", "ddns", "prereq yxrrset ns1.zone.test A 192.0.2.9\nupdate add c.zone.test 60 A 192.0.2.3", "NXRRSET", "c.zone.test.", dns.TypeA, nil},
-		{"yxrrset with data holds", "ddns", "prereq yxrrset ns1.zone.test A 192.0.2.1\nupdate add c.zone.test 60 A 192.0.2.3", "", "c.zone.test.", dns.TypeA, []string{"192.0.2.3"}},
-		{"nxrrset fails", "ddns", "prereq nxrrset ns1.zone.test A\nupdate add d.zone.test 60 A 192.0.2.3", "YXRRSET", "d.zone.test.", dns.TypeA, nil},
+		{
+			"delete and add in one message", "ddns",
+			"update delete www.zone.test A\nupdate add www.zone.test 60 A 192.0.2.81", "", "www.zone.test.", dns.TypeA,
+			[]string{"192.0.2.81"},
+		},
+		{
+			"replace data with a CNAME", "ddns", "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.",
+			"", "www.zone.test.", dns.TypeCNAME,
+			[]string{"ns1.zone.test."},
+		},
+		{
+			"yxdomain holds", "ddns", "prereq yxdomain ns1.zone.test\nupdate add b.zone.test 60 A 192.0.2.3", "", "b.zone.test.", dns.TypeA,
+			[]string{"192.0.2.3"},
+		},
+		{
+			"yxdomain fails", "ddns", "prereq yxdomain none.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
+			"NXDOMAIN", "c.zone.test.", dns.TypeA, nil,
+		},
+		{
+			"nxdomain fails", "ddns", "prereq nxdomain ns1.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
+			"YXDOMAIN", "c.zone.test.", dns.TypeA, nil,
+		},
+		{
+			"yxrrset fails", "ddns", "prereq yxrrset ns1.zone.test TXT\nupdate add c.zone.test 60 A 192.0.2.3",
+			"NXRRSET", "c.zone.test.", dns.TypeA, nil,
+		},
+		{
+			"yxrrset with data fails", "ddns", "prereq yxrrset ns1.zone.test A 192.0.2.9\nupdate add c.zone.test 60 A 192.0.2.3",
+			"NXRRSET", "c.zone.test.", dns.TypeA, nil,
+		},
+		{
+			"yxrrset with data holds", "ddns",
+			"prereq yxrrset ns1.zone.test A 192.0.2.1\nupdate add c.zone.test 60 A 192.0.2.3", "", "c.zone.test.", dns.TypeA,
+			[]string{"192.0.2.3"},
+		},
+		{
+			"nxrrset fails", "ddns", "prereq nxrrset ns1.zone.test A\nupdate add d.zone.test 60 A 192.0.2.3",
+			"YXRRSET", "d.zone.test.", dns.TypeA, nil,
+		},
 		{"500 records in one message", "ddns", many.String(), "", "n499.many.zone.test.", dns.TypeA, []string{"10.0.1.243"}},
 		{"wrong secret", "wrong", "update add e.zone.test 60 A 192.0.2.3", "BADSIG", "e.zone.test.", dns.TypeA, nil},
 		{"unknown key", "unknown", "update add e.zone.test 60 A 192.0.2.3", "BADKEY", "e.zone.test.", dns.TypeA, nil},
 		{"no key", "", "update add e.zone.test 60 A 192.0.2.3", "REFUSED", "e.zone.test.", dns.TypeA, nil},
-		{"a key for TXT adds a TXT", "acme", `update add _acme-challenge.zone.test 60 TXT "x"`, "", "_acme-challenge.zone.test.", dns.TypeTXT, []string{`"x"`}},
-		{"a key for TXT adds an SRV", "acme", "update add _acme-challenge.zone.test 60 SRV 0 0 1 ns1.zone.test.", "REFUSED", "_acme-challenge.zone.test.", dns.TypeSRV, nil},
+		{
+			"a key for TXT adds a TXT", "acme", `update add _acme-challenge.zone.test 60 TXT "x"`, "",
+			"_acme-challenge.zone.test.", dns.TypeTXT,
+			[]string{`"x"`},
+		},
+		{
+			"a key for TXT adds an SRV", "acme", "update add _acme-challenge.zone.test 60 SRV 0 0 1 ns1.zone.test.",
+			"REFUSED", "_acme-challenge.zone.test.", dns.TypeSRV, nil,
+		},
 		{"a key for another name", "acme", `update add e.zone.test 60 TXT "x"`, "REFUSED", "e.zone.test.", dns.TypeTXT, nil},
 		{"another zone", "ddns", "zone other.test\nupdate add e.other.test 60 A 192.0.2.3", "NOTAUTH", "e.zone.test.", dns.TypeA, nil},
 	} {
@@ -268,10 +311,13 @@ func TestUpdateWithClockSkew(t *testing.T) {
 	node := followerOf(t, c)
 	for _, ago := range []time.Duration{time.Hour, -time.Hour} {
 		msg, mac := signedUpdate(t, time.Now().Add(-ago), func(m *dns.Msg) {
-			m.Insert([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "late.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)}})
+			m.Insert([]dns.RR{
+				&dns.A{Hdr: dns.RR_Header{Name: "late.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)},
+			})
 		})
 		reply, raw := sendUDP(node.Query, msg, eidertest.Patience)
-		if reply == nil || reply.Rcode != dns.RcodeNotAuth || reply.IsTsig() == nil || reply.IsTsig().Error != dns.RcodeBadTime || reply.IsTsig().OtherLen != 6 || reply.IsTsig().MACSize != 32 {
+		if reply == nil || reply.Rcode != dns.RcodeNotAuth || reply.IsTsig() == nil ||
+			reply.IsTsig().Error != dns.RcodeBadTime || reply.IsTsig().OtherLen != 6 || reply.IsTsig().MACSize != 32 {
 			t.Fatalf("signed %v ago: got\n%v", ago, reply)
 		}
 		_, _ = raw, mac
@@ -320,7 +366,10 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 			for i := range perClient {
 				name := fmt.Sprintf("c%d-%d.zone.test.", client, i)
 				msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
-					a := &dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(10, 0, byte(client), byte(i))}
+					a := &dns.A{
+						Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: 1, Ttl: 60},
+						A:   net.IPv4(10, 0, byte(client), byte(i)),
+					}
 					m.NameNotUsed([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: name}}})
 					m.Insert([]dns.RR{a})
 				})
@@ -457,18 +506,21 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	must(t, err)
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
-	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster already has 1 TSIG key encrypted with another secret; copy") {
+	out, err := c.Run("key", "init-secret", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "the cluster already has 1 TSIG key encrypted with another secret; copy") {
 		t.Errorf("init-secret with existing encrypted keys: %v %s", err, out)
 	}
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	if out := run(t, c, "backup", file); !strings.Contains(out, " zones=1 tsig_keys=1 entries=") {
 		t.Errorf("a backup of one zone and one key: %s", out)
 	}
-	if out := runEider(t, c, "backup", "verify", "--json", file); !strings.Contains(out, `"tsig_keys":1`) || !strings.Contains(out, `"keys":`) {
+	if out := runEider(t, c, "backup", "verify", "--json", file); !strings.Contains(out, `"tsig_keys":1`) ||
+		!strings.Contains(out, `"keys":`) {
 		t.Errorf("backup verify --json: %s", out)
 	}
 	must(t, os.WriteFile(path, []byte(strings.Repeat("0f", 32)), 0o600))
-	if out, err := c.Run("key", "export", "k1", "-c", c.Config); err == nil || !strings.Contains(out, "copy the secret_file of the cluster that made its keys to ") {
+	out, err = c.Run("key", "export", "k1", "-c", c.Config)
+	if err == nil || !strings.Contains(out, "copy the secret_file of the cluster that made its keys to ") {
 		t.Errorf("export with the wrong secret: %v %s", err, out)
 	}
 	must(t, os.WriteFile(path, original, 0o600))
@@ -502,7 +554,10 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"key export k1 --format knsupdate", true, "hmac-sha256:k1:" + updateSecret},
 		{"key export k9", false, "not found: key k9."},
 		{"acl add --zone zone.test --key k1 --allow update", true, "rule=1"},
-		{"acl add --zone zone.test --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test --type A,CAA --json", true, `"rule":2`},
+		{
+			"acl add --zone zone.test --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test --type A,CAA --json",
+			true, `"rule":2`,
+		},
 		{"acl add --zone zone.test --key k1 --allow cook", false, "valid operations: update"},
 		{"acl add --zone zone.test --allow update", false, "a key, a prefix, a token"},
 		{"acl add --key k1 --allow update", false, "--zone"},
@@ -512,25 +567,39 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"acl add --zone zome.test --key k1 --allow transfer", true, "warning: zone zome.test. does not exist"},
 		{"acl remove 3", true, "OK"},
 		{"acl add --zone old.test --key k1 --allow update,transfer", true, "rule=3"},
-		{"zone create old.test", true, "warning: 1 access rule for old.test. already existed and will apply to it; `eider acl list` shows them, `eider acl remove NUMBER` removes one: 3\n"},
+		{
+			"zone create old.test", true,
+			"warning: 1 access rule for old.test. already existed and will apply to it; " +
+				"`eider acl list` shows them, `eider acl remove NUMBER` removes one: 3\n",
+		},
 		{"record explain old.test --from 192.0.2.1", true, "NS"},
 		{"zone delete old.test", true, "warning: 1 access rule for old.test. will remain and would apply to a new zone of that name; "},
 		{"acl remove 3", true, "OK"},
-		{"acl list", true, "1\t--zone zone.test. --key k1. --allow update\n2\t--zone zone.test. --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test. --type A --type CAA\n"},
+		{
+			"acl list", true,
+			"1\t--zone zone.test. --key k1. --allow update\n" +
+				"2\t--zone zone.test. --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test. --type A --type CAA\n",
+		},
 		{"key remove k1", false, "acl remove 1"},
 		{"acl remove 1", true, "OK index="},
 		{"acl remove 1", false, "not found: rule 1"},
 		{"acl remove x", false, `invalid rule number "x"`},
 		{"zone create pulled.test primaries=192.0.2.1,192.0.2.2%K1", true, "OK index="},
 		{"zone set zone.test notify=192.0.2.1%k1 template=192.0.2.1%k1", true, "OK index="},
-		{"key remove k1", false, "pulled.test. primaries, zone.test. template, zone.test. notify; change them first: eider zone set pulled.test. primaries="},
+		{
+			"key remove k1", false,
+			"pulled.test. primaries, zone.test. template, zone.test. notify; change them first: eider zone set pulled.test. primaries=",
+		},
 		{"zone delete pulled.test", true, "OK index="},
 		{"zone set zone.test notify= template=192.0.2.1%k2", true, "OK index="},
 		{"key remove k1", true, "OK index="},
 		{"key list", true, "k2."},
 		{"token add robot --role rules", true, "eider_"},
 		{"acl add --zone zone.test --token robot --allow update", true, "rule=1"},
-		{"token remove robot", true, "warning: 1 access rule for robot will remain and would apply to a new one of that name; `eider acl list` shows"},
+		{
+			"token remove robot", true,
+			"warning: 1 access rule for robot will remain and would apply to a new one of that name; `eider acl list` shows",
+		},
 		{"token add robot --role rules", true, "warning: 1 access rule for robot already existed and will apply to it; "},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
@@ -582,7 +651,9 @@ func TestKnsupdate(t *testing.T) {
 	key := strings.TrimSpace(run(t, c, "key", "export", "ddns", "--format", "knsupdate"))
 	for _, args := range [][]string{{"-y", key}, {"-v", "-y", key}} {
 		cmd := exec.Command(knsupdate, args...)
-		cmd.Stdin = strings.NewReader(fmt.Sprintf("server %s %s\nzone zone.test.\nprereq nxdomain k%d.zone.test.\nupdate add k%d.zone.test. 60 A 192.0.2.5\nsend\n", host, port, len(args), len(args)))
+		cmd.Stdin = strings.NewReader(fmt.Sprintf("server %s %s\nzone zone.test.\n"+
+			"prereq nxdomain k%d.zone.test.\nupdate add k%d.zone.test. 60 A 192.0.2.5\nsend\n",
+			host, port, len(args), len(args)))
 		out, err := cmd.CombinedOutput()
 		if got := node.Data(fmt.Sprintf("k%d.zone.test.", len(args)), dns.TypeA); err != nil || len(got) != 1 {
 			t.Errorf("knsupdate %v: %v, %q\n%s", args[:len(args)-1], err, got, out)

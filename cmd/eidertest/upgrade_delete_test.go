@@ -31,7 +31,8 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 		t.Errorf("after the last node was upgraded, `cluster upgrade` prints: %s", out)
 	}
 	for _, args := range [][]string{{"--dry-run"}, nil} {
-		if out := runEider(t, c, append([]string{"zone", "delete", "-c", c.Config, "gone.test"}, args...)...); !strings.Contains(out, "gone.test cannot be restored") {
+		out := runEider(t, c, append([]string{"zone", "delete", "-c", c.Config, "gone.test"}, args...)...)
+		if !strings.Contains(out, "gone.test cannot be restored") {
 			t.Errorf("zone delete %v prints: %s", args, out)
 		}
 	}

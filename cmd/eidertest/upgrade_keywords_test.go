@@ -76,7 +76,8 @@ func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 		}
 	}
 	wantLine(t, upgraded, add("local"), "ERROR")
-	mustFail(t, c, "could not undo", "record", "set", "applied.zone.test@office", "TXT", "x", "--confirm", "1h", "--socket", upgraded.Socket)
+	mustFail(t, c, "could not undo", "record", "set", "applied.zone.test@office", "TXT", "x", "--confirm", "1h",
+		"--socket", upgraded.Socket)
 	run(t, c, "record", "set", "other.zone.test@office", "TXT", "x", "--confirm", "1h", "--socket", upgraded.Socket)
 	requireSameStores(t, c)
 }

@@ -123,7 +123,8 @@ func TestSignedViews(t *testing.T) {
 	for _, refused := range [][]string{
 		{"www.zone.test@office", "MX", "5 mail.zone.test"}, {"www.zone.test@office", "NOTHING"}, {"new.zone.test@office", "A", "10.0.0.1"},
 	} {
-		if out, err := c.Run(append(append([]string{"record", "set"}, refused...), "-c", c.Config)...); err == nil || !strings.Contains(out, "is signed") {
+		out, err := c.Run(append(append([]string{"record", "set"}, refused...), "-c", c.Config)...)
+		if err == nil || !strings.Contains(out, "is signed") {
 			t.Errorf("%q: %v %s, want a refusal, since the zone is signed", refused, err, out)
 		}
 	}

@@ -15,7 +15,9 @@ import (
 
 // queryFromClient queries a node from a loopback address with the given EDNS options. It returns
 // the rcode and the sorted RDATA of the answer section.
-func queryFromClient(t *testing.T, node *eidertest.Node, from, name string, qtype uint16, options ...dns.EDNS0) (rcode string, data []string) {
+func queryFromClient(
+	t *testing.T, node *eidertest.Node, from, name string, qtype uint16, options ...dns.EDNS0,
+) (rcode string, data []string) {
 	t.Helper()
 	m := new(dns.Msg)
 	m.SetQuestion(name, qtype)
@@ -41,7 +43,8 @@ func TestViews(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "a signed zone has the same names in all views")
 	c, token := apiCluster(t)
-	if out, err := c.Run("record", "set", "www.zone.test@office", "A", "10.0.0.10", "-c", c.Config); err == nil || !strings.Contains(out, `unknown view "office"`) {
+	out, err := c.Run("record", "set", "www.zone.test@office", "A", "10.0.0.10", "-c", c.Config)
+	if err == nil || !strings.Contains(out, `unknown view "office"`) {
 		t.Errorf("record for an unknown view: %v %s", err, out)
 	}
 	run(t, c, "view", "set", "office", officeIP, "10.0.0.0/8")
@@ -73,8 +76,10 @@ func TestViews(t *testing.T) {
 			}))
 			inside := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 32, Address: net.IPv4(10, 0, 0, 1)}
 			for _, options := range [][]dns.EDNS0{nil, {inside}} {
-				if code, data := queryFromClient(t, node, outsideIP, tt.name, tt.qtype, options...); code != tt.defaultCode || !slices.Equal(data, tt.defaultData) {
-					t.Errorf("%s for an outside client with options %v: %s %q, want %s %q", tt.name, options, code, data, tt.defaultCode, tt.defaultData)
+				code, data := queryFromClient(t, node, outsideIP, tt.name, tt.qtype, options...)
+				if code != tt.defaultCode || !slices.Equal(data, tt.defaultData) {
+					t.Errorf("%s for an outside client with options %v: %s %q, want %s %q",
+						tt.name, options, code, data, tt.defaultCode, tt.defaultData)
 				}
 			}
 		}
@@ -139,8 +144,16 @@ func TestViews(t *testing.T) {
 	}
 	checkAPI([]apiCase{
 		{"GET", "/eider/v1/explain?name=www.zone.test&type=A&from=127.0.0.2", "", 200, `"rdata":"10.0.0.10","why":"view office"`},
-		{"POST", "/eider/v1/changes", `{"expect":[{"name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.10","office 60 A 10.0.0.11"]}],"ops":[{"do":"replace","name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.12"]}]}`, 200, ""},
-		{"GET", "/eider/v1/zones/zone.test./rrsets?name=www.zone.test.", "", 200, `"type":"VIEW","ttl":0,"records":["office 60 A 10.0.0.12"]`},
+		{
+			"POST", "/eider/v1/changes",
+			`{"expect":[{"name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.10","office 60 A 10.0.0.11"]}],` +
+				`"ops":[{"do":"replace","name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.12"]}]}`,
+			200, "",
+		},
+		{
+			"GET", "/eider/v1/zones/zone.test./rrsets?name=www.zone.test.", "", 200,
+			`"type":"VIEW","ttl":0,"records":["office 60 A 10.0.0.12"]`,
+		},
 		{"GET", "/eider/v1/views", "", 200, `{"name":"office","prefixes":["10.0.0.0/8","127.0.0.2/32"],"names":4}`},
 		{"POST", "/eider/v1/views", `{"name":"office","prefixes":["10.0.0.0/8","127.0.0.2/32"],"names":4}`, 200, "office"},
 		{"GET", "/eider/v1/explain?name=www.zone.test&from=192.0.2.1", "", 200, `"why":"all clients"`},

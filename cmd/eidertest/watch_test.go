@@ -77,7 +77,8 @@ func nextEvent(t *testing.T, events chan serverSentEvent, name string, lastID *s
 			return e
 		}
 		if e.Name == "nodes" {
-			if seconds++; time.Duration(seconds)*time.Second > eidertest.Patience {
+			seconds++
+			if time.Duration(seconds)*time.Second > eidertest.Patience {
 				t.Fatalf("no %s event", name)
 			}
 		}
@@ -96,7 +97,10 @@ func (o *nativeAPI) watches(t *testing.T) {
 	lastID, n := "", 0
 	step := func(zone string) {
 		n++
-		o.request(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.%s","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[2]d"}`, zone, n), nil)
+		o.request(t, 200, "POST", "changes?wait=all",
+			fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.%s","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[2]d"}`,
+				zone, n),
+			nil)
 	}
 	wantChanges := func(events chan serverSentEvent, from int) {
 		t.Helper()

@@ -45,7 +45,8 @@ func TestWeights(t *testing.T) {
 	check := fmt.Sprintf("check=http:%d/ word=ready every=2s", port)
 	set := func(weights ...int) {
 		t.Helper()
-		run(t, c, "record", "set", name, "60", "POOL", fmt.Sprintf("%s*%d", heavy, weights[0]), fmt.Sprintf("%s*%d", middle, weights[1]), fmt.Sprintf("%s*%d", light, weights[2]), check)
+		run(t, c, "record", "set", name, "60", "POOL", fmt.Sprintf("%s*%d", heavy, weights[0]),
+			fmt.Sprintf("%s*%d", middle, weights[1]), fmt.Sprintf("%s*%d", light, weights[2]), check)
 	}
 	set(6, 3, 1)
 	waitOnAllNodes := func(what, from string, is func(address string) bool) {
@@ -77,7 +78,8 @@ func TestWeights(t *testing.T) {
 			if is[from] == address {
 				continue
 			}
-			if moved++; address != changed && is[from] != changed {
+			moved++
+			if address != changed && is[from] != changed {
 				t.Errorf("%s: %s went from %s to %s", when, from, address, is[from])
 			}
 		}
@@ -102,15 +104,18 @@ func TestWeights(t *testing.T) {
 
 	// Zone transfers contain only the address with the highest weight.
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
-	if got := transferFrom(t, c.Nodes[2], "127.0.0.4"); !strings.Contains(got, "app A "+heavy) || strings.Contains(got, middle) || strings.Contains(got, light) {
+	got := transferFrom(t, c.Nodes[2], "127.0.0.4")
+	if !strings.Contains(got, "app A "+heavy) || strings.Contains(got, middle) || strings.Contains(got, light) {
 		t.Errorf("a transfer has %s", got)
 	}
 	for address, clients := range share {
-		if out := run(t, c, "record", "explain", name, "--from", clients[0]); !strings.Contains(out, "\tA\t"+address+"\t") || !strings.Contains(out, "selected by the hash of "+clients[0]) {
+		out := run(t, c, "record", "explain", name, "--from", clients[0])
+		if !strings.Contains(out, "\tA\t"+address+"\t") || !strings.Contains(out, "selected by the hash of "+clients[0]) {
 			t.Errorf("record explain for %s, which gets %s:\n%s", clients[0], address, out)
 		}
 	}
-	if _, text, _ := (apiClient{t, c.Nodes[1], token}).do("GET", "/eider/v1/zones/zone.test/rrsets?name="+name, ""); !strings.Contains(text, `"answered":["127.0.0.1","127.0.0.2","127.0.0.3"]`) {
+	_, text, _ := (apiClient{t, c.Nodes[1], token}).do("GET", "/eider/v1/zones/zone.test/rrsets?name="+name, "")
+	if !strings.Contains(text, `"answered":["127.0.0.1","127.0.0.2","127.0.0.3"]`) {
 		t.Errorf("the API does not list the served addresses: %s", text)
 	}
 	if out := run(t, c, "check"); !strings.Contains(out, name+"*6") || !strings.Contains(out, name+"*1") {
@@ -157,7 +162,9 @@ func TestSignedWeights(t *testing.T) {
 	const one, two = "192.0.2.7", "192.0.2.8"
 	set := func(name string, a, b int, extraArgs ...string) {
 		t.Helper()
-		run(t, c, append([]string{"record", "set", name + ".zone.test", "60", "POOL", fmt.Sprintf("%s*%d", one, a), fmt.Sprintf("%s*%d", two, b)}, extraArgs...)...)
+		run(t, c,
+			append([]string{"record", "set", name + ".zone.test", "60", "POOL", fmt.Sprintf("%s*%d", one, a), fmt.Sprintf("%s*%d", two, b)},
+				extraArgs...)...)
 	}
 	for _, name := range []string{"a", "b", "c", "d", "e", "*.f"} { // resolvers cache, so each name is queried once
 		set(name, 5, 5)

@@ -29,7 +29,8 @@ func TestPropagationOmitsWitness(t *testing.T) {
 	t.Parallel()
 	c, _, full := newWitnessCluster(t)
 	startWitnessCluster(t, c)
-	if out := runEider(t, c, "zone", "propagation", "zone.test", socket(full[0])); strings.Contains(out, "node 0") || !strings.Contains(out, "node 2") {
+	out := runEider(t, c, "zone", "propagation", "zone.test", socket(full[0]))
+	if strings.Contains(out, "node 0") || !strings.Contains(out, "node 2") {
 		t.Errorf("zone propagation:\n%s", out)
 	}
 }

@@ -26,7 +26,9 @@ func TestLongWitnessSize(t *testing.T) {
 	leader, _ := waitFullLeader(t, c)
 	dir := t.TempDir()
 	for z := range zones {
-		text := fmt.Sprintf("$ORIGIN z%d.test.\n$TTL 300\n@ SOA ns1 hostmaster 1 7200 900 1209600 300\n@ NS ns1\n@ NS ns2\n@ MX 10 mail\n@ TXT \"v=spf1 mx -all\"\n", z)
+		text := fmt.Sprintf("$ORIGIN z%d.test.\n$TTL 300\n@ SOA ns1 hostmaster 1 7200 900 1209600 300\n"+
+			"@ NS ns1\n@ NS ns2\n@ MX 10 mail\n@ TXT \"v=spf1 mx -all\"\n",
+			z)
 		for _, name := range []string{"@", "ns1", "ns2", "mail", "www"} {
 			text += name + " A 192.0.2.1\n"
 		}
@@ -48,7 +50,8 @@ func TestLongWitnessSize(t *testing.T) {
 		disk := directorySize(witness.DataDir)
 		peakMemory, peakDisk = field("VmHWM"), max(peakDisk, disk)
 		t.Logf("%6d changes: RSS %d MB (%d MB of mapped files), peak %d MB; disk %d MB (log %d MB)", changes,
-			field("VmRSS")/1e6, field("RssFile")/1e6, peakMemory/1e6, disk/1e6, directorySize(filepath.Join(witness.DataDir, "raft.wal"))/1e6)
+			field("VmRSS")/1e6, field("RssFile")/1e6, peakMemory/1e6, disk/1e6,
+			directorySize(filepath.Join(witness.DataDir, "raft.wal"))/1e6)
 	}
 	runEider(t, c, "cluster", "wait", "--all", socket(leader))
 	measure(0)
@@ -69,7 +72,8 @@ func TestLongWitnessSize(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if done += batch; done%10_000 == 0 {
+		done += batch
+		if done%10_000 == 0 {
 			measure(done)
 		}
 	}

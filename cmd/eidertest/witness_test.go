@@ -121,7 +121,8 @@ func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 			must(t, leader.Start())
 			load.stopAndVerify(leader, behind)
 
-			if out := runEider(t, c, "config", "reload", socket(witness)); strings.Contains(out, "query_loc") || strings.Contains(out, "witness") {
+			out := runEider(t, c, "config", "reload", socket(witness))
+			if strings.Contains(out, "query_loc") || strings.Contains(out, "witness") {
 				t.Errorf("a reload ignores --witness:\n%s", out)
 			}
 			if out := runEider(t, c, "cluster", "status", socket(witness)); !strings.Contains(out, ",witness") {
@@ -141,7 +142,8 @@ func TestWitnessIsNotChosenAsSuccessor(t *testing.T) {
 	for range 4 {
 		leader, other := waitFullLeader(t, c)
 		runEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), socket(leader))
-		if out := runEider(t, c, "cluster", "transfer-leader", socket(leader)); c.Nodes[leaderIndex(t, c)] != other {
+		out := runEider(t, c, "cluster", "transfer-leader", socket(leader))
+		if c.Nodes[leaderIndex(t, c)] != other {
 			t.Fatalf("node %s does not lead after the transfer: %s", other.ID, out)
 		}
 	}

@@ -32,7 +32,8 @@ func inNetworkNamespace[T any](t *testing.T, ns string, f func() (T, error)) T {
 		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 		var r result
 		var file *os.File
-		if file, r.err = os.Open(filepath.Join("/var/run/netns", ns)); r.err == nil {
+		file, r.err = os.Open(filepath.Join("/var/run/netns", ns))
+		if r.err == nil {
 			r.err = unix.Setns(int(file.Fd()), unix.CLONE_NEWNET)
 			file.Close()
 		}
@@ -111,7 +112,8 @@ func (n *xdpNode) exchange(from, network, to string, message []byte) ([]byte, er
 		defer c.Close()
 		_ = c.SetDeadline(time.Now().Add(time.Second))
 		conn := &dns.Conn{Conn: c, UDPSize: 4096}
-		if _, a.err = conn.Write(message); a.err == nil {
+		_, a.err = conn.Write(message)
+		if a.err == nil {
 			a.reply = make([]byte, 4096)
 			var size int
 			size, a.err = conn.Read(a.reply)
@@ -218,7 +220,8 @@ func TestXDPMatchesSockets(t *testing.T) {
 		t.Errorf("UPDATE: %x", reply)
 	}
 	axfr := packedQuery("example.org.", dns.TypeAXFR)
-	if got, want := n.exchangeWithRetry(n.client, "udp", v4, axfr), n.exchangeWithRetry(n.server, "udp", v4, axfr); got[3]&15 != want[3]&15 {
+	got, want := n.exchangeWithRetry(n.client, "udp", v4, axfr), n.exchangeWithRetry(n.server, "udp", v4, axfr)
+	if got[3]&15 != want[3]&15 {
 		t.Errorf("AXFR over UDP: %x, over the socket %x", got, want)
 	}
 	if reply := n.exchangeWithRetry(n.client, "tcp", v4, packedQuery("www.example.org.", dns.TypeA)); reply[3]&15 != 0 {
@@ -254,7 +257,8 @@ func TestXDPWithVLANs(t *testing.T) {
 	t.Parallel()
 	n := startXDP(t)
 	for _, ns := range []string{n.server, n.client} {
-		if _, err := runProgram(t, nil, "", "ip", "-n", ns, "link", "add", "link", "e0", "name", "e0.7", "type", "vlan", "id", "7"); err != nil {
+		_, err := runProgram(t, nil, "", "ip", "-n", ns, "link", "add", "link", "e0", "name", "e0.7", "type", "vlan", "id", "7")
+		if err != nil {
 			t.Skipf("VLANs are unavailable: %v", err)
 		}
 		n.ip("-n %s link set e0.7 up", ns)

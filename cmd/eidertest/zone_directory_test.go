@@ -29,7 +29,11 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 	node := c.Nodes[0]
 	must(t, node.Start("-z", dir))
 	waitData(t, node, "www.kept.example.", dns.TypeA, "192.0.2.2")
-	for _, want := range []string{"skipped backup files: db.kept.example~, kept.example-old.zone", "first.zone and " + dir + "/second.zone are both files of the zone twice.example.", "if www.other.example. is meant, end the name with a dot"} {
+	for _, want := range []string{
+		"skipped backup files: db.kept.example~, kept.example-old.zone",
+		"first.zone and " + dir + "/second.zone are both files of the zone twice.example.",
+		"if www.other.example. is meant, end the name with a dot",
+	} {
 		waitLog(t, node, want)
 	}
 	if got := node.Data("www.twice.example.", dns.TypeA); len(got) > 0 {
@@ -40,7 +44,9 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 	node.Stop()
 	before := len(node.Log())
 	must(t, node.Start("--strict", "-z", dir)) // both zones exist
-	must(t, eidertest.Until("the node has checked the directory", func() bool { return strings.Contains(node.Log()[before:], "already exist") }))
+	must(t, eidertest.Until("the node has checked the directory", func() bool {
+		return strings.Contains(node.Log()[before:], "already exist")
+	}))
 	if log := node.Log()[before:]; strings.Contains(log, "both files") || strings.Contains(log, "with a dot") {
 		t.Errorf("the node repeats its warnings after a restart:\n%s", log)
 	}

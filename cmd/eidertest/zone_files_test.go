@@ -42,7 +42,9 @@ func TestZoneFiles(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "hosts.inc")
 	must(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
 	dir := filepath.Join(c.Dir, "folder")
-	for _, name := range []string{"192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts", "notes.txt"} {
+	for _, name := range []string{
+		"192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts", "notes.txt",
+	} {
 		write("folder/"+name, zoneFileHeader)
 	}
 	for _, tt := range []struct {
@@ -51,14 +53,57 @@ func TestZoneFiles(t *testing.T) {
 		want []string // patterns in the output
 		ok   bool
 	}{
-		{"a directory with a file that is skipped", []string{dir}, []string{"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.", "zone=four.example.", "skipped, .*notes.txt"}, true},
-		{"UTF-16, as saved by Notepad", []string{write("wide.example.zone", string(utf16File))}, []string{"OK .*zone=wide.example. .*records=3"}, true},
-		{"more records of one type than BIND accepts", []string{write("many.example.zone", zoneFileHeader+many.String())}, []string{"warning: .*more than 100 A records", "records=103"}, true},
-		{"$INCLUDE of a file in another directory", []string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")}, []string{"records=3"}, true},
-		{"the warnings of zone check", []string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")}, []string{"warning: .*mail.mx.example., which has no A or AAAA"}, true},
-		{"records without an SOA, in the legacy format", []string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")}, []string{"no SOA record.*eider record add -f "}, false},
-		{"the same with --force", []string{"--force", filepath.Join(c.Dir, "fragment.txt")}, []string{"no SOA record.*eider record add -f "}, false},
-		{"records without an SOA, in a master file", []string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")}, []string{"expected an SOA record.*eider record add -f "}, false},
+		{
+			"a directory with a file that is skipped",
+			[]string{dir},
+			[]string{
+				"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.",
+				"zone=four.example.", "skipped, .*notes.txt",
+			},
+			true,
+		},
+		{
+			"UTF-16, as saved by Notepad",
+			[]string{write("wide.example.zone", string(utf16File))},
+			[]string{"OK .*zone=wide.example. .*records=3"},
+			true,
+		},
+		{
+			"more records of one type than BIND accepts",
+			[]string{write("many.example.zone", zoneFileHeader+many.String())},
+			[]string{"warning: .*more than 100 A records", "records=103"},
+			true,
+		},
+		{
+			"$INCLUDE of a file in another directory",
+			[]string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")},
+			[]string{"records=3"},
+			true,
+		},
+		{
+			"the warnings of zone check",
+			[]string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")},
+			[]string{"warning: .*mail.mx.example., which has no A or AAAA"},
+			true,
+		},
+		{
+			"records without an SOA, in the legacy format",
+			[]string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")},
+			[]string{"no SOA record.*eider record add -f "},
+			false,
+		},
+		{
+			"the same with --force",
+			[]string{"--force", filepath.Join(c.Dir, "fragment.txt")},
+			[]string{"no SOA record.*eider record add -f "},
+			false,
+		},
+		{
+			"records without an SOA, in a master file",
+			[]string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")},
+			[]string{"expected an SOA record.*eider record add -f "},
+			false,
+		},
 	} {
 		out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
 		if (err == nil) != tt.ok {
@@ -70,7 +115,8 @@ func TestZoneFiles(t *testing.T) {
 			}
 		}
 	}
-	if out, err := c.Run("zone", "replace", "-c", c.Config, "zone.test", filepath.Join(c.Dir, "fragment.txt")); err == nil || !strings.Contains(out, "record add -f") {
+	out, err := c.Run("zone", "replace", "-c", c.Config, "zone.test", filepath.Join(c.Dir, "fragment.txt"))
+	if err == nil || !strings.Contains(out, "record add -f") {
 		t.Errorf("zone replace without an SOA: %v\n%s", err, out)
 	}
 	waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80") // the fragments replaced nothing

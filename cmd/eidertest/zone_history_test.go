@@ -50,7 +50,8 @@ func TestSerialPolicy(t *testing.T) {
 	if out := runOn(1, "zone", "set", "zone.test", "serial=dateserial"); !strings.HasPrefix(out, "UNCHANGED") {
 		t.Errorf("set again: %q", out)
 	}
-	if out := runOn(1, "zone", "show", "zone.test"); !strings.Contains(out, "* serial     dateserial") || !strings.Contains(out, "serial="+strconv.Itoa(int(first))+" ") {
+	out := runOn(1, "zone", "show", "zone.test")
+	if !strings.Contains(out, "* serial     dateserial") || !strings.Contains(out, "serial="+strconv.Itoa(int(first))+" ") {
 		t.Errorf("show: %q; a setting must not change the serial", out)
 	}
 	for _, bad := range [][]string{{"zone.test", "serial=lunar"}, {"zone.test", "colour=blue"}, {"zone.test"}} {
@@ -58,11 +59,12 @@ func TestSerialPolicy(t *testing.T) {
 			t.Errorf("set %q: %s", bad, out)
 		}
 	}
-	if out, err := c.Run("zone", "set", "none.test", "serial=unixtime", "-c", c.Config); err == nil || !strings.Contains(out, "unknown zone none.test.") {
+	if out, err := c.Run("zone", "set", "none.test", "serial=unixtime", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "unknown zone none.test.") {
 		t.Errorf("unknown zone: %q %v", out, err)
 	}
 	today := time.Now().UTC().Format("20060102")
-	out := runOn(2, "record", "add", "p.zone.test", "60", "A", "192.0.2.5")
+	out = runOn(2, "record", "add", "p.zone.test", "60", "A", "192.0.2.5")
 	if later := time.Now().UTC().Format("20060102"); !strings.Contains(out, "serial="+today) && !strings.Contains(out, "serial="+later) {
 		t.Errorf("a change under dateserial: %q", out)
 	}
@@ -151,10 +153,16 @@ func TestRollbackOfManyChanges(t *testing.T) {
 			t.Fatalf("rollback to %d: got\n%s\nwant\n%s", target.serial, got, target.want)
 		}
 	}
-	if out := run(t, c, "zone", "diff", "zone.test", strconv.Itoa(int(first)), "-n", follower.ID); strings.Count(out, "\n") != 2 || strings.Count(out, "SOA") != 2 {
+	out := run(t, c, "zone", "diff", "zone.test", strconv.Itoa(int(first)), "-n", follower.ID)
+	if strings.Count(out, "\n") != 2 || strings.Count(out, "SOA") != 2 {
 		t.Errorf("diff after the rollback:\n%s", out)
 	}
-	for _, args := range [][]string{{"rollback", "zone.test", "1"}, {"diff", "zone.test", "1"}, {"history", "none.test"}, {"rollback", "zone.test", "x"}} {
+	for _, args := range [][]string{
+		{"rollback", "zone.test", "1"},
+		{"diff", "zone.test", "1"},
+		{"history", "none.test"},
+		{"rollback", "zone.test", "x"},
+	} {
 		if out, err := c.Run(append(append([]string{"zone"}, args...), "-c", c.Config)...); err == nil {
 			t.Errorf("%q: %s", args, out)
 		}
@@ -174,7 +182,8 @@ func TestRollbackOfManyChanges(t *testing.T) {
 		}{})
 		must(t, json.Unmarshal([]byte(l), &entries[len(entries)-1]))
 	}
-	if len(entries) != 5 || entries[0].To != serialAt(t, follower) || entries[1].To != entries[0].From || !strings.HasSuffix(entries[0].By, fmt.Sprintf(": rollback to %d", first)) || len(entries[4].Changes) < 3 {
+	if len(entries) != 5 || entries[0].To != serialAt(t, follower) || entries[1].To != entries[0].From ||
+		!strings.HasSuffix(entries[0].By, fmt.Sprintf(": rollback to %d", first)) || len(entries[4].Changes) < 3 {
 		t.Errorf("history after the rollback: %+v", entries)
 	}
 }
@@ -225,7 +234,8 @@ func TestHistoryNamesAuthors(t *testing.T) {
 	if !slices.Equal(authors, want) {
 		t.Errorf("got  %q\nwant %q\n%s", authors, want, out)
 	}
-	if out := run(t, c, "zone", "history", "zone.test", "--limit", "1", "--diff", "-n", node.ID); !strings.Contains(out, "   + address.zone.test. 60 IN AAAA 2001:db8::1\n") {
+	out = run(t, c, "zone", "history", "zone.test", "--limit", "1", "--diff", "-n", node.ID)
+	if !strings.Contains(out, "   + address.zone.test. 60 IN AAAA 2001:db8::1\n") {
 		t.Errorf("with --diff:\n%s", out)
 	}
 }
@@ -240,7 +250,8 @@ func TestZONEMD(t *testing.T) {
 	verify := func(node int) {
 		t.Helper()
 		want := serialAt(t, c.Nodes[node])
-		if got := c.Nodes[node].Data("zone.test.", dns.TypeZONEMD); len(got) != 1 || !strings.HasPrefix(got[0], strconv.Itoa(int(want))+" 1 ") {
+		got := c.Nodes[node].Data("zone.test.", dns.TypeZONEMD)
+		if len(got) != 1 || !strings.HasPrefix(got[0], strconv.Itoa(int(want))+" 1 ") {
 			t.Fatalf("ZONEMD at node %d: %q, the serial is %d", node, got, want)
 		}
 		run(t, c, "zone", "dump", "zone.test", "-n", strconv.Itoa(node), "-o", file)

@@ -72,7 +72,8 @@ func TestZoneReplace(t *testing.T) {
 		{"CNAME conflict", dump + "ns1.zone.test. 60 CNAME a.\n", "CNAME"},
 	} {
 		write(tt.text)
-		if out, err := c.Run("zone", "replace", "-n", id, "-c", c.Config, "zone.test", path); err == nil || !strings.Contains(out, tt.want) {
+		out, err := c.Run("zone", "replace", "-n", id, "-c", c.Config, "zone.test", path)
+		if err == nil || !strings.Contains(out, tt.want) {
 			t.Errorf("%s: %v, %q", tt.name, err, out)
 		}
 	}

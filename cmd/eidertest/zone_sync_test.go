@@ -76,10 +76,19 @@ func TestZoneSyncDetectsLateChanges(t *testing.T) {
 		fails         bool
 	}{
 		{"creation", "www A 192.0.2.1", nil, "OK index=", false},
-		{"another TTL", "www 600 A 192.0.2.1", once("record ttl --owner git www.sync.test A 60"), "found 192.0.2.1 of the owner \"git\" (TTL 60)", true},
-		{"another record of the owner", "www 60 A 192.0.2.2", once("record add --owner git www.sync.test 60 A 192.0.2.3"), "www.sync.test. A: expected 192.0.2.1 (TTL 60)", true},
+		{
+			"another TTL", "www 600 A 192.0.2.1", once("record ttl --owner git www.sync.test A 60"),
+			"found 192.0.2.1 of the owner \"git\" (TTL 60)", true,
+		},
+		{
+			"another record of the owner", "www 60 A 192.0.2.2", once("record add --owner git www.sync.test 60 A 192.0.2.3"),
+			"www.sync.test. A: expected 192.0.2.1 (TTL 60)", true,
+		},
 		{"constant changes of other names", "www 120 A 192.0.2.1", always, "OK index=", false},
-		{"a record of another owner in the RRset", "www 120 A 192.0.2.4", once("record add --owner k8s www.sync.test 120 A 192.0.2.5"), "OK index=", false},
+		{
+			"a record of another owner in the RRset", "www 120 A 192.0.2.4",
+			once("record add --owner k8s www.sync.test 120 A 192.0.2.5"), "OK index=", false,
+		},
 		{"a change during a load", large, once("record add --owner dhcp pc.sync.test A 192.0.2.6"), "OK index=", false},
 		{"nothing remains", large, nil, "No changes", false},
 	} {
@@ -101,7 +110,8 @@ func TestSyncStateEndsWithTheCaller(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	api := apiClient{t, c.Nodes[0], apiToken(t, c, "ci", "read")}
 	status, body, _ := api.doWithRetry("GET", "/eider/v1/sync-state?zone=zone.test.&zone=missing.test.", "")
-	if want := `{"zone":{"name":"missing.test.","exists":false,"keeps_generated":true}}` + "\n" + `{"end":true,"caller":"token:ci"}` + "\n"; status != http.StatusOK || !strings.HasSuffix(body, want) {
+	want := `{"zone":{"name":"missing.test.","exists":false,"keeps_generated":true}}` + "\n" + `{"end":true,"caller":"token:ci"}` + "\n"
+	if status != http.StatusOK || !strings.HasSuffix(body, want) {
 		t.Errorf("status %d, want the end %s in\n%s", status, want, body)
 	}
 }
@@ -147,7 +157,8 @@ func TestZoneSyncOfSignedZones(t *testing.T) {
 	for _, records := range []string{"", "new.example.org. A 192.0.2.1", "$GENERATE 1-5000 host$.example.org. A 192.0.2.1"} {
 		// The plan ignores records of the signer, and new signatures do not make a plan stale.
 		file := "example.org=" + writeFile(t, filepath.Join(dir, "edited"), string(original)+"\n"+records+"\n")
-		if out := run(t, c, "zone", "sync", "--owner", "git", "--out", plan, file); strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
+		out := run(t, c, "zone", "sync", "--owner", "git", "--out", plan, file)
+		if strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
 			t.Fatalf("the plan includes records of the signer:\n%s", tail(out, 2000))
 		}
 		run(t, c, "record", "add", "--owner", "acme", "_acme.example.org", "TXT", fmt.Sprint(len(records)))

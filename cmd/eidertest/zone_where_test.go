@@ -45,7 +45,12 @@ func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 		case s.rcode.Load() != 0:
 			m.Rcode = int(s.rcode.Load())
 		default:
-			m.Answer = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60}, Ns: "ns.", Mbox: "h.", Serial: s.serial.Load()}}
+			m.Answer = []dns.RR{&dns.SOA{
+				Hdr:    dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60},
+				Ns:     "ns.",
+				Mbox:   "h.",
+				Serial: s.serial.Load(),
+			}}
 		}
 		if signed != nil && w.TsigStatus() == nil && !(s.unsignedErrors.Load() && m.Rcode != 0) {
 			m.SetTsig(signed.Hdr.Name, signed.Algorithm, 300, time.Now().Unix())
@@ -93,9 +98,17 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	must(t, err)
 	catalog := startFakeSecondary(t, "")
 	catalog.tcpOnly.Store(true)
-	current, keyed, refusing, old, ahead, expired := startFakeSecondary(t, ""), startFakeSecondary(t, xfrKey), startFakeSecondary(t, ""), startFakeSecondary(t, ""), startFakeSecondary(t, ""), startFakeSecondary(t, "")
+	current := startFakeSecondary(t, "")
+	keyed := startFakeSecondary(t, xfrKey)
+	refusing := startFakeSecondary(t, "")
+	old := startFakeSecondary(t, "")
+	ahead := startFakeSecondary(t, "")
+	expired := startFakeSecondary(t, "")
 	unreachable := fmt.Sprintf("127.0.0.1@%d", free[0])
-	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{current.target(), catalog.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(), ahead.target(), expired.target(), unreachable}, ","))
+	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{
+		current.target(), catalog.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(),
+		ahead.target(), expired.target(), unreachable,
+	}, ","))
 	first := zoneSerial(t, c.Nodes[0], "zone.test.")
 	for i := range 3 {
 		run(t, c, "record", "add", fmt.Sprintf("w%d.zone.test", i), "A", "192.0.2.9")
@@ -110,7 +123,14 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	expired.rcode.Store(dns.RcodeServerFailure)
 
 	want := map[string]string{
-		current.target(): "", catalog.target(): "", keyed.target() + "%" + xfrKey: "", refusing.target(): "refused", old.target(): "old", ahead.target(): "ahead", expired.target(): "expired", unreachable: "silent",
+		current.target():              "",
+		catalog.target():              "",
+		keyed.target() + "%" + xfrKey: "",
+		refusing.target():             "refused",
+		old.target():                  "old",
+		ahead.target():                "ahead",
+		expired.target():              "expired",
+		unreachable:                   "silent",
 	}
 	for _, node := range c.Nodes {
 		var w zoneWhereJSON
@@ -152,7 +172,8 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}))
 	must(t, eidertest.Until("the status names the lagging secondaries", func() bool {
 		out, err := c.Run("cluster", "status", socket(followerOf(t, c)))
-		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") && strings.Contains(out, "zone.test.: no response") &&
+		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") &&
+			strings.Contains(out, "zone.test.: no response") &&
 			strings.Count(out, " is behind on ") == 5
 	}))
 	leader := c.Nodes[leaderIndex(t, c)]
@@ -163,10 +184,11 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 
 	a := apiClient{t, followerOf(t, c), apiToken(t, c, "watcher", "read")}
-	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test./where", ""); status != http.StatusOK || strings.Count(body, `"has":false`) != 5 {
+	status, body, _ := a.do("GET", "/eider/v1/zones/zone.test./where", "")
+	if status != http.StatusOK || strings.Count(body, `"has":false`) != 5 {
 		t.Errorf("%d %s", status, body)
 	}
-	status, body, _ := a.do("GET", "/eider/v1/behind?limit=2", "")
+	status, body, _ = a.do("GET", "/eider/v1/behind?limit=2", "")
 	var advice struct {
 		Behind []struct{ Secondary string }
 		Next   string
@@ -178,13 +200,16 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 
 	// A --wait timeout reports that the change succeeded, and lists the lagging secondaries.
 	out, err := c.Run("record", "add", "waits.zone.test", "A", "192.0.2.9", "--wait", "1s", socket(leader))
-	if err == nil || !strings.Contains(out, "OK index=") || !strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") || !strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
+	if err == nil || !strings.Contains(out, "OK index=") ||
+		!strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") ||
+		!strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
 		t.Errorf("%v: %s", err, out)
 	}
 	a.token = apiToken(t, c, "writer", "admin")
 	change := `{"ops":[{"do":"replace","name":"api.zone.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}]}`
 	status, body, header := a.do("POST", "/eider/v1/changes?wait=secondaries&within=1s", fmt.Sprintf(change, 1))
-	if status != http.StatusOK || !strings.Contains(body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`) || header.Get("Eider-Arrived") != "false" {
+	if status != http.StatusOK || !strings.Contains(body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`) ||
+		header.Get("Eider-Arrived") != "false" {
 		t.Errorf("%d %s", status, body)
 	}
 	for _, invalid := range []string{"wait=some", "wait=secondaries&within=1", "wait=secondaries&within=11m"} {
@@ -200,9 +225,12 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 	current.serial.Store(now + 1)
 	keyed.serial.Store(now + 1)
-	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{current.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(), ahead.target(), expired.target()}, ","))
+	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{
+		current.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(), ahead.target(), expired.target(),
+	}, ","))
 	run(t, c, "record", "add", "last.zone.test", "A", "192.0.2.9", "--wait", "2m")
-	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test./arrived?within=0s", ""); status != http.StatusOK || body != `{"arrived":true}` {
+	status, body, _ = a.do("GET", "/eider/v1/zones/zone.test./arrived?within=0s", "")
+	if status != http.StatusOK || body != `{"arrived":true}` {
 		t.Errorf("%d %s", status, body)
 	}
 	must(t, eidertest.Until("no secondary is behind", func() bool {
@@ -311,7 +339,8 @@ func TestArrivedUsesFreshSerials(t *testing.T) {
 			return status == http.StatusOK && strings.Contains(body, tt.want)
 		}))
 	}
-	if status, body, _ := a.do("POST", "/eider/v1/changes?wait=secondaries", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`); status != http.StatusOK || !strings.Contains(body, `"arrived":false,"error":"the zone was deleted`) {
+	status, body, _ := a.do("POST", "/eider/v1/changes?wait=secondaries", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`)
+	if status != http.StatusOK || !strings.Contains(body, `"arrived":false,"error":"the zone was deleted`) {
 		t.Errorf("a deleted zone: %d %s", status, body)
 	}
 }

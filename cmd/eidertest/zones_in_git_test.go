@@ -57,16 +57,28 @@ func TestZonesInGit(t *testing.T) {
 		{"a restricted token cannot plan", "", "", job("plan"), "robot", "has the role rules", 1},
 		{"the zone is created", "", "", job("apply"), "git", "OK index=", 0},
 		{"an invalid file fails with its line number", "echo 'ftp A 192.0.2' >> " + file, "", job("plan"), "git-plan", file + ":8:", 1},
-		{"a difference is planned", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, "", job("plan"), "git-plan", "+ ftp.example.com.  3600  A  192.0.2.21", 0},
-		{"a change of another name does not affect the plan", "", "record add night.example.com A 192.0.2.99", job("apply"), "git", "OK index=", 0},
+		{
+			"a difference is planned", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, "", job("plan"), "git-plan",
+			"+ ftp.example.com.  3600  A  192.0.2.21", 0,
+		},
+		{
+			"a change of another name does not affect the plan", "", "record add night.example.com A 192.0.2.99",
+			job("apply"), "git", "OK index=", 0,
+		},
 		{"the drift check ignores records without the owner", "", "", job("drift"), "git-plan", "1 zone in sync", 0},
 		{"a removal is planned", "sed -i '/^ftp/d' " + file, "", job("plan"), "git-plan", "- ftp.example.com.", 0},
-		{"a stale plan is refused", "", "record add --owner git ftp.example.com A 192.0.2.22", job("apply"), "git", "ftp.example.com. A: expected 192.0.2.21", 1},
+		{
+			"a stale plan is refused", "", "record add --owner git ftp.example.com A 192.0.2.22", job("apply"),
+			"git", "ftp.example.com. A: expected 192.0.2.21", 1,
+		},
 		{"drift is detected", "", "", job("drift"), "git-plan", "2 records to remove", 3},
 		{"a guard refuses the sync", "", "zone set example.com guard=ftp\tA", job("sync"), "git", "nothing was applied", 1},
 		{"a token cannot override it", "", "", job("sync") + " --force", "git", "only users may do this", 1},
 		{"the manual run repairs the drift", "", "zone set example.com guard=", job("sync"), "git", "OK index=", 0},
-		{"self is the token", "echo 'new A 192.0.2.23' >> " + file, "", strings.Replace(job("sync"), "--owner git", "--owner self", 1), "git", `owner "token:git": 1 zone to change; 1 record to add.`, 0},
+		{
+			"self is the token", "echo 'new A 192.0.2.23' >> " + file, "", strings.Replace(job("sync"), "--owner git", "--owner self", 1),
+			"git", `owner "token:git": 1 zone to change; 1 record to add.`, 0,
+		},
 	} {
 		if tt.direct != "" {
 			runEider(t, c, append(strings.Split(tt.direct, " "), "-c", c.Config)...)

@@ -11,7 +11,14 @@ func TestLogLimiter(t *testing.T) {
 	for _, tt := range []struct {
 		after time.Duration
 		want  bool
-	}{{0, true}, {time.Millisecond, false}, {999 * time.Millisecond, false}, {time.Second, true}, {time.Second + 1, false}, {-time.Hour, true}} {
+	}{
+		{0, true},
+		{time.Millisecond, false},
+		{999 * time.Millisecond, false},
+		{time.Second, true},
+		{time.Second + 1, false},
+		{-time.Hour, true},
+	} {
 		if got := s.Allow(at.Add(tt.after)); got != tt.want {
 			t.Errorf("%v after the first line: got %v, want %v", tt.after, got, tt.want)
 		}

@@ -18,24 +18,27 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 		rules        []Rule
 		common, view bool // the common records of the copy, and those of the view office, may have the data
 	}{
-		"no secondary":                 {nil, true, true},
-		"other query client":           {[]Rule{{Zone: copied, Key: key, Allow: Query}}, false, true},
-		"secondary of the copy":        {[]Rule{transfer(copied, "")}, false, true},
-		"secondary of the view":        {[]Rule{transfer(copied, "office")}, false, false},
-		"secondary in the network":     {[]Rule{{Zone: copied, Prefixes: office, Allow: Transfer}}, true, true},
-		"secondary that may query":     {[]Rule{transfer(copied, "office"), {Zone: source, Key: key, Allow: Query}}, true, true},
-		"secondary of both zones":      {[]Rule{transfer(copied, ""), transfer(source, "")}, true, true},
-		"secondary of all zones":       {[]Rule{transfer(EveryZone, "")}, true, true},
-		"source only over TLS":         {[]Rule{transfer(copied, ""), {Zone: source, Key: key, Allow: Transfer, TLS: true}}, false, true},
-		"own records of the source":    {[]Rule{transfer(EveryZone, ""), own(source)}, false, true},
-		"own records of the copy":      {[]Rule{transfer(copied, ""), own(copied)}, true, true},
-		"all zones below another name": {[]Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}}, false, true},
+		"no secondary":              {nil, true, true},
+		"other query client":        {[]Rule{{Zone: copied, Key: key, Allow: Query}}, false, true},
+		"secondary of the copy":     {[]Rule{transfer(copied, "")}, false, true},
+		"secondary of the view":     {[]Rule{transfer(copied, "office")}, false, false},
+		"secondary in the network":  {[]Rule{{Zone: copied, Prefixes: office, Allow: Transfer}}, true, true},
+		"secondary that may query":  {[]Rule{transfer(copied, "office"), {Zone: source, Key: key, Allow: Query}}, true, true},
+		"secondary of both zones":   {[]Rule{transfer(copied, ""), transfer(source, "")}, true, true},
+		"secondary of all zones":    {[]Rule{transfer(EveryZone, "")}, true, true},
+		"source only over TLS":      {[]Rule{transfer(copied, ""), {Zone: source, Key: key, Allow: Transfer, TLS: true}}, false, true},
+		"own records of the source": {[]Rule{transfer(EveryZone, ""), own(source)}, false, true},
+		"own records of the copy":   {[]Rule{transfer(copied, ""), own(copied)}, true, true},
+		"all zones below another name": {
+			[]Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}}, false, true,
+		},
 	} {
 		f := newFixture(t)
 		if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range append(tt.rules, Rule{Zone: source, Prefixes: office, Allow: Query}, Rule{Zone: copied, Prefixes: office, Allow: Query}) {
+		for _, r := range append(tt.rules, Rule{Zone: source, Prefixes: office, Allow: Query},
+			Rule{Zone: copied, Prefixes: office, Allow: Query}) {
 			if _, _, err := f.AddRule(t.Context(), r); err != nil {
 				t.Fatal(name, err)
 			}

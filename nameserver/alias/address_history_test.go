@@ -29,7 +29,10 @@ func TestFollow(t *testing.T) {
 		{"after a change, addresses stay for ten minutes", "1 2 3 3 3 3 3 3 3 3 3 3 3", "1 2 2 2 2 2 2 2 2 2 2 3 3"},
 		{"additional address", "1 1+2", "1 1+2"},
 		{"removed address", "1+2 2", "1+2 2"},
-		{"two alternating addresses stay once this is detected", "1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2", "1 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2"},
+		{
+			"two alternating addresses stay once this is detected",
+			"1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2", "1 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2 2",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var f addressHistory

@@ -63,7 +63,8 @@ func Read(apex record.Name, sets iter.Seq[record.RRset]) ([]Member, error) {
 		}
 		switch n := len(labels); {
 		case n == 1 && labels[0] == "version" && set.Type == record.TypeTXT:
-			if version = len(set.Data) == 1 && string(set.Data[0]) == "\x012"; !version {
+			version = len(set.Data) == 1 && string(set.Data[0]) == "\x012"
+			if !version {
 				return nil, brokenf(`the version must be a single record TXT "2"`)
 			}
 		case n == 2 && labels[1] == "zones" && set.Type == record.TypePTR:

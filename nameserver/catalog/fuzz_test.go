@@ -16,7 +16,9 @@ import (
 func FuzzCatalog(f *testing.F) {
 	for _, text := range []string{
 		version, version + "\na.zones.cat. 0 PTR a.test.\ngroup.a.zones.cat. 0 TXT blue\ncoo.a.zones.cat. 0 PTR new.",
-		version + "\nm.zones.cat. 0 PTR mine.test.\nr.zones.cat. 0 PTR .\n\\000\\.\\200.zones.cat. 0 PTR *.\\009.test.\nc.zones.cat. 0 PTR cat.\nn.zones.cat. 0 PTR new.",
+		version +
+			"\nm.zones.cat. 0 PTR mine.test.\nr.zones.cat. 0 PTR .\n" +
+			"\\000\\.\\200.zones.cat. 0 PTR *.\\009.test.\nc.zones.cat. 0 PTR cat.\nn.zones.cat. 0 PTR new.",
 		version + "\na.zones.cat. 0 PTR a.test.\na.zones.cat. 0 PTR b.test.", `version.cat. 0 TXT "1" "2"`,
 	} {
 		var octets []byte
@@ -39,7 +41,8 @@ func FuzzCatalog(f *testing.F) {
 		}
 		for i, m := range members {
 			o, err := record.DecodeOrigin(record.Origin{Catalog: cat, ID: m.ID, Group: m.Group}.Encode())
-			if err != nil || o.ID != m.ID || o.Group != m.Group || !m.Zone.Valid() || i > 0 && strings.Compare(string(members[i-1].Zone), string(m.Zone)) >= 0 {
+			if err != nil || o.ID != m.ID || o.Group != m.Group || !m.Zone.Valid() ||
+				i > 0 && strings.Compare(string(members[i-1].Zone), string(m.Zone)) >= 0 {
 				t.Fatalf("member %d: %+v, %v", i, m, err)
 			}
 		}

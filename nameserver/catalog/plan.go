@@ -153,7 +153,8 @@ func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalo
 		p.create = append(p.create, change)
 		return
 	}
-	change.origin, change.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin)), bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
+	change.origin, change.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin)),
+		bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
 	origin, err := record.DecodeOrigin(change.origin)
 	offeredAway := m.Coo != "" && m.Coo != p.apex
 	switch {
@@ -179,7 +180,9 @@ func releasingCatalog(owner *catalogState, m Member, id string, to record.Name) 
 	if owner == nil || owner.err != nil {
 		return nil
 	}
-	i, ok := slices.BinarySearchFunc(owner.members, m.Zone, func(o Member, zone record.Name) int { return strings.Compare(string(o.Zone), string(zone)) })
+	i, ok := slices.BinarySearchFunc(owner.members, m.Zone, func(o Member, zone record.Name) int {
+		return strings.Compare(string(o.Zone), string(zone))
+	})
 	if !ok || owner.members[i].ID != id || owner.members[i].Coo != to {
 		return nil
 	}

@@ -28,7 +28,17 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	if p == nil {
 		return s, false
 	}
-	s = Status{Serial: p.serial, Members: len(p.members), Zones: p.zones, Create: len(p.create), Change: len(p.update), Reset: len(p.reset), Remove: len(p.remove), Held: p.needsConfirmation, Clashes: len(p.clashes)}
+	s = Status{
+		Serial:  p.serial,
+		Members: len(p.members),
+		Zones:   p.zones,
+		Create:  len(p.create),
+		Change:  len(p.update),
+		Reset:   len(p.reset),
+		Remove:  len(p.remove),
+		Held:    p.needsConfirmation,
+		Clashes: len(p.clashes),
+	}
 	if p.err != nil {
 		s.Problem = p.err.Error()
 	}

@@ -43,7 +43,12 @@ const (
 // not change.
 func (c Cause) Label() string { return cmp.Or(labels[c], string(c)) }
 
-var labels = map[Cause]string{DenialRecords: "nsec", OptionalRecords: "optional records", OmittedGlue: "omitted glue", Unanswered: "unanswered"}
+var labels = map[Cause]string{
+	DenialRecords:   "nsec",
+	OptionalRecords: "optional records",
+	OmittedGlue:     "omitted glue",
+	Unanswered:      "unanswered",
+}
 
 // Meaning describes a cause.
 type Meaning struct {

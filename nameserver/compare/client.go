@@ -165,7 +165,9 @@ func (c *client) storeReply(n int, p []byte) bool {
 		return false
 	}
 	q := c.queries[i]
-	end := 12 + bytes.IndexByte(q[12:], 0) + 5 // end of the question section; too short if a label contains a zero byte, which is acceptable here
+	// end of the question section; too short if a label contains a zero byte, which is acceptable
+	// here
+	end := 12 + bytes.IndexByte(q[12:], 0) + 5
 	if binary.BigEndian.Uint16(p[4:]) > 0 && (len(p) < end || !bytes.EqualFold(p[12:end], q[12:end])) {
 		return false // a late reply to an earlier question
 	}

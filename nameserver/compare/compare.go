@@ -202,7 +202,8 @@ func (w *worker) run(ctx context.Context, questions <-chan Question) error {
 		for more := true; more && len(list) < w.maxBatch; {
 			select {
 			case q, ok := <-questions:
-				if more = ok; ok {
+				more = ok
+				if ok {
 					list = append(list, q)
 				}
 			default:

@@ -52,7 +52,10 @@ func nameserver(t *testing.T, reply func(tcp bool, q *dns.Msg) *dns.Msg) (addr s
 func address(q *dns.Msg, last byte) *dns.Msg {
 	r := new(dns.Msg).SetReply(q)
 	r.Authoritative = true
-	r.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60}, A: net.IPv4(192, 0, 2, last)}}
+	r.Answer = []dns.RR{&dns.A{
+		Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60},
+		A:   net.IPv4(192, 0, 2, last),
+	}}
 	return r
 }
 
@@ -75,7 +78,12 @@ func TestRun(t *testing.T) {
 	var serial, asked atomic.Uint32
 	soaOf := func(q *dns.Msg, serial uint32) *dns.Msg {
 		r := new(dns.Msg).SetReply(q)
-		r.Ns = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: "example.", Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60}, Ns: ".", Mbox: ".", Serial: serial}}
+		r.Ns = []dns.RR{&dns.SOA{
+			Hdr:    dns.RR_Header{Name: "example.", Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60},
+			Ns:     ".",
+			Mbox:   ".",
+			Serial: serial,
+		}}
 		return r
 	}
 	for _, tt := range []struct {
@@ -91,7 +99,9 @@ func TestRun(t *testing.T) {
 					return address(q, 2)
 				}
 				return address(q, 1)
-			}, map[Cause]uint64{Answer: 19}, func(s Summary) bool { return s.Differences == 19 && len(s.Groups[0].Examples) == MaxExamples },
+			},
+			map[Cause]uint64{Answer: 19},
+			func(s Summary) bool { return s.Differences == 19 && len(s.Groups[0].Examples) == MaxExamples },
 		},
 		{"a lost packet is not a difference", good, func(tcp bool, q *dns.Msg) *dns.Msg {
 			if _, again := first.LoadOrStore(q.Question[0].Name, true); !again && !tcp && q.Question[0].Name != "." {
@@ -106,7 +116,8 @@ func TestRun(t *testing.T) {
 			return address(q, 1)
 		}, nil, func(s Summary) bool { return s.New.TCP > 0 && s.New.Silent == 0 }},
 		{"truncated replies are compared over TCP", good, func(tcp bool, q *dns.Msg) *dns.Msg {
-			if r := new(dns.Msg).SetReply(q); !tcp {
+			r := new(dns.Msg).SetReply(q)
+			if !tcp {
 				r.Truncated = true
 				return r
 			}
@@ -168,7 +179,8 @@ func TestRunEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = l.Close()
-	if _, err := New(Options{Old: here, New: l.Addr().String(), Timeout: 100 * time.Millisecond}).Run(t.Context(), names(1)); err == nil || !strings.Contains(err.Error(), "NEW") {
+	_, err = New(Options{Old: here, New: l.Addr().String(), Timeout: 100 * time.Millisecond}).Run(t.Context(), names(1))
+	if err == nil || !strings.Contains(err.Error(), "NEW") {
 		t.Errorf("an unavailable server: %v", err)
 	}
 
@@ -185,12 +197,15 @@ func TestRunEnds(t *testing.T) {
 	}
 
 	broken := errors.New("broken")
-	if _, err := New(Options{Old: here, New: here, Timeout: longTimeout}).Run(t.Context(), func(context.Context, func(Question) error) error { return broken }); !errors.Is(err, broken) {
+	if _, err := New(Options{Old: here, New: here, Timeout: longTimeout}).Run(t.Context(),
+		func(context.Context, func(Question) error) error { return broken }); !errors.Is(err, broken) {
 		t.Errorf("a source with an error: %v", err)
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
-	s, err = New(Options{Old: here, New: nameserver(t, good), Timeout: longTimeout}).Run(ctx, func(ctx context.Context, put func(Question) error) error {
+	s, err = New(Options{
+		Old: here, New: nameserver(t, good), Timeout: longTimeout,
+	}).Run(ctx, func(ctx context.Context, put func(Question) error) error {
 		err := names(500)(ctx, put)
 		cancel()
 		<-ctx.Done()

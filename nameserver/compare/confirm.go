@@ -168,7 +168,8 @@ func (w *worker) hasTwoSerials(i int) bool {
 		if err != nil {
 			return false
 		}
-		if found[k] = findSOA(r.Sections[reply.Answer]); found[k] == nil {
+		found[k] = findSOA(r.Sections[reply.Answer])
+		if found[k] == nil {
 			found[k] = findSOA(r.Sections[reply.Authority])
 		}
 	}

@@ -63,17 +63,27 @@ func (p *replyPair) final(c Cause) result {
 	return result{cause: c}
 }
 
+// stopAtDifferentAliases reports whether one server followed the aliases further than the other.
+func (p *replyPair) stopAtDifferentAliases() bool {
+	a, b := p.a, p.b
+	if p.stopsAtAlias(a) != p.stopsAtAlias(b) {
+		return true
+	}
+	return p.stopsAtAlias(a) && (isReferral(a) != isReferral(b) || len(a.Aliases()) != len(b.Aliases()))
+}
+
 // equivalent detects different replies that have the same result for resolvers.
 func (p *replyPair) equivalent() result {
 	a, b := p.a, p.b
+	bothAnswer := len(a.Sections[reply.Answer]) > 0 && len(b.Sections[reply.Answer]) > 0
 	switch {
 	case !hasZone(a) && !hasZone(b):
 		return p.final(NoZone)
 	case (a.Loop() || b.Loop()) && sameAliases(a, b):
 		return p.final(Loop)
-	case sameAliases(a, b) && (p.stopsAtAlias(a) != p.stopsAtAlias(b) || p.stopsAtAlias(a) && (isReferral(a) != isReferral(b) || len(a.Aliases()) != len(b.Aliases()))):
+	case sameAliases(a, b) && p.stopAtDifferentAliases():
 		return p.final(AliasFollowed)
-	case p.q.Type == dns.TypeANY && a.Rcode == b.Rcode && len(a.Sections[reply.Answer]) > 0 && len(b.Sections[reply.Answer]) > 0 && sameSets(a, b):
+	case p.q.Type == dns.TypeANY && a.Rcode == b.Rcode && bothAnswer && sameSets(a, b):
 		return p.final(PartialAny)
 	case isSigningType(p.q.Type) && a.Rcode == b.Rcode:
 		return p.final(OwnSignatures)
@@ -244,7 +254,11 @@ func compareSerials(a, b []reply.Record) result {
 		return result{}
 	}
 	x, y := a[0].Data, b[0].Data
-	if len(x) != len(y) || len(x) < soaFixedSize || x[:len(x)-soaFixedSize] != y[:len(y)-soaFixedSize] || x[len(x)-soaFixedSize+4:] != y[len(y)-soaFixedSize+4:] {
+	serialAt := len(x) - soaFixedSize
+	if len(x) != len(y) || serialAt < 0 {
+		return result{}
+	}
+	if x[:serialAt] != y[:serialAt] || x[serialAt+4:] != y[serialAt+4:] {
 		return result{}
 	}
 	switch ahead := int32(serialOf(y) - serialOf(x)); { // RFC 1982

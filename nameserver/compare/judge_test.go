@@ -31,7 +31,8 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 	}
 	sections, at := []*[]dns.RR{&m.Answer, &m.Ns, &m.Extra}, 0
 	for _, l := range lines[1:] {
-		if l = strings.TrimSpace(l); l == "--" {
+		l = strings.TrimSpace(l)
+		if l == "--" {
 			at++
 			continue
 		}
@@ -74,7 +75,10 @@ func TestJudge(t *testing.T) {
 		want     Cause
 	}{
 		{"the same", 1, www, www, ""},
-		{"order and case", 1, www + "\nwww.example. 60 A 192.0.2.2", "NOERROR aa\nWWW.Example. 60 A 192.0.2.2\nwww.example. 60 A 192.0.2.1", ""},
+		{
+			"order and case", 1, www + "\nwww.example. 60 A 192.0.2.2",
+			"NOERROR aa\nWWW.Example. 60 A 192.0.2.2\nwww.example. 60 A 192.0.2.1", "",
+		},
 		{"additional records", 1, www + "\n--\n--\nns.example. 60 A 192.0.2.3", www, ""},
 		{"minimal responses: NS records in one reply only", 1, www + "\n--\nexample. 60 NS ns.example.", www, OptionalRecords},
 		{"RA depends on the server", 1, strings.Replace(www, "aa", "aa ra", 1), www, Header},
@@ -95,31 +99,74 @@ func TestJudge(t *testing.T) {
 		{"NEW has a higher serial", 1, nothing, strings.Replace(nothing, " 7 ", " 8 ", 1), SerialAhead},
 		{"RFC 1982: serials wrap around", 1, strings.Replace(nothing, " 7 ", " 4294967295 ", 1), nothing, SerialAhead},
 		{"NEW has a lower serial", 1, nothing, strings.Replace(nothing, " 7 ", " 6 ", 1), Serial},
-		{"NEW has a lower serial in the answer", dns.TypeSOA, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60", "NOERROR aa\nexample. 60 SOA ns. host. 6 1 1 1 60", Serial},
+		{
+			"NEW has a lower serial in the answer", dns.TypeSOA, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60",
+			"NOERROR aa\nexample. 60 SOA ns. host. 6 1 1 1 60", Serial,
+		},
 
-		{"an alias that only one follows into another zone", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 A 192.0.2.1", "NOERROR aa\nwww.example. 60 CNAME a.test.", AliasFollowed},
-		{"an alias to a missing name in a zone that only one has", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.", "NXDOMAIN aa\nwww.example. 60 CNAME a.test.\n--\ntest. 60 SOA ns. host. 7 1 1 1 60", AliasFollowed},
-		{"an alias into a zone for which one has a delegation", 1, "NOERROR aa\nwww.example. 60 CNAME a.sub.example.\n--\nsub.example. 60 NS ns.test.", "NOERROR aa\nwww.example. 60 CNAME a.sub.example.\na.sub.example. 60 A 192.0.2.1", AliasFollowed},
-		{"one follows more aliases", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.", "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME b.example.", AliasFollowed},
-		{"an alias to a name that is missing in one", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 A 192.0.2.1", "NXDOMAIN aa\nwww.example. 60 CNAME a.example.\n--\nexample. 60 SOA ns. host. 7 1 1 1 60", Rcode},
-		{"an alias to a requested DNAME", dns.TypeDNAME, "NOERROR aa\nwww.example. 60 CNAME a.test.", "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 DNAME b.test.", AliasFollowed},
-		{"an alias loop", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.", "SERVFAIL aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.", Loop},
+		{
+			"an alias that only one follows into another zone", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 A 192.0.2.1",
+			"NOERROR aa\nwww.example. 60 CNAME a.test.", AliasFollowed,
+		},
+		{
+			"an alias to a missing name in a zone that only one has", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			"NXDOMAIN aa\nwww.example. 60 CNAME a.test.\n--\ntest. 60 SOA ns. host. 7 1 1 1 60", AliasFollowed,
+		},
+		{
+			"an alias into a zone for which one has a delegation", 1,
+			"NOERROR aa\nwww.example. 60 CNAME a.sub.example.\n--\nsub.example. 60 NS ns.test.",
+			"NOERROR aa\nwww.example. 60 CNAME a.sub.example.\na.sub.example. 60 A 192.0.2.1", AliasFollowed,
+		},
+		{
+			"one follows more aliases", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.",
+			"NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME b.example.", AliasFollowed,
+		},
+		{
+			"an alias to a name that is missing in one", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 A 192.0.2.1",
+			"NXDOMAIN aa\nwww.example. 60 CNAME a.example.\n--\nexample. 60 SOA ns. host. 7 1 1 1 60", Rcode,
+		},
+		{
+			"an alias to a requested DNAME", dns.TypeDNAME, "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			"NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 DNAME b.test.", AliasFollowed,
+		},
+		{
+			"an alias loop", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.",
+			"SERVFAIL aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.", Loop,
+		},
 		{"an alias is missing", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.", nothing, Rcode},
 		{"RFC 8482: partial ANY", dns.TypeANY, www + "\nwww.example. 60 TXT x", www, PartialAny},
 		{"RFC 8482: ANY with different RRsets", dns.TypeANY, www, "NOERROR aa\nwww.example. 60 TXT x", PartialAny},
-		{"ANY at an apex with different serials", dns.TypeANY, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60\nexample. 60 TXT x", "NOERROR aa\nexample. 60 SOA ns. host. 8 1 1 1 60", PartialAny},
+		{
+			"ANY at an apex with different serials", dns.TypeANY, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60\nexample. 60 TXT x",
+			"NOERROR aa\nexample. 60 SOA ns. host. 8 1 1 1 60", PartialAny,
+		},
 		{"ANY with different data", dns.TypeANY, www, "NOERROR aa\nwww.example. 60 A 192.0.2.9", Answer},
 
-		{"another delegation", 1, cut + "ns.sub.example. 60 A 192.0.2.1", strings.ReplaceAll(cut, "ns.sub", "ns2.sub") + "ns2.sub.example. 60 A 192.0.2.1", Referral},
+		{
+			"another delegation", 1, cut + "ns.sub.example. 60 A 192.0.2.1",
+			strings.ReplaceAll(cut, "ns.sub", "ns2.sub") + "ns2.sub.example. 60 A 192.0.2.1", Referral,
+		},
 		{"RFC 9471: missing glue", 1, cut + "ns.sub.example. 60 A 192.0.2.1", strings.TrimSuffix(cut, "\n--\n"), Glue},
-		{"a delegation instead of an answer", 1, "NOERROR aa\nwww.sub.example. 60 A 192.0.2.1", cut + "ns.sub.example. 60 A 192.0.2.1", Referral},
+		{
+			"a delegation instead of an answer", 1, "NOERROR aa\nwww.sub.example. 60 A 192.0.2.1",
+			cut + "ns.sub.example. 60 A 192.0.2.1", Referral,
+		},
 
 		{"each server signs for itself", 1, signed("1"), signed("2"), OwnSignatures},
 		{"only OLD signs", 1, signed("1"), strings.Replace(www, "aa", "aa do", 1), Signatures},
 		{"signatures of NEW have expired", 1, signed("1"), strings.Replace(signed("1"), "2027", "2026", 1), Signatures},
-		{"other keys", dns.TypeDNSKEY, "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 AAAA", "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 BBBB", Keys},
-		{"NSEC instead of NSEC3, with different keys", 1, nothingSigned("1", "x.example. 60 NSEC3 1 0 0 - AAAA A"), nothingSigned("2", "a.example. 60 NSEC z.example. A"), OwnSignatures},
-		{"the same keys with different NSEC records", 1, nothingSigned("1", "b.example. 60 NSEC z.example. A"), nothingSigned("1", "a.example. 60 NSEC z.example. A"), DenialRecords},
+		{
+			"other keys", dns.TypeDNSKEY, "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 AAAA",
+			"NOERROR aa do\nexample. 60 DNSKEY 257 3 13 BBBB", Keys,
+		},
+		{
+			"NSEC instead of NSEC3, with different keys", 1, nothingSigned("1", "x.example. 60 NSEC3 1 0 0 - AAAA A"),
+			nothingSigned("2", "a.example. 60 NSEC z.example. A"), OwnSignatures,
+		},
+		{
+			"the same keys with different NSEC records", 1, nothingSigned("1", "b.example. 60 NSEC z.example. A"),
+			nothingSigned("1", "a.example. 60 NSEC z.example. A"), DenialRecords,
+		},
 	} {
 		q := DNSSECQuestion(record.MustName("www.example."), tt.qtype)
 		if got := judge(&q, parseReply(t, tt.old), parseReply(t, tt.new), now); got.cause != tt.want {
@@ -131,7 +178,8 @@ func TestJudge(t *testing.T) {
 func nothingSigned(by, proof string) string {
 	owner, _, _ := strings.Cut(proof, " ")
 	kind := strings.Fields(proof)[2]
-	return strings.Replace(nothing, "aa", "aa do", 1) + "\n" + proof + "\n" + owner + " 60 " + strings.NewReplacer("%TAG%", by, "RRSIG A", "RRSIG "+kind).Replace(rrsig)
+	return strings.Replace(nothing, "aa", "aa do", 1) + "\n" + proof + "\n" +
+		owner + " 60 " + strings.NewReplacer("%TAG%", by, "RRSIG A", "RRSIG "+kind).Replace(rrsig)
 }
 
 // Each cause has a description, and those that count come first.
@@ -142,7 +190,8 @@ func TestMeanings(t *testing.T) {
 		if m.Text == "" || seen[m.Cause] {
 			t.Errorf("%q is a duplicate or has no description", m.Cause)
 		}
-		if seen[m.Cause] = true; m.Counts && !counts {
+		seen[m.Cause] = true
+		if m.Counts && !counts {
 			t.Errorf("%q counts, but comes after one that does not", m.Cause)
 		}
 		counts = m.Counts

@@ -66,7 +66,8 @@ func (c *differenceCounter) add(d Difference) error {
 		g = &Group{Meaning: d.Cause.Meaning(), Detail: d.Detail}
 		c.groups[key] = g
 	}
-	if g.Count++; len(g.Examples) < MaxExamples {
+	g.Count++
+	if len(g.Examples) < MaxExamples {
 		g.Examples = append(g.Examples, d.clone())
 	}
 	if !g.Counts {
@@ -93,7 +94,14 @@ func (d Difference) clone() Difference {
 
 // summary returns the current results.
 func (c *Comparison) summary() Summary {
-	s := Summary{Questions: c.questions.Load(), Again: c.duplicates, Differences: c.differences.counted.Load(), Moved: c.resolved.Load(), Old: c.old.snapshot(), New: c.new.snapshot()}
+	s := Summary{
+		Questions:   c.questions.Load(),
+		Again:       c.duplicates,
+		Differences: c.differences.counted.Load(),
+		Moved:       c.resolved.Load(),
+		Old:         c.old.snapshot(),
+		New:         c.new.snapshot(),
+	}
 	c.differences.mu.Lock()
 	defer c.differences.mu.Unlock()
 	for _, m := range Meanings {
@@ -103,7 +111,9 @@ func (c *Comparison) summary() Summary {
 				s.Groups = append(s.Groups, *g)
 			}
 		}
-		slices.SortFunc(s.Groups[at:], func(a, b Group) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Detail, b.Detail)) })
+		slices.SortFunc(s.Groups[at:], func(a, b Group) int {
+			return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Detail, b.Detail))
+		})
 	}
 	return s
 }

@@ -37,7 +37,9 @@ var ErrAnother = ErrSuperseded
 // Bring is the former name of Replace.
 //
 // Deprecated: use Replace.
-func Bring(packed []byte, token string, s Settings, set func(previous []byte, next []byte) error, parts func(while []byte, ops []record.Op) error) error {
+func Bring(
+	packed []byte, token string, s Settings, set func(previous []byte, next []byte) error, parts func(while []byte, ops []record.Op) error,
+) error {
 	return Replace(packed, token, s, set, parts)
 }
 

@@ -30,7 +30,8 @@ type StoredInfo struct {
 
 // ReadStoredInfo returns the description of the stored database.
 func ReadStoredInfo(s Settings) (k StoredInfo) {
-	if json.Unmarshal(s.Setting(record.SettingMap), &k) != nil || k.Place < 0 || k.Place > 1 || k.Parts < 0 || k.Parts > record.MaxMapParts {
+	if json.Unmarshal(s.Setting(record.SettingMap), &k) != nil || k.Place < 0 || k.Place > 1 || k.Parts < 0 ||
+		k.Parts > record.MaxMapParts {
 		return StoredInfo{}
 	}
 	return k
@@ -80,9 +81,12 @@ var ErrSuperseded = errors.New("another GeoIP database is being imported")
 // Replace replaces the stored database with a packed one, or removes it if packed is nil. It calls
 // set to change record.SettingMap from a previous value, and parts to write settings on the
 // condition that record.SettingMap has the value while. token must be unique.
-func Replace(packed []byte, token string, s Settings, set func(previous, next []byte) error, parts func(while []byte, ops []record.Op) error) error {
+func Replace(
+	packed []byte, token string, s Settings, set func(previous, next []byte) error, parts func(while []byte, ops []record.Op) error,
+) error {
 	if n := (len(packed) + record.MaxSetting - 1) / record.MaxSetting; n > record.MaxMapParts {
-		return fmt.Errorf("the database is too large: %d bytes, the limit is %d; use one that contains countries only", len(packed), record.MaxMapParts*record.MaxSetting)
+		return fmt.Errorf("the database is too large: %d bytes, the limit is %d; use one that contains countries only",
+			len(packed), record.MaxMapParts*record.MaxSetting)
 	}
 	previous, k := slices.Clone(s.Setting(record.SettingMap)), ReadStoredInfo(s)
 	k.Coming = token

@@ -68,7 +68,12 @@ type Stats struct {
 func Start(o Options) *Sender {
 	o.closeTimeout = cmp.Or(o.closeTimeout, closeTimeout)
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Sender{options: o, tap: o.Open(tap.Options{Reader: "dnstap", Sample: o.Sample}), encoder: newEncoder(o.Identity, o.Version), cancel: cancel}
+	s := &Sender{
+		options: o,
+		tap:     o.Open(tap.Options{Reader: "dnstap", Sample: o.Sample}),
+		encoder: newEncoder(o.Identity, o.Version),
+		cancel:  cancel,
+	}
 	s.options.Log = o.Log.With(slog.String("to", o.Address))
 	s.running.Go(func() { s.run(ctx) })
 	return s
@@ -113,7 +118,8 @@ func (s *Sender) connect(ctx context.Context) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.options.closeTimeout, func() { _ = conn.Close() }) })()
-	w, err := framestream.NewWriter(conn, &framestream.WriterOptions{ContentTypes: [][]byte{dnstap.FSContentType}, Bidirectional: true, Timeout: ioTimeout})
+	w, err := framestream.NewWriter(conn,
+		&framestream.WriterOptions{ContentTypes: [][]byte{dnstap.FSContentType}, Bidirectional: true, Timeout: ioTimeout})
 	if err != nil {
 		return err
 	}

@@ -47,11 +47,33 @@ func TestEncode(t *testing.T) {
 		address  string
 		port     uint32
 	}{
-		{"a query", tap.Message{Time: at, By: access.UDP, From: netip.MustParseAddrPort("192.0.2.1:5353"), Query: query, Reply: reply}, dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_UDP, dnstap.SocketFamily_INET, "192.0.2.1", 5353},
-		{"an UPDATE with a duration", tap.Message{Time: at, Took: time.Second, By: access.TLS, From: netip.MustParseAddrPort("[2001:db8::1]:1"), Query: update, Reply: reply}, dnstap.Message_UPDATE_RESPONSE, dnstap.SocketProtocol_DOT, dnstap.SocketFamily_INET6, "2001:db8::1", 1},
-		{"a query without a reply", tap.Message{Time: at, By: access.TCP, From: netip.MustParseAddrPort("192.0.2.1:1"), Query: query}, dnstap.Message_AUTH_QUERY, dnstap.SocketProtocol_TCP, dnstap.SocketFamily_INET, "192.0.2.1", 1},
-		{"over QUIC, from a proxy without a port", tap.Message{Time: at, By: access.QUIC, From: netip.MustParseAddrPort("192.0.2.1:0"), Query: query, Reply: reply}, dnstap.Message_AUTH_RESPONSE, protocolDoQ, dnstap.SocketFamily_INET, "192.0.2.1", 0},
-		{"over HTTPS, from an unknown client", tap.Message{Time: at, By: access.HTTPS, Query: query, Reply: reply}, dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_DOH, 0, "", 0},
+		{
+			"a query",
+			tap.Message{Time: at, By: access.UDP, From: netip.MustParseAddrPort("192.0.2.1:5353"), Query: query, Reply: reply},
+			dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_UDP, dnstap.SocketFamily_INET, "192.0.2.1", 5353,
+		},
+		{
+			"an UPDATE with a duration",
+			tap.Message{
+				Time: at, Took: time.Second, By: access.TLS, From: netip.MustParseAddrPort("[2001:db8::1]:1"), Query: update, Reply: reply,
+			},
+			dnstap.Message_UPDATE_RESPONSE, dnstap.SocketProtocol_DOT, dnstap.SocketFamily_INET6, "2001:db8::1", 1,
+		},
+		{
+			"a query without a reply",
+			tap.Message{Time: at, By: access.TCP, From: netip.MustParseAddrPort("192.0.2.1:1"), Query: query},
+			dnstap.Message_AUTH_QUERY, dnstap.SocketProtocol_TCP, dnstap.SocketFamily_INET, "192.0.2.1", 1,
+		},
+		{
+			"over QUIC, from a proxy without a port",
+			tap.Message{Time: at, By: access.QUIC, From: netip.MustParseAddrPort("192.0.2.1:0"), Query: query, Reply: reply},
+			dnstap.Message_AUTH_RESPONSE, protocolDoQ, dnstap.SocketFamily_INET, "192.0.2.1", 0,
+		},
+		{
+			"over HTTPS, from an unknown client",
+			tap.Message{Time: at, By: access.HTTPS, Query: query, Reply: reply},
+			dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_DOH, 0, "", 0,
+		},
 	} {
 		b, err := f.encode(&tt.m)
 		if err != nil {
@@ -64,10 +86,12 @@ func TestEncode(t *testing.T) {
 		m := got.GetMessage()
 		address, _ := netip.AddrFromSlice(m.GetQueryAddress())
 		if string(got.GetIdentity()) != "ns1" || string(got.GetVersion()) != "eider 1" || got.GetType() != dnstap.Dnstap_MESSAGE ||
-			m.GetType() != tt.kind || m.GetSocketProtocol() != tt.protocol || (m.SocketFamily != nil) != (tt.family != 0) || tt.family != 0 && m.GetSocketFamily() != tt.family ||
+			m.GetType() != tt.kind || m.GetSocketProtocol() != tt.protocol ||
+			(m.SocketFamily != nil) != (tt.family != 0) || tt.family != 0 && m.GetSocketFamily() != tt.family ||
 			address.IsValid() != (tt.address != "") || tt.address != "" && address.String() != tt.address || m.GetQueryPort() != tt.port ||
 			!bytes.Equal(m.GetQueryMessage(), tt.m.Query) || !bytes.Equal(m.GetResponseMessage(), tt.m.Reply) ||
-			m.GetQueryTimeSec() != uint64(at.Add(-tt.m.Took).Unix()) || m.GetQueryTimeNsec() != 5 || (m.ResponseTimeSec != nil) != (len(tt.m.Reply) > 0) {
+			m.GetQueryTimeSec() != uint64(at.Add(-tt.m.Took).Unix()) || m.GetQueryTimeNsec() != 5 ||
+			(m.ResponseTimeSec != nil) != (len(tt.m.Reply) > 0) {
 			t.Errorf("%s: got %v", tt.rule, &got)
 		}
 	}
@@ -129,7 +153,10 @@ func TestReconnect(t *testing.T) {
 		}
 	}()
 	var set tap.Set
-	s := Start(Options{Network: "unix", Address: path, Identity: "ns1", Open: set.Open, Log: slog.New(slog.DiscardHandler), closeTimeout: testTimeout}) // enough for a busy host
+	// Enough for a busy host.
+	s := Start(Options{
+		Network: "unix", Address: path, Identity: "ns1", Open: set.Open, Log: slog.New(slog.DiscardHandler), closeTimeout: testTimeout,
+	})
 	for range 2 {
 		waitUntil(t, "the receiver is connected", func() bool { return s.Stats().Connected })
 		conn := <-conns

@@ -64,7 +64,8 @@ func (e *encoder) encode(m *tap.Message) ([]byte, error) {
 			e.family = dnstap.SocketFamily_INET
 		}
 		in.SocketFamily, in.QueryAddress = &e.family, e.address
-		if e.port = uint32(m.From.Port()); e.port != 0 {
+		e.port = uint32(m.From.Port())
+		if e.port != 0 {
 			in.QueryPort = &e.port
 		}
 	}

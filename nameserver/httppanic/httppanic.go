@@ -33,7 +33,8 @@ func Recover(log *slog.Logger, next http.Handler) http.Handler {
 				panic(p)
 			}
 			// Only the path: a query string may hold secrets.
-			log.LogAttrs(r.Context(), slog.LevelError, "HTTP handler panicked", slog.String("route", r.Method+" "+r.URL.Path), slog.Any("err", p), slog.String("stack", string(debug.Stack())))
+			log.LogAttrs(r.Context(), slog.LevelError, "HTTP handler panicked",
+				slog.String("route", r.Method+" "+r.URL.Path), slog.Any("err", p), slog.String("stack", string(debug.Stack())))
 			if out.started {
 				panic(http.ErrAbortHandler) // the client must notice that the response is incomplete
 			}

@@ -53,7 +53,9 @@ func TestRecover(t *testing.T) {
 				t.Errorf("status %d, want %d", status, tt.status)
 			}
 			text := log.String()
-			if logged := strings.Contains(text, `route="GET /zones/a"`) && strings.Contains(text, "out of range") && strings.Contains(text, "httppanic_test.go"); logged != tt.logged || strings.Contains(text, "secret") {
+			logged := strings.Contains(text, `route="GET /zones/a"`) && strings.Contains(text, "out of range") &&
+				strings.Contains(text, "httppanic_test.go")
+			if logged != tt.logged || strings.Contains(text, "secret") {
 				t.Errorf("the log has %q", text)
 			}
 		})

@@ -34,7 +34,8 @@ func (a *Answer) denialKind(r Reader, q *Question) denialKind {
 	a.denial = denial{known: true}
 	apex := a.name.ancestorKey(a.apex)
 	if set := a.get(r, apex, record.TypeNSEC3PARAM); set != nil {
-		if a.denial.kind = denialTooManyIterations; a.denial.nsec3.read(set) {
+		a.denial.kind = denialTooManyIterations
+		if a.denial.nsec3.read(set) {
 			a.denial.kind = denialNSEC3
 		}
 	} else if a.get(r, apex, record.TypeNSEC) != nil {
@@ -51,7 +52,8 @@ func (a *Answer) proveNXDomain(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 		a.addNSEC(r, a.wildcardKey(encloser))
 	case denialNSEC3:
-		if encloser = a.proveEncloser(r, encloser); encloser >= 0 {
+		encloser = a.proveEncloser(r, encloser)
+		if encloser >= 0 {
 			a.addWildcardNSEC3(r, encloser)
 		}
 	case denialTooManyIterations:

@@ -36,7 +36,9 @@ type Question struct {
 	Key    []byte      // store key of Name (record.AppendWireKey), if already known; must not change, either
 	Type   record.Type // no meta-type except ANY and RRSIG; the caller handles transfers and the like
 	DNSSEC bool        // DO: include signatures and denial of existence (RFC 3225)
-	All    bool        // answer ANY and RRSIG with all RRsets instead of one (RFC 8482 section 4.1); for transports with a verified client address
+	// Answer ANY and RRSIG with all RRsets instead of one (RFC 8482 section 4.1); for transports
+	// with a verified client address.
+	All bool
 }
 
 // Outcome is the kind of result of a query.

@@ -29,7 +29,8 @@ func (n *name) set(wire []byte, isQuestion bool) {
 		labels++
 		to := n.buf[size-at-length-1:][:length+1]
 		for i, c := range wire[at+1 : at+1+length] {
-			if to[i] = record.KeyOctet(c); to[i] == 0 {
+			to[i] = record.KeyOctet(c)
+			if to[i] == 0 {
 				n.setEscaped()
 				return
 			}

@@ -34,8 +34,11 @@ func TestAncestors(t *testing.T) {
 		}
 		for l, at := len(labels), 0; ; l-- {
 			want := record.AppendWireKey(nil, wire[at:])
-			if got := n.ancestorKey(l); !bytes.Equal(got, want) || n.labelsOfKey(len(want)) != l || n.ancestorOffset(l) != at || !bytes.Equal(n.ancestorWire(l), wire[at:]) {
-				t.Fatalf("ancestor with %d labels: key %q, want %q; depth %d; at %d, want %d", l, got, want, n.labelsOfKey(len(want)), n.ancestorOffset(l), at)
+			got := n.ancestorKey(l)
+			if !bytes.Equal(got, want) || n.labelsOfKey(len(want)) != l || n.ancestorOffset(l) != at ||
+				!bytes.Equal(n.ancestorWire(l), wire[at:]) {
+				t.Fatalf("ancestor with %d labels: key %q, want %q; depth %d; at %d, want %d",
+					l, got, want, n.labelsOfKey(len(want)), n.ancestorOffset(l), at)
 			}
 			if l == 0 {
 				break

@@ -126,7 +126,8 @@ func (a *Answer) zoneOf(r Reader, q *Question) (record.ZoneRef, bool) {
 // answerMissing answers a query for a name that does not exist. encloser is the label count of its
 // closest encloser (RFC 4592 section 3.3.1).
 func (a *Answer) answerMissing(r Reader, q *Question, encloser int) (target []byte) {
-	if a.depths.Wildcards.Has(encloser+1) && a.readNode(r, a.wildcardKey(encloser)) { // the wildcard owns data or is an empty non-terminal (RFC 4592 section 2.2.2)
+	// The wildcard owns data or is an empty non-terminal (RFC 4592 section 2.2.2).
+	if a.depths.Wildcards.Has(encloser+1) && a.readNode(r, a.wildcardKey(encloser)) {
 		a.setSynthesis(encloser)
 		return a.answerFromNode(r, q, encloser, true)
 	}
@@ -293,7 +294,8 @@ func (a *Answer) applyDNAME(q *Question, set record.Set, depth int) (target []by
 	}
 	base := set.First()
 	size := n.ancestorOffset(depth) + len(base)
-	if target = a.allocName(size); target == nil {
+	target = a.allocName(size)
+	if target == nil {
 		a.Outcome = YXDomain
 		return nil
 	}

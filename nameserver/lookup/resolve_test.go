@@ -121,7 +121,8 @@ func TestResolve(t *testing.T) {
 
 func TestRootZone(t *testing.T) {
 	z := lookuptest.New()
-	if err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\na. 300 A 192.0.2.1\ncom. 300 NS ns.com.\nns.com. 300 A 192.0.2.2\n"); err != nil {
+	err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\na. 300 A 192.0.2.1\ncom. 300 NS ns.com.\nns.com. 300 A 192.0.2.2\n")
+	if err != nil {
 		t.Fatal(err)
 	}
 	var a lookup.Answer
@@ -146,7 +147,9 @@ func TestRootZone(t *testing.T) {
 
 func TestPriming(t *testing.T) {
 	z := lookuptest.New()
-	if err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\n@ 300 NS ns.net.\na. 300 A 192.0.2.1\na. 300 AAAA 2001:db8::1\nnet. 300 NS ns.net.\nns.net. 300 A 192.0.2.2\n"); err != nil {
+	err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\n@ 300 NS ns.net.\na. 300 A 192.0.2.1\n"+
+		"a. 300 AAAA 2001:db8::1\nnet. 300 NS ns.net.\nns.net. 300 A 192.0.2.2\n")
+	if err != nil {
 		t.Fatal(err)
 	}
 	var a lookup.Answer
@@ -174,7 +177,8 @@ func TestLongestNames(t *testing.T) {
 	wide = append(append(wide, 61), make([]byte, 61)...)
 	for _, n := range [][]byte{append(deep, 0), append(wide, 0)} {
 		q := lookup.Question{Name: n, Type: record.TypeA, DNSSEC: true}
-		if lookup.Resolve(z, &q, &a); a.Outcome != lookup.Refused {
+		lookup.Resolve(z, &q, &a)
+		if a.Outcome != lookup.Refused {
 			t.Errorf("%d bytes: %v", len(n), a.Outcome)
 		}
 	}

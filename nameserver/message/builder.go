@@ -136,7 +136,8 @@ func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 			owner.pointer = 0xc000 | uint16(start)
 		}
 	}
-	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl), byte(len(rdata)>>8), byte(len(rdata)))
+	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl),
+		byte(len(rdata)>>8), byte(len(rdata)))
 	offset, count := record.CompressibleNames(t)
 	if count == 0 {
 		if len(m.Buf)+len(rdata) > m.limit {

@@ -52,7 +52,10 @@ func TestCompressionPointers(t *testing.T) {
 // point backwards.
 func TestCompressionDoesNotDependOnMemory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		label := rapid.SampledFrom([]string{"a", "A", "ns1", "NS1", "host-a", "host-b", "example", "Example", "a-label-of-more-than-16-octets", "a-label-of-more-than-17-octets"})
+		label := rapid.SampledFrom([]string{
+			"a", "A", "ns1", "NS1", "host-a", "host-b", "example", "Example", "a-label-of-more-than-16-octets",
+			"a-label-of-more-than-17-octets",
+		})
 		pool := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []byte {
 			return []byte(record.MustName(strings.Join(rapid.SliceOfN(label, 0, 5).Draw(t, "labels"), ".") + "."))
 		}), 1, 40).Draw(t, "pool")

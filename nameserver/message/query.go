@@ -99,7 +99,8 @@ func (m *Query) parseUnsupported(p []byte) Rcode {
 	switch binary.BigEndian.Uint16(p[4:]) {
 	case 0:
 	case 1:
-		if at = m.parseQuestion(p); at < 0 {
+		at = m.parseQuestion(p)
+		if at < 0 {
 			return NotImp
 		}
 	default:
@@ -115,7 +116,8 @@ func (m *Query) parseUnsupported(p []byte) Rcode {
 // client that sent one must contain one (RFC 6891 section 7).
 func (m *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
 	version, _, ok := FindOPT(p)
-	if m.EDNS = ok; version != 0 {
+	m.EDNS = ok
+	if version != 0 {
 		return BadVers
 	}
 	return code
@@ -124,7 +126,8 @@ func (m *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
 // parseCookieOnly parses a query without a question, which is valid only with a cookie.
 func (m *Query) parseCookieOnly(p []byte) Rcode {
 	code := m.parseRecords(p, HeaderSize)
-	if m.CookieOnly = code == NoError && m.Cookie != nil; code == NoError && !m.CookieOnly {
+	m.CookieOnly = code == NoError && m.Cookie != nil
+	if code == NoError && !m.CookieOnly {
 		return FormErr
 	}
 	return code
@@ -153,11 +156,13 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 	}
 	for i := range before + additional {
 		root := at < len(p) && p[at] == 0
-		if at = SkipName(p, at); at < 0 || at+10 > len(p) {
+		at = SkipName(p, at)
+		if at < 0 || at+10 > len(p) {
 			return FormErr
 		}
 		fixed, length := p[at:at+10], int(binary.BigEndian.Uint16(p[at+8:]))
-		if at += 10; at+length > len(p) {
+		at += 10
+		if at+length > len(p) {
 			return FormErr
 		}
 		switch record.Type(binary.BigEndian.Uint16(fixed)) {

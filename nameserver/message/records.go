@@ -20,7 +20,8 @@ func skipQuestions(p []byte) int {
 	}
 	at := HeaderSize
 	for range sectionCount(p, 0) {
-		if at = SkipName(p, at); at < 0 || at+4 > len(p) {
+		at = SkipName(p, at)
+		if at < 0 || at+4 > len(p) {
 			return -1
 		}
 		at += 4
@@ -31,7 +32,8 @@ func skipQuestions(p []byte) int {
 // splitRecord returns the type of the record at p[at:], the offset of its fixed part and its end,
 // which may exceed p. fixed is -1 if the record is malformed before its rdata.
 func splitRecord(p []byte, at int) (t record.Type, fixed, end int) {
-	if fixed = SkipName(p, at); fixed < 0 || fixed+fixedSize > len(p) {
+	fixed = SkipName(p, at)
+	if fixed < 0 || fixed+fixedSize > len(p) {
 		return 0, -1, 0
 	}
 	return record.Type(binary.BigEndian.Uint16(p[fixed:])), fixed, fixed + fixedSize + int(binary.BigEndian.Uint16(p[fixed+8:]))
@@ -62,7 +64,8 @@ func FindOPT(p []byte) (version uint8, options []byte, ok bool) {
 // Truncate reduces a reply in place to its question and OPT record, and sets TC. It returns false if
 // that is not possible, because the reply is signed or has no other records.
 func Truncate(p []byte) (size int, ok bool) {
-	if size = skipQuestions(p); size < 0 {
+	size = skipQuestions(p)
+	if size < 0 {
 		return 0, false
 	}
 	at, opts := size, uint16(0)
@@ -101,7 +104,8 @@ func CacheLifetime(reply []byte) (seconds uint32) {
 		if fixed < 0 || end > len(reply) {
 			return 0
 		}
-		switch ttl := binary.BigEndian.Uint32(reply[fixed+4:]); {
+		ttl := binary.BigEndian.Uint32(reply[fixed+4:])
+		switch {
 		case i < answers:
 			lifetime, found = min(lifetime, ttl), true
 		case t == record.TypeSOA && end-4 >= fixed+fixedSize:

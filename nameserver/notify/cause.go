@@ -21,7 +21,15 @@ const (
 	CauseNoKey                    // the TSIG key does not exist or cannot be decrypted on this node
 )
 
-var causeTexts = [...]string{CausePending: "on-the-way", CauseNoResponse: "silent", CauseRefused: "refused", CauseExpired: "expired", CauseOldSerial: "old", CauseNewerSerial: "ahead", CauseNoKey: "no-key"}
+var causeTexts = [...]string{
+	CausePending:     "on-the-way",
+	CauseNoResponse:  "silent",
+	CauseRefused:     "refused",
+	CauseExpired:     "expired",
+	CauseOldSerial:   "old",
+	CauseNewerSerial: "ahead",
+	CauseNoKey:       "no-key",
+}
 
 // Causes returns the names of all causes that are errors.
 func Causes() []string { return causeTexts[CauseNoResponse:] }
@@ -79,7 +87,8 @@ func (status soaStatus) text(j *job) string {
 		if status.rcode == 0 {
 			return "the response contains no SOA: the secondary does not have the zone"
 		}
-		return fmt.Sprintf("SOA query refused with %s: the secondary does not have the zone or does not allow the query", rcodeText(status.rcode))
+		return fmt.Sprintf("SOA query refused with %s: the secondary does not have the zone or does not allow the query",
+			rcodeText(status.rcode))
 	case CauseExpired:
 		return "SERVFAIL: the secondary's copy has expired or was never transferred"
 	case CauseOldSerial:

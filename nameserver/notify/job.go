@@ -167,12 +167,14 @@ func soaOf(view View, zone record.Zone) (ttl uint32, soa []byte) {
 
 func (st *senderState) removeJob(j *job) {
 	heap.Remove(&st.queueFor(j.action).jobHeap, j.heapIndex)
-	if st.jobsByAddress[j.to.Addr]--; st.jobsByAddress[j.to.Addr] == 0 {
+	st.jobsByAddress[j.to.Addr]--
+	if st.jobsByAddress[j.to.Addr] == 0 {
 		delete(st.jobsByAddress, j.to.Addr)
 	}
 	delete(st.pendingReplies, replyKey{j.to.Addr, j.messageID})
 	jobs := st.jobs[j.apex]
-	if jobs = slices.Delete(jobs, slices.Index(jobs, j), slices.Index(jobs, j)+1); len(jobs) > 0 {
+	jobs = slices.Delete(jobs, slices.Index(jobs, j), slices.Index(jobs, j)+1)
+	if len(jobs) > 0 {
 		st.jobs[j.apex] = jobs
 	} else {
 		delete(st.jobs, j.apex)
@@ -184,10 +186,12 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	health := st.failing[j.to.Addr]
 	blocked := health != nil && health.nextAttempt.After(now)
 	switch {
-	case j.speculative && (blocked || j.action == actionTimeout) && st.jobsByAddress[j.to.Addr] > 1: // the address's only remaining job detects when it responds again
+	case j.speculative && (blocked || j.action == actionTimeout) && st.jobsByAddress[j.to.Addr] > 1:
+		// The address's only remaining job detects when it responds again.
 		st.deferCheck(j.jobKey, j.changeIndex)
 		st.removeJob(j)
-	case j.isNotify() && !j.held && now.After(j.notifyUntil) && (j.pendingFrom == 0 || health != nil): // the secondary has refreshed the zone itself by now
+	case j.isNotify() && !j.held && now.After(j.notifyUntil) && (j.pendingFrom == 0 || health != nil):
+		// The secondary has refreshed the zone itself by now.
 		j.pendingFrom = 0
 		st.schedule(j, actionQuery, now)
 	case j.pendingFrom > st.servedIndex && st.sender.options.Served != nil:
@@ -234,7 +238,8 @@ func (st *senderState) keyFor(j *job, now time.Time) (key *tsig.Key, ok bool) {
 	if j.to.Key == "" {
 		return nil, true
 	}
-	if key, _ = st.sender.options.Access().Key(j.to.Key); key != nil {
+	key, _ = st.sender.options.Access().Key(j.to.Key)
+	if key != nil {
 		return key, true
 	}
 	if j.status.cause != CauseNoKey {
@@ -267,7 +272,8 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 		j.status = soaStatus{cause: CauseNoResponse}
 	}
 	j.notifiedSerial, j.notifiedAt = zone.Serial, now
-	if j.pendingFrom = 0; j.pendingTo > st.servedIndex && st.sender.options.Served != nil { // not all nodes serve the latest change yet
+	j.pendingFrom = 0
+	if j.pendingTo > st.servedIndex && st.sender.options.Served != nil { // not all nodes serve the latest change yet
 		j.pendingFrom = j.pendingTo
 	}
 	st.schedule(j, actionNotify, now.Add(min(firstRetry<<min(j.tries, 16), max(j.queryDelay(now), firstRetry))))

@@ -43,8 +43,14 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 	}{
 		{"all changes have arrived", &lag{All: at[7] + 1, Unsent: at[7] + 1}, ""},
 		{"the last two changes were not notified", &lag{All: at[6], Unsent: at[6]}, "T7/1 T7/2 T6/1 T6/2"},
-		{"one secondary lacks older changes", &lag{All: at[7], Unsent: at[7], ByAddress: map[netip.AddrPort]uint64{second: at[5]}}, "T7/1 T7/2 A6/2 A5/2"},
-		{"a log that started again", &lag{All: 1000, Unsent: 1000}, "A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2"},
+		{
+			"one secondary lacks older changes",
+			&lag{All: at[7], Unsent: at[7], ByAddress: map[netip.AddrPort]uint64{second: at[5]}}, "T7/1 T7/2 A6/2 A5/2",
+		},
+		{
+			"a log that started again", &lag{All: 1000, Unsent: 1000},
+			"A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2",
+		},
 		{"unknown lag", nil, "A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -58,7 +64,8 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 					what = "T"
 				}
 				place := map[netip.AddrPort]string{first: "/1", second: "/2"}[j.to.Addr]
-				if zone := strings.TrimSuffix(strings.TrimPrefix(j.apex.String(), "z"), ".test."); !slices.ContainsFunc(got, func(g string) bool { return g[1:] == zone+place }) {
+				zone := strings.TrimSuffix(strings.TrimPrefix(j.apex.String(), "z"), ".test.")
+				if !slices.ContainsFunc(got, func(g string) bool { return g[1:] == zone+place }) {
 					got = append(got, what+zone+place)
 				}
 				s.reply(j, 0, 11)
@@ -88,7 +95,12 @@ func TestScanIncludesZonesWithoutJournal(t *testing.T) {
 	b := newTestSender(t)
 	at := newSecondary(t)
 	b.addZones(t, 3, "only:"+at.at())
-	b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("z1.test."), Type: record.ZoneJournal, Data: [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)}})
+	b.store.Must(record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: record.MustName("z1.test."),
+		Type:  record.ZoneJournal,
+		Data:  [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)},
+	})
 	b.change(t, "b.z1.test.")
 	view := b.store.View()
 	defer view.Close()
@@ -118,7 +130,8 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 	for end := s.now.Add(time.Hour); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	if behind := s.behind("", MaxBehindRows, s.now); len(behind) > 0 || s.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.isComplete(s.now) {
+	behind := s.behind("", MaxBehindRows, s.now)
+	if len(behind) > 0 || s.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.isComplete(s.now) {
 		t.Fatalf("%d zones behind, %d jobs, deferred %+v", len(behind), s.jobCount(), s.deferred)
 	}
 	s.scheduleZones(slices.Values([]record.Name{record.MustName("z9.test.")}), s.now)
@@ -161,10 +174,12 @@ func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
 		t.Fatalf("not started: %+v", s.scan)
 	}
 	s.leading, s.previousLag = false, &lag{All: told + 100, Unsent: told + 100}
-	if s.poll(s.now.Add(2 * time.Second)); s.leading {
+	s.poll(s.now.Add(2 * time.Second))
+	if s.leading {
 		t.Fatal("started from an index that was not applied")
 	}
-	if s.poll(s.now.Add(lagInterval)); !s.leading || !s.scan.Speculative {
+	s.poll(s.now.Add(lagInterval))
+	if !s.leading || !s.scan.Speculative {
 		t.Errorf("does not check all zones: %+v", s.scan)
 	}
 }
@@ -215,7 +230,8 @@ func TestRecheckAfterFirstZoneArrived(t *testing.T) {
 		if j == nil {
 			t.Fatalf("no message for %d jobs", s.jobCount())
 		}
-		if s.reply(j, 0, 11); first.IsZero() && j.action != actionNotify {
+		s.reply(j, 0, 11)
+		if first.IsZero() && j.action != actionNotify {
 			first = s.now
 		}
 	}

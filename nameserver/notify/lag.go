@@ -53,7 +53,8 @@ func (l *lag) markMissingFrom(a netip.AddrPort, index uint64) {
 	if l.ByAddress == nil {
 		l.ByAddress = make(map[netip.AddrPort]uint64)
 	}
-	if l.ByAddress[a] = index; len(l.ByAddress) > maxLagAddresses {
+	l.ByAddress[a] = index
+	if len(l.ByAddress) > maxLagAddresses {
 		l.All, l.ByAddress = l.lowestIndex(), nil
 	}
 }

@@ -73,12 +73,14 @@ func answerSerial(b []byte) (serial uint32, ok bool) {
 	if at < 0 {
 		return 0, false
 	}
-	if at = dns.SkipName(b, at+4); at < 0 || at+10 > len(b) || record.Type(binary.BigEndian.Uint16(b[at:])) != record.TypeSOA {
+	at = dns.SkipName(b, at+4)
+	if at < 0 || at+10 > len(b) || record.Type(binary.BigEndian.Uint16(b[at:])) != record.TypeSOA {
 		return 0, false
 	}
 	at += 10
 	for range 2 { // MNAME and RNAME
-		if at = dns.SkipName(b, at); at < 0 {
+		at = dns.SkipName(b, at)
+		if at < 0 {
 			return 0, false
 		}
 	}

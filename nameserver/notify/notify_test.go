@@ -27,8 +27,10 @@ const testTimeout = 2 * time.Minute
 
 var keySecret = []byte("0123456789abcdef0123456789abcdef")
 
-const zoneText = "$ORIGIN example.org.\n@ 300 SOA ns1 admin 10 2 3 4 5\n@ 300 NS ns1\n@ 300 NS ns2\n@ 300 NS ns3\n@ 300 NS ns.elsewhere.test.\n@ 300 NS ns.other.test.\n" +
-	"ns1 300 A 127.0.0.1\nns2 300 A 127.0.0.2\nns2 300 AAAA ::1\nns3 300 A 127.0.0.3\nns3 300 A 224.0.0.1\nns3 300 A 198.51.100.3\nns3 300 AAAA 2001:db8::3\n"
+const zoneText = "$ORIGIN example.org.\n@ 300 SOA ns1 admin 10 2 3 4 5\n@ 300 NS ns1\n@ 300 NS ns2\n" +
+	"@ 300 NS ns3\n@ 300 NS ns.elsewhere.test.\n@ 300 NS ns.other.test.\n" +
+	"ns1 300 A 127.0.0.1\nns2 300 A 127.0.0.2\nns2 300 AAAA ::1\nns3 300 A 127.0.0.3\nns3 300 A 224.0.0.1\n" +
+	"ns3 300 A 198.51.100.3\nns3 300 AAAA 2001:db8::3\n"
 
 const otherText = "$ORIGIN other.test.\n@ 300 SOA ns admin 10 2 3 4 5\n@ 300 NS ns\nns 300 A 127.0.0.7\n"
 
@@ -53,16 +55,23 @@ func newTestSender(t *testing.T) *testSender {
 		t.Fatal(err)
 	}
 	sealed := access.NewSecret(path)
-	e := &access.Editor{Secret: sealed, View: func() access.View { return b.store.View() }, Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
-		return b.store.Apply(c...), nil
-	}}
-	if _, err := e.AddKey(t.Context(), &tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret}); err != nil {
+	e := &access.Editor{
+		Secret: sealed,
+		View:   func() access.View { return b.store.View() },
+		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
+			return b.store.Apply(c...), nil
+		},
+	}
+	_, err := e.AddKey(t.Context(), &tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret})
+	if err != nil {
 		t.Fatal(err)
 	}
 	cache := access.NewCache(sealed)
 	b.Sender = New(Options{
-		Log:  slog.New(slog.NewTextHandler(&b.log, nil)),
-		View: func() View { return b.store.View() }, Leading: b.leading.Load, Own: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.3:53")},
+		Log:     slog.New(slog.NewTextHandler(&b.log, nil)),
+		View:    func() View { return b.store.View() },
+		Leading: b.leading.Load,
+		Own:     []netip.AddrPort{netip.MustParseAddrPort("127.0.0.3:53")},
 		Access: func() *access.Snapshot {
 			v := b.store.View()
 			defer v.Close()
@@ -275,7 +284,8 @@ func TestChangesAreNotified(t *testing.T) {
 	b.setTargets(t, "other.test.", s.at()+"%k")
 	b.startLeading("other.test.")
 	first, raw := s.receive(testTimeout, dns.RcodeSuccess) // a new leader notifies recent changes
-	if first == nil || first.Opcode != dns.OpcodeNotify || !first.Authoritative || first.Question[0].Qtype != dns.TypeSOA || first.Answer[0].(*dns.SOA).Serial != 10 {
+	if first == nil || first.Opcode != dns.OpcodeNotify || !first.Authoritative ||
+		first.Question[0].Qtype != dns.TypeSOA || first.Answer[0].(*dns.SOA).Serial != 10 {
 		t.Fatalf("got\n%v", first)
 	}
 	if err := dns.TsigVerify(raw, base64.StdEncoding.EncodeToString(keySecret), "", false); err != nil {
@@ -384,7 +394,8 @@ func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
 			t.Errorf("received\n%v", m)
 		}
 	}
-	if slices.Sort(told); !slices.Equal(told, []string{"other.test.", "third.test."}) {
+	slices.Sort(told)
+	if !slices.Equal(told, []string{"other.test.", "third.test."}) {
 		t.Errorf("received NOTIFYs for %v", told)
 	}
 	b.leading.Store(false)
@@ -442,7 +453,8 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 			return nil
 		}
 		j, before := first.jobHeap[0], first.nextSend
-		if s.runJob(j, s.now); first.nextSend != before {
+		s.runJob(j, s.now)
+		if first.nextSend != before {
 			return j
 		}
 	}
@@ -457,7 +469,9 @@ func (s *simulation) reply(j *job, rcode uint8, serial uint32) {
 	}
 	m.Id, m.Response, m.Rcode = j.messageID, true, int(rcode)
 	if j.action != actionNotify && rcode == 0 {
-		m.Answer = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: j.apex.String(), Rrtype: dns.TypeSOA, Class: 1}, Ns: "ns.", Mbox: "h.", Serial: serial}}
+		m.Answer = []dns.RR{
+			&dns.SOA{Hdr: dns.RR_Header{Name: j.apex.String(), Rrtype: dns.TypeSOA, Class: 1}, Ns: "ns.", Mbox: "h.", Serial: serial},
+		}
 	}
 	b, err := m.Pack()
 	if err != nil {
@@ -495,7 +509,8 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 		{"responds and transfers the zone", 1, 1, 1, 1, 0, "", answers(0, 0, 10)},
 		{"responds, but does not transfer the zone", 100, 200, 100, 400, CauseOldSerial, "outdated serial 9", answers(0, 0, 9)},
 		{"transfers the zone after the third NOTIFY", 3, 3, 4, 20, 0, "", func(s *simulation, j *job) {
-			if s.reply(j, 0, uint32(8+j.failedRounds)); j.failedRounds > 3 {
+			s.reply(j, 0, uint32(8+j.failedRounds))
+			if j.failedRounds > 3 {
 				t.Error("another NOTIFY was sent")
 			}
 		}},
@@ -503,10 +518,22 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 		{"its copy has expired", 8, 8, 150, 200, CauseExpired, "SERVFAIL", answers(0, dns.RcodeServerFailure, 0)},
 		{"refuses all messages", 8, 8, 150, 200, CauseRefused, "REFUSED", answers(dns.RcodeRefused, dns.RcodeRefused, 0)},
 		{"NOTAUTH, but it refreshes the zone itself", 1, 1, 1, 1, 0, "", answers(dns.RcodeNotAuth, 0, 10)},
-		{"NOTAUTH, and it stays outdated", 8, 8, 150, 200, CauseOldSerial, "outdated serial 9; NOTIFY refused with NOTAUTH", answers(dns.RcodeNotAuth, 0, 9)},
-		{"RFC 1982 3.2: a higher serial", 8, 8, 150, 200, CauseNewerSerial, "the secondary has serial 11, which is later", answers(0, 0, 11)},
-		{"RFC 1982 3.2: a serial that is lower after wrapping around", 100, 200, 100, 400, CauseOldSerial, "outdated serial 4294967295", answers(0, 0, 1<<32-1)},
-		{"RFC 1982 3.2: a serial that differs by 2^31", 8, 8, 150, 200, CauseNewerSerial, "the secondary has serial 2147483658", answers(0, 0, 10+1<<31)},
+		{
+			"NOTAUTH, and it stays outdated", 8, 8, 150, 200, CauseOldSerial,
+			"outdated serial 9; NOTIFY refused with NOTAUTH", answers(dns.RcodeNotAuth, 0, 9),
+		},
+		{
+			"RFC 1982 3.2: a higher serial", 8, 8, 150, 200, CauseNewerSerial,
+			"the secondary has serial 11, which is later", answers(0, 0, 11),
+		},
+		{
+			"RFC 1982 3.2: a serial that is lower after wrapping around", 100, 200, 100, 400, CauseOldSerial,
+			"outdated serial 4294967295", answers(0, 0, 1<<32-1),
+		},
+		{
+			"RFC 1982 3.2: a serial that differs by 2^31", 8, 8, 150, 200, CauseNewerSerial,
+			"the secondary has serial 2147483658", answers(0, 0, 10+1<<31),
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, at)
@@ -528,13 +555,16 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 				tt.reply(s, j)
 			}
 			if told < tt.least || told > tt.most || asked < tt.leastAsks || asked > tt.mostAsks {
-				t.Errorf("%d NOTIFYs, want %d to %d; %d SOA queries, want %d to %d", told, tt.least, tt.most, asked, tt.leastAsks, tt.mostAsks)
+				t.Errorf("%d NOTIFYs, want %d to %d; %d SOA queries, want %d to %d",
+					told, tt.least, tt.most, asked, tt.leastAsks, tt.mostAsks)
 			}
 			behind := s.behind("", MaxBehindRows, s.now)
 			switch {
 			case tt.why == "" && len(s.jobs)+s.jobCount()+len(s.pendingReplies)+len(behind) != 0:
 				t.Errorf("%d jobs remain, behind: %+v", len(s.jobs), behind)
-			case tt.why != "" && (len(behind) != 1 || behind[0].Cause != tt.cause.String() || !strings.Contains(behind[0].Why, tt.why) || !behind[0].Since.Equal(begin)):
+			case tt.why != "" &&
+				(len(behind) != 1 || behind[0].Cause != tt.cause.String() ||
+					!strings.Contains(behind[0].Why, tt.why) || !behind[0].Since.Equal(begin)):
 				t.Errorf("behind: %+v, want one with cause %v: %s", behind, tt.cause, tt.why)
 			}
 		})

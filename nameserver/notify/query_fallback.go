@@ -50,7 +50,8 @@ func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 		st.removeJob(j)
 		return
 	}
-	if j = st.findJob(c.jobKey); j != nil {
+	j = st.findJob(c.jobKey)
+	if j != nil {
 		j.status = c.soaStatus
 	}
 }

@@ -21,7 +21,8 @@ func (st *senderState) newID(j *job) uint16 {
 
 // sendMessage sends a message, signed if there is a key.
 func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.Time) {
-	if j.signed = nil; key != nil {
+	j.signed = nil
+	if key != nil {
 		msg, j.signed = tsig.SignRequest(msg, key, now)
 	}
 	conn := st.sockets[0]
@@ -34,7 +35,8 @@ func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.T
 	l := st.queueFor(j.action)
 	l.nextSend = latest(l.nextSend, now.Add(-maxCatchUp)).Add(l.interval)
 	health := st.health(j.to.Addr)
-	if health.unanswered++; health.unanswered >= maxUnanswered {
+	health.unanswered++
+	if health.unanswered >= maxUnanswered {
 		health.pause = min(max(2*health.pause, firstRetry), maxProbeDelay)
 		health.nextAttempt = now.Add(health.pause)
 	}
@@ -138,8 +140,10 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 		return
 	}
 	before := j.status.cause
-	switch j.status = classify(a, zone.Serial); {
-	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial): // there is a separate NOTIFY for later changes
+	j.status = classify(a, zone.Serial)
+	switch {
+	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial):
+		// There is a separate NOTIFY for later changes.
 		st.confirmed.add(j.jobKey, a.serial, now)
 		st.removeJob(j)
 		if before != 0 {
@@ -169,7 +173,9 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 	st.recheckedAt[addr] = now
 	var jobs []*job
 	for j := range st.allJobs() { // including those whose NOTIFY is about to be repeated
-		if j.to.Addr == addr && (j.action == actionRepeat || j.due.After(now) && (j.action == actionQuery || j.action == actionNotify && j.pendingFrom == 0 && j.status.cause != 0)) {
+		retriesNotify := j.action == actionNotify && j.pendingFrom == 0 && j.status.cause != 0
+		isWaiting := j.due.After(now) && (j.action == actionQuery || retriesNotify)
+		if j.to.Addr == addr && (j.action == actionRepeat || isWaiting) {
 			jobs = append(jobs, j)
 		}
 	}
@@ -193,7 +199,8 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 		st.sender.counters.refused.Add(1)
 		st.logFailure(j, rcodeText(rcode))
 	}
-	if j.tries = 0; j.pendingFrom != 0 {
+	j.tries = 0
+	if j.pendingFrom != 0 {
 		st.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
 		return
 	}
@@ -221,7 +228,8 @@ func (st *senderState) retry(j *job, now time.Time) {
 		st.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}
-	if j.failedRounds++; j.failedRounds == logAfterRounds && j.inconclusiveRounds == 0 {
+	j.failedRounds++
+	if j.failedRounds == logAfterRounds && j.inconclusiveRounds == 0 {
 		st.logFailure(j, fmt.Sprintf("still outdated after repeated NOTIFYs for serial %d", j.notifiedSerial))
 	}
 	st.schedule(j, actionNotify, now)
@@ -242,5 +250,6 @@ func (st *senderState) logFailure(j *job, reason string) {
 		return
 	}
 	health.logged = true
-	st.sender.options.Log.Warn("failed to notify a secondary of a change", slog.String("zone", j.apex.String()), slog.String("to", j.to.String()), slog.String("err", reason))
+	st.sender.options.Log.Warn("failed to notify a secondary of a change",
+		slog.String("zone", j.apex.String()), slog.String("to", j.to.String()), slog.String("err", reason))
 }

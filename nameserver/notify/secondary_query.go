@@ -62,7 +62,8 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	if err == nil && slices.ContainsFunc(out, func(p SecondaryStatus) bool {
 		return p.Has != known[p.Secondary].Has && p.Cause != CauseNoResponse.String()
 	}) {
-		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}}) // makes the leader query them, too
+		// Makes the leader query them, too.
+		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}})
 	}
 	return out, ctx.Err()
 }
@@ -94,12 +95,14 @@ func (s *Sender) queryStatus(ctx context.Context, zone record.Zone, to Target, k
 func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (status soaStatus) {
 	var key *tsig.Key
 	if to.Key != "" {
-		if key, _ = s.options.Access().Key(to.Key); key == nil {
+		key, _ = s.options.Access().Key(to.Key)
+		if key == nil {
 			return soaStatus{cause: CauseNoKey}
 		}
 	}
 	for range statusTries {
-		if status = exchange(ctx, "udp", zone, to, key); status.cause != CauseNoResponse || status.badReply != nil {
+		status = exchange(ctx, "udp", zone, to, key)
+		if status.cause != CauseNoResponse || status.badReply != nil {
 			break
 		}
 	}
@@ -198,7 +201,8 @@ const (
 )
 
 // errZoneDeleted is returned if none of the zones exists any more.
-var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no longer queried; unless a catalog zone lists it, remove it there manually")
+var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no longer queried; " +
+	"unless a catalog zone lists it, remove it there manually")
 
 // Arrived waits until all secondaries of these zones have the given serials or later ones, or until
 // ctx is done. It returns the secondaries that do not, or an error if their status is unknown.

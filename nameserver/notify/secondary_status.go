@@ -121,7 +121,8 @@ func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 	var out any
 	isLeader := false
 	err := s.runTask(context.Background(), func(st *senderState, now time.Time) {
-		switch isLeader = st.leading; {
+		isLeader = st.leading
+		switch {
 		case q.Lag:
 			st.resumeRequesters(q.Requesters, now)
 			out = st.currentLag()
@@ -156,7 +157,13 @@ func (s *Sender) Behind(ctx context.Context, after string, limit int) (BehindPag
 func (p SecondaryStatus) Key() string { return p.Zone + " " + p.Secondary }
 
 func (j *job) secondaryStatus() SecondaryStatus {
-	p := SecondaryStatus{Zone: j.apex.String(), Secondary: j.to.String(), Since: j.behindSince.UTC(), Cause: j.status.cause.String(), Why: j.status.text(j)}
+	p := SecondaryStatus{
+		Zone:      j.apex.String(),
+		Secondary: j.to.String(),
+		Since:     j.behindSince.UTC(),
+		Cause:     j.status.cause.String(),
+		Why:       j.status.text(j),
+	}
 	if j.status.hasSerial {
 		p.Serial = &j.status.serial
 	}
@@ -177,7 +184,13 @@ func (st *senderState) statusOfZone(apex record.Name) (out []SecondaryStatus) {
 		if j := st.findJob(k); j != nil {
 			out = append(out, j.secondaryStatus())
 		} else if confirmed, ok := st.confirmed.byJob[k]; ok {
-			out = append(out, SecondaryStatus{Zone: apex.String(), Secondary: to.String(), Has: true, Serial: &confirmed.serial, Since: confirmed.time.UTC()})
+			out = append(out, SecondaryStatus{
+				Zone:      apex.String(),
+				Secondary: to.String(),
+				Has:       true,
+				Serial:    &confirmed.serial,
+				Since:     confirmed.time.UTC(),
+			})
 		}
 	}
 	return out
@@ -204,11 +217,14 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 			continue
 		case j == nil:
 			j = st.addJob(k, now)
-			j.behindSince, j.createdAt, j.changeIndex, j.notifiedSerial, j.notifyUntil, j.speculative = now, now, lastChange(view, zone), zone.Serial, now.Add(minNotifyTime), isConfirmed
+			j.behindSince, j.createdAt = now, now
+			j.changeIndex, j.notifiedSerial = lastChange(view, zone), zone.Serial
+			j.notifyUntil = now.Add(minNotifyTime)
+			j.speculative = isConfirmed
 			st.schedule(j, actionQuery, now)
 		case j.status.cause == CauseOldSerial && !record.SerialLess(j.status.serial, serial):
 			continue // it only lacks a later change
-		case now.Sub(j.queriedAt) >= queryTimeout && j.due.After(now) && (j.action == actionQuery || j.action == actionRepeat || j.action == actionNotify && j.pendingFrom == 0):
+		case now.Sub(j.queriedAt) >= queryTimeout && j.due.After(now) && j.canQueryEarly():
 			st.schedule(j, actionQuery, now)
 		}
 		out = append(out, j.secondaryStatus())
@@ -216,9 +232,15 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 	return out
 }
 
+// canQueryEarly reports whether an SOA query may replace the next action of the job.
+func (j *job) canQueryEarly() bool {
+	return j.action == actionQuery || j.action == actionRepeat || j.action == actionNotify && j.pendingFrom == 0
+}
+
 // isBehind reports whether the secondary is reported as behind.
 func (j *job) isBehind(now time.Time) bool {
-	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && (j.status.cause != CausePending || now.Sub(j.createdAt) >= behindAfter)
+	isNew := j.status.cause == CausePending && now.Sub(j.createdAt) < behindAfter
+	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && !isNew
 }
 
 // isComplete reports whether all secondaries that lack an older change are known.
@@ -253,8 +275,10 @@ func (st *senderState) behind(after string, limit int, now time.Time) []Secondar
 
 // LagSummary summarizes which secondaries are behind.
 type LagSummary struct {
-	Late   []LaggingSecondary // those with the most zones first
-	Causes map[string]int     // number of zones behind, counted per secondary, by Cause; contains all causes on the leader and none on other nodes
+	Late []LaggingSecondary // those with the most zones first
+	// Number of zones behind, counted per secondary, by Cause; contains all causes on the leader
+	// and none on other nodes.
+	Causes map[string]int
 
 	until time.Time // when to compute it again
 }
@@ -278,7 +302,8 @@ func (s *Sender) Tally() LagSummary {
 }
 
 func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
-	if t.until = now.Add(summaryAge); st.jobCount() > fewJobs {
+	t.until = now.Add(summaryAge)
+	if st.jobCount() > fewJobs {
 		t.until = now.Add(longSummaryAge)
 	}
 	if !st.leading {
@@ -304,7 +329,8 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 			l = &zonesBehind{worst: j}
 			all[j.to] = l
 		}
-		if l.zones++; j.behindSince.Before(l.worst.behindSince) {
+		l.zones++
+		if j.behindSince.Before(l.worst.behindSince) {
 			l.worst = j
 		}
 		if at, _ := slices.BinarySearch(l.first, j.apex); at < maxLateZones {
@@ -313,7 +339,12 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 		}
 	}
 	for to, l := range all {
-		late := LaggingSecondary{Secondary: to.String(), Zones: l.zones, Since: l.worst.behindSince.UTC(), Why: l.worst.status.text(l.worst)}
+		late := LaggingSecondary{
+			Secondary: to.String(),
+			Zones:     l.zones,
+			Since:     l.worst.behindSince.UTC(),
+			Why:       l.worst.status.text(l.worst),
+		}
 		_, late.More = st.deferred.ByAddress[to.Addr]
 		for _, apex := range l.first {
 			late.First = append(late.First, apex.String())

@@ -80,7 +80,9 @@ func parseTarget(word string) (t Target, err error) {
 		number, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil || number == 0 || addr.IsUnspecified() || addr.IsMulticast() {
-		return t, fmt.Errorf("invalid target %q: expected ADDR[@PORT][%%KEY], for example 192.0.2.53@5353%%xfr-key, only:192.0.2.53, or off", word)
+		return t,
+			fmt.Errorf("invalid target %q: expected ADDR[@PORT][%%KEY], for example 192.0.2.53@5353%%xfr-key, only:192.0.2.53, or off",
+				word)
 	}
 	t.Addr = netip.AddrPortFrom(addr.Unmap(), uint16(number))
 	if signed {

@@ -25,7 +25,9 @@ type Delegation struct {
 
 // Delegations queries the given servers for the delegation of a zone, or else all name servers of
 // the parent zone, whose apex it then returns. Unlike DS, it does not combine their responses.
-func (a *Asker) Delegations(ctx context.Context, zone record.Name, servers []netip.AddrPort) (apex record.Name, out []Delegation, err error) {
+func (a *Asker) Delegations(
+	ctx context.Context, zone record.Name, servers []netip.AddrPort,
+) (apex record.Name, out []Delegation, err error) {
 	answer, find, err := a.findServers(ctx, zone, servers)
 	if err != nil {
 		return "", nil, err
@@ -37,7 +39,8 @@ func (a *Asker) Delegations(ctx context.Context, zone record.Name, servers []net
 			d := &out[i]
 			d.Server = answer.Servers[i].Name
 			var addrs []netip.AddrPort
-			if addrs, d.Err = find[i](ctx); d.Err == nil {
+			addrs, d.Err = find[i](ctx)
+			if d.Err == nil {
 				d.Err = d.query(ctx, zone, addrs)
 			}
 		})

@@ -23,7 +23,8 @@ func Keys(ctx context.Context, zone record.Name, servers []netip.AddrPort) (dnsk
 	var all sync.WaitGroup
 	for i, server := range servers {
 		all.Go(func() {
-			if sets[i], ttls[i], errs[i] = queryKeys(ctx, zone, server); errs[i] != nil {
+			sets[i], ttls[i], errs[i] = queryKeys(ctx, zone, server)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("%v: %w", server, errs[i])
 			}
 		})

@@ -12,7 +12,8 @@ import (
 )
 
 func TestKeysOfOtherSigners(t *testing.T) {
-	const a, b, other = "z.example. 300 IN DNSKEY 257 3 13 AAAA", "z.example. 300 IN DNSKEY 256 3 13 AAAB", "y.example. 300 IN DNSKEY 257 3 13 AAAA"
+	const a, b, other = "z.example. 300 IN DNSKEY 257 3 13 AAAA", "z.example. 300 IN DNSKEY 256 3 13 AAAB",
+		"y.example. 300 IN DNSKEY 257 3 13 AAAA"
 	refuses := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
 	resolver := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.RecursionAvailable = true })
 	for _, tt := range []struct {

@@ -88,7 +88,8 @@ func (a *Asker) DS(ctx context.Context, zone record.Name, servers []netip.AddrPo
 		all.Go(func() {
 			s := &out.Servers[i]
 			var addrs []netip.AddrPort
-			if addrs, s.Err = find[i](ctx); s.Err == nil {
+			addrs, s.Err = find[i](ctx)
+			if s.Err == nil {
 				sets[i], ttls[i], s.Err = queryDS(ctx, zone, addrs)
 				s.DS = len(sets[i])
 			}
@@ -100,7 +101,9 @@ func (a *Asker) DS(ctx context.Context, zone record.Name, servers []netip.AddrPo
 
 // findServers returns an Answer with the names of the servers to query, and for each of them a
 // function that returns its addresses.
-func (a *Asker) findServers(ctx context.Context, zone record.Name, servers []netip.AddrPort) (out Answer, find []func(context.Context) ([]netip.AddrPort, error), err error) {
+func (a *Asker) findServers(
+	ctx context.Context, zone record.Name, servers []netip.AddrPort,
+) (out Answer, find []func(context.Context) ([]netip.AddrPort, error), err error) {
 	if zone.Labels() == 0 {
 		return out, nil, errors.New("the root zone has no parent zone")
 	}
@@ -114,7 +117,8 @@ func (a *Asker) findServers(ctx context.Context, zone record.Name, servers []net
 			return out, nil, err
 		}
 		if len(names) == 0 {
-			return out, nil, fmt.Errorf("parent zone of %v not found; specify its name servers: eider zone set %v parent=ADDRESS[,ADDRESS]", zone, zone)
+			return out, nil,
+				fmt.Errorf("parent zone of %v not found; specify its name servers: eider zone set %v parent=ADDRESS[,ADDRESS]", zone, zone)
 		}
 		out.Parent = apex
 		for _, name := range names {
@@ -139,7 +143,8 @@ func (out Answer) combine(sets [][][]byte, ttls []uint32, everyone bool) (Answer
 		if first < 0 {
 			first = i
 		} else if !slices.EqualFunc(sets[first], sets[i], bytes.Equal) {
-			return out, fmt.Errorf("%w: different responses: %s has %s, %s has %s", ErrUnsure, out.Servers[first].Name, describeDS(sets[first]), out.Servers[i].Name, describeDS(sets[i]))
+			return out, fmt.Errorf("%w: different responses: %s has %s, %s has %s",
+				ErrUnsure, out.Servers[first].Name, describeDS(sets[first]), out.Servers[i].Name, describeDS(sets[i]))
 		}
 	}
 	if answered*2 <= len(sets) || everyone && answered < len(sets) {

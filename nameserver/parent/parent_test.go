@@ -89,7 +89,8 @@ func TestParentLookup(t *testing.T) {
 	if err != nil || got.Parent != record.MustName("example.") || len(got.DS) != 1 || len(got.Servers) != 3 || got.Servers[2].Err == nil {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if apex, names, err := a.Names(t.Context(), record.MustName("a.b.example.")); err != nil || apex != record.MustName("example.") || len(names) != 3 {
+	apex, names, err := a.Names(t.Context(), record.MustName("a.b.example."))
+	if err != nil || apex != record.MustName("example.") || len(names) != 3 {
 		t.Errorf("parent of an empty non-terminal: %v %v %v", apex, names, err)
 	}
 	if _, err := a.DS(t.Context(), record.MustName("z.other."), nil); err == nil || !strings.Contains(err.Error(), "parent=ADDRESS") {

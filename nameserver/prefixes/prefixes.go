@@ -68,7 +68,8 @@ func (r addrRange[V]) compare(o addrRange[V]) int {
 func New[V comparable](entries []Entry[V], otherwise V) *Table[V] {
 	var families [2][]Entry[V]
 	for _, e := range entries {
-		if e.Prefix = e.Prefix.Masked(); !e.Prefix.IsValid() {
+		e.Prefix = e.Prefix.Masked()
+		if !e.Prefix.IsValid() {
 			continue
 		}
 		family := 0
@@ -77,7 +78,8 @@ func New[V comparable](entries []Entry[V], otherwise V) *Table[V] {
 		}
 		families[family] = append(families[family], e)
 	}
-	return newTable(buildRanges(families[1], otherwise, netip.IPv4Unspecified()), buildRanges(families[0], otherwise, netip.IPv6Unspecified()))
+	return newTable(buildRanges(families[1], otherwise, netip.IPv4Unspecified()),
+		buildRanges(families[0], otherwise, netip.IPv6Unspecified()))
 }
 
 func newTable[V comparable](v4, v6 []addrRange[V]) *Table[V] {
@@ -194,7 +196,8 @@ func (t *Table[V]) Of(a netip.Addr) V {
 // prefix in which all addresses have this value. It neither allocates nor locks.
 func (t *Table[V]) LookupWithScope(a netip.Addr) (value V, length int) {
 	ranges, i, r := t.find(a)
-	if first := ranges[i]; i > 0 { // the preceding address has another value
+	first := ranges[i]
+	if i > 0 { // the preceding address has another value
 		lo, borrow := bits.Sub64(first.lo, 1, 0)
 		length = r.commonBits(addrRange[V]{hi: first.hi - borrow, lo: lo}) + 1
 	}

@@ -101,7 +101,10 @@ func TestAround(t *testing.T) {
 		b.From(v6, 0)
 		table := b.Table()
 		at := rnd.IntN(256)
-		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(at)}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: byte(at)})} {
+		for _, a := range []netip.Addr{
+			netip.AddrFrom4([4]byte{10, 0, 0, byte(at)}),
+			netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: byte(at)}),
+		} {
 			got, length := table.LookupWithScope(a)
 			same := func(length int) bool {
 				low := a.BitLen() - length
@@ -127,7 +130,8 @@ func TestIndexedTable(t *testing.T) {
 	at4, at6 := uint32(0), uint32(0)
 	for i := range 3 * minIndexed {
 		value := uint16(i)
-		four, six := netip.AddrFrom4([4]byte{byte(at4 >> 24), byte(at4 >> 16), byte(at4 >> 8), byte(at4)}), netip.AddrFrom16([16]byte{byte(at6 >> 24), byte(at6 >> 16), byte(at6 >> 8), byte(at6)})
+		four := netip.AddrFrom4([4]byte{byte(at4 >> 24), byte(at4 >> 16), byte(at4 >> 8), byte(at4)})
+		six := netip.AddrFrom16([16]byte{byte(at6 >> 24), byte(at6 >> 16), byte(at6 >> 8), byte(at6)})
 		for _, a := range []netip.Addr{four, six} {
 			long.From(a, value)
 			starts[a] = value

@@ -47,7 +47,13 @@ func TestFloodFilterNext(t *testing.T) {
 		{"a flood with packet loss", nil, map[uint64]uint64{1: FloodMin, 2: FloodMin - 1}, FloodLost, []uint64{1}},
 		{"two floods", nil, map[uint64]uint64{2: 1e5, 1: 1e6}, 1e5, []uint64{1, 2}},
 		{"exempt prefixes are not filtered", nil, map[uint64]uint64{99: 1e6}, 1e5, nil},
-		{"the filter stays while the passing share indicates a flood", []uint64{1}, map[uint64]uint64{1: FloodMin/2/floodPassRate + 1}, 0, []uint64{1}},
+		{
+			"the filter stays while the passing share indicates a flood",
+			[]uint64{1},
+			map[uint64]uint64{1: FloodMin/2/floodPassRate + 1},
+			0,
+			[]uint64{1},
+		},
 		{"the filter ends with the flood", []uint64{1}, map[uint64]uint64{1: FloodMin / 4 / floodPassRate}, 1e5, nil},
 		{"the filter ends without packets", []uint64{1, 2}, nil, 1e5, nil},
 	} {

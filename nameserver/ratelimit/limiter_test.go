@@ -77,7 +77,12 @@ func TestRateLimiterUnderAFlood(t *testing.T) {
 }
 
 func TestPrefixOf(t *testing.T) {
-	for addr, want := range map[string]string{"192.0.2.1": "192.0.2.0/24", "255.255.255.255": "255.255.255.0/24", "2001:db8:1:2345::1": "2001:db8:1:2300::/56", "::1": "::/56"} {
+	for addr, want := range map[string]string{
+		"192.0.2.1":          "192.0.2.0/24",
+		"255.255.255.255":    "255.255.255.0/24",
+		"2001:db8:1:2345::1": "2001:db8:1:2300::/56",
+		"::1":                "::/56",
+	} {
 		if got := PrefixOf(ClientPrefix(netip.MustParseAddr(addr))); got.String() != want {
 			t.Errorf("%s: got %v, want %s", addr, got, want)
 		}

@@ -9,7 +9,8 @@ import (
 func ClientPrefix(a netip.Addr) uint64 {
 	if a.Is4() || a.Is4In6() {
 		b := a.As4()
-		return 0xff<<56 | uint64(binary.BigEndian.Uint32(b[:])>>8) // distinct from IPv6: ff00::/8 is multicast, which is never a source address
+		// Distinct from IPv6: ff00::/8 is multicast, which is never a source address.
+		return 0xff<<56 | uint64(binary.BigEndian.Uint32(b[:])>>8)
 	}
 	b := a.As16()
 	return binary.BigEndian.Uint64(b[:8]) &^ 0xff

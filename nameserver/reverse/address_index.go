@@ -28,7 +28,8 @@ func (r removals) add(addr netip.Addr, h host) {
 
 func (x addressIndex) remove(r removals) {
 	for addr, removed := range r {
-		if x[addr] = slices.DeleteFunc(x[addr], func(h host) bool { return removed[h] }); len(x[addr]) == 0 {
+		x[addr] = slices.DeleteFunc(x[addr], func(h host) bool { return removed[h] })
+		if len(x[addr]) == 0 {
 			delete(x, addr)
 		}
 	}

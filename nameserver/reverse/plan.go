@@ -118,7 +118,8 @@ func isAuthoritative(v *store.View, z record.Zone, key []byte) bool {
 		if v.Get(z.ID, key, record.TypeNS) != nil {
 			return false
 		}
-		if key = record.ParentKey(key); v.Get(z.ID, key, record.TypeDNAME) != nil {
+		key = record.ParentKey(key)
+		if v.Get(z.ID, key, record.TypeDNAME) != nil {
 			return false
 		}
 	}

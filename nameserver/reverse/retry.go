@@ -25,7 +25,13 @@ type retryState struct {
 // add records failed edits.
 func (r *retryState) add(edits []edit, err error, guard []byte, now time.Time) {
 	if r.addresses == nil {
-		*r = retryState{addresses: map[netip.Addr]bool{}, since: now, delay: minRetryDelay, due: now.Add(minRetryDelay), guard: string(guard)}
+		*r = retryState{
+			addresses: map[netip.Addr]bool{},
+			since:     now,
+			delay:     minRetryDelay,
+			due:       now.Add(minRetryDelay),
+			guard:     string(guard),
+		}
 	}
 	r.err = err
 	for i := range edits {
@@ -35,7 +41,8 @@ func (r *retryState) add(edits []edit, err error, guard []byte, now time.Time) {
 
 // resolve records that an address needs no retry.
 func (r *retryState) resolve(addr netip.Addr) {
-	if delete(r.addresses, addr); len(r.addresses) == 0 {
+	delete(r.addresses, addr)
+	if len(r.addresses) == 0 {
 		*r = retryState{}
 	}
 }

@@ -80,11 +80,13 @@ func waitsIn(function string, thread int, memory io.ReaderAt) bool {
 		return false // the thread is running
 	}
 	var words [monitorDepth / unsafe.Sizeof(uintptr(0))]uintptr
-	_, _ = memory.ReadAt(unsafe.Slice((*byte)(unsafe.Pointer(&words)), unsafe.Sizeof(words)), int64(stack)) // words after the end of the stack remain 0
+	// Words after the end of the stack remain 0.
+	_, _ = memory.ReadAt(unsafe.Slice((*byte)(unsafe.Pointer(&words)), unsafe.Sizeof(words)), int64(stack))
 	for _, returnAddr := range words {
 		for frames, more := runtime.CallersFrames([]uintptr{returnAddr}), true; more; {
 			var f runtime.Frame
-			if f, more = frames.Next(); f.Function == function && returnAddr > f.Entry {
+			f, more = frames.Next()
+			if f.Function == function && returnAddr > f.Entry {
 				return true
 			}
 		}

@@ -31,7 +31,12 @@ func PrioritizeWorker(nice int) (preference Preference) {
 	if err != nil || current.Policy != unix.SCHED_NORMAL {
 		return preference
 	}
-	wanted := unix.SchedAttr{Size: unix.SizeofSchedAttr, Flags: unix.SCHED_FLAG_RESET_ON_FORK, Runtime: workerSlice, Nice: max(minNice, current.Nice+int32(nice))}
+	wanted := unix.SchedAttr{
+		Size:    unix.SizeofSchedAttr,
+		Flags:   unix.SCHED_FLAG_RESET_ON_FORK,
+		Runtime: workerSlice,
+		Nice:    max(minNice, current.Nice+int32(nice)),
+	}
 	if err := unix.SchedSetAttr(0, &wanted, 0); err != nil {
 		wanted.Nice = current.Nice
 		_ = unix.SchedSetAttr(0, &wanted, 0)

@@ -61,7 +61,8 @@ type Limits struct {
 
 // minRate returns the number of bytes required within a time.
 func (l *Limits) minRate() (least int, within time.Duration) {
-	if least, within = l.Least, l.Pace; least <= 0 {
+	least, within = l.Least, l.Pace
+	if least <= 0 {
 		least = DefaultLeast
 	}
 	if within <= 0 {
@@ -110,10 +111,19 @@ type exchange struct {
 
 // query sends a query over TCP or TLS, with an EXPIRE option if expire is set. The caller closes
 // the exchange.
-func (c *Client) query(ctx context.Context, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration) (*exchange, error) {
+func (c *Client) query(
+	ctx context.Context, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration,
+) (*exchange, error) {
 	var id [2]byte
 	_, _ = rand.Read(id[:]) // never fails
-	x := &exchange{client: c, id: binary.BigEndian.Uint16(id[:]), apex: apex, qtype: t, stall: c.Limits.Stall, deadline: time.Now().Add(limit)}
+	x := &exchange{
+		client:   c,
+		id:       binary.BigEndian.Uint16(id[:]),
+		apex:     apex,
+		qtype:    t,
+		stall:    c.Limits.Stall,
+		deadline: time.Now().Add(limit),
+	}
 	if x.stall <= 0 {
 		x.stall = DefaultStall
 	}
@@ -142,7 +152,8 @@ func (x *exchange) close() { x.conn.Close() }
 
 // readMessage reads the next message of the response.
 func (x *exchange) readMessage() error {
-	if x.count++; x.count > maxMessages {
+	x.count++
+	if x.count > maxMessages {
 		return fmt.Errorf("%w: too many messages", errMessage)
 	}
 	start := time.Now()
@@ -187,7 +198,8 @@ func (x *exchange) checkRate(octets int, took time.Duration) error {
 		return nil
 	}
 	if x.received < least {
-		return fmt.Errorf("%w: received %d bytes in %v; the minimum is %d in %v", errSlow, x.received, x.waited.Round(time.Millisecond), least, within)
+		return fmt.Errorf("%w: received %d bytes in %v; the minimum is %d in %v",
+			errSlow, x.received, x.waited.Round(time.Millisecond), least, within)
 	}
 	x.received, x.waited = 0, 0
 	return nil
@@ -217,8 +229,11 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 		}
 		if x.reply.answers > 0 {
 			empty = 0
-		} else if empty++; empty > maxEmpty {
-			return fmt.Errorf("%w: %d consecutive messages without a record", errMessage, empty)
+		} else {
+			empty++
+			if empty > maxEmpty {
+				return fmt.Errorf("%w: %d consecutive messages without a record", errMessage, empty)
+			}
 		}
 		for {
 			r, ok, err := x.reply.next()
@@ -323,7 +338,13 @@ func (c *Client) IXFR(ctx context.Context, apex record.Name, soa []byte) (steps 
 	if !ok {
 		return nil, nil, errors.New("cannot read the local SOA")
 	}
-	t := transferReader{apex: apex, bounds: c.Limits.Bounds, reserve: c.reserveMemory(ctx), incremental: true, currentSerial: numbers.Serial}
+	t := transferReader{
+		apex:          apex,
+		bounds:        c.Limits.Bounds,
+		reserve:       c.reserveMemory(ctx),
+		incremental:   true,
+		currentSerial: numbers.Serial,
+	}
 	if err := c.receive(ctx, apex, record.TypeIXFR, soa, t.add); err != nil {
 		if t.content == nil && ctx.Err() == nil && !errors.Is(err, errMemory) && !unreachable(err) && !errors.Is(err, ErrIncrement) {
 			err = fmt.Errorf("%w: %w", ErrIncrement, err)

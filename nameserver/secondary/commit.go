@@ -44,14 +44,23 @@ type zoneState struct {
 func (h *zoneState) preconditions(serial uint32) []record.Precondition {
 	same := record.Precondition{Kind: record.PreSerialIs, Owner: h.zone.Apex, Serial: serial}
 	if h.ownSerials {
-		same = record.Precondition{Kind: record.PreZoneSettingIs, Owner: h.zone.Apex, Type: record.ZonePrimarySerial, Data: [][]byte{encodeSerial(serial)}}
+		same = record.Precondition{
+			Kind:  record.PreZoneSettingIs,
+			Owner: h.zone.Apex,
+			Type:  record.ZonePrimarySerial,
+			Data:  [][]byte{encodeSerial(serial)},
+		}
 	}
-	return []record.Precondition{same, {Kind: record.PreZoneSettingIs, Owner: h.zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{h.setting}}}
+	return []record.Precondition{
+		same,
+		{Kind: record.PreZoneSettingIs, Owner: h.zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{h.setting}},
+	}
 }
 
 // refreshOps returns the ops that record a successful refresh up to this serial.
 func (h *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
-	return append(h.serialOps(serial), record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{r.encode()}})
+	return append(h.serialOps(serial),
+		record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{r.encode()}})
 }
 
 // change converts an IXFR step to one change, so that the zone's own secondaries see the same
@@ -151,7 +160,13 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 	if err := h.checkSignatures(content); err != nil {
 		return err
 	}
-	next := draft.Draft{Whole: content, Flags: transferFlags, Pre: h.preconditions(h.primarySerial), More: h.refreshOps(now, content.Serial()), By: now.author()}
+	next := draft.Draft{
+		Whole: content,
+		Flags: transferFlags,
+		Pre:   h.preconditions(h.primarySerial),
+		More:  h.refreshOps(now, content.Serial()),
+		By:    now.author(),
+	}
 	var d *draft.Diff
 	if h.transferred || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
 		var err error

@@ -13,9 +13,16 @@ import (
 // commitValidatedSteps commits the steps of an IXFR to a zone with record.ZoneValidation. It merges
 // them into one change, since signers may publish broken versions in between. If they exceed
 // record.MaxValidatedChange, each half is committed in this way.
-func (p *Puller) commitValidatedSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool) error {
+func (p *Puller) commitValidatedSteps(
+	ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool,
+) error {
 	step := mergeSteps(steps)
-	largestVerdict := record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneValidated, Data: [][]byte{make([]byte, record.MaxSetting)}}
+	largestVerdict := record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: h.zone.Apex,
+		Type:  record.ZoneValidated,
+		Data:  [][]byte{make([]byte, record.MaxSetting)},
+	}
 	c, err := step.change(h, now.author(), []record.Precondition{pre}, append(h.refreshOps(now, step.To), largestVerdict)...)
 	if half := len(steps) / 2; err != nil && half > 0 {
 		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false); err != nil {
@@ -77,7 +84,8 @@ func mergeSteps(steps []Step) Step {
 // storeVerdict stores a verdict without a new version while the zone has this serial of the primary.
 // It returns the error of the verdict.
 func (p *Puller) storeVerdict(ctx context.Context, h *zoneState, serial uint32, verdict *validation.Verdict) error {
-	return errors.Join(verdict.Err, p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
+	return errors.Join(verdict.Err,
+		p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
 }
 
 // validateServed validates the served version if necessary, after a primary has confirmed it.

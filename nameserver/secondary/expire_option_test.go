@@ -23,7 +23,10 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 				return []*dns.Msg{answer(t, q, soa, ns, soa)}
 			}
 			m := answer(t, q, soa)
-			m.Extra = append(m.Extra, &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT}, Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: left}}})
+			m.Extra = append(m.Extra, &dns.OPT{
+				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
+				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: left}},
+			})
 			return []*dns.Msg{m}
 		}).addr()
 	}

@@ -26,7 +26,8 @@ func (p *Puller) updateExpired() {
 	view := p.options.View() // opened after locking, so that it is not older than the view used by Changed
 	defer view.Close()
 	changed := p.expiryStale || view.Settings() != p.expirySettings
-	if p.clock.Store(now); !changed && now <= p.nextExpiry && now >= p.expiryCheckedAt {
+	p.clock.Store(now)
+	if !changed && now <= p.nextExpiry && now >= p.expiryCheckedAt {
 		return
 	}
 	if changed {

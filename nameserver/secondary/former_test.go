@@ -30,7 +30,8 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 	change(primaries())
 	change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
 	change(primaries(silent))
-	b.waitFor("the zone has an expiration time", func() bool { s, _ := b.puller.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
+	b.waitFor("the zone has an expiration time",
+		func() bool { s, _ := b.puller.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
 	if b.expiredZones.Load() != 0 {
 		t.Error("expired immediately")
 	}

@@ -64,8 +64,21 @@ func FuzzTransferIn(f *testing.F) {
 	must(f, err)
 	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}})
 	f.Fuzz(func(t *testing.T, octets []byte, incremental bool) {
-		tr := transferReader{apex: zoneName, bounds: draft.Bounds{Records: 500, Octets: 1 << 20}, incremental: incremental, currentSerial: 5}
-		x := &exchange{client: &Client{}, r: bufio.NewReader(bytes.NewReader(octets)), conn: fakeConn{Reader: bytes.NewReader(nil)}, apex: zoneName, qtype: record.TypeAXFR, deadline: time.Now().Add(time.Minute), stall: time.Minute}
+		tr := transferReader{
+			apex:          zoneName,
+			bounds:        draft.Bounds{Records: 500, Octets: 1 << 20},
+			incremental:   incremental,
+			currentSerial: 5,
+		}
+		x := &exchange{
+			client:   &Client{},
+			r:        bufio.NewReader(bytes.NewReader(octets)),
+			conn:     fakeConn{Reader: bytes.NewReader(nil)},
+			apex:     zoneName,
+			qtype:    record.TypeAXFR,
+			deadline: time.Now().Add(time.Minute),
+			stall:    time.Minute,
+		}
 		if incremental {
 			x.qtype = record.TypeIXFR
 		}
@@ -98,7 +111,8 @@ func FuzzTransferIn(f *testing.F) {
 				t.Fatalf("encoded and decoded: %v\n%+v\n%+v", err, again, c)
 			}
 			index := s.Store.Applied() + 1
-			if res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(index), Changes: [][]byte{b}}})[0][0]; strings.Contains(res.Reason, "cannot digest") {
+			res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(index), Changes: [][]byte{b}}})[0][0]
+			if strings.Contains(res.Reason, "cannot digest") {
 				t.Fatal(res.Reason)
 			}
 		}

@@ -80,7 +80,10 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 	for i := 0; s.messages == 0 || i < s.messages; i++ {
 		var list []dns.RR
 		for size := 0; size < s.size; size += 200 {
-			list = append(list, &dns.TXT{Hdr: dns.RR_Header{Name: fmt.Sprintf("r%d-%d.%s", i, size, apex), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60}, Txt: []string{strings.Repeat("x", 150)}})
+			list = append(list, &dns.TXT{
+				Hdr: dns.RR_Header{Name: fmt.Sprintf("r%d-%d.%s", i, size, apex), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60},
+				Txt: []string{strings.Repeat("x", 150)},
+			})
 		}
 		select {
 		case <-done:
@@ -121,8 +124,14 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 		x.store.Must(Create(record.MustName(zone), setting)...)
 	}
 	x.puller = Open(Options{
-		View: func() View { return x.store.View() }, Access: access.NewCache(access.NewSecret("")), Propose: x.Propose, Leading: x.leading.Load,
-		Expired: func(zones map[uint32]struct{}) { x.expiredZones.Store(int64(len(zones))) }, Limits: limits, Memory: memory, Rand: func() float64 { return 0 },
+		View:    func() View { return x.store.View() },
+		Access:  access.NewCache(access.NewSecret("")),
+		Propose: x.Propose,
+		Leading: x.leading.Load,
+		Expired: func(zones map[uint32]struct{}) { x.expiredZones.Store(int64(len(zones))) },
+		Limits:  limits,
+		Memory:  memory,
+		Rand:    func() float64 { return 0 },
 	})
 	t.Cleanup(func() {
 		x.puller.Close()
@@ -154,7 +163,8 @@ func TestSlowPrimaries(t *testing.T) {
 	for i := range 20 {
 		zones[fmt.Sprintf("good%d.test.", i)] = "127.0.0.1"
 	}
-	x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: 20 * time.Second, Least: 1 << 20}, 0, zones, map[string]*testSource{"127.0.0.1": good, "127.0.0.2": slow[0], "127.0.0.3": slow[1]})
+	x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: 20 * time.Second, Least: 1 << 20}, 0, zones,
+		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": slow[0], "127.0.0.3": slow[1]})
 	for i := range 20 {
 		x.waitFor("the zones of the good primary are transferred", func() bool { return x.isTransferred(fmt.Sprintf("good%d.test.", i)) })
 	}
@@ -179,7 +189,8 @@ func TestMinimumRate(t *testing.T) {
 		{"above the minimum rate", &testSource{delay: 20 * time.Millisecond, size: 20_000, messages: 30}, false}, // two messages per Pace
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0, map[string]string{"a.test.": "127.0.0.1"}, map[string]*testSource{"127.0.0.1": tt.s})
+			x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0,
+				map[string]string{"a.test.": "127.0.0.1"}, map[string]*testSource{"127.0.0.1": tt.s})
 			x.waitFor("the transfer ends", func() bool {
 				s, _ := x.puller.Status(record.MustName("a.test."))
 				return x.isTransferred("a.test.") == !tt.slow && strings.Contains(s.Error, errSlow.Error()) == tt.slow
@@ -198,7 +209,8 @@ func TestSharedMemory(t *testing.T) {
 	for i := range 8 {
 		zones[fmt.Sprintf("bad%d.test.", i)] = []string{"127.0.0.2", "127.0.0.3"}[i%2]
 	}
-	x := newPrimaryGroup(t, Limits{}, bound, zones, map[string]*testSource{"127.0.0.1": good, "127.0.0.2": hostile[0], "127.0.0.3": hostile[1]})
+	x := newPrimaryGroup(t, Limits{}, bound, zones,
+		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": hostile[0], "127.0.0.3": hostile[1]})
 	x.waitFor("transfers are canceled", func() bool {
 		s := x.puller.Stats()
 		if s.Memory > bound {
@@ -402,7 +414,11 @@ func BenchmarkIdle(b *testing.B) {
 	setting, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("192.0.2.1:53")}})
 	must(b, err)
 	now := time.Now()
-	note := record.Op{Kind: record.OpZoneSetting, Type: record.ZoneRefresh, Data: [][]byte{(&Refreshed{Checked: now.Unix(), Expires: now.Unix() + 7*86400, Primary: "192.0.2.1@53"}).encode()}}
+	note := record.Op{
+		Kind: record.OpZoneSetting,
+		Type: record.ZoneRefresh,
+		Data: [][]byte{(&Refreshed{Checked: now.Unix(), Expires: now.Unix() + 7*86400, Primary: "192.0.2.1@53"}).encode()},
+	}
 	for i := range zones {
 		apex := record.MustName(fmt.Sprintf("z%d.test.", i))
 		note.Owner = apex

@@ -105,7 +105,8 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 		return fmt.Errorf("%w: truncated over TCP", errMessage)
 	}
 	r.msg, r.offset, r.aa = msg[:end], headerSize, flags&flagAA != 0
-	r.answers, r.authority, r.additional = int(binary.BigEndian.Uint16(msg[6:])), int(binary.BigEndian.Uint16(msg[8:])), int(binary.BigEndian.Uint16(msg[10:]))
+	r.answers, r.authority, r.additional = int(binary.BigEndian.Uint16(msg[6:])),
+		int(binary.BigEndian.Uint16(msg[8:])), int(binary.BigEndian.Uint16(msg[10:]))
 	if end < len(msg) {
 		r.additional--
 	}
@@ -120,7 +121,8 @@ func (r *response) parseHeader(msg []byte, end int, id uint16, apex record.Name,
 	if err != nil || at+4 > end {
 		return fmt.Errorf("%w: incomplete question", errMessage)
 	}
-	if !record.Name(name).Equal(apex) || record.Type(binary.BigEndian.Uint16(msg[at:])) != t || binary.BigEndian.Uint16(msg[at+2:]) != classIN {
+	if !record.Name(name).Equal(apex) || record.Type(binary.BigEndian.Uint16(msg[at:])) != t ||
+		binary.BigEndian.Uint16(msg[at+2:]) != classIN {
 		return fmt.Errorf("%w: wrong question", errMessage)
 	}
 	r.offset = at + 4
@@ -143,7 +145,8 @@ func (r *response) nextHeader() (owner record.Name, t record.Type, class uint16,
 	t, class = record.Type(binary.BigEndian.Uint16(r.msg[at:])), binary.BigEndian.Uint16(r.msg[at+2:])
 	ttl = binary.BigEndian.Uint32(r.msg[at+4:])
 	start = at + 10
-	if end = start + int(binary.BigEndian.Uint16(r.msg[at+8:])); end > len(r.msg) {
+	end = start + int(binary.BigEndian.Uint16(r.msg[at+8:]))
+	if end > len(r.msg) {
 		return "", 0, 0, 0, 0, 0, fmt.Errorf("%w: incomplete record", errMessage)
 	}
 	r.offset = end

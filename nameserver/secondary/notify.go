@@ -118,7 +118,8 @@ func (p *Puller) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.
 			reason = signed.Error.String()
 		}
 	}
-	p.options.Log.Info("notify refused", slog.String("zone", apex.String()), slog.String("from", from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", reason))
+	p.options.Log.Info("notify refused", slog.String("zone", apex.String()),
+		slog.String("from", from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", reason))
 }
 
 // authorize decides whether a NOTIFY is accepted, and otherwise returns the reason. Clients without

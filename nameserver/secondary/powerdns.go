@@ -29,10 +29,13 @@ func AliasOf(t record.Type, data []byte) (target record.Name, ok bool) {
 // returns an empty string for other records.
 func Uncomputed(owner record.Name, t record.Type, data []byte) string {
 	if target, ok := AliasOf(t, data); ok {
-		return fmt.Sprintf("%v has no address, since PowerDNS sends its ALIAS to %v as TYPE65401; set outgoing-axfr-expand-alias=yes there", owner, target)
+		return fmt.Sprintf("%v has no address, since PowerDNS sends its ALIAS to %v as TYPE65401; set outgoing-axfr-expand-alias=yes there",
+			owner, target)
 	}
 	if t == TypePowerDNSLUA && len(data) > 2 {
-		return fmt.Sprintf("%v has no %v from its LUA record, which PowerDNS sends as TYPE65402; only PowerDNS can run it. `eider import` converts such records to POOL", owner, record.Type(uint16(data[0])<<8|uint16(data[1])))
+		return fmt.Sprintf("%v has no %v from its LUA record, which PowerDNS sends as TYPE65402; "+
+			"only PowerDNS can run it. `eider import` converts such records to POOL",
+			owner, record.Type(uint16(data[0])<<8|uint16(data[1])))
 	}
 	return ""
 }
@@ -45,7 +48,8 @@ func (p *Puller) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset]) {
 		}
 		for _, data := range set.Data {
 			if why := Uncomputed(set.Owner, set.Type, data); why != "" {
-				p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "name without address in a transferred zone", slog.String("zone", apex.String()), slog.String("why", why))
+				p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "name without address in a transferred zone",
+					slog.String("zone", apex.String()), slog.String("why", why))
 				return
 			}
 		}

@@ -58,7 +58,8 @@ func (p Primary) String() string {
 func ParsePrimary(s string) (p Primary, err error) {
 	text, isTLS := strings.CutPrefix(s, schemeTLS)
 	server, hasServer := "", false
-	if p.TLS = isTLS; isTLS {
+	p.TLS = isTLS
+	if isTLS {
 		text, server, hasServer = strings.Cut(text, "#")
 	}
 	text, key, signed := strings.Cut(text, "%")
@@ -67,13 +68,16 @@ func ParsePrimary(s string) (p Primary, err error) {
 		addr, port, hasPort = at.Addr().String(), strconv.Itoa(int(at.Port())), true
 	}
 	invalid := func(what string) (Primary, error) {
-		return Primary{}, fmt.Errorf("invalid primary %.80q: %s; expected for example 192.0.2.1, 192.0.2.1@5353, 2001:db8::1%%transfer-key, tls://192.0.2.1#ns1.example.net", s, what)
+		return Primary{}, fmt.Errorf("invalid primary %.80q: %s; "+
+			"expected for example 192.0.2.1, 192.0.2.1@5353, 2001:db8::1%%transfer-key, tls://192.0.2.1#ns1.example.net",
+			s, what)
 	}
 	ip, err := netip.ParseAddr(addr)
 	if err != nil || ip.Zone() != "" {
 		return invalid("missing IP address")
 	}
-	if ip = ip.Unmap(); ip.IsUnspecified() || ip.IsMulticast() {
+	ip = ip.Unmap()
+	if ip.IsUnspecified() || ip.IsMulticast() {
 		return invalid("not the address of a server")
 	}
 	number := uint64(p.port())

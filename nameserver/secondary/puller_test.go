@@ -79,11 +79,15 @@ func newTestPuller(t *testing.T, ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg
 		return now.Add(time.Duration(b.clockOffset.Load()) * time.Second)
 	}
 	b.puller = Open(Options{
-		View: func() View { return b.store.View() }, Access: access.NewCache(access.NewSecret("")), Propose: b.Propose, Leading: b.leading.Load,
-		Tell:    func(_ context.Context, note []byte) error { b.leaderRequest.Store(string(note)); return nil },
-		Expired: func(zones map[uint32]struct{}) { b.expiredZones.Store(int64(len(zones))) },
-		Limits:  Limits{Stall: testTimeout},
-		Now:     localTime, Rand: func() float64 { return 0 },
+		View:       func() View { return b.store.View() },
+		Access:     access.NewCache(access.NewSecret("")),
+		Propose:    b.Propose,
+		Leading:    b.leading.Load,
+		Tell:       func(_ context.Context, note []byte) error { b.leaderRequest.Store(string(note)); return nil },
+		Expired:    func(zones map[uint32]struct{}) { b.expiredZones.Store(int64(len(zones))) },
+		Limits:     Limits{Stall: testTimeout},
+		Now:        localTime,
+		Rand:       func() float64 { return 0 },
 		AgreedTime: func() time.Time { return localTime().Add(time.Duration(b.agreedOffset.Load()) * time.Second) },
 	})
 	t.Cleanup(b.puller.Close)
@@ -168,7 +172,8 @@ func TestRefresh(t *testing.T) {
 	}
 	b.waitForSerial(1)
 	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
-	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1", "b.z.test. 60 CNAME a.z.test."}, []string{"a.z.test. 300 A 192.0.2.1", "b.z.test. 60 TXT x"}, []string{"a.z.test. 60 A 192.0.2.2"})
+	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1", "b.z.test. 60 CNAME a.z.test."},
+		[]string{"a.z.test. 300 A 192.0.2.1", "b.z.test. 60 TXT x"}, []string{"a.z.test. 60 A 192.0.2.2"})
 	if r := b.notify("127.0.0.1:4000"); r.Rcode != dns.RcodeSuccess || !r.Response || !r.Authoritative || r.Opcode != dns.OpcodeNotify {
 		t.Errorf("response to NOTIFY: %v", r)
 	}
@@ -177,11 +182,13 @@ func TestRefresh(t *testing.T) {
 	diffs, ok := v.Journal(zoneName, 1)
 	steps := 0
 	for d := range diffs {
-		if steps++; d.To != d.From+1 {
+		steps++
+		if d.To != d.From+1 {
 			t.Errorf("step from %d to %d", d.From, d.To)
 		}
 	}
-	if v.Close(); !ok || steps != 3 {
+	v.Close()
+	if !ok || steps != 3 {
 		t.Errorf("%d steps in the journal", steps)
 	}
 	if s := b.puller.Stats(); s.IXFR != 1 || s.AXFR != 1 || s.Fallback != 0 {
@@ -245,7 +252,10 @@ func TestIXFRFallsBackToAXFR(t *testing.T) {
 			return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 0", "SOA 2", "SOA 2")}
 		}},
 		{"only the first step is valid", func(b *testPuller, q *dns.Msg) []*dns.Msg {
-			return []*dns.Msg{answer(b.t, q, "SOA 3", "SOA 1", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2", "none.z.test. 60 A 192.0.2.9", "SOA 3", "SOA 3")}
+			return []*dns.Msg{
+				answer(b.t, q, "SOA 3", "SOA 1", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2",
+					"none.z.test. 60 A 192.0.2.9", "SOA 3", "SOA 3"),
+			}
 		}},
 		{"IXFR not implemented", func(b *testPuller, q *dns.Msg) []*dns.Msg {
 			m := answer(b.t, q)
@@ -382,7 +392,9 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	primaries := slices.Clone(v.ZoneSetting(zoneName, record.ZoneSecondary))
 	v.Close()
 	propose(setting(zoneName, record.ZoneSecondary))
-	propose(record.Op{Kind: record.OpAdd, Owner: record.MustName("edit.z.test"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}})
+	propose(record.Op{
+		Kind: record.OpAdd, Owner: record.MustName("edit.z.test"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}},
+	})
 	propose(setting(zoneName, record.ZoneSecondary, primaries))
 	if z := b.currentZone(); z.ID != before.ID || z.Serial != 2 {
 		t.Fatalf("after an edit: %+v, before %+v", z, before)
@@ -405,7 +417,8 @@ func TestExpiry(t *testing.T) {
 	if _, ok := b.puller.Left(b.currentZone().ID + 1); ok {
 		t.Error("unknown content has a lifetime")
 	}
-	b.waitFor("the zone's secondaries receive an EXPIRE of 60 s", func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
+	b.waitFor("the zone's secondaries receive an EXPIRE of 60 s",
+		func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
 	b.frozenClock.Store(time.Now().UnixNano())
 	b.leading.Store(false)
 	b.waitFor("another node is the leader", func() bool { s, _ := b.puller.Status(zoneName); return !s.Leading })
@@ -417,7 +430,8 @@ func TestExpiry(t *testing.T) {
 	if s, _ := b.puller.Status(zoneName); s.Expired {
 		t.Error("expired too early")
 	}
-	b.waitFor("RFC 7314 4: they receive the remaining lifetime", func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
+	b.waitFor("RFC 7314 4: they receive the remaining lifetime",
+		func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
 	b.clockOffset.Store(70)
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 	if err := b.puller.Told([]byte("r" + string(zoneName))); err == nil {

@@ -107,7 +107,8 @@ func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memo
 	}
 	memory.release()
 	client.memory = memory
-	p.options.Log.LogAttrs(ctx, slog.LevelWarn, "secondary zone has expired; accepting a lower serial", slog.String("zone", z.apex.String()), slog.String("primary", client.Primary.String()))
+	p.options.Log.LogAttrs(ctx, slog.LevelWarn, "secondary zone has expired; accepting a lower serial",
+		slog.String("zone", z.apex.String()), slog.String("primary", client.Primary.String()))
 	if soa, _, err = p.refreshFrom(ctx, z, client, refreshForced); err == nil {
 		z.lastGood = index
 	}
@@ -220,9 +221,12 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	now := Refreshed{Checked: queriedAt.Unix(), Expires: queriedAt.Unix() + int64(expire), Primary: c.Primary.String()}
 	h.leavesSigning = h.ownSerials && !h.isSigned && record.SerialLess(h.zone.Serial, numbers.Serial)
 	h.overrideGuard = mode == refreshOverride
-	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial) // local changes would be lost, and the zone's secondaries would not follow
+	// Local changes would be lost, and the zone's secondaries would not follow.
+	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial)
 	whole := mode >= refreshForced || !h.transferred && !ahead || h.leavesSigning
-	if !whole && numbers.Serial == h.primarySerial { // a primary that is about to expire does not revoke the lifetime granted by another one (RFC 7314 section 4)
+	// A primary that is about to expire does not revoke the lifetime granted by another one (RFC
+	// 7314 section 4).
+	if !whole && numbers.Serial == h.primarySerial {
 		now.Expires = max(now.Expires, min(h.refreshed.Expires, queriedAt.Unix()+int64(numbers.Expire)))
 	}
 	left := max(now.Expires-queriedAt.Unix(), 0)
@@ -236,7 +240,8 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		}
 		return numbers, false, p.validateServed(ctx, h, now.Primary)
 	default:
-		return numbers, false, fmt.Errorf("primary %v: serial %d is lower than the local serial %d; %w", c.Primary, numbers.Serial, h.primarySerial, errLowerSerial)
+		return numbers, false, fmt.Errorf("primary %v: serial %d is lower than the local serial %d; %w",
+			c.Primary, numbers.Serial, h.primarySerial, errLowerSerial)
 	}
 	start := time.Now()
 	if mode == refreshNormal {
@@ -246,8 +251,10 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	if err == nil {
 		kind, err = p.transferZone(ctx, c, h, whole || h.ownSerials && !h.isSigned, now)
 	}
-	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred { // the primary responded, so the zone does not expire while the user decides
-		if noted := p.recordCheck(ctx, h, now, expire); noted != nil && !errors.Is(noted, errChanged) { // earlier steps may have been committed
+	// The primary responded, so the zone does not expire while the user decides.
+	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred {
+		// Earlier steps may have been committed.
+		if noted := p.recordCheck(ctx, h, now, expire); noted != nil && !errors.Is(noted, errChanged) {
 			err = errors.Join(err, noted)
 		}
 	}
@@ -255,7 +262,8 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		p.count(&p.stats.failed)
 		return numbers, false, err
 	}
-	p.options.Log.LogAttrs(ctx, slog.LevelInfo, "secondary zone transferred", slog.String("zone", z.apex.String()), slog.String("primary", c.Primary.String()),
+	p.options.Log.LogAttrs(ctx, slog.LevelInfo, "secondary zone transferred",
+		slog.String("zone", z.apex.String()), slog.String("primary", c.Primary.String()),
 		slog.String("by", kind), slog.Uint64("serial", uint64(numbers.Serial)), slog.Duration("took", time.Since(start)))
 	return numbers, true, nil
 }
@@ -264,7 +272,9 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 // higher serial: several servers may share an address.
 func checkNewer(c *Client, h *zoneState, content *draft.Content) error {
 	if serial := content.Serial(); !record.SerialLess(h.primarySerial, serial) {
-		return fmt.Errorf("primary %v: the transfer has serial %d, which is not higher than the local serial %d, although the SOA query returned a higher one", c.Primary, serial, h.primarySerial)
+		return fmt.Errorf("primary %v: the transfer has serial %d, "+
+			"which is not higher than the local serial %d, although the SOA query returned a higher one",
+			c.Primary, serial, h.primarySerial)
 	}
 	return nil
 }
@@ -300,7 +310,8 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 			return "IXFR", err
 		}
 		p.count(&p.stats.fallback)
-		p.options.Log.LogAttrs(ctx, slog.LevelWarn, "incremental transfer failed; transferring the whole zone", slog.String("zone", h.zone.Apex.String()), slog.Any("err", err))
+		p.options.Log.LogAttrs(ctx, slog.LevelWarn, "incremental transfer failed; transferring the whole zone",
+			slog.String("zone", h.zone.Apex.String()), slog.Any("err", err))
 		again, ok := p.readZone(&task{apex: h.zone.Apex, setting: h.setting}) // some of the steps may have been committed
 		if !ok {
 			return "AXFR", errChanged

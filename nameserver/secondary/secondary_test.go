@@ -178,45 +178,127 @@ func TestHostilePrimary(t *testing.T) {
 				m.Question = nil
 			}
 		}},
-		{rule: "AXFR without a question, one record per message, as sent by djbdns", axfr: true, reply: [][]string{{"SOA 6"}, {ns}, {"SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Question = nil }},
-		{rule: "IXFR without a question", reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Question = nil }, err: errMessage},
-		{rule: "another id", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Id = 1 }, err: errMessage, says: "id"},
-		{rule: "another id in a later message", axfr: true, reply: [][]string{{"SOA 6", ns}, {"SOA 6"}}, edit: func(i int, m *dns.Msg) { m.Id = uint16(i) }, err: errMessage, says: "id"},
-		{rule: "no QR flag", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Response = false }, err: errMessage},
-		{rule: "another opcode", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Opcode = dns.OpcodeNotify }, err: errMessage},
-		{rule: "truncated", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Truncated = true }, err: errMessage},
-		{rule: "another question", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Question[0].Name = "y.test." }, err: errMessage},
-		{rule: "REFUSED", axfr: true, reply: [][]string{{}}, edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused }, err: rcodeError(5), says: "REFUSED"},
-		{rule: "SERVFAIL in the middle", axfr: true, reply: [][]string{{"SOA 6", ns}, {}}, edit: func(i int, m *dns.Msg) { m.Rcode = 2 * i }, err: rcodeError(2)},
-		{rule: "the SOA is not the first record", axfr: true, reply: [][]string{{ns, "SOA 6", "SOA 6"}}, err: errMessage, says: "the first record is"},
+		{
+			rule: "AXFR without a question, one record per message, as sent by djbdns", axfr: true,
+			reply: [][]string{{"SOA 6"}, {ns}, {"SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Question = nil },
+		},
+		{
+			rule: "IXFR without a question", reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Question = nil }, err: errMessage,
+		},
+		{
+			rule: "another id", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Id = 1 }, err: errMessage, says: "id",
+		},
+		{
+			rule: "another id in a later message", axfr: true, reply: [][]string{{"SOA 6", ns}, {"SOA 6"}},
+			edit: func(i int, m *dns.Msg) { m.Id = uint16(i) }, err: errMessage, says: "id",
+		},
+		{
+			rule: "no QR flag", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Response = false }, err: errMessage,
+		},
+		{
+			rule: "another opcode", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Opcode = dns.OpcodeNotify }, err: errMessage,
+		},
+		{
+			rule: "truncated", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Truncated = true }, err: errMessage,
+		},
+		{
+			rule: "another question", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit: func(_ int, m *dns.Msg) { m.Question[0].Name = "y.test." }, err: errMessage,
+		},
+		{
+			rule: "REFUSED", axfr: true, reply: [][]string{{}},
+			edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused }, err: rcodeError(5), says: "REFUSED",
+		},
+		{
+			rule: "SERVFAIL in the middle", axfr: true, reply: [][]string{{"SOA 6", ns}, {}},
+			edit: func(i int, m *dns.Msg) { m.Rcode = 2 * i }, err: rcodeError(2),
+		},
+		{
+			rule: "the SOA is not the first record", axfr: true, reply: [][]string{{ns, "SOA 6", "SOA 6"}},
+			err: errMessage, says: "the first record is",
+		},
 		{rule: "no records between the SOAs", axfr: true, reply: [][]string{{"SOA 6", "SOA 6"}}, err: errMessage},
 		{rule: "no NS", axfr: true, reply: [][]string{{"SOA 6", "a.z.test. 60 A 192.0.2.1", "SOA 6"}}, err: draft.ErrContent},
-		{rule: "another SOA at the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 7"}}, err: errMessage, says: "the last SOA differs"},
-		{rule: "records after the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6", "a.z.test. 60 A 192.0.2.1"}}, err: errMessage, says: "after the last SOA"},
-		{rule: "a name outside of the zone", axfr: true, reply: [][]string{{"SOA 6", ns, "www.bank.example. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone"},
-		{rule: "a name with the same end as the apex", axfr: true, reply: [][]string{{"SOA 6", ns, "xz.test. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone"},
-		{rule: "an SOA below the apex", axfr: true, reply: [][]string{{"SOA 6", ns, "a.z.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}}, err: errMessage},
+		{
+			rule: "another SOA at the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 7"}}, err: errMessage,
+			says: "the last SOA differs",
+		},
+		{
+			rule: "records after the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6", "a.z.test. 60 A 192.0.2.1"}},
+			err: errMessage, says: "after the last SOA",
+		},
+		{
+			rule: "a name outside of the zone", axfr: true,
+			reply: [][]string{{"SOA 6", ns, "www.bank.example. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone",
+		},
+		{
+			rule: "a name with the same end as the apex", axfr: true,
+			reply: [][]string{{"SOA 6", ns, "xz.test. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone",
+		},
+		{
+			rule: "an SOA below the apex", axfr: true,
+			reply: [][]string{{"SOA 6", ns, "a.z.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}}, err: errMessage,
+		},
 		{rule: "class CH", axfr: true, reply: [][]string{{"SOA 6", ns, "a.z.test. 60 CH TXT x", "SOA 6"}}, err: errMessage, says: "class"},
-		{rule: "a meta-type", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE252 \# 0`, "SOA 6"}}, err: errMessage, says: "not a data type"},
-		{rule: "type 0", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE0 \# 0`, "SOA 6"}}, err: errMessage, says: "not a data type"},
+		{
+			rule: "a meta-type", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE252 \# 0`, "SOA 6"}},
+			err: errMessage, says: "not a data type",
+		},
+		{
+			rule: "type 0", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE0 \# 0`, "SOA 6"}},
+			err: errMessage, says: "not a data type",
+		},
 		{rule: "an endless zone", axfr: true, reply: [][]string{{"SOA 6", ns}, endless, endless, endless}, err: draft.ErrTooLarge},
-		{rule: "a ZONEMD record that does not match", axfr: true, reply: [][]string{{"SOA 6", ns, "z.test. 60 ZONEMD 6 1 1 " + strings.Repeat("00", 48), "SOA 6"}}, err: zonemd.ErrMismatch},
+		{
+			rule: "a ZONEMD record that does not match", axfr: true,
+			reply: [][]string{{"SOA 6", ns, "z.test. 60 ZONEMD 6 1 1 " + strings.Repeat("00", 48), "SOA 6"}}, err: zonemd.ErrMismatch,
+		},
 		{rule: "no progress", axfr: true, reply: [][]string{{"SOA 6", ns}, nil}, says: "timeout"},
-		{rule: "messages without records", axfr: true, reply: append([][]string{{"SOA 6", ns}}, slices.Repeat([][]string{{}}, maxEmpty+1)...), err: errMessage, says: "without a record"},
-		{rule: "an A of three octets", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}}, raw: func(b []byte) []byte { return b[:len(b)-3] }, err: errMessage},
+		{
+			rule: "messages without records", axfr: true,
+			reply: append([][]string{{"SOA 6", ns}}, slices.Repeat([][]string{{}}, maxEmpty+1)...),
+			err:   errMessage, says: "without a record",
+		},
+		{
+			rule: "an A of three octets", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			raw: func(b []byte) []byte { return b[:len(b)-3] }, err: errMessage,
+		},
 
 		{rule: "IXFR, nothing newer", reply: [][]string{{"SOA 5"}}},
-		{rule: "IXFR, one step", reply: [][]string{{"SOA 6", "SOA 5", "a.z.test. 60 A 192.0.2.1", "SOA 6", "a.z.test. 60 A 192.0.2.2", "SOA 6"}}},
-		{rule: "IXFR, two steps", reply: [][]string{{"SOA 7", "SOA 5", "SOA 6", "a.z.test. 60 A 192.0.2.2", "SOA 6", "a.z.test. 60 A 192.0.2.2"}, {"SOA 7", "SOA 7"}}},
+		{
+			rule:  "IXFR, one step",
+			reply: [][]string{{"SOA 6", "SOA 5", "a.z.test. 60 A 192.0.2.1", "SOA 6", "a.z.test. 60 A 192.0.2.2", "SOA 6"}},
+		},
+		{
+			rule: "IXFR, two steps",
+			reply: [][]string{
+				{"SOA 7", "SOA 5", "SOA 6", "a.z.test. 60 A 192.0.2.2", "SOA 6", "a.z.test. 60 A 192.0.2.2"},
+				{"SOA 7", "SOA 7"},
+			},
+		},
 		{rule: "IXFR answered with the whole zone", reply: [][]string{{"SOA 6", ns, "SOA 6"}}},
 		{rule: "IXFR from another serial", reply: [][]string{{"SOA 6", "SOA 4", "SOA 6", "SOA 6"}}, err: ErrIncrement},
 		{rule: "IXFR with a gap", reply: [][]string{{"SOA 8", "SOA 5", "SOA 6", "SOA 7", "SOA 8", "SOA 8"}}, err: ErrIncrement},
 		{rule: "IXFR back in time", reply: [][]string{{"SOA 8", "SOA 5", "SOA 4", "SOA 4", "SOA 8", "SOA 8"}}, err: ErrIncrement},
 		{rule: "IXFR beyond its end", reply: [][]string{{"SOA 6", "SOA 5", "SOA 9", "SOA 6"}}, err: ErrIncrement},
 		{rule: "IXFR to another SOA", reply: [][]string{{"SOA 6", "SOA 5", "z.test. 60 SOA x. y. 6 1 1 1 1", "SOA 6"}}, err: ErrIncrement},
-		{rule: "IXFR of a name outside", reply: [][]string{{"SOA 6", "SOA 5", "www.bank.example. 60 A 192.0.2.1", "SOA 6", "SOA 6"}}, err: ErrIncrement},
-		{rule: "IXFR of a meta-type", reply: [][]string{{"SOA 6", "SOA 5", `a.z.test. 60 TYPE255 \# 0`, "SOA 6", "SOA 6"}}, err: ErrIncrement},
-		{rule: "IXFR not implemented", reply: [][]string{{}}, edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeNotImplemented }, err: ErrIncrement},
+		{
+			rule:  "IXFR of a name outside",
+			reply: [][]string{{"SOA 6", "SOA 5", "www.bank.example. 60 A 192.0.2.1", "SOA 6", "SOA 6"}}, err: ErrIncrement,
+		},
+		{
+			rule:  "IXFR of a meta-type",
+			reply: [][]string{{"SOA 6", "SOA 5", `a.z.test. 60 TYPE255 \# 0`, "SOA 6", "SOA 6"}}, err: ErrIncrement,
+		},
+		{
+			rule: "IXFR not implemented", reply: [][]string{{}},
+			edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeNotImplemented }, err: ErrIncrement,
+		},
 		{rule: "IXFR refused", reply: [][]string{{}}, edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused }, err: ErrIncrement},
 		{rule: "IXFR that stops", reply: [][]string{{"SOA 6", "SOA 5"}, nil}, says: "timeout"},
 		{rule: "RFC 1982 3.2: a serial that differs by 2^31", reply: [][]string{{"SOA 2147483654"}}},
@@ -248,7 +330,8 @@ func TestHostilePrimary(t *testing.T) {
 				_, _, err = c.IXFR(t.Context(), zoneName, soa5)
 			}
 			switch good := tt.err == nil && tt.says == ""; {
-			case good != (err == nil), tt.err != nil && !errors.Is(err, tt.err), tt.says != "" && !strings.Contains(fmt.Sprint(err), tt.says):
+			case good != (err == nil), tt.err != nil && !errors.Is(err, tt.err),
+				tt.says != "" && !strings.Contains(fmt.Sprint(err), tt.says):
 				t.Errorf("got %v, want %v %q", err, tt.err, tt.says)
 			}
 		})
@@ -314,10 +397,16 @@ func TestSOA(t *testing.T) {
 	}{
 		{"the EXPIRE of the SOA", []string{"SOA 6"}, func(*dns.Msg) {}, 60, nil},
 		{"RFC 7314: the remaining lifetime at the primary", []string{"SOA 6"}, func(m *dns.Msg) {
-			m.Extra = append(m.Extra, &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT}, Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 7}}})
+			m.Extra = append(m.Extra, &dns.OPT{
+				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
+				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 7}},
+			})
 		}, 7, nil},
 		{"at most the EXPIRE of the SOA", []string{"SOA 6"}, func(m *dns.Msg) {
-			m.Extra = append(m.Extra, &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT}, Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 700}}})
+			m.Extra = append(m.Extra, &dns.OPT{
+				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
+				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 700}},
+			})
 		}, 60, nil},
 		{"not authoritative", []string{"SOA 6"}, func(m *dns.Msg) { m.Authoritative = false }, 0, errMessage},
 		{"SOA of another zone", []string{"y.test. 60 SOA a. b. 1 1 1 1 1"}, func(*dns.Msg) {}, 0, errMessage},
@@ -348,7 +437,10 @@ func TestParsePrimaries(t *testing.T) {
 		{"tls://192.0.2.1@853", "tls://192.0.2.1"},
 		{"tls://192.0.2.1@53%K#NS1.Example.", "tls://192.0.2.1@53%k#ns1.example"},
 		{"tls://[2001:db8::1]:8853#2001:DB8::1,192.0.2.1", "tls://2001:db8::1@8853#2001:db8::1,192.0.2.1"},
-		{"tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=", "tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU="},
+		{
+			"tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+			"tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+		},
 		{"tls://192.0.2.1#pin-sha256=47DEQpj8", ""},
 		{"tls://192.0.2.1#", ""},
 		{"tls://192.0.2.1#ns1%key", ""},

@@ -19,9 +19,12 @@ func (h *zoneState) checkSignatures(content *draft.Content) error {
 	case !h.ownSerials || h.leavesSigning || h.isSigned && h.transferred || !hasDNSKEY(content):
 		return nil
 	case h.isSigned:
-		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: run `eider zone set %v dnssec=off` to serve it unchanged, or configure the primary to send it unsigned", h.zone.Apex, h.zone.Apex)
+		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: "+
+			"run `eider zone set %v dnssec=off` to serve it unchanged, or configure the primary to send it unsigned",
+			h.zone.Apex, h.zone.Apex)
 	}
-	return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary", h.zone.Apex, content.Serial(), h.zone.Serial)
+	return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
+		h.zone.Apex, content.Serial(), h.zone.Serial)
 }
 
 // primarySerial returns the primary's serial of the current content; nil if it is the zone's own
@@ -79,7 +82,8 @@ func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.R
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if set.Sigs = nil; len(set.Data) == 0 || h.isGenerated(set.Owner, set.Type) {
+			set.Sigs = nil
+			if len(set.Data) == 0 || h.isGenerated(set.Owner, set.Type) {
 				continue
 			}
 			if set.Type == record.TypeSOA {

@@ -47,7 +47,8 @@ func TestPrimaryOverTLS(t *testing.T) {
 	}
 	reply := func(q *dns.Msg) []*dns.Msg { return []*dns.Msg{answer(t, q, "SOA 5")} }
 	start := func(most uint16) *primary {
-		l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"dot"}, MaxVersion: most})
+		l, err := tls.Listen("tcp", "127.0.0.1:0",
+			&tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"dot"}, MaxVersion: most})
 		must(t, err)
 		return servePrimary(t, l, reply)
 	}
@@ -83,7 +84,8 @@ func TestPrimaryOverTLS(t *testing.T) {
 		at.TLS, at.Server = true, tt.server
 		c := &Client{Primary: at, Roots: tt.roots}
 		_, _, err := c.SOA(t.Context(), zoneName)
-		if (err == nil) != (tt.want == "") || err != nil && (!strings.Contains(err.Error(), tt.want) || !errors.Is(err, errTLS) || !unreachable(err)) {
+		if (err == nil) != (tt.want == "") ||
+			err != nil && (!strings.Contains(err.Error(), tt.want) || !errors.Is(err, errTLS) || !unreachable(err)) {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 	}

@@ -38,7 +38,8 @@ func (p *transferSlots) acquire(addr netip.Addr) bool {
 
 func (p *transferSlots) release(addr netip.Addr) {
 	p.used--
-	if p.byAddress[addr]--; p.byAddress[addr] == 0 {
+	p.byAddress[addr]--
+	if p.byAddress[addr] == 0 {
 		delete(p.byAddress, addr)
 	}
 }

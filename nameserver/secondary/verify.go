@@ -79,7 +79,9 @@ func hasZONEMD(view View, h *zoneState, steps []Step) bool {
 }
 
 // contentAfter returns the content of the zone with the changed records and the new SOA.
-func (p *Puller) contentAfter(ctx context.Context, memory *reservation, view View, h *zoneState, changed map[recordKey]*rr, soa rr) (*draft.Content, error) {
+func (p *Puller) contentAfter(
+	ctx context.Context, memory *reservation, view View, h *zoneState, changed map[recordKey]*rr, soa rr,
+) (*draft.Content, error) {
 	c := draft.New(h.zone.Apex, p.options.Limits.Bounds)
 	keep := func(set *record.RRset, t record.Type, data [][]byte) error {
 		for _, d := range data {

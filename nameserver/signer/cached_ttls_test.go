@@ -12,8 +12,15 @@ import (
 
 // soaOp replaces the SOA record with one that has other TTLs, in seconds.
 func soaOp(ttl, minimum uint32) record.Op {
-	data := append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16, 0, 0, 3, 132, 0, 9, 58, 128)
-	return record.Op{Kind: record.OpReplaceRRset, Owner: apex, Type: record.TypeSOA, TTL: ttl, Data: [][]byte{binary.BigEndian.AppendUint32(data, minimum)}}
+	data := append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16,
+		0, 0, 3, 132, 0, 9, 58, 128)
+	return record.Op{
+		Kind:  record.OpReplaceRRset,
+		Owner: apex,
+		Type:  record.TypeSOA,
+		TTL:   ttl,
+		Data:  [][]byte{binary.BigEndian.AppendUint32(data, minimum)},
+	}
 }
 
 // hostWithTTL replaces the A record of a name. The TTL is in seconds.
@@ -67,10 +74,22 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			n.do(soaOp(1, 1))
 			n.do(n.policyOp(on))
 		}, "ask", time.Hour},
-		{"the DNSKEY RRset of the previous server", func(n *node) { n.importSignedZone(3600); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour},
-		{"the same, of a zone that was loaded without it", func(n *node) { n.importSignedZone(0); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour},
+		{
+			"the DNSKEY RRset of the previous server",
+			func(n *node) { n.importSignedZone(3600); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour,
+		},
+		{
+			"the same, of a zone that was loaded without it",
+			func(n *node) { n.importSignedZone(0); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour,
+		},
 		{"the NS records that lead to the previous server", func(n *node) {
-			n.do(record.Op{Kind: record.OpReplaceRRset, Owner: apex, Type: record.TypeNS, TTL: 7200, Data: [][]byte{[]byte("\x02ns\x06signed\x04test\x00")}})
+			n.do(record.Op{
+				Kind:  record.OpReplaceRRset,
+				Owner: apex,
+				Type:  record.TypeNS,
+				TTL:   7200,
+				Data:  [][]byte{[]byte("\x02ns\x06signed\x04test\x00")},
+			})
 			n.importSignedZone(3600)
 			n.roll(signer.RolloverRequest{ZSK: true})
 		}, "resign", 3 * time.Hour},

@@ -8,10 +8,12 @@ import (
 
 // Report is the result of validating a zone.
 type Report struct {
-	Zone       string   `json:"zone"`
-	Serial     uint32   `json:"serial"`
-	Signatures int      `json:"signatures"`         // number of valid ones
-	Problems   []string `json:"problems,omitempty"` // at most maxReportedProblems of signatures and denials, then those of the digest and of child zones
+	Zone       string `json:"zone"`
+	Serial     uint32 `json:"serial"`
+	Signatures int    `json:"signatures"` // number of valid ones
+	// At most maxReportedProblems of signatures and denials, then those of the digest and of child
+	// zones.
+	Problems []string `json:"problems,omitempty"`
 }
 
 // maxReportedProblems limits the reported problems of signatures and denials.
@@ -33,7 +35,8 @@ func (s *Signer) Check(apex record.Name) (Report, error) {
 	}
 	if out.Signatures > 0 {
 		for _, child := range undelegatedChildren(view, zone) {
-			out.Problems = append(out.Problems, child+" is served as a separate zone, but "+out.Zone+" has no NS records for it: validating resolvers reject it")
+			out.Problems = append(out.Problems,
+				child+" is served as a separate zone, but "+out.Zone+" has no NS records for it: validating resolvers reject it")
 		}
 		for _, child := range unsignedChildrenWithDS(view, zone) {
 			out.Problems = append(out.Problems, child+" is unsigned, but "+out.Zone+" has a DS for it: validating resolvers reject it")

@@ -13,7 +13,9 @@ const maxListed = 10
 
 // findChildZones returns up to maxListed direct child zones on this cluster for which matches
 // returns true. key is the store key of the child's apex.
-func findChildZones(view *store.View, parent record.Zone, matches func(content dnssec.Content, zone record.Zone, key []byte) bool) (list []string) {
+func findChildZones(
+	view *store.View, parent record.Zone, matches func(content dnssec.Content, zone record.Zone, key []byte) bool,
+) (list []string) {
 	content, apex := view.Content(parent.ID), parent.Apex.Key()
 	var previous []byte
 	for zone := range view.ZonesAfter(parent.Apex) {
@@ -24,7 +26,8 @@ func findChildZones(view *store.View, parent record.Zone, matches func(content d
 		if previous != nil && bytes.HasPrefix(key, previous) { // a descendant of a zone that was already visited
 			continue
 		}
-		if previous = key; matches(content, zone, key) {
+		previous = key
+		if matches(content, zone, key) {
 			list = append(list, zone.Apex.String())
 		}
 	}
@@ -49,7 +52,8 @@ func undelegatedChildren(view *store.View, parent record.Zone) []string {
 // neither publish keys nor have signing enabled. Validating resolvers reject all their responses.
 func unsignedChildrenWithDS(view *store.View, parent record.Zone) []string {
 	return findChildZones(view, parent, func(content dnssec.Content, zone record.Zone, key []byte) bool {
-		return hasSupportedDS(content.Get(key, record.TypeDS)) && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil && len(dnskeys(view.Content(zone.ID), zone.Apex)) == 0
+		return hasSupportedDS(content.Get(key, record.TypeDS)) &&
+			view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil && len(dnskeys(view.Content(zone.ID), zone.Apex)) == 0
 	})
 }
 

@@ -65,8 +65,10 @@ func (s *Signer) compareClocks() {
 			s.markClocksCompared()
 			wait = clockInterval
 			if isOff := ahead.Abs() > clockWarnOffset; isOff != warned {
-				if warned = isOff; isOff {
-					s.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority", slog.Duration("ahead", ahead))
+				warned = isOff
+				if isOff {
+					s.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority",
+						slog.Duration("ahead", ahead))
 				}
 			}
 		}

@@ -37,10 +37,12 @@ func (s *Signer) Import(ctx context.Context, apex record.Name, list []dnssec.Key
 	for i := range list {
 		key := &list[i]
 		if len(published) > 0 && !slices.ContainsFunc(published, func(d []byte) bool { return string(d) == string(key.DNSKEY) }) {
-			return refusalf("%v does not publish key %d, so no resolver knows it; import only keys that are in its DNSKEY records", apex, key.Tag())
+			return refusalf("%v does not publish key %d, so no resolver knows it; import only keys that are in its DNSKEY records",
+				apex, key.Tag())
 		}
 		isKSK := dnssec.KeyFlags(key.DNSKEY)&dnssec.FlagSEP != 0
-		_, _, op, err := s.keyring.addKey(apex, &state, rollover.Key{Algorithm: key.Algorithm(), KSK: isKSK, ZSK: !isKSK || !split, Made: now.Unix()}, key)
+		_, _, op, err := s.keyring.addKey(apex, &state,
+			rollover.Key{Algorithm: key.Algorithm(), KSK: isKSK, ZSK: !isKSK || !split, Made: now.Unix()}, key)
 		if err != nil {
 			return err
 		}
@@ -55,7 +57,10 @@ func (s *Signer) Import(ctx context.Context, apex record.Name, list []dnssec.Key
 	if before != nil {
 		pre.Data = [][]byte{before}
 	}
-	return s.propose(ctx, record.Change{Pre: []record.Precondition{pre}, Ops: append(ops, settingOp(apex, record.ZoneSigning, state.encode()))})
+	return s.propose(ctx, record.Change{
+		Pre: []record.Precondition{pre},
+		Ops: append(ops, settingOp(apex, record.ZoneSigning, state.encode())),
+	})
 }
 
 // Export returns the keys of a zone, including their private keys.
@@ -103,7 +108,8 @@ func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now 
 		}
 	}
 	if len(missing) > 0 {
-		return State{}, refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`", z.Apex, missing)
+		return State{}, refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`",
+			z.Apex, missing)
 	}
 	var all, activeZSKs rollover.Set
 	signers := signersOf(z.Get(z.Apex.Key(), record.TypeSOA))

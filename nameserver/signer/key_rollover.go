@@ -53,7 +53,8 @@ func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 		return st, rollover.None
 	}
 	var move rollover.Move
-	if st.Roll, move = st.Roll.Next(f); move == rollover.Ask && st.Parent != nil {
+	st.Roll, move = st.Roll.Next(f)
+	if move == rollover.Ask && st.Parent != nil {
 		parentDS := *st.Parent
 		parentDS.Early = parentDS.Early && parentDS.isEmpty() && st.Roll.Ask == 0 // otherwise it was about an earlier DS RRset
 		st.Parent = &parentDS
@@ -73,7 +74,9 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 	if want, configured := denialsByOption[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
-	change := record.Change{Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}}}}
+	change := record.Change{Pre: []record.Precondition{
+		{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}},
+	}}
 	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
 		if change.Ops, err = s.replaceZSKs(cfg, &st, now); err != nil {
 			return false, err
@@ -199,7 +202,8 @@ func (s *Signer) editState(ctx context.Context, apex record.Name, fn func(cfg *s
 		if err != nil {
 			return err
 		}
-		c.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: apex}}, append(c.Ops, settingOp(apex, record.ZoneSigning, cfg.state.encode()))...)
+		c.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: apex}},
+			append(c.Ops, settingOp(apex, record.ZoneSigning, cfg.state.encode()))...)
 		if err := s.propose(ctx, c); !errors.Is(err, errConcurrentChange) || ctx.Err() != nil {
 			return err
 		}
@@ -220,7 +224,8 @@ func (s *Signer) Roll(ctx context.Context, apex record.Name, which RolloverReque
 		}
 		roll := &cfg.state.Roll
 		if roll.Published() != roll.Want {
-			return nil, refusalf("a key rollover of %v is already in progress; `eider dnssec status %v` shows what it waits for", apex, apex)
+			return nil, refusalf("a key rollover of %v is already in progress; `eider dnssec status %v` shows what it waits for",
+				apex, apex)
 		}
 		for _, k := range roll.Keys {
 			bit := rollover.Set(1) << k.ID
@@ -260,12 +265,15 @@ func (s *Signer) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl
 					continue
 				}
 				keyTag := dnssec.KeyTag(public[k.ID])
-				if known = append(known, fmt.Sprint(keyTag)); keyTag == tag {
+				known = append(known, fmt.Sprint(keyTag))
+				if keyTag == tag {
 					seen.Keys |= 1 << k.ID
 				}
 			}
 			if seen.Keys == before && !slices.Contains(known, fmt.Sprint(tag)) {
-				return nil, refusalf("no KSK of %v has the key tag %d; valid tags: %s. If the parent zone has that DS anyway, remove it there", apex, tag, strings.Join(known, ", "))
+				return nil,
+					refusalf("no KSK of %v has the key tag %d; valid tags: %s. If the parent zone has that DS anyway, remove it there",
+						apex, tag, strings.Join(known, ", "))
 			}
 		}
 		cfg.recordParentDS(seen)

@@ -65,7 +65,8 @@ func TestLargeLoadIsSignedInSteps(t *testing.T) {
 				n.do(n.policyOp(tt.policy))
 				asked := 0
 				load := draft.Load{Signing: func(how string) {
-					if asked++; !strings.Contains(how, "signed.test. is being signed: ") {
+					asked++
+					if !strings.Contains(how, "signed.test. is being signed: ") {
 						t.Errorf("progress message: %q", how)
 					}
 					if asked == 1 {

@@ -57,7 +57,9 @@ func TestMultiSigner(t *testing.T) {
 	n.do(on)
 	n.verify("with another signer")
 	st := n.status()
-	if e := st.Elsewhere; len(st.Keys) != 2 || !st.Keys[1].Other || st.Keys[0].Algorithm != dnssec.ECDSAP256SHA256 || e == nil || len(e.Missing) != 1 || e.Trusted {
+	e := st.Elsewhere
+	if len(st.Keys) != 2 || !st.Keys[1].Other || st.Keys[0].Algorithm != dnssec.ECDSAP256SHA256 || e == nil ||
+		len(e.Missing) != 1 || e.Trusted {
 		t.Errorf("%+v", st)
 	}
 	n.do(keysOp(record.OpAdd, secondKey))

@@ -101,10 +101,14 @@ func (z *Status) bogusNote() string {
 // addProblems adds what the operator has to fix regardless of rollovers.
 func (l *stepList) addProblems(now time.Time) {
 	for _, child := range l.Undelegated {
-		l.addOperatorStep(StepDelegate, "in %s, add NS records for %s (eider zone edit %s): it is a separate zone, and validating resolvers reject it without a delegation", l.Zone, child, l.Zone)
+		l.addOperatorStep(StepDelegate, "in %s, add NS records for %s (eider zone edit %s): "+
+			"it is a separate zone, and validating resolvers reject it without a delegation",
+			l.Zone, child, l.Zone)
 	}
 	for _, child := range l.Keyless {
-		l.addOperatorStep(StepKeyless, "remove the DS of %s (eider record remove %s DS) or sign that zone (eider zone set %s dnssec=on): it is unsigned, so validating resolvers reject it", child, child, child)
+		l.addOperatorStep(StepKeyless, "remove the DS of %s (eider record remove %s DS) or sign that zone (eider zone set %s dnssec=on): "+
+			"it is unsigned, so validating resolvers reject it",
+			child, child, child)
 	}
 	if l.HasExpiredSignature(now) {
 		l.addOperatorStep(StepExpired, "find out why the signatures were not renewed: see `eider cluster status` and the log of the leader")
@@ -114,15 +118,22 @@ func (l *stepList) addProblems(now time.Time) {
 		if l.State == StateLeaving {
 			reason += ", and without other DS records resolvers would reject it"
 		}
-		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (eider zone edit %s): %s", strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
+		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (eider zone edit %s): %s",
+			strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
 	} else if l.WrongDS && a == nil && l.Waits != "parent" {
-		l.addOperatorStep(StepRemoveDS, "ask the parent zone to remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepRemoveDS,
+			"ask the parent zone to remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s",
+			l.Zone, l.bogusNote())
 	}
 	if l.SOAExpire != 0 {
-		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): secondaries that cannot reach any node answer for that long, even with expired signatures", l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
+		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): "+
+			"secondaries that cannot reach any node answer for that long, even with expired signatures",
+			l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
 	}
 	if l.Iterations != 0 {
-		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned", l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
+		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; "+
+			"or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned",
+			l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
 	}
 }
 
@@ -146,17 +157,24 @@ func (l *stepList) addParentDSSteps() {
 	leaving := l.State == StateLeaving
 	switch a := l.Above; {
 	case a != nil && a.Lacks && !leaving:
-		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (eider zone edit %s); the DS is then added automatically", a.Zone, l.Zone, a.Zone)
+		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (eider zone edit %s); the DS is then added automatically",
+			a.Zone, l.Zone, a.Zone)
 	case a != nil:
 		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
 	case leaving && l.Looks:
 		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
-		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s", l.Zone, l.Zone, l.bogusNote())
+		l.addOperatorStep(StepNoDS,
+			"ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s",
+			l.Zone, l.Zone, l.bogusNote())
 	case l.Looks:
-		l.addOperatorStep(StepDS, "ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepDS,
+			"ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s",
+			l.Zone, l.bogusNote())
 	default:
-		l.addOperatorStep(StepDS, "ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s", l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
+		l.addOperatorStep(StepDS,
+			"ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s",
+			l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
 	}
 }
 
@@ -165,15 +183,20 @@ func (l *stepList) addParentDSSteps() {
 func (l *stepList) addMultiSignerSteps() {
 	e := l.Elsewhere
 	if len(e.Missing) > 0 {
-		l.addOperatorStep(StepOthers, "ask the other signers to publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
+		l.addOperatorStep(StepOthers,
+			"ask the other signers to publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
 	}
 	if e.Strange {
-		l.addOperatorStep(StepOthers, "add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -", l.Zone)
+		l.addOperatorStep(StepOthers,
+			"add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -",
+			l.Zone)
 	}
 	switch {
 	case e.Trusted:
 		l.addOperatorStep(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
-		l.add("then", StepOthers, "to continue without the other signers: remove them from the NS records, wait until the old records have expired everywhere (two days with most parent zones), and run: eider zone set %s dnssec=%s", l.Zone, withoutMultiSigner(l.Policy))
+		l.add("then", StepOthers, "to continue without the other signers: remove them from the NS records, "+
+			"wait until the old records have expired everywhere (two days with most parent zones), and run: eider zone set %s dnssec=%s",
+			l.Zone, withoutMultiSigner(l.Policy))
 	case !e.From.IsZero():
 		l.addWait(StepOthers, "until %s before you direct resolvers to this cluster: they would reject its responses", formatTime(e.From))
 	default:
@@ -183,7 +206,10 @@ func (l *stepList) addMultiSignerSteps() {
 
 // rolloverStepTexts describes the rollover steps by the name of their rollover.Move.
 var rolloverStepTexts = map[string]string{
-	"publish": "a new key is published", "resign": "the zone is re-signed with the new keys", "ask": "a new DS is requested from the parent zone (CDS)", "retire": "a key is removed",
+	"publish": "a new key is published",
+	"resign":  "the zone is re-signed with the new keys",
+	"ask":     "a new DS is requested from the parent zone (CDS)",
+	"retire":  "a key is removed",
 }
 
 // describeNextStep describes the next rollover step; "" if there is none.
@@ -212,7 +238,9 @@ func (z *Status) requestedTags() string {
 
 // withoutMultiSigner removes the other signers from the text of a policy.
 func withoutMultiSigner(policy string) string {
-	options := slices.DeleteFunc(strings.Split(policy, ","), func(option string) bool { return strings.HasPrefix(option, multiSignerOption+"=") })
+	options := slices.DeleteFunc(strings.Split(policy, ","), func(option string) bool {
+		return strings.HasPrefix(option, multiSignerOption+"=")
+	})
 	return strings.Join(options, ",")
 }
 

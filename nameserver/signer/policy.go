@@ -57,7 +57,9 @@ const (
 )
 
 // PolicyHelp describes the text of a policy.
-const PolicyHelp = "on: sign the zone; off: stop signing it once resolvers no longer expect signatures (a later on restores the other options); options of on: ecdsa (default) or ed25519, ksk+zsk, zsk=90d, nsec3, validity=31d, propagation=1h; multi-signer=ADDR[@PORT]: the server there signs the zone, too, with its own keys"
+const PolicyHelp = "on: sign the zone; off: stop signing it once resolvers no longer expect signatures (a later on restores the other " +
+	"options); options of on: ecdsa (default) or ed25519, ksk+zsk, zsk=90d, nsec3, validity=31d, propagation=1h; " +
+	"multi-signer=ADDR[@PORT]: the server there signs the zone, too, with its own keys"
 
 // multiSignerOption is the option for Policy.Others.
 const multiSignerOption = "multi-signer"
@@ -114,7 +116,8 @@ func ParsePolicy(text string) (Policy, error) {
 		case key == "validity" && hasValue:
 			d, err := parseDuration(value)
 			if err != nil || d < minValidity || d > maxValidity {
-				return Policy{}, fmt.Errorf("invalid validity %.40q: expected for example validity=31d, from %s to %s", option, formatDuration(minValidity), formatDuration(maxValidity))
+				return Policy{}, fmt.Errorf("invalid validity %.40q: expected for example validity=31d, from %s to %s",
+					option, formatDuration(minValidity), formatDuration(maxValidity))
 			}
 			p.Validity = int64(d / time.Second)
 		case key == "zsk" && hasValue:
@@ -126,7 +129,9 @@ func ParsePolicy(text string) (Policy, error) {
 		case key == multiSignerOption && hasValue:
 			servers, err := ParseParent(strings.Trim(p.Others+","+value, ","))
 			if err != nil || len(servers) == 0 {
-				return Policy{}, fmt.Errorf("invalid name server %.60q of another signer: expected for example %s=192.0.2.53, or 192.0.2.53@5353", option, multiSignerOption)
+				return Policy{},
+					fmt.Errorf("invalid name server %.60q of another signer: expected for example %s=192.0.2.53, or 192.0.2.53@5353",
+						option, multiSignerOption)
 			}
 			p.Others = strings.Trim(p.Others+","+value, ",")
 		case key == "propagation" && hasValue:
@@ -136,7 +141,10 @@ func ParsePolicy(text string) (Policy, error) {
 			}
 			p.Propagation = int64(d / time.Second)
 		default:
-			return Policy{}, fmt.Errorf("unknown option %.40q; valid options, separated by commas: on, off, ecdsa, ed25519, ksk+zsk, nsec, nsec3, nsec3-optout, zsk=90d, validity=31d, propagation=1h, multi-signer=192.0.2.53", option)
+			return Policy{},
+				fmt.Errorf("unknown option %.40q; valid options, separated by commas: on, off, ecdsa, ed25519, "+
+					"ksk+zsk, nsec, nsec3, nsec3-optout, zsk=90d, validity=31d, propagation=1h, multi-signer=192.0.2.53",
+					option)
 		}
 	}
 	switch {

@@ -29,7 +29,8 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 		return next
 	}
 	merged := previous.options()
-	if merged.Needs = p.Needs; p.Off {
+	merged.Needs = p.Needs
+	if p.Off {
 		merged.Off, merged.Force = true, p.Force
 		noOptions.Propagation = p.Propagation // the only option that can be combined with off
 		if p.Propagation != 0 {

@@ -42,7 +42,9 @@ func (n *node) applyTampered(op record.Op, edit func(ops []record.Op) []record.O
 		}
 	}
 	n.index++
-	for _, res := range n.store.Apply([]store.Entry{{Index: n.index, Term: 1, Time: now, Level: 4, Changes: append([][]byte{encoded}, more...)}})[0] {
+	for _, res := range n.store.Apply([]store.Entry{
+		{Index: n.index, Term: 1, Time: now, Level: 4, Changes: append([][]byte{encoded}, more...)},
+	})[0] {
 		if res.Status == record.Refused {
 			n.t.Fatal(res.Reason)
 		}
@@ -64,12 +66,15 @@ func TestRevalidationFindsDSWithoutKey(t *testing.T) {
 		ds := append([]byte{1, 2, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
 		n.do(record.Op{Kind: record.OpAdd, Zone: above, Owner: apex, Type: record.TypeDS, TTL: 60, Data: [][]byte{ds}})
 		time.Sleep(time.Hour)
-		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DS matches no key of the child zone") || !strings.Contains(found, "run `eider record remove signed.test. DS`") {
+		found := fmt.Sprint(n.signer.Findings())
+		if !strings.Contains(found, "signed.test. DS matches no key of the child zone") ||
+			!strings.Contains(found, "run `eider record remove signed.test. DS`") {
 			t.Errorf("unsigned child zone: %s", found)
 		}
 		n.do(n.policyOp("on"))
 		time.Sleep(time.Hour)
-		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DNSKEY is not signed by any key that matches the DS in the parent zone") {
+		found = fmt.Sprint(n.signer.Findings())
+		if !strings.Contains(found, "signed.test. DNSKEY is not signed by any key that matches the DS in the parent zone") {
 			t.Errorf("signed child zone: %s", found)
 		}
 	})

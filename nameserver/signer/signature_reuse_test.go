@@ -59,7 +59,9 @@ func TestLargeReloadKeepsSignatures(t *testing.T) {
 						list[fmt.Sprintf("h%d", r.IntN(1e9))] = testHost{group: r.IntN(60), last: byte(r.IntN(256)), ttl: 60}
 					}
 					before, asked := n.signer.Stats().Signatures, false
-					res, err := draft.Load{Signing: func(string) { asked = true }}.Run(t.Context(), proposer(n.propose), n.zoneOfHosts(list, cuts))
+					res, err := draft.Load{Signing: func(string) {
+						asked = true
+					}}.Run(t.Context(), proposer(n.propose), n.zoneOfHosts(list, cuts))
 					if err != nil || res.Status != record.OK || !asked {
 						t.Fatalf("%+v %v, signed in steps %v", res, err, asked)
 					}

@@ -59,14 +59,19 @@ func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options
 		}
 	}
 	n.options = signer.Options{
-		View: n.store.View, Preview: n.store.PreviewEntry, Propose: n.propose, Leading: func() bool { return true }, Secret: access.NewSecret(path),
+		View:    n.store.View,
+		Preview: n.store.PreviewEntry,
+		Propose: n.propose,
+		Leading: func() bool { return true },
+		Secret:  access.NewSecret(path),
 		Applied: func(context.Context, uint64) bool { return true },
 	}
 	change(&n.options)
 	n.signer = signer.Open(n.options)
 	t.Cleanup(n.signer.Close)
 	n.do(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: ttl, Data: [][]byte{
-		append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16, 0, 0, 3, 132, 0, 9, 58, 128, 0, 0, 0, 60),
+		append([]byte("\x02ns\x06signed\x04test\x00\x04host\x06signed\x04test\x00"), 0, 0, 0, 1, 0, 0, 14, 16, 0,
+			0, 3, 132, 0, 9, 58, 128, 0, 0, 0, 60),
 		[]byte("\x02ns\x06signed\x04test\x00"),
 	}})
 	return n
@@ -133,7 +138,13 @@ func (n *node) policyOp(policy string) record.Op {
 }
 
 func add(label string, last byte) record.Op {
-	return record.Op{Kind: record.OpAdd, Owner: record.MustName(label + ".signed.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
+	return record.Op{
+		Kind:  record.OpAdd,
+		Owner: record.MustName(label + ".signed.test."),
+		Type:  record.TypeA,
+		TTL:   60,
+		Data:  [][]byte{{192, 0, 2, last}},
+	}
 }
 
 // verify fails the test unless the zone validates.
@@ -175,10 +186,12 @@ func TestEveryChangeIsSigned(t *testing.T) {
 	n.verify("a name was added")
 	n.do(record.Op{Kind: record.OpRemoveName, Owner: record.MustName("a.b.c.signed.test.")}, add("b.c", 9))
 	n.verify("a name was removed")
-	if res := n.tryChange(record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNSEC, TTL: 60, Data: [][]byte{{0, 0, 1, 64}}}); res.Status != record.Refused {
+	res := n.tryChange(record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNSEC, TTL: 60, Data: [][]byte{{0, 0, 1, 64}}})
+	if res.Status != record.Refused {
 		t.Errorf("an NSEC record from a user: %+v", res)
 	}
-	if res := n.tryChange(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC}); res.Status != record.Refused || !strings.Contains(res.Reason, "dnssec=off") {
+	res = n.tryChange(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC})
+	if res.Status != record.Refused || !strings.Contains(res.Reason, "dnssec=off") {
 		t.Errorf("removal of the setting: %+v", res)
 	}
 	n.verify("after refusals")
@@ -334,7 +347,8 @@ func TestSawDSRejectsUnknownTag(t *testing.T) {
 		ksk, zsk := n.status().Keys[0].Tag, n.status().Keys[1].Tag
 		for _, tags := range [][]uint16{{ksk + 1}, {ksk, ksk + 1}, {zsk}} {
 			var refused *record.Refusal
-			if err := n.signer.SawDS(t.Context(), apex, tags, time.Second); !errors.As(err, &refused) || !strings.Contains(refused.Reason, fmt.Sprintf("valid tags: %d.", ksk)) {
+			err := n.signer.SawDS(t.Context(), apex, tags, time.Second)
+			if !errors.As(err, &refused) || !strings.Contains(refused.Reason, fmt.Sprintf("valid tags: %d.", ksk)) {
 				t.Errorf("tags %v, KSK %d: %v", tags, ksk, err)
 			}
 		}
@@ -591,19 +605,24 @@ func TestChildZoneNeedsDelegation(t *testing.T) {
 		n.do(record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(name), TTL: 60, Data: soa})
 	}
 	delegate := func(label string) record.Op {
-		return record.Op{Kind: record.OpAdd, Zone: apex, Owner: record.MustName(label + ".signed.test."), Type: record.TypeNS, TTL: 60, Data: soa[1:]}
+		return record.Op{
+			Kind: record.OpAdd, Zone: apex, Owner: record.MustName(label + ".signed.test."), Type: record.TypeNS, TTL: 60, Data: soa[1:],
+		}
 	}
 	n.do(n.policyOp("on"), delegate("cut"))
 	if list := n.status().Undelegated; !slices.Equal(list, []string{"kid.signed.test."}) {
 		t.Errorf("undelegated: %v", list)
 	}
-	if r, err := n.signer.Check(apex); err != nil || len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "kid.signed.test. is served as a separate zone") {
+	r, err := n.signer.Check(apex)
+	if err != nil || len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "kid.signed.test. is served as a separate zone") {
 		t.Errorf("%+v %v", r, err)
 	}
 	n.do(delegate("kid"))
 	n.verify("delegated")
 	ds := append([]byte{0, 1, 13, 2}, make([]byte, 32)...)
-	n.do(record.Op{Kind: record.OpAdd, Zone: apex, Owner: record.MustName("kid.signed.test."), Type: record.TypeDS, TTL: 60, Data: [][]byte{ds}})
+	n.do(record.Op{
+		Kind: record.OpAdd, Zone: apex, Owner: record.MustName("kid.signed.test."), Type: record.TypeDS, TTL: 60, Data: [][]byte{ds},
+	})
 	if list := n.status().Keyless; !slices.Equal(list, []string{"kid.signed.test."}) {
 		t.Errorf("unsigned with a DS: %v", list)
 	}

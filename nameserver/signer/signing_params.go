@@ -82,10 +82,12 @@ func findDue(z *dnssec.Zone, c dnssec.Content, now int64, limit int) (due []dnss
 	var next []byte
 	for {
 		var more []dnssec.Touched
-		if more, next = z.Due(c, next, now, limit-len(due)+1); len(due)+len(more) > limit {
+		more, next = z.Due(c, next, now, limit-len(due)+1)
+		if len(due)+len(more) > limit {
 			return nil, false
 		}
-		if due = append(due, more...); next == nil {
+		due = append(due, more...)
+		if next == nil {
 			return due, true
 		}
 	}

@@ -85,7 +85,8 @@ func (w *simulation) findBogus() (bogus string) {
 	}
 	addToCache(w.cachedDS, cachedRRset{values: w.ds}, w.dsTTL)
 	keys := view.Get(zone.ID, apex.Key(), record.TypeDNSKEY)
-	if soa := view.Get(zone.ID, apex.Key(), record.TypeSOA); keys == nil {
+	soa := view.Get(zone.ID, apex.Key(), record.TypeSOA)
+	if keys == nil {
 		numbers, _ := record.ParseSOA(soa.First())
 		addToCache(w.cachedKeys, cachedRRset{}, min(soa.TTL(), numbers.Minimum))
 	} else {
@@ -109,7 +110,8 @@ func (w *simulation) findBogus() (bogus string) {
 		for _, keys := range w.cachedKeys {
 			for _, signers := range w.cachedSigners {
 				if !validates(ds.values, keys, signers.values) {
-					return fmt.Sprintf("a resolver rejects DS %x with DNSKEY %x signed by %x and data signed by %x", ds.values, keys.values, keys.signers, signers.values)
+					return fmt.Sprintf("a resolver rejects DS %x with DNSKEY %x signed by %x and data signed by %x",
+						ds.values, keys.values, keys.signers, signers.values)
 				}
 			}
 		}
@@ -137,7 +139,8 @@ func (w *simulation) updateParent() {
 	cds := rdataOf(view.Get(zone.ID, apex.Key(), record.TypeCDS))
 	view.Close()
 	if len(cds) > 0 && w.r.IntN(10) == 0 {
-		if w.ds = cds; contains(cds, dnssec.DeleteCDS) {
+		w.ds = cds
+		if contains(cds, dnssec.DeleteCDS) {
 			w.ds = nil
 		}
 	}
@@ -170,7 +173,13 @@ func (w *simulation) randomAction() {
 		action = fmt.Sprintf("www with a TTL of %d", ttl)
 		ask(hostWithTTL("www", ttl))
 	case 3, 4:
-		which := []signer.RolloverRequest{{ZSK: true}, {KSK: true}, {KSK: true, ZSK: true}, {Algorithm: dnssec.ED25519}, {Algorithm: dnssec.ECDSAP256SHA256}}[w.r.IntN(5)]
+		which := []signer.RolloverRequest{
+			{ZSK: true},
+			{KSK: true},
+			{KSK: true, ZSK: true},
+			{Algorithm: dnssec.ED25519},
+			{Algorithm: dnssec.ECDSAP256SHA256},
+		}[w.r.IntN(5)]
 		action = fmt.Sprintf("roll %+v", which)
 		refused = w.signer.Roll(w.t.Context(), apex, which)
 	case 5:
@@ -183,8 +192,15 @@ func (w *simulation) randomAction() {
 		view := w.store.View()
 		value := view.ZoneSetting(apex, record.ZoneSigning)
 		view.Close()
-		if action = "restore"; value != nil {
-			ask(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{signer.RestoredState(value, time.Now().Unix())}})
+		action = "restore"
+		if value != nil {
+			ask(record.Op{
+				Kind:  record.OpZoneSetting,
+				Flags: record.OpSigner,
+				Owner: apex,
+				Type:  record.ZoneSigning,
+				Data:  [][]byte{signer.RestoredState(value, time.Now().Unix())},
+			})
 		}
 	}
 	w.history = append(w.history, fmt.Sprintf("%s %s (%v)", time.Now().UTC().Format("15:04:05"), action, refused))
@@ -204,7 +220,13 @@ func TestNoActionMakesZoneBogus(t *testing.T) {
 }
 
 func simulate(t *testing.T, seed uint64) {
-	w := &simulation{node: open(t, true, 1), r: rand.New(rand.NewPCG(seed, 2)), cachedDS: map[string]cachedRRset{}, cachedKeys: map[string]cachedRRset{}, cachedSigners: map[string]cachedRRset{}}
+	w := &simulation{
+		node:          open(t, true, 1),
+		r:             rand.New(rand.NewPCG(seed, 2)),
+		cachedDS:      map[string]cachedRRset{},
+		cachedKeys:    map[string]cachedRRset{},
+		cachedSigners: map[string]cachedRRset{},
+	}
 	w.dsTTL, w.localParent = []uint32{1, 20, 60}[w.r.IntN(3)], seed%3 == 0
 	w.do(hostWithTTL("www", 5))
 	if w.localParent {
@@ -214,7 +236,9 @@ func simulate(t *testing.T, seed uint64) {
 		data := slices.Clone(view.Get(zone.ID, apex.Key(), record.TypeSOA).First())
 		view.Close()
 		w.do(record.Op{Kind: record.OpZoneCreate, Owner: record.MustName("test."), TTL: w.dsTTL, Data: [][]byte{data, ns}})
-		w.do(record.Op{Kind: record.OpAdd, Zone: record.MustName("test."), Owner: apex, Type: record.TypeNS, TTL: w.dsTTL, Data: [][]byte{ns}})
+		w.do(record.Op{
+			Kind: record.OpAdd, Zone: record.MustName("test."), Owner: apex, Type: record.TypeNS, TTL: w.dsTTL, Data: [][]byte{ns},
+		})
 	}
 	if seed%2 == 0 { // the zone moves here from another server, whose data may be cached
 		ttl := []uint32{50, 200}[w.r.IntN(2)]
@@ -235,7 +259,8 @@ func simulate(t *testing.T, seed uint64) {
 		if bogus := w.findBogus(); bogus != "" {
 			t.Fatalf("second %d: %s\nafter %q", second, bogus, w.history)
 		}
-		if w.updateParent(); second < 1500 && w.r.IntN(40) == 0 {
+		w.updateParent()
+		if second < 1500 && w.r.IntN(40) == 0 {
 			w.randomAction()
 		}
 	}
@@ -243,6 +268,7 @@ func simulate(t *testing.T, seed uint64) {
 	if err == nil && (list[0].Waits != "" || !list[0].Secure) {
 		view := w.store.View()
 		defer view.Close()
-		t.Errorf("stuck: %s waits for %q at %d, with DS %x\n%s\nafter %q", list[0].State, list[0].Waits, time.Now().Unix(), w.ds, view.ZoneSetting(apex, record.ZoneSigning), w.history)
+		t.Errorf("stuck: %s waits for %q at %d, with DS %x\n%s\nafter %q",
+			list[0].State, list[0].Waits, time.Now().Unix(), w.ds, view.ZoneSetting(apex, record.ZoneSigning), w.history)
 	}
 }

@@ -14,7 +14,9 @@ import (
 // leader signs it in steps and publishes the keys last, so that no resolver expects signatures
 // before. A zone that was signed elsewhere keeps its imported keys, and its signatures until they
 // are due.
-func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *State, now int64, limit int, single bool) (ops []record.Op, err error) {
+func (s *Signer) startSigning(
+	z *store.PreviewedZone, policy Policy, imported *State, now int64, limit int, single bool,
+) (ops []record.Op, err error) {
 	published := dnskeys(z, z.Apex)
 	switch {
 	case len(published) > 0 && z.ZoneSetting(record.ZoneSecondary) != nil:
@@ -22,13 +24,19 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 	case z.ZoneSetting(record.ZoneCatalog) != nil:
 		return nil, refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
 	case policy.Others != "" && imported.Imported:
-		return nil, refusalf("the keys of %v were imported, so it needs no other signer: run `eider zone set %v dnssec=on` to continue with them", z.Apex, z.Apex)
+		return nil,
+			refusalf("the keys of %v were imported, so it needs no other signer: run `eider zone set %v dnssec=on` to continue with them",
+				z.Apex, z.Apex)
 	case policy.Others != "" && len(published) == 0:
-		return nil, refusalf("%v has no DNSKEY records of its other signers; add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -", z.Apex, z.Apex)
+		return nil, refusalf("%v has no DNSKEY records of its other signers; "+
+			"add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -",
+			z.Apex, z.Apex)
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
-		return nil, refusalf("%v is signed with keys that this cluster does not have, and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
+		return nil, refusalf("%v is signed with keys that this cluster does not have, "+
+			"and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
 			"or, if you cannot get them, sign the zone together with the name server that has them (dnssec=on,%s=ADDR); "+
-			"or ask the parent zone to remove the DS, wait a day, remove the DNSKEY records, and enable signing then", z.Apex, multiSignerOption)
+			"or ask the parent zone to remove the DS, wait a day, remove the DNSKEY records, and enable signing then",
+			z.Apex, multiSignerOption)
 	}
 	var state State
 	cached := s.previousTTLs(z, len(published) > 0, now/1e9)
@@ -64,7 +72,8 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 	if !ok && len(published) > 0 { // the existing signatures are valid, and the leader renews them in steps
 		due, ok = nil, true
 	}
-	if err = dnssec.ErrTooMany; ok {
+	err = dnssec.ErrTooMany
+	if ok {
 		more, err = signWithDigest(params, z, mergeTouched(z.Touched, due), now, limit)
 	}
 	if errors.Is(err, dnssec.ErrTooMany) {
@@ -94,7 +103,8 @@ func (s *Signer) initialState(z *store.PreviewedZone, policy Policy, imported *S
 		}
 		_, bit, op, err := s.keyring.generate(z.Apex, &state, k, settingsAfter(z.ZoneSetting, ops))
 		if errors.Is(err, access.ErrNoSecret) {
-			return state, nil, refusalf("%v; it encrypts the keys of zones: create it with `eider key init-secret`, then copy it to all nodes", err)
+			return state, nil,
+				refusalf("%v; it encrypts the keys of zones: create it with `eider key init-secret`, then copy it to all nodes", err)
 		}
 		if err != nil {
 			return state, nil, err

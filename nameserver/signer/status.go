@@ -113,7 +113,8 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 	if err == nil {
 		_, err = s.keyring.decryptAll(cfg.zone.Apex, &cfg.state, cfg.setting)
 	}
-	if out.State = stateName(cfg, err); err != nil {
+	out.State = stateName(cfg, err)
+	if err != nil {
 		out.Error = err.Error()
 	}
 	out.Undelegated, out.Keyless = undelegatedChildren(view, cfg.zone), unsignedChildrenWithDS(view, cfg.zone)
@@ -137,7 +138,8 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 	if step != rollover.None {
 		out.Next = step.String()
 	}
-	if out.Waits = reason.String(); until != 0 {
+	out.Waits = reason.String()
+	if until != 0 {
 		out.Until = time.Unix(until, 0).UTC()
 	}
 	return out
@@ -215,7 +217,8 @@ func (s *State) securityStatus(now, expires time.Time) (secure, bogus bool) {
 		return false, s.Roll.HasDS()
 	}
 	secure, bogus = s.Roll.SecurityStatus()
-	return secure, bogus && !s.Roll.IsMultiSigner() // with other signers, no resolver uses this cluster until it is safe (MultiSignerStatus)
+	// With other signers, no resolver uses this cluster until it is safe (MultiSignerStatus).
+	return secure, bogus && !s.Roll.IsMultiSigner()
 }
 
 func keyStatus(cfg *signingConfig) (list []Key) {
@@ -274,7 +277,13 @@ type Stats struct {
 
 // Stats returns the current statistics.
 func (s *Signer) Stats() Stats {
-	out := Stats{Signatures: s.signatureCount.Load(), Signing: time.Duration(s.signingTime.Load()), Closed: s.UndecryptableZones(), Zones: make(map[string]int), Waits: make(map[string]time.Duration)}
+	out := Stats{
+		Signatures: s.signatureCount.Load(),
+		Signing:    time.Duration(s.signingTime.Load()),
+		Closed:     s.UndecryptableZones(),
+		Zones:      make(map[string]int),
+		Waits:      make(map[string]time.Duration),
+	}
 	out.Refused, out.Reviewed = s.bogusChanges.Load(), s.revalidated.Load()
 	_, out.Faulty = s.alarms.findings()
 	now := s.nowOrLocal().Unix()
@@ -288,7 +297,8 @@ func (s *Signer) Stats() Stats {
 		if z.wrongDS {
 			out.WrongDS++
 		}
-		if reason := z.waitReason.String(); z.waitReason != rollover.Nothing {
+		reason := z.waitReason.String()
+		if z.waitReason != rollover.Nothing {
 			out.Waits[reason] = max(out.Waits[reason], time.Duration(now-z.waitsSince)*time.Second)
 		}
 	}

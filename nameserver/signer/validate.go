@@ -35,7 +35,8 @@ func (b *bogusError) Error() string {
 // refusal returns the refusal for the client.
 func (b *bogusError) refusal() *record.Refusal {
 	return &record.Refusal{Cause: record.CauseRule, Reason: fmt.Sprintf(
-		"resolvers would reject %v after this change, so it was not applied: %s. See `eider cluster status` for what to do", b.apex, summarize(b.problems))}
+		"resolvers would reject %v after this change, so it was not applied: %s. See `eider cluster status` for what to do",
+		b.apex, summarize(b.problems))}
 }
 
 // summarize returns the first validation error and the number of the others.
@@ -123,13 +124,15 @@ func (s *Signer) validateDS(view *store.View, apex record.Name, d *delegation, o
 		s.alarms.clear(alarmWrongDS, apex)
 		return nil
 	}
-	err := fmt.Errorf("the new DS for %v matches none of its keys, so it was not added to %v: resolvers would reject the zone", apex, d.zone.Apex)
+	err := fmt.Errorf("the new DS for %v matches none of its keys, so it was not added to %v: resolvers would reject the zone",
+		apex, d.zone.Apex)
 	s.alarms.raise(alarmWrongDS, apex, err.Error()+". "+bogusAdvice)
 	return err
 }
 
 // bogusAdvice tells operators how to react to errors of the signer itself.
-const bogusAdvice = "Let another node sign (`eider cluster transfer-leader`); if that does not help, this is a bug in Eider: report it with this message"
+const bogusAdvice = "Let another node sign (`eider cluster transfer-leader`); " +
+	"if that does not help, this is a bug in Eider: report it with this message"
 
 // refusalAlarmTime is the duration of an alarm about a refused change, unless the zone is signed
 // successfully before.
@@ -156,7 +159,8 @@ func (s *Signer) reportBogus(b *bogusError) {
 	for _, f := range b.problems[:min(len(b.problems), maxListed)] {
 		all = append(all, f.String())
 	}
-	s.options.Log.Error("new signatures failed validation and were not proposed", slog.String("zone", b.apex.String()), slog.String("err", strings.Join(all, "; ")))
+	s.options.Log.Error("new signatures failed validation and were not proposed",
+		slog.String("zone", b.apex.String()), slog.String("err", strings.Join(all, "; ")))
 }
 
 // clearRefusals removes the alarms about refused changes for zones that were signed successfully.

@@ -24,7 +24,9 @@ type zoneValidation struct {
 
 // step validates the next names of a zone that is signed with params, and reports whether all are
 // done. The error is a *bogusError.
-func (p *zoneValidation) step(c dnssec.Content, params *dnssec.Zone, keyring func([]byte) *validator.Key, version any) (done bool, err error) {
+func (p *zoneValidation) step(
+	c dnssec.Content, params *dnssec.Zone, keyring func([]byte) *validator.Key, version any,
+) (done bool, err error) {
 	next := &validator.ApexState{}
 	next.Keys, next.Param = params.ApexRData(c)
 	if apexVersion := fmt.Sprintf("%x %x", next.Keys, next.Param); apexVersion != p.version {
@@ -90,7 +92,13 @@ func (s *Signer) isValidatedLoad(zoneID uint32) bool {
 
 // validateLoadStep validates the signatures created in one step of a load.
 func (s *Signer) validateLoadStep(c dnssec.Content, params *dnssec.Zone, ops []record.Op, now int64) error {
-	z := validator.Zone{Content: c, Apex: params.Apex, Now: now, Ring: s.keyring.verifier, Least: dnssec.MinRemainingValidity(params.Validity)}
+	z := validator.Zone{
+		Content: c,
+		Apex:    params.Apex,
+		Now:     now,
+		Ring:    s.keyring.verifier,
+		Least:   dnssec.MinRemainingValidity(params.Validity),
+	}
 	for i := range params.Keys {
 		z.Coming = append(z.Coming, s.keyring.verifier(params.Keys[i].DNSKEY))
 	}

@@ -44,7 +44,8 @@ func TestLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 		}
 		leads.Store(true)
 		time.Sleep(time.Hour)
-		if found := fmt.Sprint(n.signer.Findings()); state() != signer.StateSigning || !strings.Contains(found, "www.signed.test. A has an invalid signature") {
+		found := fmt.Sprint(n.signer.Findings())
+		if state() != signer.StateSigning || !strings.Contains(found, "www.signed.test. A has an invalid signature") {
 			t.Fatalf("state %s, findings %s", state(), found)
 		}
 		www := hostWithTTL("www", 60)

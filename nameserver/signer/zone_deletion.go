@@ -22,19 +22,28 @@ func checkDeletions(deleted []store.DeletedZone, now int64) error {
 			continue
 		}
 		if err != nil {
-			return refusalf("cannot determine whether the parent zone of %v has a DS for it: %v; use `eider zone delete --force %v` to delete it anyway", z.Apex, err, z.Apex)
+			return refusalf("cannot determine whether the parent zone of %v has a DS for it: %v; "+
+				"use `eider zone delete --force %v` to delete it anyway",
+				z.Apex, err, z.Apex)
 		}
 		if state.awaitsParentCheck() {
-			return refusalf("the parent of %v may have a DS by now, since the zone requests one with CDS records, and resolvers would reject unsigned responses for its names: run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
+			return refusalf("the parent of %v may have a DS by now, since the zone requests one with CDS records, and resolvers would "+
+				"reject unsigned responses for its names: run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
 				"use `eider zone delete --force %v` to delete it anyway", z.Apex, z.Apex, z.Apex, z.Apex)
 		}
-		hasDS, until := state.dsLifetime(rollover.Facts{Now: now / 1e9, Applied: true, Propagation: int64(policy.propagation() / time.Second)})
+		hasDS, until := state.dsLifetime(rollover.Facts{
+			Now:         now / 1e9,
+			Applied:     true,
+			Propagation: int64(policy.propagation() / time.Second),
+		})
 		switch {
 		case hasDS:
-			return refusalf("the parent zone of %v has a DS, so resolvers would reject unsigned responses for its names: run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
+			return refusalf("the parent zone of %v has a DS, so resolvers would reject unsigned responses for its names: "+
+				"run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
 				"use `eider zone delete --force %v` to delete it anyway", z.Apex, z.Apex, z.Apex, z.Apex)
 		case until != 0:
-			return refusalf("resolvers may have the DS of %v cached until %s, and would reject unsigned responses for its names; use `eider zone delete --force %v` to delete it anyway",
+			return refusalf("resolvers may have the DS of %v cached until %s, and would reject unsigned responses for its names; "+
+				"use `eider zone delete --force %v` to delete it anyway",
 				z.Apex, time.Unix(until, 0).UTC().Format(time.RFC3339), z.Apex)
 		}
 	}

@@ -47,7 +47,8 @@ func (s *Signer) scanZones() {
 			s.mu.Lock()
 			scan := s.zoneScans[apex]
 			s.mu.Unlock()
-			if current, _ := view.FindZone(apex); scan.settingsVersion == view.Settings() && scan.zoneID == current.ID && now.Before(scan.validUntil) {
+			current, _ := view.FindZone(apex)
+			if scan.settingsVersion == view.Settings() && scan.zoneID == current.ID && now.Before(scan.validUntil) {
 				scans[apex] = scan
 				continue
 			}
@@ -59,7 +60,8 @@ func (s *Signer) scanZones() {
 				undecryptable++
 				lastErr = err.Error()
 			}
-			if signing := string(cfg.setting(record.ZoneSigning)); scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
+			signing := string(cfg.setting(record.ZoneSigning))
+			if scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
 				scan = scanZone(view, cfg.zone.ID)
 				scan.signingSetting = signing
 			}
@@ -72,7 +74,8 @@ func (s *Signer) scanZones() {
 				f.ZoneTTL = scan.maxTTL
 				state := cfg.stateWithParent(view, f)
 				scan.wrongDS = state.wrongDS()
-				if scan.waitReason = rollover.Nothing; cfg.state.Roll.Pending() {
+				scan.waitReason = rollover.Nothing
+				if cfg.state.Roll.Pending() {
 					_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)
 					scan.waitReason = max(scan.waitReason, rollover.Leader) // a pending rollover is always reported as waiting
 					scan.waitsSince = cfg.state.Roll.Since(f)
@@ -87,9 +90,12 @@ func (s *Signer) scanZones() {
 		s.mu.Lock()
 		s.zoneScans = scans
 		s.mu.Unlock()
-		if s.undecryptableZones.Store(int64(undecryptable)); lastErr != loggedErr {
-			if loggedErr = lastErr; lastErr != "" {
-				s.options.Log.Error("cannot decrypt the keys of signed zones; another node has to be the leader", slog.Int("zones", undecryptable), slog.String("err", lastErr))
+		s.undecryptableZones.Store(int64(undecryptable))
+		if lastErr != loggedErr {
+			loggedErr = lastErr
+			if lastErr != "" {
+				s.options.Log.Error("cannot decrypt the keys of signed zones; another node has to be the leader",
+					slog.Int("zones", undecryptable), slog.String("err", lastErr))
 			}
 		}
 		elapsed = time.Since(start)

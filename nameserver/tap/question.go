@@ -43,7 +43,8 @@ func (m *Message) Rcode() (code uint16, ok bool) {
 	}
 	at := message.HeaderSize
 	if binary.BigEndian.Uint16(r[4:]) == 1 {
-		if at = message.SkipName(r, at) + 4; at < message.HeaderSize+4 {
+		at = message.SkipName(r, at) + 4
+		if at < message.HeaderSize+4 {
 			return code, true
 		}
 	}

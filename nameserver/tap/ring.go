@@ -44,7 +44,9 @@ const (
 // queries that do not fit are dropped and counted. Slot numbers increase forever; head and tail are
 // such numbers.
 type ring struct {
-	wrapped []byte // copy of a message that wraps around the end of data. It is the first field because the garbage collector does not scan a struct after its last pointer
+	// Copy of a message that wraps around the end of data. It is the first field because the
+	// garbage collector does not scan a struct after its last pointer.
+	wrapped []byte
 	current uint64 // number of slots of the current message, which belong to the reader until the next call of read
 	_       [32]byte
 
@@ -118,7 +120,14 @@ func (r *ring) read(m *Message) bool {
 		r.wrapped = append(append(r.wrapped[:0], both...), r.data[:n-len(both)]...)
 		both = r.wrapped
 	}
-	*m = Message{Time: time.Unix(0, s.when), Took: time.Duration(s.took), Size: s.size, By: s.transport, Query: both[:q:q], Reply: both[q:n:n]}
+	*m = Message{
+		Time:  time.Unix(0, s.when),
+		Took:  time.Duration(s.took),
+		Size:  s.size,
+		By:    s.transport,
+		Query: both[:q:q],
+		Reply: both[q:n:n],
+	}
 	switch s.family {
 	case ipv4:
 		m.From = netip.AddrPortFrom(netip.AddrFrom4([4]byte(s.from[:4])), s.port)

@@ -71,7 +71,10 @@ func (s *Set) Put(m *Message, random uint32) {
 	}
 	m.From = netip.AddrPortFrom(m.From.Addr().Unmap(), m.From.Port())
 	for _, t := range *taps {
-		if t.options.Sample > 1 && random%uint32(t.options.Sample) != 0 || t.options.From.IsValid() && !t.options.From.Contains(m.From.Addr()) {
+		if t.options.Sample > 1 && random%uint32(t.options.Sample) != 0 {
+			continue
+		}
+		if t.options.From.IsValid() && !t.options.From.Contains(m.From.Addr()) {
 			continue
 		}
 		t.ring.write(m, s.now.Load())

@@ -17,7 +17,13 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func sample(from string, query, reply int) *Message {
-	return &Message{From: netip.MustParseAddrPort(from), By: access.TCP, Query: bytes.Repeat([]byte{'q'}, query), Reply: bytes.Repeat([]byte{'r'}, reply), Size: reply}
+	return &Message{
+		From:  netip.MustParseAddrPort(from),
+		By:    access.TCP,
+		Query: bytes.Repeat([]byte{'q'}, query),
+		Reply: bytes.Repeat([]byte{'r'}, reply),
+		Size:  reply,
+	}
 }
 
 // Messages are returned unchanged, whatever their size and position in the ring.
@@ -27,15 +33,18 @@ func TestMessagesAreUnchanged(t *testing.T) {
 	tap := s.Open(Options{})
 	defer tap.Close()
 	for i := range 3 * slots / 100 {
-		put := sample([]string{"192.0.2.1:53", "[2001:db8::1]:1024", "[::ffff:192.0.2.1]:53"}[i%3], 12+i%300, []int{0, 100, 1232, 65535}[i%4])
+		put := sample([]string{"192.0.2.1:53", "[2001:db8::1]:1024", "[::ffff:192.0.2.1]:53"}[i%3], 12+i%300,
+			[]int{0, 100, 1232, 65535}[i%4])
 		put.Took = time.Duration(i)
 		s.Put(put, 0)
 		var m Message
 		if !tap.Next(&m) {
 			t.Fatalf("message %d is missing", i)
 		}
-		if m.From != netip.AddrPortFrom(put.From.Addr().Unmap(), put.From.Port()) || m.By != put.By || m.Took != put.Took || m.Size != put.Size || !bytes.Equal(m.Query, put.Query) || !bytes.Equal(m.Reply, put.Reply) {
-			t.Fatalf("message %d: got %v %d %d, want %v %d %d", i, m.From, len(m.Query), len(m.Reply), put.From, len(put.Query), len(put.Reply))
+		if m.From != netip.AddrPortFrom(put.From.Addr().Unmap(), put.From.Port()) || m.By != put.By || m.Took != put.Took ||
+			m.Size != put.Size || !bytes.Equal(m.Query, put.Query) || !bytes.Equal(m.Reply, put.Reply) {
+			t.Fatalf("message %d: got %v %d %d, want %v %d %d",
+				i, m.From, len(m.Query), len(m.Reply), put.From, len(put.Query), len(put.Reply))
 		}
 		if m.Time.Before(begin.Add(-time.Second)) || m.Time.After(time.Now().Add(time.Second)) {
 			t.Fatalf("message %d has the time %v, the current time is %v", i, m.Time, time.Now())

@@ -35,7 +35,8 @@ func (b *testServer) randomChange(rnd *rand.Rand) {
 		ttl := 60 + 60*rnd.IntN(2)
 		switch rnd.IntN(3) {
 		case 0:
-			return fmt.Sprintf("%s %d RRSIG %s 13 3 300 20300101000000 20250101000000 %d example.org. c2lnbmF0dXJl", owner, ttl, []string{"A", "TXT"}[rnd.IntN(2)], rnd.IntN(3))
+			return fmt.Sprintf("%s %d RRSIG %s 13 3 300 20300101000000 20250101000000 %d example.org. c2lnbmF0dXJl",
+				owner, ttl, []string{"A", "TXT"}[rnd.IntN(2)], rnd.IntN(3))
 		case 1:
 			return fmt.Sprintf("%s %d TXT x%d", owner, ttl, rnd.IntN(3))
 		}
@@ -84,12 +85,18 @@ func TestIXFRFromEverySerial(t *testing.T) {
 		at := map[uint32][]string{}
 		for step := range 80 {
 			if seed%4 == 3 && step%20 == 5 { // a recreated zone is not signed
-				b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("example.org."), Type: record.ZoneDNSSEC, Data: [][]byte{{byte(step)}}})
+				b.store.Must(record.Op{
+					Kind:  record.OpZoneSetting,
+					Owner: record.MustName("example.org."),
+					Type:  record.ZoneDNSSEC,
+					Data:  [][]byte{{byte(step)}},
+				})
 			}
 			rrs, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 			serial, list := rrs[0].(*dns.SOA).Serial, normalize(rrs)
 			if was, again := at[serial]; again && !slices.Equal(was, list) {
-				t.Fatalf("seed %d: different content with the same serial %d:\n%s\n\n%s", seed, serial, strings.Join(was, "\n"), strings.Join(list, "\n"))
+				t.Fatalf("seed %d: different content with the same serial %d:\n%s\n\n%s",
+					seed, serial, strings.Join(was, "\n"), strings.Join(list, "\n"))
 			}
 			at[serial] = list
 			b.randomChange(rnd)
@@ -108,14 +115,16 @@ func TestIXFRFromEverySerial(t *testing.T) {
 						t.Errorf("seed %d: from %d of %d, TCP %v: only the SOA: %v", seed, serial, newest, tcp, rrs)
 					}
 				case rrs[1].Header().Rrtype != dns.TypeSOA:
-					if whole++; !slices.Equal(normalize(rrs), want) || !tcp {
+					whole++
+					if !slices.Equal(normalize(rrs), want) || !tcp {
 						t.Errorf("seed %d: from %d: wrong zone content", seed, serial)
 					}
 				default:
 					increments++
 					zone := applyStrict(t, have, rrs)
 					if !slices.Equal(zone, want) {
-						t.Errorf("seed %d: from %d of %d: got\n%s\nwant\n%s\nby\n%s", seed, serial, newest, strings.Join(zone, "\n"), strings.Join(want, "\n"), strings.Join(texts(rrs), "\n"))
+						t.Errorf("seed %d: from %d of %d: got\n%s\nwant\n%s\nby\n%s",
+							seed, serial, newest, strings.Join(zone, "\n"), strings.Join(want, "\n"), strings.Join(texts(rrs), "\n"))
 					}
 				}
 			}

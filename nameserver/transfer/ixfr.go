@@ -121,7 +121,8 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 				}
 			}
 		}
-		if n++; size > maxBytes {
+		n++
+		if size > maxBytes {
 			return c, false
 		}
 	}

@@ -97,7 +97,8 @@ func (p *packer) add(owner []byte, t record.Type, ttl uint32, rdata []byte, limi
 
 // reset removes all stored positions of names.
 func (p *packer) reset() {
-	if p.generation++; p.generation == 0 { // after 65,536 messages old slots would seem current
+	p.generation++
+	if p.generation == 0 { // after 65,536 messages old slots would seem current
 		clear(p.table[:])
 		p.generation = 1
 	}

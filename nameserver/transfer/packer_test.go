@@ -12,11 +12,16 @@ import (
 
 // Messages contain the same records and the same case of names as the input.
 func TestPackerKeepsNames(t *testing.T) {
-	labels := rapid.SampledFrom([][]string{{"a", "b", "org", "longer-than-most"}, {"a", "A", "org", "Longer-than-most"}, {"a", "\\001a", "\\001a\\000", "x\\001a"}})
+	labels := rapid.SampledFrom([][]string{
+		{"a", "b", "org", "longer-than-most"},
+		{"a", "A", "org", "Longer-than-most"},
+		{"a", "\\001a", "\\001a\\000", "x\\001a"},
+	})
 	name := func(t *rapid.T, label *rapid.Generator[string]) string {
 		text := "."
 		for i := range rapid.IntRange(0, 3).Draw(t, "labels") {
-			if text = label.Draw(t, "label") + "." + text; i == 0 {
+			text = label.Draw(t, "label") + "." + text
+			if i == 0 {
 				text = text[:len(text)-1]
 			}
 		}

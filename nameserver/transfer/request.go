@@ -54,7 +54,8 @@ func (r *request) parse(msg []byte) (ok bool) {
 		return false
 	}
 	name, at, err := record.NameFromWire(msg[headerSize:])
-	if at += headerSize; err != nil || at+4 > len(msg) {
+	at += headerSize
+	if err != nil || at+4 > len(msg) {
 		return false
 	}
 	r.apex = name

@@ -179,7 +179,8 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 	}
 	b := newTestServer(t, Options{Rate: -1}, text.String())
 	m := newQuery(dns.TypeAXFR, 0)
-	msg, asked := tsig.SignRequest(pack(t, m), &tsig.Key{Name: record.MustName("good."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
+	msg, asked := tsig.SignRequest(pack(t, m),
+		&tsig.Key{Name: record.MustName("good."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
 	var rrs []dns.RR
 	messages := 0
 	err := b.Handle(msg, remoteAddr, access.TCP, func(msg []byte) error {
@@ -199,7 +200,8 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 		rrs = append(rrs, r.Answer...)
 		messages++
 		b.store.Must(storetest.Add(t, fmt.Sprintf("new%d.example.org. 60 A 192.0.2.99", messages))...)
-		b.store.Must(storetest.Remove(t, fmt.Sprintf("h%d.sub%d.example.org. 300 A 10.0.%d.%d", 4999-messages, (4999-messages)%7, (4999-messages)/256, (4999-messages)%256))...)
+		b.store.Must(storetest.Remove(t, fmt.Sprintf("h%d.sub%d.example.org. 300 A 10.0.%d.%d",
+			4999-messages, (4999-messages)%7, (4999-messages)/256, (4999-messages)%256))...)
 		return nil
 	})
 	if err != nil || !asked.AllVerified() {
@@ -299,9 +301,18 @@ func TestIXFRFallsBackToWholeZone(t *testing.T) {
 		{"shorter change", nil, storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), false},
 		{"NSEC3 begins", nil, append(hashed("1 0 0 -"), storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 -")...), true},
 		{"new NSEC3 record", chain[:1], chain[1:], false},
-		{"new salt", storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 -"), append([]record.Op{gone(storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 -")[0])}, storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 ab")...), true},
+		{
+			"new salt", storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 -"),
+			append([]record.Op{gone(storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 -")[0])},
+				storetest.Add(t, "example.org. 0 NSEC3PARAM 1 0 0 ab")...),
+			true,
+		},
 		{"NSEC enabled", nil, storetest.Add(t, "example.org. 300 NSEC a.example.org. SOA"), true},
-		{"NSEC disabled", storetest.Add(t, "example.org. 300 NSEC a.example.org. SOA"), []record.Op{gone(storetest.Add(t, "example.org. 300 NSEC a.example.org. SOA")[0])}, true},
+		{
+			"NSEC disabled", storetest.Add(t, "example.org. 300 NSEC a.example.org. SOA"),
+			[]record.Op{gone(storetest.Add(t, "example.org. 300 NSEC a.example.org. SOA")[0])},
+			true,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			b := newTestServer(t, Options{}, zoneText+textRecords(20))
@@ -357,7 +368,8 @@ func TestIXFR(t *testing.T) {
 				}
 				continue
 			}
-			if n != 1 || rrs[0].(*dns.SOA).Serial != newest || rrs[1].(*dns.SOA).Serial != serial || rrs[len(rrs)-1].(*dns.SOA).Serial != newest {
+			if n != 1 || rrs[0].(*dns.SOA).Serial != newest || rrs[1].(*dns.SOA).Serial != serial ||
+				rrs[len(rrs)-1].(*dns.SOA).Serial != newest {
 				t.Fatalf("from %d: got\n%s", serial, strings.Join(texts(rrs), "\n"))
 			}
 			if got := applyIXFR(t, zone, rrs); !slices.Equal(got, at[newest]) {
@@ -375,7 +387,12 @@ func TestIXFR(t *testing.T) {
 func TestIXFRWithLongJournal(t *testing.T) {
 	b := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondenseBytes/2/250))
 	bounds := record.JournalBounds{Count: 10_000, Bytes: 4 * maxCondenseBytes}.Append(nil)
-	b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("example.org."), Type: record.ZoneJournal, Data: [][]byte{bounds}})
+	b.store.Must(record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: record.MustName("example.org."),
+		Type:  record.ZoneJournal,
+		Data:  [][]byte{bounds},
+	})
 	before, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 	have := texts(before[:len(before)-1])
 	var lines [2][]string
@@ -384,7 +401,8 @@ func TestIXFRWithLongJournal(t *testing.T) {
 	}
 	changes := 0
 	for size := 0; size <= maxCondenseBytes; size += 32 * 240 {
-		if b.store.Must(storetest.Add(t, lines[changes%2]...)...); changes > 0 {
+		b.store.Must(storetest.Add(t, lines[changes%2]...)...)
+		if changes > 0 {
 			b.store.Must(storetest.Remove(t, lines[(changes+1)%2]...)...)
 		}
 		changes++
@@ -426,12 +444,19 @@ func TestRefusalsDoNotFillTheLog(t *testing.T) {
 // too long.
 func TestIXFROverUDPFits(t *testing.T) {
 	label := strings.Repeat("n", 60)
-	apex, server, admin := strings.Repeat("a."+label+".", 3)+"org.", strings.Repeat(label+".", 4), strings.Repeat(strings.Repeat("h", 60)+".", 4)
+	apex := strings.Repeat("a."+label+".", 3) + "org."
+	server := strings.Repeat(label+".", 4)
+	admin := strings.Repeat(strings.Repeat("h", 60)+".", 4)
 	b := newTestServer(t, Options{}, fmt.Sprintf("$ORIGIN %s\n@ 300 SOA %s %s 100 1 1 1 1\n@ 300 NS %s\n", apex, server, admin, server))
-	editor := &access.Editor{View: func() access.View { return b.store.View() }, Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
-		return b.store.Apply(c...), nil
-	}}
-	if _, _, err := editor.AddRule(t.Context(), access.Rule{Zone: record.MustName(apex), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Transfer}); err != nil {
+	editor := &access.Editor{
+		View: func() access.View { return b.store.View() },
+		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
+			return b.store.Apply(c...), nil
+		},
+	}
+	_, _, err := editor.AddRule(t.Context(),
+		access.Rule{Zone: record.MustName(apex), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Transfer})
+	if err != nil {
 		t.Fatal(err)
 	}
 	for _, size := range []uint16{0, 512, 700, 1232} {
@@ -510,7 +535,9 @@ func TestTransferAccess(t *testing.T) {
 							}
 							msg = sign(t, m, name, with)
 						}
-						want := map[bool]int{true: dns.RcodeSuccess, false: dns.RcodeRefused}[zone == "example.org." && (from == localAddr && (key == "" || key == "other." || key == "updates.") || key == "good." || key == "covert." && (by.Encrypted() || from == localAddr))]
+						want := map[bool]int{true: dns.RcodeSuccess, false: dns.RcodeRefused}[zone == "example.org." &&
+							(from == localAddr && (key == "" || key == "other." || key == "updates.") ||
+								key == "good." || key == "covert." && (by.Encrypted() || from == localAddr))]
 						if key == "unknown." || key == "wrong." || key != "" && zone != "example.org." {
 							want = dns.RcodeNotAuth
 						}
@@ -534,7 +561,8 @@ func TestTransferAccess(t *testing.T) {
 							t.Fatal(err)
 						}
 						if got != want {
-							t.Errorf("%v %v %s %s key %q: %s, want %s\n%x", from, by, zone, dns.TypeToString[qtype], key, dns.RcodeToString[got], dns.RcodeToString[want], raw)
+							t.Errorf("%v %v %s %s key %q: %s, want %s\n%x",
+								from, by, zone, dns.TypeToString[qtype], key, dns.RcodeToString[got], dns.RcodeToString[want], raw)
 						}
 					}
 				}
@@ -547,7 +575,11 @@ func TestTransferAccess(t *testing.T) {
 // as in other servers.
 func TestIXFRWithoutSOA(t *testing.T) {
 	b := newTestServer(t, Options{}, zoneText)
-	for apex, want := range map[string]int{"example.org.": dns.RcodeFormatError, "www.example.org.": dns.RcodeNotAuth, "example.net.": dns.RcodeNotAuth} {
+	for apex, want := range map[string]int{
+		"example.org.":     dns.RcodeFormatError,
+		"www.example.org.": dns.RcodeNotAuth,
+		"example.net.":     dns.RcodeNotAuth,
+	} {
 		m := new(dns.Msg)
 		m.SetQuestion(apex, dns.TypeIXFR)
 		if _, code, _ := b.query(m, localAddr, true); code != want {
@@ -712,7 +744,8 @@ func TestSignedTransferIncludesNewZone(t *testing.T) {
 	var b *testServer
 	caught := 0
 	b = newTestServer(t, Options{CatchUp: func() {
-		if caught++; caught == 1 {
+		caught++
+		if caught == 1 {
 			b.store.LoadText("$ORIGIN example.org.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\n")
 		}
 	}}, "$ORIGIN other.test.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\n")
@@ -723,10 +756,12 @@ func TestSignedTransferIncludesNewZone(t *testing.T) {
 	}{{"", false, dns.RcodeNotAuth}, {"nobody.", false, dns.RcodeNotAuth}, {"good.", true, dns.RcodeSuccess}} {
 		msg := pack(t, newQuery(dns.TypeAXFR, 0))
 		if tt.key != "" {
-			msg, _ = tsig.SignRequest(msg, &tsig.Key{Name: record.MustName(tt.key), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
+			msg, _ = tsig.SignRequest(msg,
+				&tsig.Key{Name: record.MustName(tt.key), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
 		}
 		rcode := -1
-		if err := b.Handle(msg, localAddr, access.TCP, func(m []byte) error { rcode = int(m[3] & 15); return nil }); err != nil || rcode != tt.rcode || (caught > 0) != tt.caught {
+		err := b.Handle(msg, localAddr, access.TCP, func(m []byte) error { rcode = int(m[3] & 15); return nil })
+		if err != nil || rcode != tt.rcode || (caught > 0) != tt.caught {
 			t.Errorf("key %q: rcode %d, caught up %d times, %v", tt.key, rcode, caught, err)
 		}
 	}

@@ -68,7 +68,8 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 	case at == 0 && v.first:
 		return 0, ErrNotSigned
 	case at == 0:
-		if v.unsigned++; v.unsigned > maxUnsigned {
+		v.unsigned++
+		if v.unsigned > maxUnsigned {
 			return 0, fmt.Errorf("%w: more than %d consecutive messages", ErrNotSigned, maxUnsigned)
 		}
 		v.mac.Write(msg)
@@ -110,7 +111,8 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 	case code != NoError:
 		return 0, &ReplyError{Code: code, Signed: true}
 	case nowAt > r.time+allowed || r.time > nowAt+allowed:
-		return 0, fmt.Errorf("the signing time of the response differs from the local clock by %d s; at most %d s are allowed", int64(nowAt)-int64(r.time), allowed)
+		return 0, fmt.Errorf("the signing time of the response differs from the local clock by %d s; at most %d s are allowed",
+			int64(nowAt)-int64(r.time), allowed)
 	}
 	v.first, v.unsigned = false, 0
 	v.startMAC(r.mac)

@@ -86,12 +86,16 @@ func ParseAlgorithm(s string) (a Algorithm, minMAC int, err error) {
 		case rest[0] == '-':
 			bits, err := strconv.Atoi(rest[1:])
 			if n := bits / 8; err != nil || bits%8 != 0 || n < max(minMACSize, a.Size()/2) || n > a.Size() {
-				return 0, 0, fmt.Errorf("invalid algorithm %q: a MAC of %v must have at least %d bits, in multiples of 8 (RFC 8945 section 5.2.2.1)", s, a, 8*max(minMACSize, a.Size()/2))
+				return 0, 0,
+					fmt.Errorf("invalid algorithm %q: a MAC of %v must have at least %d bits, in multiples of 8 (RFC 8945 section 5.2.2.1)",
+						s, a, 8*max(minMACSize, a.Size()/2))
 			}
 			return a, bits / 8, nil
 		}
 	}
-	return 0, 0, fmt.Errorf("unknown algorithm %q; valid algorithms: hmac-sha256, hmac-sha224, hmac-sha384, hmac-sha512, hmac-sha1, and for clients without support for these, hmac-md5", s)
+	return 0, 0, fmt.Errorf("unknown algorithm %q; valid algorithms: "+
+		"hmac-sha256, hmac-sha224, hmac-sha384, hmac-sha512, hmac-sha1, and for clients without support for these, hmac-md5",
+		s)
 }
 
 // AlgorithmText is the inverse of ParseAlgorithm.
@@ -121,7 +125,8 @@ func (k *Key) Check() error {
 func ParseSecret(s string) ([]byte, error) {
 	b, err := base64.StdEncoding.DecodeString(s)
 	if err != nil {
-		return nil, errors.New("the secret is not base64; for example the output of `head -c 32 /dev/urandom | base64`") // err would contain part of it
+		// Err would contain part of it.
+		return nil, errors.New("the secret is not base64; for example the output of `head -c 32 /dev/urandom | base64`")
 	}
 	return b, nil
 }

@@ -139,7 +139,8 @@ func findRecord(msg []byte) (int, error) {
 	}
 	at := headerSize
 	for range binary.BigEndian.Uint16(msg[4:]) {
-		if at = message.SkipName(msg, at); at < 0 || at+4 > len(msg) {
+		at = message.SkipName(msg, at)
+		if at < 0 || at+4 > len(msg) {
 			return 0, fmt.Errorf("%w: truncated question", ErrFormat)
 		}
 		at += 4
@@ -151,7 +152,8 @@ func findRecord(msg []byte) (int, error) {
 	additional := int(binary.BigEndian.Uint16(msg[10:]))
 	for i := range records {
 		start := at
-		if at = message.SkipName(msg, at); at < 0 || at+10 > len(msg) {
+		at = message.SkipName(msg, at)
+		if at < 0 || at+10 > len(msg) {
 			return 0, fmt.Errorf("%w: truncated record %d", ErrFormat, i+1)
 		}
 		t := record.Type(binary.BigEndian.Uint16(msg[at:]))

@@ -68,7 +68,8 @@ func TestInteroperability(t *testing.T) {
 				t.Errorf("end %d of %d", end, len(msg))
 			}
 			reply := r.Sign([]byte{0x12, 0x67, 0xa8, 0, 0, 0, 0, 0, 0, 0, 0, 0}, now)
-			if err := dns.TsigVerify(reply, base64.StdEncoding.EncodeToString(secret), hex.EncodeToString(r.mac), false); err != nil && !errors.Is(err, dns.ErrTime) {
+			err = dns.TsigVerify(reply, base64.StdEncoding.EncodeToString(secret), hex.EncodeToString(r.mac), false)
+			if err != nil && !errors.Is(err, dns.ErrTime) {
 				t.Errorf("response: %v", err)
 			}
 		})
@@ -119,11 +120,17 @@ func TestVerify(t *testing.T) {
 		{"RFC 8945 5.2.2: changed flag", edit(func(b []byte) []byte { b[3] ^= 0x10; return b }), keyFinder(k), now, BadSig, false},
 		{"RFC 8945 5.2.2: changed time", edit(func(b []byte) []byte { b[mac-5]++; return b }), keyFinder(k), now, BadSig, false},
 		{"RFC 8945 5.2.2: changed MAC", edit(func(b []byte) []byte { b[mac]++; return b }), keyFinder(k), now, BadSig, false},
-		{"RFC 8945 5.3: a forwarder may change the message ID", edit(func(b []byte) []byte { b[0]++; return b }), keyFinder(k), now, NoError, false},
+		{
+			"RFC 8945 5.3: a forwarder may change the message ID",
+			edit(func(b []byte) []byte { b[0]++; return b }), keyFinder(k), now, NoError, false,
+		},
 		{"RFC 8945 5.2.3: end of the allowed time", good, keyFinder(k), now.Add(300 * time.Second), NoError, false},
 		{"RFC 8945 5.2.3: too late", good, keyFinder(k), now.Add(301 * time.Second), BadTime, false},
 		{"RFC 8945 5.2.3: too early", good, keyFinder(k), now.Add(-301 * time.Second), BadTime, false},
-		{"RFC 8945 5.2.3: the MAC is checked before the time", signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now.Add(-time.Hour)), keyFinder(k), now, BadSig, false},
+		{
+			"RFC 8945 5.2.3: the MAC is checked before the time",
+			signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now.Add(-time.Hour)), keyFinder(k), now, BadSig, false,
+		},
 		{"RFC 8945 5.2.2.1: allowed truncation", cut(16), keyFinder(short), now, NoError, false},
 		{"RFC 8945 5.2.2.1: truncation not allowed by the key", cut(16), keyFinder(k), now, BadTrunc, false},
 		{"RFC 8945 5.2: the time is checked before the truncation", cut(16), keyFinder(k), now.Add(2 * time.Hour), BadTime, false},
@@ -134,7 +141,10 @@ func TestVerify(t *testing.T) {
 			b[11]++
 			return append(b, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0)
 		}), keyFinder(k), now, 0, true},
-		{"RFC 8945 5.1: two TSIG records", edit(func(b []byte) []byte { b[11]++; return append(b, b[end:]...) }), keyFinder(k), now, 0, true},
+		{
+			"RFC 8945 5.1: two TSIG records",
+			edit(func(b []byte) []byte { b[11]++; return append(b, b[end:]...) }), keyFinder(k), now, 0, true,
+		},
 		{"RFC 8945 4.2: class ANY", edit(func(b []byte) []byte { b[rr+3] = 1; return b }), keyFinder(k), now, 0, true},
 		{"RFC 8945 4.2: TTL 0", edit(func(b []byte) []byte { b[rr+7] = 1; return b }), keyFinder(k), now, 0, true},
 		{"the MAC is longer than the record", edit(func(b []byte) []byte { b[mac-2] = 0xff; return b }), keyFinder(k), now, 0, true},
@@ -217,7 +227,8 @@ func TestParseAlgorithm(t *testing.T) {
 		if a != tt.a || least != tt.min || (err != nil) != (tt.a == 0) {
 			t.Errorf("%q: %v, %d, %v", tt.text, a, least, err)
 		}
-		if k := (Key{Algorithm: a, MinMAC: least}); err == nil {
+		k := (Key{Algorithm: a, MinMAC: least})
+		if err == nil {
 			if again, l, _ := ParseAlgorithm(k.AlgorithmText()); again != a || l != least {
 				t.Errorf("%q: formatted as %q", tt.text, k.AlgorithmText())
 			}
@@ -317,7 +328,8 @@ func TestReplyVerification(t *testing.T) {
 		three, _ := library(prior, true, now)
 		_, err1 := a.Check(one, now)
 		_, err3 := a.Check(three, now)
-		if _ = two; err1 != nil || err3 == nil {
+		_ = two
+		if err1 != nil || err3 == nil {
 			t.Errorf("%v, %v", err1, err3)
 		}
 	})

@@ -116,7 +116,8 @@ func (m *message) decode(c cursor, signed int) rcode {
 		if !ok {
 			return formErr
 		}
-		if rrCode := m.addPrerequisite(&r, c.msg); code == noError {
+		rrCode := m.addPrerequisite(&r, c.msg)
+		if code == noError {
 			code = rrCode
 		}
 	}
@@ -125,7 +126,8 @@ func (m *message) decode(c cursor, signed int) rcode {
 		if !ok {
 			return formErr
 		}
-		if rrCode := m.addUpdate(&r, c.msg); code == noError {
+		rrCode := m.addUpdate(&r, c.msg)
+		if code == noError {
 			code = rrCode
 		}
 	}

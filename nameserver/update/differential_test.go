@@ -33,7 +33,11 @@ type referenceServer struct {
 }
 
 var referenceServers = []referenceServer{
-	{"BIND", others.BIND, others.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"}, "allow-update { any; }; check-names ignore; check-integrity no; "},
+	{
+		"BIND", others.BIND,
+		others.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"},
+		"allow-update { any; }; check-names ignore; check-integrity no; ",
+	},
 	{
 		"Knot", others.Knot,
 		others.Setup{Config: "acl:\n  - id: home\n    address: 127.0.0.0/8\n    action: [update, transfer]\n"},
@@ -73,7 +77,8 @@ func (g generator) owner() string {
 		return "www.example.net."
 	}
 	return g.pick("example.org.", "www.example.org.", "WWW.example.org.", "alias.example.org.", "a.ent.example.org.", "ent.example.org.",
-		"child.example.org.", "ns.child.example.org.", "*.w.example.org.", "n1.example.org.", "n2.example.org.", "n3.example.org.", "x.n3.example.org.")
+		"child.example.org.", "ns.child.example.org.", "*.w.example.org.", "n1.example.org.", "n2.example.org.",
+		"n3.example.org.", "x.n3.example.org.")
 }
 
 func (g generator) data() string {
@@ -91,7 +96,8 @@ func (g generator) data() string {
 	case 7:
 		return g.pick("NS ns1.example.org.", "NS ns2.example.net.", "NS ns3.example.net.")
 	}
-	return g.pick("SRV 0 0 1 www.example.org.", `TYPE65280 \# 1 00`, fmt.Sprintf("SOA ns1.example.org. admin.example.org. %d 1 1 1 60", 1+g.IntN(1<<31)))
+	return g.pick("SRV 0 0 1 www.example.org.", `TYPE65280 \# 1 00`,
+		fmt.Sprintf("SOA ns1.example.org. admin.example.org. %d 1 1 1 60", 1+g.IntN(1<<31)))
 }
 
 func (g generator) typ() string {
@@ -232,7 +238,8 @@ func compareWith(t *testing.T, p *referenceServer) {
 		if ours != theirs.Rcode {
 			rule := p.explainDifference(m, ours, theirs.Rcode)
 			if rule == "" {
-				t.Fatalf("message %d: got %s, but %s returned %s, for\n%v\nprevious zone:\n%s", i, dns.RcodeToString[ours], p.name, dns.RcodeToString[theirs.Rcode], m, strings.Join(before, "\n"))
+				t.Fatalf("message %d: got %s, but %s returned %s, for\n%v\nprevious zone:\n%s",
+					i, dns.RcodeToString[ours], p.name, dns.RcodeToString[theirs.Rcode], m, strings.Join(before, "\n"))
 			}
 			why[rule]++
 		}
@@ -244,7 +251,8 @@ func compareWith(t *testing.T, p *referenceServer) {
 			less := func(a, b []string) string {
 				return strings.Join(slices.DeleteFunc(slices.Clone(a), func(l string) bool { return slices.Contains(b, l) }), "\n")
 			}
-			t.Fatalf("different zones after message %d\n%v\nonly in eider:\n%s\nonly in %s:\n%s\nprevious zone:\n%s", i, m, less(mine, its), p.name, less(its, mine), strings.Join(before, "\n"))
+			t.Fatalf("different zones after message %d\n%v\nonly in eider:\n%s\nonly in %s:\n%s\nprevious zone:\n%s",
+				i, m, less(mine, its), p.name, less(its, mine), strings.Join(before, "\n"))
 		}
 		before = mine
 	}
@@ -313,8 +321,10 @@ func (p *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string
 	case ours == dns.RcodeFormatError && theirs == dns.RcodeNotZone && format && outside,
 		ours == dns.RcodeNotZone && theirs == dns.RcodeFormatError && format && outside:
 		return "RFC 2136 sections 3.2.5 and 3.4.1.3: the message has two errors, and either can be reported"
-	case p.name == "Knot" && (ours == dns.RcodeFormatError && format || ours == dns.RcodeNotZone && outside) && slices.Contains(unmet, theirs):
-		return "RFC 2136 sections 3.2 and 3.4.1: Knot DNS checks prerequisites before the format of updates; eider and BIND check the format first"
+	case p.name == "Knot" && (ours == dns.RcodeFormatError && format || ours == dns.RcodeNotZone && outside) &&
+		slices.Contains(unmet, theirs):
+		return "RFC 2136 sections 3.2 and 3.4.1: Knot DNS checks prerequisites before the format of updates; " +
+			"eider and BIND check the format first"
 	}
 	return ""
 }

@@ -84,10 +84,12 @@ func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
 	first := id()
 	b.Handle(msg, localAddr, false)
 	before := b.dump()
-	if now = now.Add(time.Second); id() != first {
+	now = now.Add(time.Second)
+	if id() != first {
 		t.Error("a retransmission is not recognized")
 	}
-	if now = now.Add(2 * time.Second); id() == first {
+	now = now.Add(2 * time.Second)
+	if id() == first {
 		t.Error("a refresh counts as a retransmission")
 	}
 	if reply := b.Handle(msg, localAddr, false); optionOf(reply, wire.OptionLease) == nil || b.dump() != before {
@@ -102,7 +104,8 @@ func TestConflictFitsIntoSmallestUDPMessage(t *testing.T) {
 	m := withLease(t, updateMsg(t, 2, "", long+" 60 IN A 192.0.2.2|h.example.org. 60 IN A 192.0.2.2"), "00000064")
 	msg := sign(t, m, "good.", secret, time.Now())
 	reply := b.Handle(msg, localAddr, false)
-	if rcodeOf(t, msg, reply) != dns.RcodeSuccess || len(reply) > wire.MinUDP || !bytes.Contains(optionOf(reply, wire.OptionEDE), []byte(`\255`)) {
+	if rcodeOf(t, msg, reply) != dns.RcodeSuccess || len(reply) > wire.MinUDP ||
+		!bytes.Contains(optionOf(reply, wire.OptionEDE), []byte(`\255`)) {
 		t.Errorf("response of %d bytes: %q", len(reply), reply)
 	}
 	reply = b.Server.Handle([][]byte{msg}, localAddr, access.QUIC)[0]

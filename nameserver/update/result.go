@@ -68,7 +68,9 @@ func (a *request) replyTo(res *record.Result) []byte {
 // client sees the outcome in its next transfer, so a conflict is never an error for it: external-dns
 // would exit, and stop maintaining its other records.
 func (a *request) transfersOwnRecords() bool {
-	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool { return r.Limits(a.client, a.message.zone) })
+	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool {
+		return r.Limits(a.client, a.message.zone)
+	})
 }
 
 // logResult logs why updates were not applied, since most clients do not show extended errors.
@@ -80,7 +82,8 @@ func (a *request) logResult(code rcode, why string) {
 	if a.sig != nil {
 		key = a.client.Key.String()
 	}
-	log := a.server.options.Log.With(slog.String("zone", a.message.zone.String()), slog.String("from", a.client.From.String()), slog.String("key", key))
+	log := a.server.options.Log.With(slog.String("zone", a.message.zone.String()),
+		slog.String("from", a.client.From.String()), slog.String("key", key))
 	if code == noError {
 		log.Info("update partially applied", slog.String("why", why))
 	} else {

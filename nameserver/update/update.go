@@ -224,7 +224,8 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	case undecryptable && sig != nil && !sig.Good():
 		a.noReply = true // the key exists; a node with the secret can respond
 		if a.server.undecryptableLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Error("cannot decrypt a TSIG key because the cluster's secret is missing", slog.String("key", sig.KeyName().String()))
+			a.server.options.Log.Error("cannot decrypt a TSIG key because the cluster's secret is missing",
+				slog.String("key", sig.KeyName().String()))
 		}
 		return 0, true
 	}
@@ -310,7 +311,8 @@ func (a *request) logRefusal(code rcode) {
 	if a.message.zone != "" {
 		zone = a.message.zone.String()
 	}
-	a.server.options.Log.Info("update refused", slog.String("zone", zone), slog.String("from", a.from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", why))
+	a.server.options.Log.Info("update refused",
+		slog.String("zone", zone), slog.String("from", a.from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", why))
 }
 
 // warn logs a warning if the message added a record that secondaries may refuse, or more records of
@@ -323,10 +325,12 @@ func (a *request) warn() {
 			continue
 		}
 		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && a.server.warningLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", a.message.zone.String()), slog.String("why", f.Error()))
+			a.server.options.Log.Warn("secondaries may refuse the zone",
+				slog.String("zone", a.message.zone.String()), slog.String("why", f.Error()))
 		}
 		if view == nil {
-			if view = a.server.options.View(); view == nil {
+			view = a.server.options.View()
+			if view == nil {
 				return
 			}
 			defer view.Close()
@@ -402,9 +406,17 @@ func (s *Server) sharedContext() context.Context {
 }
 
 var causeRcodes = map[record.Cause]rcode{
-	record.CauseNoZone: notAuth, record.CauseNotZone: notZone, record.CauseYXDomain: yxDomain, record.CauseYXRRset: yxRRset,
-	record.CauseNXDomain: nxDomain, record.CauseNXRRset: nxRRset, record.CauseRule: refused, record.CauseFormat: formErr, record.CauseSignatures: refused, record.CauseGuard: refused,
-	record.CauseOwner: refused,
+	record.CauseNoZone:     notAuth,
+	record.CauseNotZone:    notZone,
+	record.CauseYXDomain:   yxDomain,
+	record.CauseYXRRset:    yxRRset,
+	record.CauseNXDomain:   nxDomain,
+	record.CauseNXRRset:    nxRRset,
+	record.CauseRule:       refused,
+	record.CauseFormat:     formErr,
+	record.CauseSignatures: refused,
+	record.CauseGuard:      refused,
+	record.CauseOwner:      refused,
 }
 
 // resultCode returns the response code for a result. A change without an effect is successful.
@@ -479,7 +491,8 @@ func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release fu
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.pending, k)
-		if s.waiting[name]--; s.waiting[name] == 0 {
+		s.waiting[name]--
+		if s.waiting[name] == 0 {
 			delete(s.waiting, name)
 		}
 	}, true

@@ -101,7 +101,11 @@ func (b *testServer) Handle(msg []byte, from netip.AddrPort, tcp bool) []byte {
 }
 
 func localRule() access.Rule {
-	return access.Rule{Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Update}
+	return access.Rule{
+		Zone:     record.MustName("example.org."),
+		Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+		Allow:    access.Update,
+	}
 }
 
 func keyRule(name string) access.Rule {
@@ -210,11 +214,22 @@ func TestRFC2136(t *testing.T) {
 		{"2.4.1 RRset exists: other type", "www.example.org. 0 ANY TXT", add, dns.RcodeNXRrset, "", added},
 		{"2.4.1 RRset exists: unknown name", "no.example.org. 0 ANY A", add, dns.RcodeNXRrset, "", added},
 		{"2.4.1 RRset exists: names are not case-sensitive", "WWW.Example.ORG. 0 ANY A", add, dns.RcodeSuccess, added, ""},
-		{"2.4.2 RRset exists with data: complete", "www.example.org. 0 IN A 192.0.2.11|www.example.org. 0 IN A 192.0.2.10", add, dns.RcodeSuccess, added, ""},
+		{
+			"2.4.2 RRset exists with data: complete",
+			"www.example.org. 0 IN A 192.0.2.11|www.example.org. 0 IN A 192.0.2.10", add, dns.RcodeSuccess, added, "",
+		},
 		{"2.4.2 RRset exists with data: incomplete", "www.example.org. 0 IN A 192.0.2.11", add, dns.RcodeNXRrset, "", added},
-		{"2.4.2 RRset exists with data: additional record", "www.example.org. 0 IN A 192.0.2.10|www.example.org. 0 IN A 192.0.2.11|www.example.org. 0 IN A 192.0.2.12", add, dns.RcodeNXRrset, "", added},
+		{
+			"2.4.2 RRset exists with data: additional record",
+			"www.example.org. 0 IN A 192.0.2.10|www.example.org. 0 IN A 192.0.2.11|www.example.org. 0 IN A 192.0.2.12",
+			add, dns.RcodeNXRrset, "", added,
+		},
 		{"2.4.2 RRset exists with data: missing", "no.example.org. 0 IN A 192.0.2.11", add, dns.RcodeNXRrset, "", added},
-		{"2.4.2 two RRsets in any order", "www.example.org. 0 IN A 192.0.2.11|ns1.example.org. 0 IN A 192.0.2.1|www.example.org. 0 IN A 192.0.2.10", add, dns.RcodeSuccess, added, ""},
+		{
+			"2.4.2 two RRsets in any order",
+			"www.example.org. 0 IN A 192.0.2.11|ns1.example.org. 0 IN A 192.0.2.1|www.example.org. 0 IN A 192.0.2.10",
+			add, dns.RcodeSuccess, added, "",
+		},
 		{"2.4.2 a name in RDATA is not case-sensitive", "alias.example.org. 0 IN CNAME WWW.example.org.", add, dns.RcodeSuccess, added, ""},
 		{"2.4.3 RRset does not exist: missing", "www.example.org. 0 NONE TXT", add, dns.RcodeSuccess, added, ""},
 		{"2.4.3 RRset does not exist: existing", "www.example.org. 0 NONE A", add, dns.RcodeYXRrset, "", added},
@@ -224,8 +239,14 @@ func TestRFC2136(t *testing.T) {
 		{"2.4.5 name is not in use: missing", "no.example.org. 0 NONE ANY", add, dns.RcodeSuccess, added, ""},
 		{"2.4.5 name is not in use: existing", "www.example.org. 0 NONE ANY", add, dns.RcodeYXDomain, "", added},
 		{"2.4.5 name is not in use: empty non-terminal", "ent.example.org. 0 NONE ANY", add, dns.RcodeSuccess, added, ""},
-		{"3.2 the first failure decides", "www.example.org. 0 ANY A|no.example.org. 0 ANY ANY|www.example.org. 0 NONE ANY", add, dns.RcodeNameError, "", added},
-		{"3.2.5 RRsets are compared last", "www.example.org. 0 IN A 192.0.2.99|no.example.org. 0 ANY ANY", add, dns.RcodeNameError, "", added},
+		{
+			"3.2 the first failure decides", "www.example.org. 0 ANY A|no.example.org. 0 ANY ANY|www.example.org. 0 NONE ANY",
+			add, dns.RcodeNameError, "", added,
+		},
+		{
+			"3.2.5 RRsets are compared last", "www.example.org. 0 IN A 192.0.2.99|no.example.org. 0 ANY ANY", add,
+			dns.RcodeNameError, "", added,
+		},
 		{"3.2.1 TTL", "www.example.org. 1 ANY A", add, dns.RcodeFormatError, "", added},
 		{"3.2.2 name outside the zone", "www.example.net. 0 ANY A", add, dns.RcodeNotZone, "", added},
 		{"3.2.5 class ANY with RDATA", "www.example.org. 0 ANY A 192.0.2.10", add, dns.RcodeFormatError, "", added},
@@ -239,7 +260,10 @@ func TestRFC2136(t *testing.T) {
 		{"3.4.1.3 name outside the zone", "", "www.example.net. 60 IN A 192.0.2.1", dns.RcodeNotZone, "", ""},
 		{"3.4.1.2 one invalid update cancels the message", "", add + "|www.example.net. 60 IN A 192.0.2.1", dns.RcodeNotZone, "", added},
 		{"3.4.1.2 add type ANY", "", "www.example.org. 60 IN ANY", dns.RcodeFormatError, "", ""},
-		{"RFC 4592 4.2: NS at a wildcard is refused, not a format error", "", "*.example.org. 60 IN NS ns.example.org.", dns.RcodeRefused, "", ""},
+		{
+			"RFC 4592 4.2: NS at a wildcard is refused, not a format error", "",
+			"*.example.org. 60 IN NS ns.example.org.", dns.RcodeRefused, "", "",
+		},
 		{"RFC 8659 4.1: a CAA tag with a dash, too", "", `www.example.org. 60 IN CAA 0 a-b "x"`, dns.RcodeRefused, "", ""},
 		{"3.4.1.2 add type AXFR", "", "www.example.org. 60 IN AXFR", dns.RcodeFormatError, "", ""},
 		{"3.4.1.2 add type MAILB", "", "www.example.org. 60 IN MAILB", dns.RcodeFormatError, "", ""},
@@ -251,32 +275,99 @@ func TestRFC2136(t *testing.T) {
 		{"3.4.1.2 other class", "", "www.example.org. 60 CH A 192.0.2.10", dns.RcodeFormatError, "", ""},
 		// 2.5, 3.4.2: updates
 		{"2.5.1 add", "", add, dns.RcodeSuccess, added, ""},
-		{"2.5.1 add an existing record", "", "www.example.org. 300 IN A 192.0.2.10", dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", ""},
+		{
+			"2.5.1 add an existing record", "", "www.example.org. 300 IN A 192.0.2.10", dns.RcodeSuccess,
+			"www.example.org. 300 IN A 192.0.2.10", "",
+		},
 		{"2.5.1 add with TTL 0", "", "new.example.org. 0 IN A 192.0.2.77", dns.RcodeSuccess, "new.example.org. 0 IN A 192.0.2.77", ""},
-		{"RFC 2181 8: a TTL with the top bit set is 0", "", "new.example.org. 4294967295 IN A 192.0.2.77", dns.RcodeSuccess, "new.example.org. 0 IN A 192.0.2.77", ""},
-		{"RFC 3597: unknown type", "", `new.example.org. 60 IN TYPE65280 \# 2 0102`, dns.RcodeSuccess, `new.example.org. 60 IN TYPE65280 \# 2 0102`, ""},
-		{"RFC 4701: DHCID", "", "new.example.org. 60 IN DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", dns.RcodeSuccess, "new.example.org. 60 IN DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", ""},
-		{"2.5.2 delete an RRset", "", "www.example.org. 0 ANY A", dns.RcodeSuccess, "www.example.org. 300 IN AAAA 2001:db8::10", "www.example.org. 300 IN A 192.0.2.10"},
+		{
+			"RFC 2181 8: a TTL with the top bit set is 0", "", "new.example.org. 4294967295 IN A 192.0.2.77",
+			dns.RcodeSuccess, "new.example.org. 0 IN A 192.0.2.77", "",
+		},
+		{
+			"RFC 3597: unknown type", "", `new.example.org. 60 IN TYPE65280 \# 2 0102`, dns.RcodeSuccess,
+			`new.example.org. 60 IN TYPE65280 \# 2 0102`, "",
+		},
+		{
+			"RFC 4701: DHCID", "", "new.example.org. 60 IN DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=",
+			dns.RcodeSuccess, "new.example.org. 60 IN DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", "",
+		},
+		{
+			"2.5.2 delete an RRset", "", "www.example.org. 0 ANY A", dns.RcodeSuccess,
+			"www.example.org. 300 IN AAAA 2001:db8::10", "www.example.org. 300 IN A 192.0.2.10",
+		},
 		{"2.5.2 delete a missing RRset", "", "no.example.org. 0 ANY A", dns.RcodeSuccess, "", ""},
 		{"2.5.3 delete a name", "", "www.example.org. 0 ANY ANY", dns.RcodeSuccess, "", "www.example.org. 300 IN AAAA 2001:db8::10"},
-		{"2.5.4 delete a record", "", "www.example.org. 0 NONE A 192.0.2.10", dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.11", "www.example.org. 300 IN A 192.0.2.10"},
-		{"2.5.4 delete a missing record", "", "www.example.org. 0 NONE A 192.0.2.99", dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", ""},
-		{"3.4.2.2 a CNAME at a name with other data is ignored", "", "www.example.org. 60 IN CNAME ns1.example.org.", dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 60 IN CNAME ns1.example.org."},
-		{"3.4.2.2 other data at a name with a CNAME is ignored", "", "alias.example.org. 60 IN A 192.0.2.77", dns.RcodeSuccess, "alias.example.org. 300 IN CNAME www.example.org.", "alias.example.org. 60 IN A 192.0.2.77"},
-		{"3.4.2.2 the rest of the message is applied", "", "alias.example.org. 60 IN A 192.0.2.77|" + add, dns.RcodeSuccess, added, "alias.example.org. 60 IN A 192.0.2.77"},
-		{"3.4.2.2 a CNAME replaces a CNAME", "", "alias.example.org. 60 IN CNAME ns1.example.org.", dns.RcodeSuccess, "alias.example.org. 60 IN CNAME ns1.example.org.", "alias.example.org. 300 IN CNAME www.example.org."},
-		{"3.4.2.2 SOA with a higher serial", "", "example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1", dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1", ""},
-		{"3.4.2.2 SOA with the same serial", "", "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 1 1 1 1", dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 3600 600 86400 60", ""},
-		{"3.4.2.2 SOA below the apex", "", "www.example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1", dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 3600 600 86400 60", ""},
-		{"3.4.2.3 SOA and NS of the apex cannot be deleted: RRset", "", "example.org. 0 ANY SOA|example.org. 0 ANY NS", dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", ""},
-		{"3.4.2.3 SOA and NS of the apex cannot be deleted: name", "", "example.org. 0 ANY ANY", dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", ""},
-		{"3.4.2.4 the last NS cannot be deleted", "", "example.org. 0 NONE NS ns1.example.org.", dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", ""},
-		{"3.4.2.4 an NS can be deleted after adding another one", "", "example.org. 300 IN NS ns2.example.org.|example.org. 0 NONE NS ns1.example.org.", dns.RcodeSuccess, "example.org. 300 IN NS ns2.example.org.", "example.org. 300 IN NS ns1.example.org."},
-		{"3.4.2 in order: delete data, add a CNAME", "", "www.example.org. 0 ANY ANY|www.example.org. 60 IN CNAME ns1.example.org.", dns.RcodeSuccess, "www.example.org. 60 IN CNAME ns1.example.org.", "www.example.org. 300 IN A 192.0.2.10"},
-		{"3.4.2 in order: delete and add again", "", "www.example.org. 0 NONE A 192.0.2.10|www.example.org. 300 IN A 192.0.2.10", dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", ""},
+		{
+			"2.5.4 delete a record", "", "www.example.org. 0 NONE A 192.0.2.10", dns.RcodeSuccess,
+			"www.example.org. 300 IN A 192.0.2.11", "www.example.org. 300 IN A 192.0.2.10",
+		},
+		{
+			"2.5.4 delete a missing record", "", "www.example.org. 0 NONE A 192.0.2.99", dns.RcodeSuccess,
+			"www.example.org. 300 IN A 192.0.2.10", "",
+		},
+		{
+			"3.4.2.2 a CNAME at a name with other data is ignored", "", "www.example.org. 60 IN CNAME ns1.example.org.",
+			dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 60 IN CNAME ns1.example.org.",
+		},
+		{
+			"3.4.2.2 other data at a name with a CNAME is ignored", "", "alias.example.org. 60 IN A 192.0.2.77",
+			dns.RcodeSuccess, "alias.example.org. 300 IN CNAME www.example.org.", "alias.example.org. 60 IN A 192.0.2.77",
+		},
+		{
+			"3.4.2.2 the rest of the message is applied", "", "alias.example.org. 60 IN A 192.0.2.77|" + add,
+			dns.RcodeSuccess, added, "alias.example.org. 60 IN A 192.0.2.77",
+		},
+		{
+			"3.4.2.2 a CNAME replaces a CNAME", "", "alias.example.org. 60 IN CNAME ns1.example.org.", dns.RcodeSuccess,
+			"alias.example.org. 60 IN CNAME ns1.example.org.", "alias.example.org. 300 IN CNAME www.example.org.",
+		},
+		{
+			"3.4.2.2 SOA with a higher serial", "", "example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1",
+			dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1", "",
+		},
+		{
+			"3.4.2.2 SOA with the same serial", "", "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 1 1 1 1",
+			dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 3600 600 86400 60", "",
+		},
+		{
+			"3.4.2.2 SOA below the apex", "", "www.example.org. 300 IN SOA ns1.example.org. admin.example.org. 200 1 1 1 1",
+			dns.RcodeSuccess, "example.org. 300 IN SOA ns1.example.org. admin.example.org. 100 3600 600 86400 60", "",
+		},
+		{
+			"3.4.2.3 SOA and NS of the apex cannot be deleted: RRset", "", "example.org. 0 ANY SOA|example.org. 0 ANY NS",
+			dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", "",
+		},
+		{
+			"3.4.2.3 SOA and NS of the apex cannot be deleted: name", "", "example.org. 0 ANY ANY",
+			dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", "",
+		},
+		{
+			"3.4.2.4 the last NS cannot be deleted", "", "example.org. 0 NONE NS ns1.example.org.",
+			dns.RcodeSuccess, "example.org. 300 IN NS ns1.example.org.", "",
+		},
+		{
+			"3.4.2.4 an NS can be deleted after adding another one", "",
+			"example.org. 300 IN NS ns2.example.org.|example.org. 0 NONE NS ns1.example.org.", dns.RcodeSuccess,
+			"example.org. 300 IN NS ns2.example.org.", "example.org. 300 IN NS ns1.example.org.",
+		},
+		{
+			"3.4.2 in order: delete data, add a CNAME", "", "www.example.org. 0 ANY ANY|www.example.org. 60 IN CNAME ns1.example.org.",
+			dns.RcodeSuccess, "www.example.org. 60 IN CNAME ns1.example.org.", "www.example.org. 300 IN A 192.0.2.10",
+		},
+		{
+			"3.4.2 in order: delete and add again", "", "www.example.org. 0 NONE A 192.0.2.10|www.example.org. 300 IN A 192.0.2.10",
+			dns.RcodeSuccess, "www.example.org. 300 IN A 192.0.2.10", "",
+		},
 		{"3.4.2 in order: add and delete", "", add + "|new.example.org. 0 NONE A 192.0.2.77", dns.RcodeSuccess, "", added},
-		{"3.7 prerequisites apply to the state before the message", "new.example.org. 0 NONE ANY", add + "|new.example.org. 60 IN TXT \"x\"", dns.RcodeSuccess, added, ""},
-		{"RFC 2181 10.1: DS belongs to the parent zone", "", "example.org. 60 IN DS 1 13 2 000102030405060708090A0B0C0D0E0F101112131415161718191A1B1C1D1E1F", dns.RcodeRefused, "", ""},
+		{
+			"3.7 prerequisites apply to the state before the message", "new.example.org. 0 NONE ANY",
+			add + "|new.example.org. 60 IN TXT \"x\"", dns.RcodeSuccess, added, "",
+		},
+		{
+			"RFC 2181 10.1: DS belongs to the parent zone", "",
+			"example.org. 60 IN DS 1 13 2 000102030405060708090A0B0C0D0E0F101112131415161718191A1B1C1D1E1F", dns.RcodeRefused, "", "",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			b := newTestServer(t, localRule())
@@ -404,11 +495,26 @@ func TestAccess(t *testing.T) {
 		{"other subtree", []access.Rule{owner(access.MatchSubtree, "st.example.org.")}, never},
 		{"wildcard", []access.Rule{owner(access.MatchWildcard, "example.org.")}, good},
 		{"a wildcard does not include its parent", []access.Rule{owner(access.MatchWildcard, "host.example.org.")}, never},
-		{"self", []access.Rule{with(keyRule("host.example.org."), func(r *access.Rule) { r.Match = access.MatchSelf })}, func(a asked) bool { return a.key == "host.example.org." }},
+		{
+			"self",
+			[]access.Rule{with(keyRule("host.example.org."), func(r *access.Rule) { r.Match = access.MatchSelf })},
+			func(a asked) bool { return a.key == "host.example.org." },
+		},
 		{"self with another key name", []access.Rule{with(keyRule("good."), func(r *access.Rule) { r.Match = access.MatchSelf })}, never},
-		{"type", []access.Rule{with(keyRule("good."), func(r *access.Rule) { r.Types = []record.Type{record.TypeTXT, record.TypeA} })}, good},
+		{
+			"type",
+			[]access.Rule{with(keyRule("good."), func(r *access.Rule) { r.Types = []record.Type{record.TypeTXT, record.TypeA} })},
+			good,
+		},
 		{"other type", []access.Rule{with(keyRule("good."), func(r *access.Rule) { r.Types = []record.Type{record.TypeTXT} })}, never},
-		{"owner and type in different rules", []access.Rule{owner(access.MatchExact, "www.example.org."), with(keyRule("good."), func(r *access.Rule) { r.Types = []record.Type{record.TypeTXT} })}, never},
+		{
+			"owner and type in different rules",
+			[]access.Rule{
+				owner(access.MatchExact, "www.example.org."),
+				with(keyRule("good."), func(r *access.Rule) { r.Types = []record.Type{record.TypeTXT} }),
+			},
+			never,
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			for _, m := range messages {
@@ -420,7 +526,8 @@ func TestAccess(t *testing.T) {
 							want = dns.RcodeRefused
 						}
 						if got := rcodeOf(t, m.msg, b.Handle(m.msg, from, tcp)); got != want {
-							t.Errorf("%s from %v, tcp %v: got %s, want %s", m.name, from.Addr(), tcp, dns.RcodeToString[got], dns.RcodeToString[want])
+							t.Errorf("%s from %v, tcp %v: got %s, want %s",
+								m.name, from.Addr(), tcp, dns.RcodeToString[got], dns.RcodeToString[want])
 						}
 						if done := strings.Contains(b.dump(), "192.0.2.77"); done != (want == 0) {
 							t.Errorf("%s from %v, tcp %v: applied: %v", m.name, from.Addr(), tcp, done)
@@ -449,7 +556,10 @@ func TestRefusalsAreLogged(t *testing.T) {
 		{sign(t, update("example.org."), "good.", secret[1:], now), "zone=example.org. from=192.0.2.53 key=good. why=BADSIG"},
 		{sign(t, update("example.org."), "good.", secret, now.Add(-time.Hour)), "why=BADTIME"},
 		{sign(t, update("example.org."), "none.", secret, now), "key=none. why=BADKEY"},
-		{sign(t, update("example.net."), "good.", secret, now), `zone=example.net. from=192.0.2.53 key=good. why="not a zone of this cluster"`},
+		{
+			sign(t, update("example.net."), "good.", secret, now),
+			`zone=example.net. from=192.0.2.53 key=good. why="not a zone of this cluster"`,
+		},
 		{sign(t, update("example.org."), "good.", secret, now), ""},
 	} {
 		var lines strings.Builder
@@ -534,7 +644,9 @@ func TestModifiedReplayIsNotApplied(t *testing.T) {
 	b.store.Apply(record.Change{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.MustName("new.example.org.")}}})
 	for form, change := range map[string]func(msg []byte){
 		"other message ID (RFC 8945 section 4.2, Original ID)": func(msg []byte) { msg[1]++ },
-		"key name in upper case":                               func(msg []byte) { copy(msg[bytes.LastIndex(msg, []byte("\x04good\x00")):], "\x04GOOD") },
+		"key name in upper case": func(msg []byte) {
+			copy(msg[bytes.LastIndex(msg, []byte("\x04good\x00")):], "\x04GOOD")
+		},
 	} {
 		again := bytes.Clone(signed)
 		change(again)
@@ -615,7 +727,8 @@ func TestOutdatedRulesAreChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // a repeated message gets the same response
-		if got := rcodeOf(t, first, b.Handle(first, remoteAddr, false)); got != dns.RcodeSuccess || strings.Count(b.dump(), "192.0.2.77") != 1 {
+		got := rcodeOf(t, first, b.Handle(first, remoteAddr, false))
+		if got != dns.RcodeSuccess || strings.Count(b.dump(), "192.0.2.77") != 1 {
 			t.Errorf("rule still exists: got %s, and\n%s", dns.RcodeToString[got], b.dump())
 		}
 	}

@@ -48,7 +48,8 @@ func (v *Validator) updateDS(ctx context.Context, view *store.View, settings zon
 	case servers == "" || servers == "off" || apex == record.Root:
 		r = parentResponse{}
 	default:
-		if r = v.queryParent(ctx, parentQuery{apex.Lower(), servers}, fresh); r.at == 0 && now.Sub(time.Unix(s.DSAt, 0)) < signer.DSTTL {
+		r = v.queryParent(ctx, parentQuery{apex.Lower(), servers}, fresh)
+		if r.at == 0 && now.Sub(time.Unix(s.DSAt, 0)) < signer.DSTTL {
 			return
 		}
 	}
@@ -93,7 +94,8 @@ func (v *Validator) queryParent(ctx context.Context, q parentQuery, fresh bool) 
 	case ctx.Err() != nil:
 		return *r
 	case err != nil:
-		v.options.Log.Warn("failed to query the parent zone for DNSSEC validation", slog.String("zone", q.apex.String()), slog.Any("err", err))
+		v.options.Log.Warn("failed to query the parent zone for DNSSEC validation",
+			slog.String("zone", q.apex.String()), slog.Any("err", err))
 	default:
 		r.ds, r.at, ttl = answer.DS, time.Now().Unix(), min(ttl, time.Duration(answer.TTL)*time.Second)
 	}

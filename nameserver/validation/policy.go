@@ -19,7 +19,8 @@ const (
 )
 
 // PolicyHelp describes the text of a Policy.
-const PolicyHelp = "validates new versions of a zone that another server signs: log reports errors; enforce also keeps the last valid version; enforce,on-expiry=accept keeps it only until an hour before its signatures expire; off"
+const PolicyHelp = "validates new versions of a zone that another server signs: log reports errors; " +
+	"enforce also keeps the last valid version; enforce,on-expiry=accept keeps it only until an hour before its signatures expire; off"
 
 // acceptBefore is the time before the served signatures expire from which AcceptOnExpiry accepts
 // any version. It allows for several refreshes, and for transfers to secondaries.

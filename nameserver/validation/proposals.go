@@ -35,7 +35,8 @@ func (v *Validator) Propose(ctx context.Context, changes []record.Change, next P
 		default:
 			part, err = v.proposeValidated(ctx, rest[0], next)
 		}
-		if results = append(results, part...); err != nil || len(part) == 0 || len(results) == len(changes) {
+		results = append(results, part...)
+		if err != nil || len(part) == 0 || len(results) == len(changes) {
 			return results, err
 		}
 	}
@@ -73,10 +74,13 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%w: the change is still being validated: %w", record.ErrNotDone, ctx.Err())
 	case <-repeat:
-		return []record.Result{{Status: record.Refused, Cause: record.CauseSigning, Reason: "the signatures are still being validated"}}, nil
+		return []record.Result{
+			{Status: record.Refused, Cause: record.CauseSigning, Reason: "the signatures are still being validated"},
+		}, nil
 	case <-j.done:
 	}
-	if v.removeJob(c.ID, j); j.err != nil {
+	v.removeJob(c.ID, j)
+	if j.err != nil {
 		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, j.err)
 	}
 	if j.refusal != nil {
@@ -87,7 +91,9 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		if hasVersion(&c) { // a mistaken edit needs no alert
 			storeVerdict(ctx, refused, next)
 		}
-		return []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())}}, nil
+		return []record.Result{
+			{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())},
+		}, nil
 	}
 	if !c.Each { // it cannot have these preconditions, so the state machine refuses it for a signed zone
 		c.Pre = append(slices.Clip(c.Pre), j.pre...)
@@ -97,7 +103,8 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		results = slices.Clone(results) // other goroutines may use them
 		var notes []string
 		for _, verdict := range j.verdicts {
-			if storeVerdict(ctx, verdict, next); verdict.state.Problem != "" {
+			storeVerdict(ctx, verdict, next)
+			if verdict.state.Problem != "" {
 				notes = append(notes, fmt.Sprintf("%v failed DNSSEC validation: %s", verdict.apex, verdict.state.Problem))
 			}
 		}
@@ -117,7 +124,10 @@ func hasVersion(c *record.Change) bool {
 
 // storeVerdict stores a verdict. If that fails, the next version is validated completely.
 func storeVerdict(ctx context.Context, r *Verdict, next ProposeFunc) {
-	c := record.Change{Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: r.apex, Serial: r.state.Serial}}, Ops: []record.Op{r.Op()}}
+	c := record.Change{
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: r.apex, Serial: r.state.Serial}},
+		Ops: []record.Op{r.Op()},
+	}
 	_, _ = rand.Read(c.ID[:]) // never fails
 	_, _ = next(ctx, []record.Change{c})
 }
@@ -132,7 +142,8 @@ func (v *Validator) startJob(c record.Change) *job {
 		return j
 	}
 	j := &job{digest: digest, done: make(chan struct{})}
-	if j.err = v.ctx.Err(); j.err != nil {
+	j.err = v.ctx.Err()
+	if j.err != nil {
 		close(j.done)
 		return j
 	}
@@ -199,7 +210,8 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
 			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
-				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout", apex)}}
+				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout",
+				apex)}}
 		case becomesSigned || view.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil:
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial}, declaration)
 		default: // edits of an unsigned zone may overtake each other, but not a signed version

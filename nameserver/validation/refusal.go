@@ -48,7 +48,8 @@ func (s *state) refuse(next *version, problem string, validFrom, now time.Time) 
 		s.Refused = &refusal{Since: now.Unix()}
 	}
 	r := s.Refused
-	if r.Serial, r.Problem = next.serial, problem; next.primary == "" {
+	r.Serial, r.Problem = next.serial, problem
+	if next.primary == "" {
 		return
 	}
 	offer := refusedOffer{Primary: primaryID(next.primary), Serial: next.serial}
@@ -63,7 +64,8 @@ func (s *state) refuse(next *version, problem string, validFrom, now time.Time) 
 // the refusal describes, it forgets all of them, so that the remaining ones are reported again.
 func (s *state) withdraw(primary string) {
 	r := s.Refused
-	if r.removeOffer(primary); !slices.ContainsFunc(r.Offers, func(o refusedOffer) bool { return o.Serial == r.Serial }) {
+	r.removeOffer(primary)
+	if !slices.ContainsFunc(r.Offers, func(o refusedOffer) bool { return o.Serial == r.Serial }) {
 		s.Refused = nil
 	}
 }

@@ -59,7 +59,8 @@ func (s *state) describeRefusal(apex record.Name, now time.Time) string {
 	case expires.Before(now):
 		return fmt.Sprintf("%s; serial %d is still served, but its signatures expired %s", text, s.Serial, expires.Format(time.RFC3339))
 	default:
-		return fmt.Sprintf("%s; serial %d is still served, and its signatures are valid until %s", text, s.Serial, expires.Format(time.RFC3339))
+		return fmt.Sprintf("%s; serial %d is still served, and its signatures are valid until %s",
+			text, s.Serial, expires.Format(time.RFC3339))
 	}
 }
 

@@ -51,7 +51,9 @@ func (v *Validator) CheckContent(ctx context.Context, content *draft.Content, di
 
 // CheckChange validates the zone that results from a change of a primary. If the state machine
 // would refuse the change, it returns only that result.
-func (v *Validator) CheckChange(ctx context.Context, apex record.Name, c record.Change, primary string) (verdict *Verdict, res record.Result, err error) {
+func (v *Validator) CheckChange(
+	ctx context.Context, apex record.Name, c record.Change, primary string,
+) (verdict *Verdict, res record.Result, err error) {
 	verdict, err = v.withZone(apex, func(view *store.View, zone record.Zone) (*Verdict, error) {
 		preview, err := view.Preview(time.Now().UnixNano())
 		if err != nil {
@@ -69,7 +71,9 @@ func (v *Validator) CheckChange(ctx context.Context, apex record.Name, c record.
 
 // validatePreview validates a zone after the changes of a preview. It returns no verdict if the zone
 // is unchanged.
-func (v *Validator) validatePreview(ctx context.Context, view *store.View, preview *store.Preview, zone record.Zone, primary string) (*Verdict, error) {
+func (v *Validator) validatePreview(
+	ctx context.Context, view *store.View, preview *store.Preview, zone record.Zone, primary string,
+) (*Verdict, error) {
 	z, changed := preview.ChangedZone(zone.Apex)
 	if !changed {
 		return nil, nil

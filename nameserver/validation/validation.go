@@ -148,7 +148,10 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	took := time.Since(now)
 	v.nanoseconds.Add(int64(took))
 	v.signatures.Add(uint64(report.Signatures))
-	verdict := &Verdict{apex: zone.Apex, state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt}}
+	verdict := &Verdict{
+		apex:  zone.Apex,
+		state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt},
+	}
 	problem := summarize(&report, &s, servedKeys != nil)
 	if problem == "" {
 		if report.Unverified {
@@ -195,7 +198,8 @@ func summarize(r *validator.Report, s *state, wasSigned bool) string {
 	}
 	first := r.Problems[0]
 	text := first.String()
-	switch text = text[:min(len(text), maxProblem)]; {
+	text = text[:min(len(text), maxProblem)]
+	switch {
 	case first.Kind != validator.KindUnsigned && r.Errors > 1:
 		return fmt.Sprintf("%s, and at least %d more", text, r.Errors-1)
 	case first.Kind != validator.KindUnsigned:

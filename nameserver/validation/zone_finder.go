@@ -16,7 +16,8 @@ func (v *Validator) firstValidated(changes []record.Change) int {
 	}
 	finder := zoneFinder{view: view, noPolicies: v.isUnused(view)}
 	for i := range changes {
-		if finder.addChange(&changes[i]); len(finder.apexes) > 0 {
+		finder.addChange(&changes[i])
+		if len(finder.apexes) > 0 {
 			return i
 		}
 	}
@@ -68,7 +69,8 @@ func belongsToParent(op *record.Op) bool {
 // changesContent reports whether an op may change the served records of an existing zone.
 func changesContent(op *record.Op) bool {
 	switch op.Kind {
-	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset, record.OpLoadCommit, record.OpZoneReturn, record.OpTouch, record.OpExpire:
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset,
+		record.OpLoadCommit, record.OpZoneReturn, record.OpTouch, record.OpExpire:
 		return true
 	}
 	return op.Kind == record.OpZoneSetting && op.Type == record.ZoneZONEMD

@@ -41,7 +41,11 @@ func TestResolveInView(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(zone)
 	for i, name := range []string{"office", "home"} {
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(`{"name":"` + name + `"}`)}})
+		s.Must(record.Op{
+			Kind: record.OpSetting,
+			Type: record.SettingView + record.Setting(i),
+			Data: [][]byte{[]byte(`{"name":"` + name + `"}`)},
+		})
 	}
 	s.Must(storetest.Add(t, strings.Split(inOffice, "\n")...)...)
 	v := s.View()
@@ -52,7 +56,10 @@ func TestResolveInView(t *testing.T) {
 		qtype        record.Type
 		office, home lookup.Outcome
 	}{
-		{"a name whose descendants are all hidden does not exist, so the wildcard applies", "hidden.z.test.", record.TypeA, lookup.Success, lookup.NoData},
+		{
+			"a name whose descendants are all hidden does not exist, so the wildcard applies", "hidden.z.test.",
+			record.TypeA, lookup.Success, lookup.NoData,
+		},
 		{"a hidden name does not block the wildcard", "x.c.hidden.z.test.", record.TypeA, lookup.Success, lookup.NXDomain},
 		{"a name with a visible descendant exists", "half.z.test.", record.TypeA, lookup.NoData, lookup.NoData},
 		{"a name with a descendant in the view exists only there", "deep.z.test.", record.TypeA, lookup.NoData, lookup.Success},

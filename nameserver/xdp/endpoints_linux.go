@@ -92,7 +92,8 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 				continue
 			}
 			addr, _ := netip.AddrFromSlice(n.IP)
-			if addr = addr.Unmap(); addr.IsLoopback() || addr.IsLinkLocalUnicast() { // replies outside of the worker would need the interface
+			addr = addr.Unmap()
+			if addr.IsLoopback() || addr.IsLinkLocalUnicast() { // replies outside of the worker would need the interface
 				continue
 			}
 			for _, b := range i.options.Bound {

@@ -44,14 +44,16 @@ func Read(f []byte) (h Headers, ok bool) {
 		return h, false
 	}
 	kind := binary.BigEndian.Uint16(f[12:])
-	if h.ip = ethernetSize; kind == etherVLAN {
+	h.ip = ethernetSize
+	if kind == etherVLAN {
 		kind, h.ip = binary.BigEndian.Uint16(f[16:]), ethernetSize+tagSize
 	}
 	p := f[h.ip:]
 	var total int // length of the packet from the start of the IP header
 	switch {
 	case kind == etherIPv4 && len(p) >= ipv4Size+udpSize && p[0] == 0x45:
-		if total = int(binary.BigEndian.Uint16(p[2:])); ^fold(sum(p[:ipv4Size])) != 0 {
+		total = int(binary.BigEndian.Uint16(p[2:]))
+		if ^fold(sum(p[:ipv4Size])) != 0 {
 			return h, false
 		}
 		h.Start = h.ip + ipv4Size + udpSize

@@ -107,7 +107,10 @@ func TestDamagedFrames(t *testing.T) {
 		}), true},
 		{"longer than the frame", udpOf(v4, func(u []byte) { u[4] = 9 }), false},
 		{"shorter than its header", udpOf(v4, func(u []byte) { u[4], u[5] = 0, 7 }), false},
-		{"longer than the IP packet", frame{from: v4.from, to: v4.to, payload: message, change: func(ip []byte) { ip[3]-- }}.bytes(), false},
+		{
+			"longer than the IP packet",
+			frame{from: v4.from, to: v4.to, payload: message, change: func(ip []byte) { ip[3]-- }}.bytes(), false,
+		},
 		{"a wrong IP checksum", func() []byte { f := v4.bytes(); f[22] = 9; return f }(), false},
 		{"RFC 1122 3.2.1.3: from loopback", frame{from: "127.0.0.1:4000", to: v4.to, payload: message}.bytes(), false},
 		{"RFC 4291 2.5.3: from loopback", frame{from: "[::1]:4000", to: v6.to, payload: message}.bytes(), false},

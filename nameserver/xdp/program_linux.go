@@ -65,7 +65,10 @@ func newTables(queues int) (m tables, err error) {
 		spec ebpf.MapSpec
 	}{
 		{&m.sockets, ebpf.MapSpec{Name: "eider_sockets", Type: ebpf.XSKMap, KeySize: 4, ValueSize: 4, MaxEntries: uint32(queues)}},
-		{&m.endpoints, ebpf.MapSpec{Name: "eider_places", Type: ebpf.Hash, KeySize: uint32(len(endpoint{})), ValueSize: 1, MaxEntries: maxEndpoints}},
+		{
+			&m.endpoints,
+			ebpf.MapSpec{Name: "eider_places", Type: ebpf.Hash, KeySize: uint32(len(endpoint{})), ValueSize: 1, MaxEntries: maxEndpoints},
+		},
 		{&m.filtered, ebpf.MapSpec{Name: "eider_held", Type: ebpf.Hash, KeySize: 8, ValueSize: 1, MaxEntries: maxFiltered}},
 		{&m.dropped, ebpf.MapSpec{Name: "eider_dropped", Type: ebpf.PerCPUArray, KeySize: 4, ValueSize: 8, MaxEntries: 1}},
 	} {

@@ -65,11 +65,15 @@ func openQueue(iface, number, stop int) (*Queue, error) {
 }
 
 func (q *Queue) open(iface, number int) (err error) {
-	if q.memory, err = unix.Mmap(-1, 0, frames*frameSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE); err != nil {
+	q.memory, err = unix.Mmap(-1, 0, frames*frameSize, unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE)
+	if err != nil {
 		return fmt.Errorf("memory: %w", err)
 	}
 	region := unix.XDPUmemReg{Addr: uint64(uintptr(unsafe.Pointer(&q.memory[0]))), Len: uint64(len(q.memory)), Size: frameSize}
-	if _, _, errno := unix.Syscall6(unix.SYS_SETSOCKOPT, uintptr(q.fd), unix.SOL_XDP, unix.XDP_UMEM_REG, uintptr(unsafe.Pointer(&region)), unsafe.Sizeof(region), 0); errno != 0 {
+	_, _, errno := unix.Syscall6(unix.SYS_SETSOCKOPT, uintptr(q.fd), unix.SOL_XDP, unix.XDP_UMEM_REG,
+		uintptr(unsafe.Pointer(&region)), unsafe.Sizeof(region), 0)
+	if errno != 0 {
 		return fmt.Errorf("memory for packets: %w", errno)
 	}
 	for _, option := range []int{unix.XDP_UMEM_FILL_RING, unix.XDP_UMEM_COMPLETION_RING, unix.XDP_RX_RING, unix.XDP_TX_RING} {
@@ -99,7 +103,8 @@ func (q *Queue) open(iface, number int) (err error) {
 	}
 	q.refill()
 	// By default, the kernel uses zero-copy if the driver supports it.
-	if err := unix.Bind(q.fd, &unix.SockaddrXDP{Flags: unix.XDP_USE_NEED_WAKEUP, Ifindex: uint32(iface), QueueID: uint32(number)}); err != nil {
+	if err := unix.Bind(q.fd,
+		&unix.SockaddrXDP{Flags: unix.XDP_USE_NEED_WAKEUP, Ifindex: uint32(iface), QueueID: uint32(number)}); err != nil {
 		return fmt.Errorf("queue %d: %w", number, err)
 	}
 	options, err := unix.GetsockoptInt(q.fd, unix.SOL_XDP, unix.XDP_OPTIONS)
@@ -109,7 +114,9 @@ func (q *Queue) open(iface, number int) (err error) {
 
 func (q *Queue) getsockopt(option int, to unsafe.Pointer, size uintptr) error {
 	n := uint32(size)
-	if _, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(q.fd), unix.SOL_XDP, uintptr(option), uintptr(to), uintptr(unsafe.Pointer(&n)), 0); errno != 0 {
+	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(q.fd), unix.SOL_XDP, uintptr(option), uintptr(to),
+		uintptr(unsafe.Pointer(&n)), 0)
+	if errno != 0 {
 		return errno
 	}
 	return nil
@@ -159,7 +166,8 @@ func (q *Queue) Receive(limit int, busy time.Duration) int {
 	q.poll = [2]unix.PollFd{{Fd: int32(q.fd), Events: unix.POLLIN}, {Fd: int32(q.stop), Events: unix.POLLIN}}
 	if busy > 0 {
 		q.wait = unix.Timespec{Nsec: int64(busy)}
-		_, _, _ = unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&q.poll)), uintptr(len(q.poll)), uintptr(unsafe.Pointer(&q.wait)), 0, 0, 0)
+		_, _, _ = unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&q.poll)), uintptr(len(q.poll)),
+			uintptr(unsafe.Pointer(&q.wait)), 0, 0, 0)
 		if n := q.available(limit); n > 0 {
 			return n
 		}

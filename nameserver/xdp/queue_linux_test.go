@@ -15,7 +15,9 @@ func TestRepliesDoNotOverflowRing(t *testing.T) {
 	start := uint32(math.MaxUint32 - 100) // indexes wrap around
 	producer, consumer, flags, received := start, start, uint32(0), uint32(0)
 	q := &Queue{memory: make([]byte, frameSize), free: make([]uint64, frames), sendConsumed: start}
-	q.send = ring[unix.XDPDesc]{producer: &producer, consumer: &consumer, flags: &flags, entries: make([]unix.XDPDesc, ringSize), local: start, remote: start}
+	q.send = ring[unix.XDPDesc]{
+		producer: &producer, consumer: &consumer, flags: &flags, entries: make([]unix.XDPDesc, ringSize), local: start, remote: start,
+	}
 	q.received.consumer = &received
 	fill := func() (n int) {
 		for at, b := q.AllocFrame(); b != nil; at, b = q.AllocFrame() {

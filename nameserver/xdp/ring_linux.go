@@ -23,7 +23,8 @@ type ring[T any] struct {
 
 func newRing[T any](fd int, offset int64, o unix.XDPRingOffset) (r ring[T], err error) {
 	var entry T
-	r.memory, err = unix.Mmap(fd, offset, int(o.Desc)+ringSize*int(unsafe.Sizeof(entry)), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_POPULATE)
+	r.memory, err = unix.Mmap(fd, offset, int(o.Desc)+ringSize*int(unsafe.Sizeof(entry)),
+		unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_POPULATE)
 	if err != nil {
 		return r, err
 	}

@@ -50,7 +50,8 @@ func Generate(s Source, observed func(record.Subject) (record.Observation, bool)
 	if err != nil { // it was checked when it was set
 		return set, false
 	}
-	if set.Common = OfPool(s.Level, &p, observed); p.Weights != nil {
+	set.Common = OfPool(s.Level, &p, observed)
+	if p.Weights != nil {
 		set.Weighted = true
 		set.Common, set.Shares = splitByWeight(&p, set.Common)
 	}

@@ -18,15 +18,30 @@ func TestPoolWithoutHealthyAddress(t *testing.T) {
 		rule, pool, down, drained string
 		want, before              string // from feature level 6 on, and below it
 	}{
-		{"all fail: those of the first group", "192.0.2.1 192.0.2.2 check=tcp:443", "192.0.2.1 192.0.2.2", "", "192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2"},
-		{"all fail: a maintenance page in the last group", "192.0.2.1 192.0.2.2 else 192.0.2.3 check=http:/", "192.0.2.1 192.0.2.2 192.0.2.3", "", "192.0.2.3", "192.0.2.1 192.0.2.2"},
-		{"it is the last of several groups", "192.0.2.1 else 192.0.2.2 else 192.0.2.3 check=http:/", "192.0.2.1 192.0.2.2 192.0.2.3", "", "192.0.2.3", "192.0.2.1"},
-		{"it is for both families", "192.0.2.1 2001:db8::1 else 192.0.2.3 check=http:/", "192.0.2.1 2001:db8::1 192.0.2.3", "", "192.0.2.3", "192.0.2.1 2001:db8::1"},
+		{
+			"all fail: those of the first group", "192.0.2.1 192.0.2.2 check=tcp:443", "192.0.2.1 192.0.2.2", "",
+			"192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2",
+		},
+		{
+			"all fail: a maintenance page in the last group", "192.0.2.1 192.0.2.2 else 192.0.2.3 check=http:/",
+			"192.0.2.1 192.0.2.2 192.0.2.3", "", "192.0.2.3", "192.0.2.1 192.0.2.2",
+		},
+		{
+			"it is the last of several groups", "192.0.2.1 else 192.0.2.2 else 192.0.2.3 check=http:/",
+			"192.0.2.1 192.0.2.2 192.0.2.3", "", "192.0.2.3", "192.0.2.1",
+		},
+		{
+			"it is for both families", "192.0.2.1 2001:db8::1 else 192.0.2.3 check=http:/",
+			"192.0.2.1 2001:db8::1 192.0.2.3", "", "192.0.2.3", "192.0.2.1 2001:db8::1",
+		},
 		{"all fail: nothing", "192.0.2.1 else 192.0.2.2 else nothing check=tcp:443", "192.0.2.1 192.0.2.2", "", "", ""},
 		{"a drained address while another one is healthy", "192.0.2.1 192.0.2.2 check=tcp:443", "", "192.0.2.1", "192.0.2.2", "192.0.2.2"},
 		{"the last healthy address is drained", "192.0.2.1 192.0.2.2 check=tcp:443", "192.0.2.2", "192.0.2.1", "192.0.2.1", "192.0.2.2"},
 		{"and then stopped", "192.0.2.1 192.0.2.2 check=tcp:443", "192.0.2.1 192.0.2.2", "192.0.2.1", "192.0.2.2", "192.0.2.2"},
-		{"it is drained while the last group fails", "192.0.2.1 else 192.0.2.2 check=tcp:443", "192.0.2.2", "192.0.2.1", "192.0.2.1", "192.0.2.2"},
+		{
+			"it is drained while the last group fails", "192.0.2.1 else 192.0.2.2 check=tcp:443", "192.0.2.2",
+			"192.0.2.1", "192.0.2.1", "192.0.2.2",
+		},
 		{"it has weight 0", "192.0.2.1*0 192.0.2.2*9 check=tcp:443", "192.0.2.2", "192.0.2.1", "192.0.2.1", "192.0.2.2"},
 		{"all are drained", "192.0.2.1 192.0.2.2", "", "192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2"},
 	} {

@@ -44,7 +44,8 @@ func checkContent(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 		}
 		n := 0
 		return tx.Bucket([]byte("data")).ForEach(func(k, v []byte) error {
-			if n++; !bytes.Equal(v, want[string(k)]) {
+			n++
+			if !bytes.Equal(v, want[string(k)]) {
 				return fmt.Errorf("%q has %d bytes, want %d", k, len(v), len(want[string(k)]))
 			}
 			if n > len(want) {
@@ -106,7 +107,8 @@ func TestWriterAgainstBbolt(t *testing.T) {
 				must(t, db.Update(func(tx *bbolt.Tx) error {
 					b := tx.Bucket([]byte("data"))
 					for i := range 1 + len(keys)/3 {
-						if k := fmt.Sprint(rnd.IntN(1e8)); i%2 == 0 || len(keys) == 0 {
+						k := fmt.Sprint(rnd.IntN(1e8))
+						if i%2 == 0 || len(keys) == 0 {
 							want[k] = []byte("new")
 							must(t, b.Put([]byte(k), want[k]))
 						} else {

@@ -53,11 +53,13 @@ func Check(key, val []byte) error {
 		_, _, ok = SplitRequest(val)
 		ok = ok && len(key) == 1+8
 	case space == layout.Journal:
-		if _, ok = journal.DecodeHead(val); len(key) != layout.IDLen {
+		_, ok = journal.DecodeHead(val)
+		if len(key) != layout.IDLen {
 			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
 		}
 	case space == layout.AttributeJournal:
-		if _, ok = journal.DecodeAttributeHead(val); len(key) != layout.IDLen {
+		_, ok = journal.DecodeAttributeHead(val)
+		if len(key) != layout.IDLen {
 			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
 		}
 	case space == layout.Setting:
@@ -70,7 +72,8 @@ func Check(key, val []byte) error {
 		_, ok = DecodeRetained(val)
 		ok = ok && len(key) >= 1+1+4
 	case space == layout.KeptAge:
-		if _, ok = DecodeRetainedTotal(val); len(key) != 1 {
+		_, ok = DecodeRetainedTotal(val)
+		if len(key) != 1 {
 			ok = len(key) == 1+8+4
 		}
 	}

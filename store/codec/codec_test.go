@@ -16,7 +16,9 @@ func TestValuesRoundTrip(t *testing.T) {
 	zone := Zone{ID: 1, Serial: 2, Apex: apex}
 	load := Load{ID: 1, Flags: 2, Order: 3, Count: 4, Apex: apex}
 	counters := Counters{NextZone: 1, NextDiff: 2, NextRequest: 3, FirstRequest: 4, NextLoad: 5, JournalBytes: 6, Signed: 7}
-	version := Retained{ID: 1, Serial: 2, Index: 3, Time: 4, Records: 5, Bytes: 6, Deleted: true, By: "ann", Apex: apex, Settings: []byte{0, 1, 0, 1, 'x'}}
+	version := Retained{
+		ID: 1, Serial: 2, Index: 3, Time: 4, Records: 5, Bytes: 6, Deleted: true, By: "ann", Apex: apex, Settings: []byte{0, 1, 0, 1, 'x'},
+	}
 	total := RetainedTotal{Count: 1, Bytes: 2}
 	for _, tt := range []struct {
 		key, val []byte

@@ -18,7 +18,8 @@ func TestKeysOfOtherSignersArePreserved(t *testing.T) {
 	want := func(when string, kind record.Type, data ...[]byte) {
 		t.Helper()
 		found := c.rrset(apex, kind).Data
-		if data = record.SortRData(kind, data); !bytes.Equal(bytes.Join(found, nil), bytes.Join(data, nil)) {
+		data = record.SortRData(kind, data)
+		if !bytes.Equal(bytes.Join(found, nil), bytes.Join(data, nil)) {
 			t.Errorf("%s: %v is %x, not %x", when, kind, found, data)
 		}
 	}

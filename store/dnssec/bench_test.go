@@ -98,7 +98,8 @@ func BenchmarkDue(b *testing.B) {
 	for b.Loop() {
 		for next := []byte(nil); ; {
 			var touched []dnssec.Touched
-			if touched, next = z.Due(c, next, testTime, 100); len(touched) > 0 {
+			touched, next = z.Due(c, next, testTime, 100)
+			if len(touched) > 0 {
 				b.Fatal(touched)
 			}
 			if next == nil {
@@ -115,7 +116,8 @@ func BenchmarkVerify(b *testing.B) {
 	signatures := 0
 	for b.Loop() {
 		good, problems := validator.Verify(c, apex, testTime, 1)
-		if signatures += good; len(problems) > 0 {
+		signatures += good
+		if len(problems) > 0 {
 			b.Fatal(problems)
 		}
 	}

@@ -12,7 +12,8 @@ type Chains struct {
 // Use configures z for these chains.
 func (c Chains) Use(z *Zone) {
 	z.Denial, z.Param = c.Shown, c.Param
-	if z.Besides = nil; c.Coming != nil {
+	z.Besides = nil
+	if c.Coming != nil {
 		z.Besides = []Denial{*c.Coming}
 	}
 }

@@ -63,7 +63,8 @@ func (c content) Before(of dnssec.Owners, key, buf []byte) []byte {
 func (c content) put(owner record.Name, set record.RRset) {
 	key := string(owner.Key())
 	if len(set.Data) == 0 {
-		if delete(c[key], set.Type); len(c[key]) == 0 {
+		delete(c[key], set.Type)
+		if len(c[key]) == 0 {
 			delete(c, key)
 		}
 		return

@@ -114,7 +114,8 @@ func GenerateKey(algorithm uint8, flags uint16, avoid []uint16) (Key, error) {
 		case ED25519:
 			_, private, err = ed25519.GenerateKey(rand.Reader)
 		default:
-			return Key{}, fmt.Errorf("%w: only algorithms %d (ECDSA P-256) and %d (Ed25519) can be generated, not %d", ErrKey, ECDSAP256SHA256, ED25519, algorithm)
+			return Key{}, fmt.Errorf("%w: only algorithms %d (ECDSA P-256) and %d (Ed25519) can be generated, not %d",
+				ErrKey, ECDSAP256SHA256, ED25519, algorithm)
 		}
 		if err != nil {
 			return Key{}, err
@@ -175,7 +176,8 @@ func encodePublicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
 		e := big.NewInt(int64(p.E)).Bytes()
 		return append(append([]byte{byte(len(e))}, e...), p.N.Bytes()...), nil
 	}
-	return nil, fmt.Errorf("%w: a private key of type %T does not match algorithm %d; supported algorithms: 8, 10, 13, 14 and 15", ErrKey, public, algorithm)
+	return nil, fmt.Errorf("%w: a private key of type %T does not match algorithm %d; supported algorithms: 8, 10, 13, 14 and 15",
+		ErrKey, public, algorithm)
 }
 
 // MarshalPrivate returns the private key in PKCS #8. It fails for keys in a hardware module.

@@ -25,18 +25,23 @@ var rfcKeys = []struct {
 	signed                string // a record, and its RRSIG
 }{
 	{
-		"RFC 6605 6.1", "example.net. 3600 IN DNSKEY 257 3 13 (\n GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edb\n krSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA== )\n",
+		"RFC 6605 6.1",
+		"example.net. 3600 IN DNSKEY 257 3 13 (\n GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edb\n" +
+			" krSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA== )\n",
 		"Private-key-format: v1.2\nAlgorithm: 13 (ECDSAP256SHA256)\nPrivateKey: GU6SnQ/Ou+xC5RumuIUIuJZteXT2z0O/ok1s38Et6mQ=\n", 55648,
 		"b4c8c1fe2e7477127b27115656ad6256f424625bf5c1e2770ce6d6e37df61d17",
 		`www.example.net. 3600 IN A 192.0.2.1
-www.example.net. 3600 IN RRSIG A 13 3 3600 20100909100439 20100812100439 55648 example.net. qx6wLYqmh+l9oCKTN6qIc+bw6ya+KJ8oMz0YP107epXAyGmt+3SNruPFKG7tZoLBLlUzGGus7ZwmwWep666VCw==`,
+www.example.net. 3600 IN RRSIG A 13 3 3600 20100909100439 20100812100439 55648 example.net. ` +
+			`qx6wLYqmh+l9oCKTN6qIc+bw6ya+KJ8oMz0YP107epXAyGmt+3SNruPFKG7tZoLBLlUzGGus7ZwmwWep666VCw==`,
 	},
 	{
 		"RFC 8080 6.1, erratum 4935", "example.com. 3600 IN DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4= ; a comment\r\n",
-		"\xef\xbb\xbfPrivate-key-format: v1.2\r\nAlgorithm: 15 (ED25519)\r\nPrivateKey: ODIyNjAzODQ2MjgwODAxMjI2NDUxOTAyMDQxNDIyNjI=\r\n", 3613,
+		"\xef\xbb\xbfPrivate-key-format: v1.2\r\nAlgorithm: 15 (ED25519)\r\nPrivateKey: ODIyNjAzODQ2MjgwODAxMjI2NDUxOTAyMDQxNDIyNjI=\r\n",
+		3613,
 		"3aa5ab37efce57f737fc1627013fee07bdf241bd10f3b1964ab55c78e79a304b",
 		`example.com. 3600 IN MX 10 mail.example.com.
-example.com. 3600 IN RRSIG MX 15 2 3600 1440021600 1438207200 3613 example.com. oL9krJun7xfBOIWcGHi7mag5/hdZrKWw15jPGrHpjQeRAvTdszaPD+QLs3fx8A4M3e23mRZ9VrbpMngwcrqNAg==`,
+example.com. 3600 IN RRSIG MX 15 2 3600 1440021600 1438207200 3613 example.com. ` +
+			`oL9krJun7xfBOIWcGHi7mag5/hdZrKWw15jPGrHpjQeRAvTdszaPD+QLs3fx8A4M3e23mRZ9VrbpMngwcrqNAg==`,
 	},
 }
 
@@ -50,14 +55,16 @@ func TestRFCExampleKeys(t *testing.T) {
 			if k.Tag() != tt.tag {
 				t.Errorf("tag %d, not %d", k.Tag(), tt.tag)
 			}
-			if fromPrivate, err := dnssec.ParsePrivateFile([]byte(tt.private), dnssec.KeyFlags(k.DNSKEY)); err != nil || !bytes.Equal(fromPrivate.DNSKEY, k.DNSKEY) {
+			fromPrivate, err := dnssec.ParsePrivateFile([]byte(tt.private), dnssec.KeyFlags(k.DNSKEY))
+			if err != nil || !bytes.Equal(fromPrivate.DNSKEY, k.DNSKEY) {
 				t.Errorf("without its .key file: %x, %v", fromPrivate.DNSKEY, err)
 			}
 			ds := dnssec.DS(owner, k.DNSKEY, dnssec.DigestSHA256)
 			if found := fmt.Sprintf("%x", ds[4:]); found != tt.ds {
 				t.Errorf("DS %s, not %s", found, tt.ds)
 			}
-			c := zoneOf(t, fmt.Sprintf("%s 3600 SOA ns.example. a.example. 1 2 3 4 5\n%s 3600 DNSKEY %s\n%s\n", owner, owner, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY), tt.signed))
+			c := zoneOf(t, fmt.Sprintf("%s 3600 SOA ns.example. a.example. 1 2 3 4 5\n%s 3600 DNSKEY %s\n%s\n",
+				owner, owner, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY), tt.signed))
 			what, _, _ := strings.Cut(tt.signed, " 3600")
 			set, _ := zonefile.ParseRR(strings.SplitN(tt.signed, "\n", 2)[0], zonefile.LineOptions{})
 			at := int64(1_282_000_000)
@@ -112,7 +119,8 @@ func TestAlgorithms(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if theirs, _, _ := bytes.Cut(read(".private"), []byte("Created")); !bytes.Equal(trimLeadingZeros(t, theirs), trimLeadingZeros(t, private)) {
+			theirs, _, _ := bytes.Cut(read(".private"), []byte("Created"))
+			if !bytes.Equal(trimLeadingZeros(t, theirs), trimLeadingZeros(t, private)) {
 				t.Errorf("the .private file is\n%s\nand BIND's is\n%s", private, theirs)
 			}
 			if _, k, err = dnssec.ParseBIND(public, private); err != nil {
@@ -126,7 +134,8 @@ func TestAlgorithms(t *testing.T) {
 				t.Errorf("%d valid signatures: %v", good, problems)
 			}
 			again := zoneOf(t, minimalZone)
-			if signAllDue(t, z, again, testTime); !equal(c, again) {
+			signAllDue(t, z, again, testTime)
+			if !equal(c, again) {
 				t.Error("signing is not deterministic")
 			}
 		})
@@ -190,7 +199,8 @@ func TestParsePEM(t *testing.T) {
 			t.Errorf("%s, without the zone: %x, %v", name, k.DNSKEY, err)
 		}
 	}
-	if _, err := dnssec.ParsePEM([]byte(knotPEM), [][]byte{other}); !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), "none of the zone's DNSKEY") {
+	_, err := dnssec.ParsePEM([]byte(knotPEM), [][]byte{other})
+	if !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), "none of the zone's DNSKEY") {
 		t.Errorf("a zone without the key: %v", err)
 	}
 }
@@ -205,10 +215,14 @@ func TestInvalidKeyFiles(t *testing.T) {
 		{"a key in a hardware module", k.public, strings.Replace(k.private, "PrivateKey", "Engine", 1), "in a hardware module"},
 		{"a missing field", k.public, strings.Replace(k.private, "PrivateKey", "Key", 1), "has no PrivateKey in base64"},
 		{"not a zone key (RFC 4034 2.1.1)", strings.Replace(k.public, "257", "1", 1), k.private, "not a zone key"},
-		{"an unsupported algorithm", "example. DNSKEY 257 3 5 AwEAAQ==", strings.Replace(k.private, "13 (", "5 (", 1), "supported algorithms"},
+		{
+			"an unsupported algorithm", "example. DNSKEY 257 3 5 AwEAAQ==",
+			strings.Replace(k.private, "13 (", "5 (", 1), "supported algorithms",
+		},
 		{"an oversized file", strings.Repeat("x", dnssec.MaxKeyFile+1), k.private, "at most 65536"},
 	} {
-		if _, _, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private)); !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), tt.want) {
+		_, _, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private))
+		if !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v; want %q", tt.rule, err, tt.want)
 		}
 	}
@@ -238,7 +252,8 @@ func FuzzParseBIND(f *testing.F) {
 	for _, k := range rfcKeys {
 		f.Add([]byte(k.public), []byte(k.private))
 	}
-	f.Add([]byte("example. DNSKEY 256 3 8 AwEAAQ=="), []byte("Private-key-format: v1.3\nAlgorithm: 8 (RSASHA256)\nModulus: AQAB\nPublicExponent: AQAB\nPrivateExponent: AQAB\nPrime1: AQAB\nPrime2: AQAB\n"))
+	f.Add([]byte("example. DNSKEY 256 3 8 AwEAAQ=="), []byte("Private-key-format: v1.3\nAlgorithm: 8 (RSASHA256)\n"+
+		"Modulus: AQAB\nPublicExponent: AQAB\nPrivateExponent: AQAB\nPrime1: AQAB\nPrime2: AQAB\n"))
 	f.Fuzz(func(t *testing.T, public, private []byte) {
 		owner, k, err := dnssec.ParseBIND(public, private)
 		if err != nil {

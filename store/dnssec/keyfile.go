@@ -54,7 +54,8 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 	}
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "DNSKEY") })
 	if at < 1 || len(words) < at+5 {
-		return "", nil, fmt.Errorf("%w: a .key file must contain one DNSKEY record, as in \"example.org. IN DNSKEY 257 3 13 mdsswUyr...\"", ErrKey)
+		return "", nil,
+			fmt.Errorf("%w: a .key file must contain one DNSKEY record, as in \"example.org. IN DNSKEY 257 3 13 mdsswUyr...\"", ErrKey)
 	}
 	owner, err := record.ParseName(words[0])
 	if err != nil {
@@ -118,7 +119,8 @@ func parsePrivate(fields map[string]string, algorithm uint8) (crypto.Signer, err
 	}
 	number, _, _ := strings.Cut(fields["algorithm"], " ")
 	if n, err := strconv.Atoi(number); err != nil || n != int(algorithm) {
-		return nil, fmt.Errorf("%w: the .private file has algorithm %.20q and the .key file has %d; both must belong to the same key", ErrKey, number, algorithm)
+		return nil, fmt.Errorf("%w: the .private file has algorithm %.20q and the .key file has %d; both must belong to the same key",
+			ErrKey, number, algorithm)
 	}
 	if _, ok := fields["engine"]; ok {
 		return nil, fmt.Errorf("%w: the private key is in a hardware module (Engine:), not in the file", ErrKey)
@@ -174,8 +176,10 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 }
 
 func rawRSA(modulus, public, private, prime1, prime2 []byte) (crypto.Signer, error) {
-	if bits := len(modulus) * 8; bits > maxRSA || len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2 || len(public) > 4 {
-		return nil, fmt.Errorf("unsupported RSA key of %d bits with a %d-byte exponent; supported: up to %d bits and 4 bytes", bits, len(public), maxRSA)
+	bits := len(modulus) * 8
+	if bits > maxRSA || len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2 || len(public) > 4 {
+		return nil, fmt.Errorf("unsupported RSA key of %d bits with a %d-byte exponent; supported: up to %d bits and 4 bytes",
+			bits, len(public), maxRSA)
 	}
 	number := func(b []byte) *big.Int { return new(big.Int).SetBytes(b) }
 	k := &rsa.PrivateKey{
@@ -229,7 +233,11 @@ func parsePEM(text []byte) (crypto.Signer, error) {
 
 // algorithmNames are the mnemonics that BIND writes.
 var algorithmNames = map[uint8]string{
-	RSASHA256: "RSASHA256", RSASHA512: "RSASHA512", ECDSAP256SHA256: "ECDSAP256SHA256", ECDSAP384SHA384: "ECDSAP384SHA384", ED25519: "ED25519",
+	RSASHA256:       "RSASHA256",
+	RSASHA512:       "RSASHA512",
+	ECDSAP256SHA256: "ECDSAP256SHA256",
+	ECDSAP384SHA384: "ECDSAP384SHA384",
+	ED25519:         "ED25519",
 }
 
 // AlgorithmName returns the mnemonic of a signing algorithm, or "" if it is unsupported.
@@ -243,7 +251,8 @@ func (k *Key) BINDName(apex record.Name) string {
 
 // FormatBIND returns the content of the K*.key and K*.private files.
 func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
-	public = fmt.Appendf(nil, "%s IN DNSKEY %d %d %d %s\n", apex, KeyFlags(k.DNSKEY), k.DNSKEY[2], k.Algorithm(), base64.StdEncoding.EncodeToString(k.DNSKEY[dnskeyHeader:]))
+	public = fmt.Appendf(nil, "%s IN DNSKEY %d %d %d %s\n",
+		apex, KeyFlags(k.DNSKEY), k.DNSKEY[2], k.Algorithm(), base64.StdEncoding.EncodeToString(k.DNSKEY[dnskeyHeader:]))
 	private = fmt.Appendf(nil, "Private-key-format: v1.3\nAlgorithm: %d (%s)\n", k.Algorithm(), algorithmNames[k.Algorithm()])
 	field := func(name string, value []byte) {
 		private = fmt.Appendf(private, "%s: %s\n", name, base64.StdEncoding.EncodeToString(value))
@@ -267,7 +276,14 @@ func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
 		for _, f := range []struct {
 			name  string
 			value *big.Int
-		}{{"PrivateExponent", p.D}, {"Prime1", p.Primes[0]}, {"Prime2", p.Primes[1]}, {"Exponent1", p.Precomputed.Dp}, {"Exponent2", p.Precomputed.Dq}, {"Coefficient", p.Precomputed.Qinv}} {
+		}{
+			{"PrivateExponent", p.D},
+			{"Prime1", p.Primes[0]},
+			{"Prime2", p.Primes[1]},
+			{"Exponent1", p.Precomputed.Dp},
+			{"Exponent2", p.Precomputed.Dq},
+			{"Coefficient", p.Precomputed.Qinv},
+		} {
 			field(f.name, f.value.Bytes())
 		}
 	default:

@@ -70,7 +70,8 @@ func (n *names) next(key, buf []byte) []byte {
 func (n *names) prev(key, buf []byte) []byte {
 	found := n.c.Before(OfData, key, buf)
 	if found == nil {
-		if found = n.c.Before(OfData, pastSubtree, buf); found == nil {
+		found = n.c.Before(OfData, pastSubtree, buf)
+		if found == nil {
 			return append(buf[:0], n.apex...)
 		}
 	}

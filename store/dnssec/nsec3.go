@@ -76,11 +76,13 @@ func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 		return NSEC, nil, nil
 	}
 	z := Zone{Param: set.First()}
-	if s.param = z.param(); set.Count() != 1 || !bytes.Equal(s.param, set.First()) {
+	s.param = z.param()
+	if set.Count() != 1 || !bytes.Equal(s.param, set.First()) {
 		return 0, nil, fmt.Errorf("%s has %d NSEC3PARAM records; signing requires exactly one, with hash algorithm 1", apex, set.Count())
 	}
 	if n := iterations(s.param); n > maxIterations {
-		return 0, nil, fmt.Errorf("%s uses %d NSEC3 iterations; resolvers treat a zone with more than %d as insecure", apex, n, maxIterations)
+		return 0, nil, fmt.Errorf("%s uses %d NSEC3 iterations; resolvers treat a zone with more than %d as insecure",
+			apex, n, maxIterations)
 	}
 	if s.hasOptOut() {
 		return OptOut, s.param, nil
@@ -115,7 +117,8 @@ type link struct {
 func (s *signing) addLinks(key []byte, kind nameKind) {
 	s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
 	for at := record.ParentKey(key); len(at) > len(s.apex); at = record.ParentKey(at) {
-		if s.nodes = s.c.Node(at, s.nodes[:0]); len(s.nodes) == 0 {
+		s.nodes = s.c.Node(at, s.nodes[:0])
+		if len(s.nodes) == 0 {
 			kind, _ = s.kindOf(at)
 			s.links = append(s.links, s.linkOf(at, kind, false))
 		}
@@ -189,13 +192,15 @@ func (s *signing) findGap(from, to []byte) (g gap) {
 		}
 		return bytes.Compare(from, key) < 0 || bytes.Compare(key, to) < 0
 	}
-	if g.first = s.c.After(OfNSEC3, from, nil); g.first == nil {
+	g.first = s.c.After(OfNSEC3, from, nil)
+	if g.first == nil {
 		g.first = s.c.After(OfNSEC3, s.apex, nil)
 	}
 	if g.first == nil || !between(g.first) {
 		return gap{}
 	}
-	if g.last = s.c.Before(OfNSEC3, to, nil); g.last == nil {
+	g.last = s.c.Before(OfNSEC3, to, nil)
+	if g.last == nil {
 		g.last = s.c.Before(OfNSEC3, pastSubtree, nil)
 	}
 	return g

@@ -26,7 +26,8 @@ func (z *Zone) Sign(c Content, touched []Touched, now int64, limit int) ([]recor
 			return nil, ErrTooMany
 		}
 	}
-	if s.updateNSEC3Chain(); s.count > limit {
+	s.updateNSEC3Chain()
+	if s.count > limit {
 		return nil, ErrTooMany
 	}
 	return s.finish()
@@ -144,12 +145,16 @@ func (s *signing) appendDescendants(list []candidate, key []byte) []candidate {
 	if kind, _ := s.kindOf(key); kind == occluded {
 		return list
 	}
-	if bitmap := s.existingBitmap(key); bitmap != nil && s.occludes(key) == (inBitmap(bitmap, record.TypeDNAME) || len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS)) {
-		return list
+	if bitmap := s.existingBitmap(key); bitmap != nil {
+		occludedBefore := inBitmap(bitmap, record.TypeDNAME) || len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS)
+		if s.occludes(key) == occludedBefore {
+			return list
+		}
 	}
 	at := key
 	for n := 0; n <= s.limit; n++ { // each needs an update, so more would exceed the limit
-		if at = s.c.After(OfData, at, nil); at == nil || !bytes.HasPrefix(at, key) {
+		at = s.c.After(OfData, at, nil)
+		if at == nil || !bytes.HasPrefix(at, key) {
 			break
 		}
 		list = append(list, candidate{key: at})
@@ -288,7 +293,14 @@ func (s *signing) replace(key []byte, owner record.Name, t record.Type, ttl uint
 func (s *signing) sign(key []byte, owner record.Name, ts record.TypeSet, keys []*Key) {
 	s.count += len(keys)
 	if s.count <= s.limit {
-		s.sets = append(s.sets, &pendingSet{owner: owner, t: ts.Type, ttl: ts.Set.TTL(), data: ts.Set.Data(), keys: keys, period: s.schedule.periodFor(key, ts.Type)})
+		s.sets = append(s.sets, &pendingSet{
+			owner:  owner,
+			t:      ts.Type,
+			ttl:    ts.Set.TTL(),
+			data:   ts.Set.Data(),
+			keys:   keys,
+			period: s.schedule.periodFor(key, ts.Type),
+		})
 	}
 }
 

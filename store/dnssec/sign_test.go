@@ -74,7 +74,10 @@ func TestSign(t *testing.T) {
 		rule, zone, want string
 		edit             func(z *dnssec.Zone)
 	}{
-		{"RFC 4035 2.3: the last NSEC points to the apex", "", "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+", nil},
+		{
+			"RFC 4035 2.3: the last NSEC points to the apex", "",
+			"example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+", nil,
+		},
 		{"RFC 4035 2.2, 2.3: at a delegation only DS and NSEC are signed, and glue is not", `
 d.example. 60 NS ns.d.example.
 d.example. 60 DS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000
@@ -108,15 +111,23 @@ a.example. A++ NSEC++ (example. a rrsig nsec)`, func(z *dnssec.Zone) {
 			k.Signs = dnssec.SignsKeys | dnssec.SignsZone
 			z.Keys, z.Published = append(z.Keys, k), append(z.Published, k.DNSKEY)
 		}},
-		{"RFC 6781 4.1: keys come last when a zone is signed for the first time", "", "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec)", func(z *dnssec.Zone) { z.Published = nil }},
-		{"RFC 8078 4: the delete form replaces other records", "example. 60 CDS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000", `
-example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+`, func(z *dnssec.Zone) { z.CDS, z.CDNSKEY = [][]byte{dnssec.DeleteCDS}, [][]byte{dnssec.DeleteCDNSKEY} }},
+		{
+			"RFC 6781 4.1: keys come last when a zone is signed for the first time", "",
+			"example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec)", func(z *dnssec.Zone) { z.Published = nil },
+		},
+		{
+			"RFC 8078 4: the delete form replaces other records",
+			"example. 60 CDS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000", `
+example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+`,
+			func(z *dnssec.Zone) { z.CDS, z.CDNSKEY = [][]byte{dnssec.DeleteCDS}, [][]byte{dnssec.DeleteCDNSKEY} },
+		},
 		{"RFC 5155 7.1 and appendix A: hashes, also of empty non-terminals", `
 ns1.example. 60 A 192.0.2.1
 x.y.w.example. 60 A 192.0.2.1
 a.example. 60 NS ns1.example.`, `
 example. NS+ SOA+ DNSKEY+ NSEC3PARAM+ CDS+ CDNSKEY+
-0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.example. NSEC3+ (1 0 12 aabbccdd 2t7b4g4vsa5smi47k61mv5bv1a22bojr ns soa rrsig dnskey nsec3param cds cdnskey)
+0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.example. NSEC3+ (1 0 12 aabbccdd 2t7b4g4vsa5smi47k61mv5bv1a22bojr ` +
+			`ns soa rrsig dnskey nsec3param cds cdnskey)
 2t7b4g4vsa5smi47k61mv5bv1a22bojr.example. NSEC3+ (1 0 12 aabbccdd 2vptu5timamqttgl4luu9kg21e0aor3s a rrsig)
 2vptu5timamqttgl4luu9kg21e0aor3s.example. NSEC3+ (1 0 12 aabbccdd 35mthgpgcu1qg68fab165klnsnk3dpvl a rrsig)
 35mthgpgcu1qg68fab165klnsnk3dpvl.example. NSEC3+ (1 0 12 aabbccdd ji6neoaepv8b5o6k4ev33abha8ht9fgc ns)
@@ -155,7 +166,9 @@ func TestSignDigest(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.apply(t, ops)
-	if found, want := outline(c), "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey zonemd) DNSKEY+ CDS+ CDNSKEY+ ZONEMD+"; found != want {
+	found := outline(c)
+	want := "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey zonemd) DNSKEY+ CDS+ CDNSKEY+ ZONEMD+"
+	if found != want {
 		t.Errorf("got %s, want %s", found, want)
 	}
 	if due := signAllDue(t, z, c, testTime); due != 0 {
@@ -170,7 +183,8 @@ func TestSignDigest(t *testing.T) {
 func TestDenialOf(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
 		z, c := testZone(t), zoneOf(t, minimalZone)
-		if z.Denial = denial; denial != dnssec.NSEC {
+		z.Denial = denial
+		if denial != dnssec.NSEC {
 			z.Param = []byte{1, 0, 0, 3, 2, 0xab, 0xcd}
 		}
 		signAllDue(t, z, c, testTime)
@@ -198,7 +212,8 @@ x.y.z. 60 TXT "x"
 			t.Errorf("denial %d: %d valid signatures: %v\n%s", denial, good, problems, outline(c))
 		}
 		fromScratch := unsignedCopy(t, z, c)
-		if signAllDue(t, z, fromScratch, testTime); !equal(c, fromScratch) {
+		signAllDue(t, z, fromScratch, testTime)
+		if !equal(c, fromScratch) {
 			t.Errorf("denial %d: signing from scratch gives another result", denial)
 		}
 	}

@@ -160,7 +160,8 @@ func signAll(apex record.Name, sets []*pendingSet) error {
 	work := func(w int) {
 		var buf []byte
 		for i := next.Add(1) - 1; i < int64(len(sets)); i = next.Add(1) - 1 {
-			if buf, errs[w] = sets[i].sign(apex, buf); errs[w] != nil {
+			buf, errs[w] = sets[i].sign(apex, buf)
+			if errs[w] != nil {
 				next.Store(int64(len(sets)))
 				return
 			}

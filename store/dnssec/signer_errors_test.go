@@ -38,14 +38,32 @@ func TestValidatorFindsSignerErrors(t *testing.T) {
 	}{
 		{"correct", dnssec.NSEC, func(ops []record.Op) []record.Op { return ops }, ""},
 		{"correct", dnssec.NSEC3, func(ops []record.Op) []record.Op { return ops }, ""},
-		{"RFC 4035 2.2: each RRset is signed", dnssec.NSEC, without("c.example.", record.TypeA), "c.example. A has no valid signature with algorithm 13"},
-		{"RFC 4034 3.1.8: the signature covers the current records", dnssec.NSEC, signature("c.example.", record.TypeA, func(s []byte) { s[len(s)-1]++ }), "c.example. A has an invalid signature"},
+		{
+			"RFC 4035 2.2: each RRset is signed", dnssec.NSEC, without("c.example.", record.TypeA),
+			"c.example. A has no valid signature with algorithm 13",
+		},
+		{
+			"RFC 4034 3.1.8: the signature covers the current records", dnssec.NSEC,
+			signature("c.example.", record.TypeA, func(s []byte) { s[len(s)-1]++ }), "c.example. A has an invalid signature",
+		},
 		{"RFC 4034 3.1.3: labels", dnssec.NSEC, signature("c.example.", record.TypeA, func(s []byte) { s[3]-- }), "its Labels field is 1"},
-		{"RFC 4034 3.1.4: the TTL of the RRset", dnssec.NSEC, signature("c.example.", record.TypeA, func(s []byte) { s[7]++ }), "with original TTL 61 instead of 60"},
-		{"RFC 4034 3.1.6: the key is published", dnssec.NSEC, signature("c.example.", record.TypeA, func(s []byte) { s[17]++ }), "which the zone does not publish"},
-		{"RFC 4034 3.1.5: the validity period", dnssec.NSEC, signature("c.example.", record.TypeA, func(s []byte) { s[8]-- }), "c.example. A has a signature that expired"},
+		{
+			"RFC 4034 3.1.4: the TTL of the RRset", dnssec.NSEC,
+			signature("c.example.", record.TypeA, func(s []byte) { s[7]++ }), "with original TTL 61 instead of 60",
+		},
+		{
+			"RFC 4034 3.1.6: the key is published", dnssec.NSEC,
+			signature("c.example.", record.TypeA, func(s []byte) { s[17]++ }), "which the zone does not publish",
+		},
+		{
+			"RFC 4034 3.1.5: the validity period", dnssec.NSEC,
+			signature("c.example.", record.TypeA, func(s []byte) { s[8]-- }), "c.example. A has a signature that expired",
+		},
 		{"RFC 4035 2.3: the new name has an NSEC", dnssec.NSEC, without("c.example.", record.TypeNSEC), "c.example. has no NSEC"},
-		{"RFC 4034 4.1.1: the predecessor points to it", dnssec.NSEC, without("b.example.", record.TypeNSEC), "b.example.: its NSEC points to d.example., but the next name is c.example."},
+		{
+			"RFC 4034 4.1.1: the predecessor points to it", dnssec.NSEC, without("b.example.", record.TypeNSEC),
+			"b.example.: its NSEC points to d.example., but the next name is c.example.",
+		},
 		{"the SOA is re-signed", dnssec.NSEC, without("example.", record.TypeSOA), "example. SOA has an invalid signature"},
 		{"RFC 5155 7.1: the new name has an NSEC3", dnssec.NSEC3, func(ops []record.Op) []record.Op {
 			return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNSEC3 })

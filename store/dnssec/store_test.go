@@ -55,7 +55,11 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 		if problems := checked.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: 1000}); len(problems) > 0 {
 			l.t.Fatalf("problems in a correctly signed entry: %v\ntouched: %v", problems, z.Touched)
 		}
-		add(record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}}, Ops: ops})
+		add(record.Change{
+			By:  record.SignedBy,
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+			Ops: ops,
+		})
 	}
 	results := l.s.Store.Apply([]store.Entry{entry})[0]
 	for _, r := range results[len(changes):] {
@@ -137,14 +141,24 @@ func drawOp(t *rapid.T) record.Op {
 	for range rapid.IntRange(1, 3).Draw(t, "depth") {
 		name = record.MustName(rapid.SampledFrom([]string{"a", "B", "*"}).Draw(t, "label") + "." + name.String())
 	}
-	op := record.Op{Owner: name, TTL: 60, Type: rapid.SampledFrom([]record.Type{record.TypeA, record.TypeNS, record.TypeDS, record.TypeDNAME, record.TypeCNAME, record.TypePool}).Draw(t, "type")}
-	op.Kind = rapid.SampledFrom([]record.OpKind{record.OpAdd, record.OpAdd, record.OpAdd, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpRemove}).Draw(t, "kind")
+	op := record.Op{
+		Owner: name,
+		TTL:   60,
+		Type: rapid.SampledFrom([]record.Type{
+			record.TypeA, record.TypeNS, record.TypeDS, record.TypeDNAME, record.TypeCNAME, record.TypePool,
+		}).Draw(t, "type"),
+	}
+	op.Kind = rapid.SampledFrom([]record.OpKind{
+		record.OpAdd, record.OpAdd, record.OpAdd, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpRemove,
+	}).Draw(t, "kind")
 	switch op.Type {
 	case record.TypePool:
 		if rapid.IntRange(0, 2).Draw(t, "remake") == 0 {
 			return record.Remake(apex, name)
 		}
-		op.Data = [][]byte{[]byte(rapid.SampledFrom([]string{"10.0.0.1*9 10.0.0.2*1", "10.0.0.1*1 10.0.0.2*1 2001:db8::1*1 2001:db8::2*0", "10.0.0.1 10.0.0.2"}).Draw(t, "pool"))}
+		op.Data = [][]byte{[]byte(rapid.SampledFrom([]string{
+			"10.0.0.1*9 10.0.0.2*1", "10.0.0.1*1 10.0.0.2*1 2001:db8::1*1 2001:db8::2*0", "10.0.0.1 10.0.0.2",
+		}).Draw(t, "pool"))}
 	case record.TypeA:
 		op.Data = [][]byte{{10, 0, 0, byte(rapid.IntRange(1, 2).Draw(t, "address"))}}
 	case record.TypeDS:
@@ -187,7 +201,8 @@ func TestSignsALoadInSteps(t *testing.T) {
 		record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 	id := record.LoadID{1}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
-	for _, set := range storetest.RRsets(t, minimalZone+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
+	for _, set := range storetest.RRsets(t,
+		minimalZone+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
 		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: id})
 	}
 	must(ops...)

@@ -60,8 +60,14 @@ var signers = []struct {
 	command string
 }{
 	{"dnssec-signzone", dnssec.NSEC, "dnssec-signzone -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
-	{"dnssec-signzone NSEC3", dnssec.NSEC3, "dnssec-signzone -3 - -H 0 -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
-	{"dnssec-signzone opt-out", dnssec.OptOut, "dnssec-signzone -3 - -H 0 -A -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
+	{
+		"dnssec-signzone NSEC3", dnssec.NSEC3,
+		"dnssec-signzone -3 - -H 0 -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+	},
+	{
+		"dnssec-signzone opt-out", dnssec.OptOut,
+		"dnssec-signzone -3 - -H 0 -A -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+	},
 	{"ldns-signzone", dnssec.NSEC, "ldns-signzone -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
 	{"ldns-signzone NSEC3", dnssec.NSEC3, "ldns-signzone -n -t 0 -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
 }
@@ -200,7 +206,9 @@ func TestMatchesKnotSigner(t *testing.T) {
 			write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
 			for _, command := range []string{
 				"keymgr -c knot.conf example. import-bind " + z.Keys[0].BINDName(apex) + ".key",
-				fmt.Sprintf("keymgr -c knot.conf example. set %d ksk=yes zsk=yes created=1000000000 publish=1000000000 ready=1000000000 active=1000000000", z.Keys[0].Tag()),
+				fmt.Sprintf("keymgr -c knot.conf example. "+
+					"set %d ksk=yes zsk=yes created=1000000000 publish=1000000000 ready=1000000000 active=1000000000",
+					z.Keys[0].Tag()),
 				"mkdir out",
 				"kzonesign -c knot.conf -t 1800000000 -o out example.",
 			} {

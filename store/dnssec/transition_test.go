@@ -72,7 +72,8 @@ func TestChainTransitionStaysValid(t *testing.T) {
 			t.Errorf("want denial %d, got %+v", want, chains)
 		}
 		fromScratch := unsignedCopy(t, z, c)
-		if signAllDue(t, z, fromScratch, testTime); !equal(c, fromScratch) {
+		signAllDue(t, z, fromScratch, testTime)
+		if !equal(c, fromScratch) {
 			t.Errorf("records of the old chain remain:\n%s", outline(c))
 		}
 	}
@@ -135,7 +136,8 @@ func TestRenewalsAreSpreadEvenly(t *testing.T) {
 		busiestDay = max(busiestDay, signAllDue(t, z, c, now))
 		for set := range c.sets {
 			for _, sig := range set.Sigs {
-				if left := int64(uint32(sig[8])<<24|uint32(sig[9])<<16|uint32(sig[10])<<8|uint32(sig[11])) - now/1e9; left < 15*24*3600 || left > 31*24*3600 {
+				left := int64(uint32(sig[8])<<24|uint32(sig[9])<<16|uint32(sig[10])<<8|uint32(sig[11])) - now/1e9
+				if left < 15*24*3600 || left > 31*24*3600 {
 					t.Fatalf("%s %s has a signature with %d hours left", set.Owner, set.Type, left/3600)
 				}
 			}

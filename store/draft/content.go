@@ -168,7 +168,8 @@ func (c *Content) RRsets() iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		for i := 0; i < len(c.entries); {
 			set, n := firstRRset(c.entries[i:])
-			if i += n; !yield(set) {
+			i += n
+			if !yield(set) {
 				return
 			}
 		}
@@ -178,7 +179,8 @@ func (c *Content) RRsets() iter.Seq[record.RRset] {
 func (c *Content) sort() {
 	if !c.sorted {
 		slices.SortFunc(c.entries, func(a, b entry) int {
-			return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.t, b.t), cmpBool(a.sig, b.sig), record.CompareRData(a.dataType(), a.data, b.data), bytes.Compare(a.data, b.data))
+			return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.t, b.t), cmpBool(a.sig, b.sig),
+				record.CompareRData(a.dataType(), a.data, b.data), bytes.Compare(a.data, b.data))
 		})
 		c.sorted = true
 	}

@@ -134,8 +134,10 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 	}
 	removed, added := *prev, *next
 	if prev.TTL == next.TTL {
-		removed.Data, added.Data = record.WithoutRData(prev.Type, prev.Data, next.Data), record.WithoutRData(prev.Type, next.Data, prev.Data)
-		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs), record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
+		removed.Data, added.Data = record.WithoutRData(prev.Type, prev.Data, next.Data),
+			record.WithoutRData(prev.Type, next.Data, prev.Data)
+		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs),
+			record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
 	}
 	if len(removed.Data)+len(removed.Sigs) > 0 {
 		d.Removed = append(d.Removed, removed)
@@ -144,7 +146,8 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		d.Added = append(d.Added, added)
 	}
 	removedData := record.WithoutRData(prev.Type, prev.Data, next.Data) // the removed records, regardless of the TTL
-	removedSigs, addedSigs := record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs), record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
+	removedSigs := record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs)
+	addedSigs := record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
 	stripped := false
 	switch {
 	case len(removed.Data)+len(added.Data) == 0:

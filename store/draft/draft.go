@@ -53,7 +53,8 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 	steps := false
 	if d.Diff != nil {
 		if change, ok := d.Diff.Change(d.Pre, d.More...); ok && fitsWithAuthor(&change, d.By) {
-			if change.ID = d.ID; change.ID == (record.RequestID{}) {
+			change.ID = d.ID
+			if change.ID == (record.RequestID{}) {
 				change.ID = newID()
 			}
 			sender := Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}

@@ -191,7 +191,8 @@ func TestEarlierSerialIsNotADifference(t *testing.T) {
 		{"a later serial is a difference", 6, "", false},
 		{"an earlier serial with a new record", 4, "a.zone.test. 60 A 192.0.2.1\n", false},
 	} {
-		d := draft.Compare(apex, content(t, fmt.Sprintf(head, 5)).RRsets(), content(t, fmt.Sprintf(head, tt.serial)+tt.more).RRsets(), 0, false)
+		d := draft.Compare(apex, content(t, fmt.Sprintf(head, 5)).RRsets(),
+			content(t, fmt.Sprintf(head, tt.serial)+tt.more).RRsets(), 0, false)
 		if d.Empty() != tt.empty {
 			t.Errorf("%s: got %v", tt.rule, d.Ops())
 		}

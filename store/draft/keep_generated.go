@@ -65,7 +65,8 @@ func (m Generated) WithoutAutomaticPTRs(sets iter.Seq[record.RRset]) iter.Seq[re
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if set.Type == record.TypePTR {
-				if set.Data = record.WithoutRData(set.Type, set.Data, m.Records.GeneratedOf(&set)); len(set.Data) == 0 {
+				set.Data = record.WithoutRData(set.Type, set.Data, m.Records.GeneratedOf(&set))
+				if len(set.Data) == 0 {
 					continue
 				}
 			}
@@ -101,7 +102,8 @@ func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8
 		case !isCatalogContent && !record.SurvivesReplacement(set.Type, func(t record.Type) bool { return indexOf(t) >= 0 }):
 			remove := record.Op{Kind: record.OpRemove, Flags: flags, Zone: d.Apex, Owner: set.Owner, Type: set.Type, Data: generated}
 			d.Removed, d.removes = append(d.Removed, set), append(d.removes, remove)
-			if prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated); len(prev[i].Data) == 0 {
+			prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated)
+			if len(prev[i].Data) == 0 {
 				prev = slices.Delete(prev, i, i+1)
 				i--
 			}

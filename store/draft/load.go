@@ -41,7 +41,8 @@ func (l Load) Run(ctx context.Context, p Proposer, c *Content) (record.Result, e
 // InParts. It may iterate over sets twice.
 func (l *Loader) Load(ctx context.Context, z *Zone, sets iter.Seq[record.RRset]) error {
 	small := !z.Steps && EachRecord(sets, func(r Record) error {
-		if z.Add(r); !z.Fits() {
+		z.Add(r)
+		if !z.Fits() {
 			return errTooMany
 		}
 		return nil

@@ -46,7 +46,8 @@ func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([
 			results[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "odd"}
 		}
 	}
-	if c.calls++; c.lost && c.calls%2 == 1 {
+	c.calls++
+	if c.lost && c.calls%2 == 1 {
 		return nil, fmt.Errorf("response lost: %w", record.ErrUnknown)
 	}
 	return results, err

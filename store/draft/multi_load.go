@@ -113,7 +113,8 @@ func (p *multiLoad) begin(ctx context.Context) error {
 		return p.begin(ctx)
 	}
 	for i, res := range results {
-		if z := p.zones[i]; res.Status == record.OK {
+		z := p.zones[i]
+		if res.Status == record.OK {
 			z.opened = true
 		} else {
 			z.finished, z.Result = true, res
@@ -249,7 +250,8 @@ func (p *multiLoad) abort(ctx context.Context) {
 	var aborts []record.Change
 	for _, z := range p.zones {
 		if z.opened && (!z.committed || z.ID != (record.RequestID{})) {
-			aborts = append(aborts, record.Change{ID: newID(), By: z.By, Ops: []record.Op{{Kind: record.OpLoadAbort, Owner: z.Apex, Load: z.pack.load}}})
+			aborts = append(aborts,
+				record.Change{ID: newID(), By: z.By, Ops: []record.Op{{Kind: record.OpLoadAbort, Owner: z.Apex, Load: z.pack.load}}})
 		}
 	}
 	if len(aborts) == 0 {

@@ -52,7 +52,8 @@ func (c *testFile) fold() error {
 func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
-	if _, _, err := c.read(t.Context(), c.db.Load(), func(key, val []byte) { got[string(key)] = string(val) }); err != nil || !maps.Equal(got, want) {
+	_, _, err := c.read(t.Context(), c.db.Load(), func(key, val []byte) { got[string(key)] = string(val) })
+	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("the file holds %v, %v, want %v", got, err, want)
 	}
 }

@@ -17,7 +17,8 @@ const readAheadStep = 1 << 20
 func readAhead(file *os.File, done <-chan struct{}) {
 	var memory unix.Sysinfo_t
 	info, err := file.Stat()
-	if err != nil || unix.Sysinfo(&memory) != nil || uint64(info.Size()) > uint64(memory.Totalram)*uint64(memory.Unit)/2 { //nolint:unconvert // 32 bits on some platforms
+	if err != nil || unix.Sysinfo(&memory) != nil ||
+		uint64(info.Size()) > uint64(memory.Totalram)*uint64(memory.Unit)/2 { //nolint:unconvert // 32 bits on some platforms
 		return
 	}
 	last := make([]byte, 1)

@@ -30,12 +30,14 @@ const (
 	RRset       = 'r' // zone id, owner, 0x00, type -> record.Set
 	NSEC        = 's' // like RRset: only NSEC, so that one seek finds the predecessor of a name
 	NSEC3       = 't' // like RRset: only NSEC3
-	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_views.go) and weighted addresses (generated_addresses.go)
-	Kept        = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
-	KeptAge     = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
-	Claim       = 'x' // notes id, owner, 0x00, type -> record.Claims (claims.go)
-	Lease       = 'y' // notes id, end of the first lease, owner, 0x00, type -> apex: an index of Claim
-	Zone        = 'z' // apex -> codec.Zone
+	// Zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_views.go) and
+	// weighted addresses (generated_addresses.go).
+	InView  = 'u'
+	Kept    = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
+	KeptAge = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
+	Claim   = 'x' // notes id, owner, 0x00, type -> record.Claims (claims.go)
+	Lease   = 'y' // notes id, end of the first lease, owner, 0x00, type -> apex: an index of Claim
+	Zone    = 'z' // apex -> codec.Zone
 
 	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
 )

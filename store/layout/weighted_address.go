@@ -46,7 +46,8 @@ func AppendShares(dst []byte, zone uint32, name []byte, view string) []byte {
 func SplitShare(key []byte) (weight int, seed record.Seed, t record.Type) {
 	end := len(key) - 3 // the byte before the type
 	b := key[end-shareLen+1 : end]
-	return int(b[0]&0x7f)<<7 | int(b[1]&0x7f), record.Seed(binary.BigEndian.Uint64(b[2:])), record.Type(binary.BigEndian.Uint16(key[end+1:]))
+	return int(b[0]&0x7f)<<7 | int(b[1]&0x7f), record.Seed(binary.BigEndian.Uint64(b[2:])),
+		record.Type(binary.BigEndian.Uint16(key[end+1:]))
 }
 
 // IsShare reports whether a key in InView belongs to a weighted address.

@@ -18,7 +18,8 @@ import (
 func EachNameOf(root *tree.Node, id uint32, apex int) iter.Seq2[[]byte, []record.TypeSet] {
 	return func(yield func(name []byte, sets []record.TypeSet) bool) {
 		var w nameWalker
-		if w.seek(root, id); w.valid && w.id == id {
+		w.seek(root, id)
+		if w.valid && w.id == id {
 			w.names(apex)(yield)
 		}
 	}
@@ -36,7 +37,8 @@ type nameWalker struct {
 
 // seek moves to the first RRset of a content, or of the next nonempty content.
 func (w *nameWalker) seek(root *tree.Node, id uint32) {
-	if w.valid = w.c.Seek(root, layout.AppendID(nil, layout.RRset, id)); w.valid {
+	w.valid = w.c.Seek(root, layout.AppendID(nil, layout.RRset, id))
+	if w.valid {
 		w.key = w.c.AppendKey(w.key[:0])
 		w.readID()
 	}
@@ -44,14 +46,16 @@ func (w *nameWalker) seek(root *tree.Node, id uint32) {
 
 // next moves to the next RRset.
 func (w *nameWalker) next() {
-	if w.valid = w.c.Next(); w.valid {
+	w.valid = w.c.Next()
+	if w.valid {
 		w.key, _ = w.c.Read(w.key)
 		w.readID()
 	}
 }
 
 func (w *nameWalker) readID() {
-	if w.valid = w.key[0] == layout.RRset; w.valid {
+	w.valid = w.key[0] == layout.RRset
+	if w.valid {
 		w.id = binary.BigEndian.Uint32(w.key[1:])
 	}
 }

@@ -126,7 +126,8 @@ func (x *Indexer) updateViewFilter(root *tree.Node, keys [][]byte) {
 func (x *Indexer) rebuildViewFilter(root *tree.Node) {
 	space := []byte{layout.InView}
 	n := root.Count(space, []byte{layout.InView + 1})
-	if x.viewFilter = nil; n == 0 {
+	x.viewFilter = nil
+	if n == 0 {
 		return
 	}
 	for size := max(minFilterBits, 1<<bits.Len(uint(2*filterBitsPerName*n))); ; size *= 2 {
@@ -137,7 +138,8 @@ func (x *Indexer) rebuildViewFilter(root *tree.Node) {
 			key = c.AppendKey(key[:0])
 			o.addKey(key)
 		}
-		if x.viewFilter = o; 2*o.count*filterBitsPerName <= size { // ancestors also count
+		x.viewFilter = o
+		if 2*o.count*filterBitsPerName <= size { // ancestors also count
 			return
 		}
 	}

@@ -125,7 +125,8 @@ func SetsFrom(root *tree.Node, space byte, id uint32, from []byte) iter.Seq2[[]b
 		var key []byte
 		var c tree.Cursor
 		for ok := c.Seek(root, append(prefix[:len(prefix):len(prefix)], from...)); ok && c.HasPrefix(prefix); ok = c.Next() {
-			if key = c.AppendKey(key[:0]); !yield(key, c.Val()) {
+			key = c.AppendKey(key[:0])
+			if !yield(key, c.Val()) {
 				return
 			}
 		}

@@ -32,7 +32,8 @@ func (r Reader) Get(key []byte) ([]byte, bool) {
 // returns nil if there is none, or if that key does not have the prefix.
 func (r Reader) Floor(dst, limit, prefix []byte) (key, val []byte) {
 	if r.File != nil {
-		if key, val = r.File.Floor(limit); key == nil || !bytes.HasPrefix(key, prefix) {
+		key, val = r.File.Floor(limit)
+		if key == nil || !bytes.HasPrefix(key, prefix) {
 			return nil, nil
 		}
 		return append(dst, key...), val
@@ -53,7 +54,8 @@ func (r Reader) From(start, prefix []byte) iter.Seq2[[]byte, []byte] {
 		var c cursor
 		var key []byte
 		for ok := c.Seek(r, start, prefix); ok; ok = c.Next(prefix) {
-			if key = c.AppendKey(key[:0]); !yield(key, c.Val()) {
+			key = c.AppendKey(key[:0])
+			if !yield(key, c.Val()) {
 				return
 			}
 		}
@@ -72,7 +74,8 @@ type cursor struct {
 // Seek moves to the first key that does not sort before start. It reports whether there is one and
 // it has the prefix.
 func (c *cursor) Seek(r Reader, start, prefix []byte) bool {
-	if c.inFile = r.File != nil; !c.inFile {
+	c.inFile = r.File != nil
+	if !c.inFile {
 		return c.tree.Seek(r.Root, start) && c.tree.HasPrefix(prefix)
 	}
 	c.file = r.File.Cursor()

@@ -38,25 +38,26 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 	}
 	var sets []record.RRset
 	at := make(map[key]int)
-	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "test", Form: zonefile.RFC1035, Lenient: true}, func(rr zonefile.RR) error {
-		t := rr.Type
-		if t == record.TypeRRSIG {
-			t = record.Covered(rr.Data)
-		}
-		k := key{rr.Owner.Lower(), t}
-		i, ok := at[k]
-		if !ok {
-			i = len(sets)
-			at[k] = i
-			sets = append(sets, record.RRset{Owner: rr.Owner, Type: t, TTL: rr.TTL})
-		}
-		if rr.Type == record.TypeRRSIG {
-			sets[i].Sigs = append(sets[i].Sigs, rr.Data)
-		} else {
-			sets[i].Data = append(sets[i].Data, rr.Data)
-		}
-		return nil
-	})
+	_, err := zonefile.Read(strings.NewReader(text),
+		zonefile.Options{Name: "test", Form: zonefile.RFC1035, Lenient: true}, func(rr zonefile.RR) error {
+			t := rr.Type
+			if t == record.TypeRRSIG {
+				t = record.Covered(rr.Data)
+			}
+			k := key{rr.Owner.Lower(), t}
+			i, ok := at[k]
+			if !ok {
+				i = len(sets)
+				at[k] = i
+				sets = append(sets, record.RRset{Owner: rr.Owner, Type: t, TTL: rr.TTL})
+			}
+			if rr.Type == record.TypeRRSIG {
+				sets[i].Sigs = append(sets[i].Sigs, rr.Data)
+			} else {
+				sets[i].Data = append(sets[i].Data, rr.Data)
+			}
+			return nil
+		})
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -10,7 +10,11 @@ import (
 // The setting "never" is respected, although MADV_COLLAPSE ignores it.
 func TestHugePageSettingIsRespected(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "enabled")
-	for text, want := range map[string]bool{"[always] madvise never\n": true, "always [madvise] never\n": true, "always madvise [never]\n": false} {
+	for text, want := range map[string]bool{
+		"[always] madvise never\n": true,
+		"always [madvise] never\n": true,
+		"always madvise [never]\n": false,
+	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -25,7 +29,14 @@ func TestHugePageSettingIsRespected(t *testing.T) {
 
 // Lack of memory stops collapsing; a temporarily unavailable page does not.
 func TestPermanentCollapseErrors(t *testing.T) {
-	for errno, want := range map[syscall.Errno]bool{0: false, syscall.EAGAIN: false, syscall.EINVAL: true, syscall.EPERM: true, syscall.ENOMEM: true, syscall.EBUSY: true} {
+	for errno, want := range map[syscall.Errno]bool{
+		0:              false,
+		syscall.EAGAIN: false,
+		syscall.EINVAL: true,
+		syscall.EPERM:  true,
+		syscall.ENOMEM: true,
+		syscall.EBUSY:  true,
+	} {
 		if got := isPermanentCollapseError(errno); got != want {
 			t.Errorf("%v: %v", errno, got)
 		}

@@ -25,7 +25,8 @@ func (t *Tree) PutRun(items []Item) {
 			for _, it := range p.items(nil) {
 				f.add(it)
 			}
-			if extend = f.tryAdd(items[0]); !extend {
+			extend = f.tryAdd(items[0])
+			if !extend {
 				f.reset()
 			}
 		}

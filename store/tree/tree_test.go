@@ -93,7 +93,10 @@ func TestTreeIsASortedMap(t *testing.T) {
 				base, rnd := keyGen().Draw(t, "key"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 3))
 				var items []Item
 				for i := range rapid.IntRange(1, 1500).Draw(t, "n") {
-					items = append(items, Item{[]byte(base[:1]), fmt.Appendf(nil, "%s\x02%04d", base[1:], i), bytes.Repeat([]byte{'v'}, rnd.IntN(60)+rnd.IntN(2)*rnd.IntN(2)*rnd.IntN(6000))})
+					items = append(items, Item{
+						[]byte(base[:1]), fmt.Appendf(nil, "%s\x02%04d", base[1:], i),
+						bytes.Repeat([]byte{'v'}, rnd.IntN(60)+rnd.IntN(2)*rnd.IntN(2)*rnd.IntN(6000)),
+					})
 				}
 				first, last := string(items[0].appendKey(nil)), string(items[len(items)-1].appendKey(nil))
 				for k := range want {

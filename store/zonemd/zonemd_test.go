@@ -26,10 +26,11 @@ ns2  3600  IN AAAA   2001:db8::63
 func sets(t *testing.T, text string) []record.RRset {
 	t.Helper()
 	var out []record.RRset
-	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Origin: record.MustName("example."), Lenient: true}, func(rr zonefile.RR) error {
-		out = append(out, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
-		return nil
-	})
+	_, err := zonefile.Read(strings.NewReader(text),
+		zonefile.Options{Origin: record.MustName("example."), Lenient: true}, func(rr zonefile.RR) error {
+			out = append(out, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
+			return nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,8 +55,16 @@ func TestVerify(t *testing.T) {
 		{"appendix A.1", example, zonemd.Verified, ""},
 		{"3.3.1: the case of an owner is ignored", edit("ns1  3600", "NS1  3600"), zonemd.Verified, ""},
 		{"3.3.1: duplicate records count once", example + "ns1 3600 IN A 203.0.113.63\n", zonemd.Verified, ""},
-		{"3.3.1: the signature of the ZONEMD is excluded", edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), zonemd.Verified, ""},
-		{"3.3.1: any other signature counts", edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), 0, "digests differ"},
+		{
+			"3.3.1: the signature of the ZONEMD is excluded",
+			edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
+			zonemd.Verified, "",
+		},
+		{
+			"3.3.1: any other signature counts",
+			edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
+			0, "digests differ",
+		},
 		{"3.3.1: a ZONEMD below the apex counts", example + "x 60 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n", 0, "digests differ"},
 		{"a TTL", edit("ns1  3600", "ns1 3601"), 0, "digests differ"},
 		{"an added record", example + "x 60 IN A 192.0.2.1\n", 0, "digests differ"},
@@ -70,7 +79,8 @@ func TestVerify(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := zonemd.Verify(record.MustName("Example."), slices.Values(sets(t, tt.zone)))
-			if tt.wantErr == "" && (err != nil || got != tt.want) || tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr)) {
+			if tt.wantErr == "" && (err != nil || got != tt.want) ||
+				tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr)) {
 				t.Errorf("got %v, %v; want %v %s", got, err, tt.want, tt.wantErr)
 			}
 		})

@@ -123,7 +123,8 @@ func (b *batch) add(rr *zonefile.RR) {
 		b.entries = slices.Grow(b.entries, max(len(b.entries), 1<<10))
 	}
 	key := sortKeyAt(block[start:])
-	if first := sortKeyAt(b.blocks[0]); len(b.entries) == 0 {
+	first := sortKeyAt(b.blocks[0])
+	if len(b.entries) == 0 {
 		b.prefix, b.stale = len(first), 0
 	} else if n := commonPrefixLen(first[:b.prefix], key); n < b.prefix {
 		b.prefix, b.stale = n, len(b.entries)
@@ -270,7 +271,8 @@ func (r *Records) writeRun(b *batch) error {
 	start := r.size
 	for _, e := range b.entries {
 		rec := b.from(e.at)
-		if out = append(out, rec[:sizeAt(rec)]...); len(out) >= writeSize {
+		out = append(out, rec[:sizeAt(rec)]...)
+		if len(out) >= writeSize {
 			if err := flush(); err != nil {
 				return fmt.Errorf("cannot sort the zone file: %w", err)
 			}

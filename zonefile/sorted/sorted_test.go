@@ -22,7 +22,13 @@ func TestEachReturnsSortedRecords(t *testing.T) {
 			defer r.Close()
 			var want []zonefile.RR
 			for i := range tt.records {
-				rr := zonefile.RR{Owner: record.MustName(fmt.Sprintf("%c%d.Example.org.", "aB*"[rnd.IntN(3)], rnd.IntN(tt.records/7))), Type: record.TypeA, TTL: uint32(i), HasTTL: i%3 == 0, Data: []byte{1, 2, byte(i >> 8), byte(i)}}
+				rr := zonefile.RR{
+					Owner:  record.MustName(fmt.Sprintf("%c%d.Example.org.", "aB*"[rnd.IntN(3)], rnd.IntN(tt.records/7))),
+					Type:   record.TypeA,
+					TTL:    uint32(i),
+					HasTTL: i%3 == 0,
+					Data:   []byte{1, 2, byte(i >> 8), byte(i)},
+				}
 				switch rnd.IntN(9) {
 				case 0:
 					rr.Type, rr.Data = record.TypeTXT, bytes.Repeat([]byte{255}, rnd.IntN(60000))
@@ -41,7 +47,9 @@ func TestEachReturnsSortedRecords(t *testing.T) {
 			for range 2 {
 				at := 0
 				err := r.Each(func(rr zonefile.RR) error {
-					if w := want[at]; rr.Owner != w.Owner || rr.Type != w.Type || rr.TTL != w.TTL || rr.HasTTL != w.HasTTL || !bytes.Equal(rr.Data, w.Data) {
+					w := want[at]
+					if rr.Owner != w.Owner || rr.Type != w.Type || rr.TTL != w.TTL || rr.HasTTL != w.HasTTL ||
+						!bytes.Equal(rr.Data, w.Data) {
 						t.Fatalf("record %d is %v %v %d, want %v %v %d", at, rr.Owner, rr.Type, rr.TTL, w.Owner, w.Type, w.TTL)
 					}
 					at++
@@ -85,7 +93,8 @@ A 1 A 192.0.2.1
 	}))
 	want := []string{
 		"example.org. SOA 026e", "A.example.org. A c000", "a.example.org. TXT 0162", "a.example.org. TXT 0161",
-		"b.example.org. A c000", "b.example.org. RRSIG 0001", "b.example.org. HTTPS 0001", "b.example.org. RRSIG 0041", "a.b.example.org. A c000",
+		"b.example.org. A c000", "b.example.org. RRSIG 0001", "b.example.org. HTTPS 0001",
+		"b.example.org. RRSIG 0041", "a.b.example.org. A c000",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -54,7 +54,8 @@ func (r *reader) Read(p []byte) (int, error) {
 	}
 	for {
 		n, err := r.src.Read(p)
-		if n = r.normalizeLineEnds(p[:n]); n > 0 || err != nil {
+		n = r.normalizeLineEnds(p[:n])
+		if n > 0 || err != nil {
 			return n, err
 		}
 	}
@@ -63,7 +64,8 @@ func (r *reader) Read(p []byte) (int, error) {
 // normalizeLineEnds replaces each bare CR with LF and returns the new length of p.
 func (r *reader) normalizeLineEnds(p []byte) int {
 	if r.afterCR && len(p) > 0 {
-		if r.afterCR = false; p[0] == '\n' {
+		r.afterCR = false
+		if p[0] == '\n' {
 			p = p[:copy(p, p[1:])]
 		}
 	}
@@ -72,7 +74,8 @@ func (r *reader) normalizeLineEnds(p []byte) int {
 		if i < 0 {
 			return len(p)
 		}
-		if at += i + 1; at == len(p) {
+		at += i + 1
+		if at == len(p) {
 			p[at-1], r.afterCR = '\n', true
 			return len(p)
 		}
@@ -108,7 +111,8 @@ func newDecoder(r io.Reader) io.Reader {
 	default:
 		return io.MultiReader(bytes.NewReader(head), rest)
 	}
-	return transform.NewReader(io.MultiReader(bytes.NewReader(head), rest), strictTransformer{unicode.UTF16(order, unicode.UseBOM).NewDecoder()})
+	return transform.NewReader(io.MultiReader(bytes.NewReader(head), rest),
+		strictTransformer{unicode.UTF16(order, unicode.UseBOM).NewDecoder()})
 }
 
 // needsMore reports whether more bytes are needed to detect the encoding. It is false after an

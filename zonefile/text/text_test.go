@@ -92,7 +92,8 @@ func TestLineIsReturnedImmediately(t *testing.T) {
 		for !bytes.HasSuffix(got, []byte("\n")) {
 			p := make([]byte, 64)
 			n, err := in.Read(p)
-			if got = append(got, p[:n]...); err != nil {
+			got = append(got, p[:n]...)
+			if err != nil {
 				t.Fatalf("%q: got %q, then %v", line, got, err)
 			}
 		}

@@ -27,7 +27,11 @@ func CheckUTF8(data []byte) error {
 	for i := 0; i < len(data); {
 		r, n := utf8.DecodeRune(data[i:])
 		if r == utf8.RuneError && n <= 1 {
-			return &NotUTF8Error{Line: 1 + bytes.Count(data[:i], []byte("\n")), Column: i - bytes.LastIndexByte(data[:i], '\n'), Byte: data[i]}
+			return &NotUTF8Error{
+				Line:   1 + bytes.Count(data[:i], []byte("\n")),
+				Column: i - bytes.LastIndexByte(data[:i], '\n'),
+				Byte:   data[i],
+			}
 		}
 		i += n
 	}

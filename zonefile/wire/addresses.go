@@ -8,13 +8,16 @@ var preference = fixed(2, "a preference")
 
 // addressRules covers the types for addresses, locations and descriptions of hosts.
 var addressRules = map[record.Type]rule{
-	1:   {"A", "RFC 1035 section 3.4.1", []step{fixed(4, "an address")}},
-	28:  {"AAAA", "RFC 3596 section 2.2", []step{fixed(16, "an address")}},
-	10:  {"NULL", "RFC 1035 section 3.3.10", []step{remainder(1, "data")}}, // Knot DNS rejects empty rdata
-	11:  {"WKS", "RFC 1035 section 3.4.2", []step{fixed(4, "an address"), fixed(1, "a protocol"), portBitmap}},
-	13:  {"HINFO", "RFC 1035 section 3.3.2", []step{text("the hardware", nil), text("the operating system", nil)}},
-	16:  {"TXT", "RFC 1035 section 3.3.14", []step{texts(0)}},
-	19:  {"X25", "RFC 1183 section 3.1", []step{text("an address of at least 4 digits", func(s []byte) bool { return len(s) >= 4 && isDigits(s) })}},
+	1:  {"A", "RFC 1035 section 3.4.1", []step{fixed(4, "an address")}},
+	28: {"AAAA", "RFC 3596 section 2.2", []step{fixed(16, "an address")}},
+	10: {"NULL", "RFC 1035 section 3.3.10", []step{remainder(1, "data")}}, // Knot DNS rejects empty rdata
+	11: {"WKS", "RFC 1035 section 3.4.2", []step{fixed(4, "an address"), fixed(1, "a protocol"), portBitmap}},
+	13: {"HINFO", "RFC 1035 section 3.3.2", []step{text("the hardware", nil), text("the operating system", nil)}},
+	16: {"TXT", "RFC 1035 section 3.3.14", []step{texts(0)}},
+	19: {
+		"X25", "RFC 1183 section 3.1",
+		[]step{text("an address of at least 4 digits", func(s []byte) bool { return len(s) >= 4 && isDigits(s) })},
+	},
 	20:  {"ISDN", "RFC 1183 section 3.2", []step{text("an ISDN address", nil), optional(text("a subaddress", nil))}},
 	22:  {"NSAP", "RFC 1706 section 5", []step{remainder(1, "an address")}},
 	27:  {"GPOS", "RFC 1712 section 3", []step{text("a longitude", nil), text("a latitude", nil), text("an altitude", nil)}},
@@ -36,7 +39,10 @@ var addressRules = map[record.Type]rule{
 	108: {"EUI48", "RFC 7043 section 3.1", []step{fixed(6, "an address")}},
 	109: {"EUI64", "RFC 7043 section 4.1", []step{fixed(8, "an address")}},
 	258: {"AVC", "RFC 1035 section 3.3.14", []step{texts(0)}},
-	259: {"DOA", "draft-durand-doa-over-dns-02 section 3.1", []step{fixed(9, "an enterprise, a type and a location"), text("a media type", nil), remainder(0, "data")}},
+	259: {
+		"DOA", "draft-durand-doa-over-dns-02 section 3.1",
+		[]step{fixed(9, "an enterprise, a type and a location"), text("a media type", nil), remainder(0, "data")},
+	},
 	261: {"RESINFO", "RFC 9606 section 4", []step{texts(0)}},
 	262: {"WALLET", "RFC 1035 section 3.3.14", []step{texts(0)}},
 }
@@ -64,7 +70,8 @@ func location(b []byte) ([]byte, *Error) {
 	}
 	for i, limit := range [...]int64{90, 180} { // in thousandths of an arc second, offset by 2^31
 		n := int64(u16(b[4+4*i:]))<<16 | int64(u16(b[6+4*i:]))
-		if n -= 1 << 31; n > limit*3600000 || -n > limit*3600000 {
+		n -= 1 << 31
+		if n > limit*3600000 || -n > limit*3600000 {
 			return nil, expected("a %s of at most %d degrees", [...]string{"latitude", "longitude"}[i], limit)
 		}
 	}

@@ -45,7 +45,8 @@ func variables(expression string) (names []string, ok bool) {
 		if prefix && (length == "" || len(length) > 4 || length[0] == '0' || !isDigits([]byte(length))) {
 			return nil, false
 		}
-		if name == "" || !validEscapes(name) || strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_%") != "" {
+		if name == "" || !validEscapes(name) ||
+			strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_%") != "" {
 			return nil, false
 		}
 		names = append(names, name)

@@ -33,7 +33,11 @@ func validSubstitution(s []byte) bool {
 		if replacement[i] != '\\' {
 			continue
 		}
-		if i++; i == len(replacement) || replacement[i] >= '0' && replacement[i] <= '9' && (replacement[i] == '0' || int(replacement[i]-'0') > p.groups) {
+		i++
+		if i == len(replacement) {
+			return false
+		}
+		if group := int(replacement[i]) - '0'; group == 0 || group > p.groups && group <= 9 {
 			return false
 		}
 	}
@@ -98,7 +102,8 @@ func (p *regexpParser) atom() bool {
 	case '*', '+', '?', '{':
 		return false
 	case '(':
-		if p.depth++; p.depth > maxDepth || !p.branches() || !strings.HasPrefix(p.rest, ")") {
+		p.depth++
+		if p.depth > maxDepth || !p.branches() || !strings.HasPrefix(p.rest, ")") {
 			return false
 		}
 		p.rest = p.rest[1:]

@@ -17,7 +17,11 @@ func CheckOwner(owner record.Name, t record.Type) error {
 	case t == record.TypeNS && first == "*":
 		return &Error{Type: "NS", Wants: "an owner that is not a wildcard, got " + owner.String(), Rule: "RFC 4592 section 4.2"}
 	case t == record.TypeNSEC3 && !isHashLabel(string(first)):
-		return &Error{Type: "NSEC3", Wants: "an owner that begins with a hash in base32hex, got " + owner.String(), Rule: "RFC 5155 section 3"}
+		return &Error{
+			Type:  "NSEC3",
+			Wants: "an owner that begins with a hash in base32hex, got " + owner.String(),
+			Rule:  "RFC 5155 section 3",
+		}
 	}
 	return nil
 }

@@ -12,7 +12,8 @@ func CheckPowerDNS(owner record.Name, t record.Type, rdata []byte) *Error {
 	f := checkPowerDNSOwner(owner)
 	if f == nil {
 		if d, ok := powerDNSRules[t]; ok {
-			if f = d.check(rdata); f != nil {
+			f = d.check(rdata)
+			if f != nil {
 				f.Type, f.Rule = d.name, d.section
 			}
 		}
@@ -31,7 +32,11 @@ func checkPowerDNSOwner(owner record.Name) *Error {
 	}
 	for rest := owner; len(rest) > 0 && rest[0] > 0; rest = rest[1+int(rest[0]):] {
 		if rest[rest[0]] == '.' {
-			return &Error{Type: "the owner", Wants: "labels that do not end with a dot, got " + owner.String(), Rule: "RFC 1035 section 5.1"}
+			return &Error{
+				Type:  "the owner",
+				Wants: "labels that do not end with a dot, got " + owner.String(),
+				Rule:  "RFC 1035 section 5.1",
+			}
 		}
 	}
 	return nil
@@ -78,7 +83,10 @@ var powerDNSRules = map[record.Type]powerDNSRule{
 }
 
 // privateUseRule covers the private-use types that PowerDNS interprets.
-var privateUseRule = powerDNSRule{"TYPE65400 to TYPE65402", "RFC 6895 section 3.1", alwaysReject("another private-use type, such as TYPE65300, since it interprets these as ADDR, ALIAS and LUA")}
+var privateUseRule = powerDNSRule{
+	"TYPE65400 to TYPE65402", "RFC 6895 section 3.1",
+	alwaysReject("another private-use type, such as TYPE65300, since it interprets these as ADDR, ALIAS and LUA"),
+}
 
 func alwaysReject(instead string) func([]byte) *Error {
 	return func([]byte) *Error { return expected("%s", instead) }
@@ -97,7 +105,7 @@ func checkPowerDNSBinding(b []byte) *Error {
 	for len(rest) >= 4 && len(rest) >= 4+int(u16(rest[2:])) {
 		key, value := u16(rest), rest[4:4+int(u16(rest[2:]))]
 		switch {
-		case key == keyALPN && slices.ContainsFunc(alpnBytes(value), func(c byte) bool { return c < ' ' || c > '~' || bytes.IndexByte([]byte(`"();`), c) >= 0 }):
+		case key == keyALPN && slices.ContainsFunc(alpnBytes(value), needsEscape):
 			return expected(`alpn to have protocols of printable ASCII without "();`)
 		case key >= keyDoHPath && bytes.ContainsAny(value, "();"):
 			return expected("key%d to have a value without parentheses and semicolons", key)
@@ -113,4 +121,9 @@ func alpnBytes(v []byte) (out []byte) {
 		out, v = append(out, v[1:1+int(v[0])]...), v[1+int(v[0]):]
 	}
 	return out
+}
+
+// needsEscape reports whether c cannot appear literally in an unquoted value.
+func needsEscape(c byte) bool {
+	return c < ' ' || c > '~' || bytes.IndexByte([]byte(`"();`), c) >= 0
 }

@@ -18,8 +18,10 @@ var (
 
 // securityRules covers the types for DNSSEC, keys and certificates.
 var securityRules = map[record.Type]rule{
-	24:    {"SIG", "RFC 3755 section 3", []step{signature}},
-	25:    {"KEY", "RFC 2535 section 3.1", []step{key(func(flags uint16) bool { return flags&0xc000 != 0xc000 }, "flags other than NOKEY, with which BIND forbids a key and PowerDNS requires one")}},
+	24: {"SIG", "RFC 3755 section 3", []step{signature}},
+	25: {"KEY", "RFC 2535 section 3.1", []step{key(func(flags uint16) bool {
+		return flags&0xc000 != 0xc000
+	}, "flags other than NOKEY, with which BIND forbids a key and PowerDNS requires one")}},
 	30:    {"NXT", "RFC 2535 section 5.2", []step{name("the next name"), nxtBitmap}},
 	37:    {"CERT", "RFC 4398 section 2", []step{certificateType, fixed(3, "a key tag and an algorithm"), remainder(1, "a certificate")}},
 	43:    {"DS", "RFC 4034 section 5.1", dsSteps},
@@ -177,7 +179,8 @@ func hostIdentity(b []byte) (_ []byte, f *Error) {
 		return nil, malformed("a tag and a key that match their length fields")
 	}
 	for b = b[4+int(b[0])+int(u16(b[2:])):]; len(b) > 0; {
-		if b, f = name("a rendezvous server")(b); f != nil {
+		b, f = name("a rendezvous server")(b)
+		if f != nil {
 			return nil, f
 		}
 	}

@@ -59,7 +59,8 @@ func texts(limit int) step {
 	return func(b []byte) (_ []byte, f *Error) {
 		n := 0
 		for ; len(b) > 0 || n == 0; n++ {
-			if b, f = one(b); f != nil {
+			b, f = one(b)
+			if f != nil {
 				return nil, f
 			}
 		}

@@ -28,9 +28,13 @@ var paramRules = map[uint16]paramRule{
 	3:                {"port", "2 bytes", "RFC 9460 section 7.2", func(v []byte) bool { return len(v) == 2 }},
 	4:                {"ipv4hint", "at least one address of 4 bytes", "RFC 9460 section 7.3", listOf(4)},
 	6:                {"ipv6hint", "at least one address of 16 bytes", "RFC 9460 section 7.3", listOf(16)},
-	keyDoHPath:       {"dohpath", "a path that begins with / and has a variable dns, as in /dns-query{?dns}", "RFC 9461 section 5", validDoHPath},
-	8:                {"ohttp", "no value", "RFC 9540 section 4", func(v []byte) bool { return len(v) == 0 }},
-	9:                {"tls-supported-groups", "at least one group of 2 bytes", "draft-ietf-tls-key-share-prediction section 3.1", listOf(2)},
+	keyDoHPath: {
+		"dohpath", "a path that begins with / and has a variable dns, as in /dns-query{?dns}", "RFC 9461 section 5", validDoHPath,
+	},
+	8: {"ohttp", "no value", "RFC 9540 section 4", func(v []byte) bool { return len(v) == 0 }},
+	9: {
+		"tls-supported-groups", "at least one group of 2 bytes", "draft-ietf-tls-key-share-prediction section 3.1", listOf(2),
+	},
 }
 
 // maxParams is the maximum number of SvcParams in NSD.
@@ -70,7 +74,10 @@ func svcParams(b []byte) ([]byte, *Error) {
 	}
 	for ; len(mandatory) > 0; mandatory = mandatory[2:] {
 		if !slices.Contains(keys, u16(mandatory)) {
-			return nil, &Error{Wants: "all parameters listed in mandatory, got no key" + strconv.Itoa(int(u16(mandatory))), Rule: "RFC 9460 section 8"}
+			return nil, &Error{
+				Wants: "all parameters listed in mandatory, got no key" + strconv.Itoa(int(u16(mandatory))),
+				Rule:  "RFC 9460 section 8",
+			}
 		}
 	}
 	switch {
@@ -93,7 +100,8 @@ func validMandatory(v []byte) bool {
 		if u16(v) <= last {
 			return false
 		}
-		if last = u16(v); len(v) == 2 {
+		last = u16(v)
+		if len(v) == 2 {
 			return true
 		}
 	}
@@ -107,7 +115,8 @@ func validALPN(v []byte) bool {
 		if n == 0 || len(v) < 1+n {
 			return false
 		}
-		if v = v[1+n:]; len(v) == 0 {
+		v = v[1+n:]
+		if len(v) == 0 {
 			return true
 		}
 	}

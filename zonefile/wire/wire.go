@@ -26,7 +26,8 @@ type Error struct {
 
 func (e *Error) Error() string {
 	if e.onlyPowerDNS {
-		return fmt.Sprintf("a PowerDNS secondary would reject the whole zone because of this record: it expects %s (%s, %s)", e.Wants, e.Type, e.Rule)
+		return fmt.Sprintf("a PowerDNS secondary would reject the whole zone because of this record: it expects %s (%s, %s)",
+			e.Wants, e.Type, e.Rule)
 	}
 	return fmt.Sprintf("expected %s (%s, %s); other servers would reject the whole zone because of this record", e.Wants, e.Type, e.Rule)
 }
@@ -69,7 +70,8 @@ func CheckRData(t record.Type, rdata []byte) error {
 	}
 	rest, f := rdata, (*Error)(nil)
 	for _, s := range r.steps {
-		if rest, f = s(rest); f != nil {
+		rest, f = s(rest)
+		if f != nil {
 			break
 		}
 	}

@@ -29,7 +29,10 @@ func TestCheck(t *testing.T) {
 		{"RFC 9460 7.1.1: no-default-alpn without alpn", 64, service + svcParam(2, ""), "alpn together with no-default-alpn"},
 		{"RFC 9460 7.1.1: empty protocol", 65, service + svcParam(1, "\x02h2\x00"), "none of them empty"},
 		{"RFC 9460 8: missing mandatory key", 65, service + svcParam(0, "\x00\x03") + h2, "got no key3"},
-		{"RFC 9460 8: unsorted mandatory keys", 65, service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"), "ascending order"},
+		{
+			"RFC 9460 8: unsorted mandatory keys", 65,
+			service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"), "ascending order",
+		},
 		{"RFC 9460 8: mandatory lists itself", 65, service + svcParam(0, "\x00\x00"), "other keys"},
 		{"RFC 9460 2.2: unsorted keys", 64, service + svcParam(3, "\x01\xbb") + h2, "got key1 after key3"},
 		{"RFC 9460 2.2: duplicate key", 64, service + h2 + h2, "got key1 after key1"},
@@ -46,7 +49,10 @@ func TestCheck(t *testing.T) {
 		{"RFC 3402 3.2: reference to a missing group", 35, naptr(`!a!\1!`), "an expression"},
 		{"RFC 3402 3.2: unknown flag", 35, naptr(`!a!b!g`), "an expression"},
 		{"RFC 1183 3.1: at least four digits", 19, "\x03123", "4 digits"},
-		{"RFC 1876 2: latitude out of range", 29, "\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "at most 90 degrees"},
+		{
+			"RFC 1876 2: latitude out of range", 29,
+			"\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "at most 90 degrees",
+		},
 		{"RFC 1876 2: invalid size", 29, "\x00\x1a\x16\x13" + "\x80\x00\x00\x00" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "got 0x1a"},
 		{"RFC 4025 2.4: algorithm 0", 45, "\x0a\x00\x00key", "other than 0"},
 		{"RFC 3123 4: trailing zeros", 42, "\x00\x01\x18\x04\xc0\x00\x02\x00", "zeros"},
@@ -60,7 +66,9 @@ func TestCheck(t *testing.T) {
 		{"RFC 3597: unknown type", 65300, "", ""},
 	} {
 		err := CheckRData(tt.t, []byte(tt.data))
-		if wireErr := (*Error)(nil); (err == nil) != (tt.want == "") || err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want)) {
+		wireErr := (*Error)(nil)
+		if (err == nil) != (tt.want == "") ||
+			err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
 		}
 	}

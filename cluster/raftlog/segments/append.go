@@ -99,7 +99,15 @@ func (l *Log) startSegment(need int) error {
 	if size > maxSize {
 		return fmt.Errorf("append %d bytes: the limit is %d", need, maxSize-sectorSize)
 	}
-	h := header{size: uint32(size), epoch: l.epoch, seq: seq, firstIndex: l.nextIndex, salt: newSalt(), id: l.options.ID, previousCRC: l.lastCRC}
+	h := header{
+		size:        uint32(size),
+		epoch:       l.epoch,
+		seq:         seq,
+		firstIndex:  l.nextIndex,
+		salt:        newSalt(),
+		id:          l.options.ID,
+		previousCRC: l.lastCRC,
+	}
 	tmp := filepath.Join(l.dir, spareName)
 	f, err := l.spare.get(l.options.Disk, tmp, size)
 	if err != nil {
@@ -149,12 +157,14 @@ func (l *Log) DeleteRange(low, high uint64) error {
 	case low <= l.first:
 		return l.deletePrefix(high)
 	}
-	return fmt.Errorf("delete entries %d to %d: the log has entries %d to %d, and only its beginning or end can be deleted", low, high, l.first, last)
+	return fmt.Errorf("delete entries %d to %d: the log has entries %d to %d, and only its beginning or end can be deleted",
+		low, high, l.first, last)
 }
 
 // truncate deletes the entries after index.
 func (l *Log) truncate(index uint64) error {
-	if _, _, err := l.writeRecord(record{kind: kindTruncate, index: index, epoch: l.epoch + 1}, make([]byte, recordHeaderSize)); err != nil {
+	_, _, err := l.writeRecord(record{kind: kindTruncate, index: index, epoch: l.epoch + 1}, make([]byte, recordHeaderSize))
+	if err != nil {
 		return err
 	}
 	l.epoch, l.nextIndex = l.epoch+1, index+1

@@ -141,8 +141,9 @@ func decodeRecordHeader(b []byte, at int, salt uint64) (r record, ok bool) {
 		kind: h[4], index: be.Uint64(h[8:]), count: be.Uint32(h[16:]), length: be.Uint32(h[20:]), epoch: be.Uint32(h[24:]),
 		previousCRC: be.Uint32(h[28:]), bodyCRC: be.Uint32(h[32:]), crc: be.Uint32(h[36:]),
 	}
-	ok = be.Uint32(h[:]) == magicRecord && crc32.Checksum(h[:36], castagnoli) == r.crc && r.length%8 == 0 && uint64(at)+recordHeaderSize+uint64(r.length)+recordMarkSize <= uint64(len(b))
-	return r, ok
+	intact := be.Uint32(h[:]) == magicRecord && crc32.Checksum(h[:36], castagnoli) == r.crc
+	end := uint64(at) + recordHeaderSize + uint64(r.length) + recordMarkSize
+	return r, intact && r.length%8 == 0 && end <= uint64(len(b))
 }
 
 // decodeRecord reads a whole record. body is a copy that reuses the memory of scratch.

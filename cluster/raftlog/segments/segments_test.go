@@ -301,7 +301,8 @@ func TestTornAppend(t *testing.T) {
 		}
 		defer l.Close()
 		checkRange(t, l, 1, last)
-		if count++; count%23 != 0 { // syncs are slow
+		count++
+		if count%23 != 0 { // syncs are slow
 			return
 		}
 		fill(t, l, last+1, last+2, 30)
@@ -325,7 +326,8 @@ func TestTornAppend(t *testing.T) {
 	for missing := 1; missing < 1<<sectors; missing++ {
 		torn := bytes.Clone(complete)
 		for i := range sectors {
-			if at := (from/sectorSize + i) * sectorSize; missing>>i&1 != 0 {
+			at := (from/sectorSize + i) * sectorSize
+			if missing>>i&1 != 0 {
 				copy(torn[at:at+sectorSize], old[at:])
 			}
 		}
@@ -339,7 +341,8 @@ func TestDamageIsDetected(t *testing.T) {
 	const size = 4096
 	dir, l := create(t, size)
 	fill(t, l, 1, 30, 150)
-	if err := errors.Join(l.DeleteRange(28, 30), l.StoreLogs([]*raft.Log{entry(28, 2, 20), entry(29, 2, 20)}), l.DeleteRange(29, 29)); err != nil {
+	err := errors.Join(l.DeleteRange(28, 30), l.StoreLogs([]*raft.Log{entry(28, 2, 20), entry(29, 2, 20)}), l.DeleteRange(29, 29))
+	if err != nil {
 		t.Fatal(err)
 	}
 	fill(t, l, 29, 50, 150)
@@ -446,7 +449,11 @@ func TestDamagedDirectories(t *testing.T) {
 		{"missing newest segment", func() error { return os.Remove(Files(dir)[len(Files(dir))-1]) }, Options{Newest: newest}, "is missing"},
 		{"truncated segment", func() error { return os.Truncate(Files(dir)[3], 2000) }, Options{}, "says 4096"},
 		{"empty newest segment", func() error { return os.Truncate(Files(dir)[len(Files(dir))-1], 0) }, Options{}, "header"},
-		{"segment of another log with the same ID", func() error { return copyFile(Files(other)[3], Files(dir)[3]) }, Options{}, "damaged records"},
+		{
+			"segment of another log with the same ID", func() error { return copyFile(Files(other)[3], Files(dir)[3]) },
+			Options{},
+			"damaged records",
+		},
 		{"different ID", func() error { return nil }, Options{ID: [16]byte{9}}, "to another log"},
 		{"last entry is missing", func() error { return nil }, Options{Last: 101}, "contained entry 101"},
 	} {
@@ -655,7 +662,8 @@ func TestModel(t *testing.T) {
 				}
 				for i := first; i <= last && last > 0; i++ {
 					var e raft.Log
-					if err := l.GetLog(i, &e); err != nil || e.Index != i || e.Term != model[i].Term || !bytes.Equal(e.Data, model[i].Data) {
+					err := l.GetLog(i, &e)
+					if err != nil || e.Index != i || e.Term != model[i].Term || !bytes.Equal(e.Data, model[i].Data) {
 						t.Fatalf("entry %d: %v, term %d", i, err, e.Term)
 					}
 				}

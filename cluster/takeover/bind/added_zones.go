@@ -28,7 +28,8 @@ func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 		path = base + ".nzd"
 		program, lookErr := plan.LookPath(nzdProgram)
 		if lookErr != nil {
-			r.plan.NotImported(plan.Location{File: path}, "install bind9-utils", "zones created by `rndc addzone`: reading their database requires %s, which is not installed", nzdProgram)
+			r.plan.NotImported(plan.Location{File: path}, "install bind9-utils",
+				"zones created by `rndc addzone`: reading their database requires %s, which is not installed", nzdProgram)
 			return nil, nil
 		}
 		text, err = exec.Command(program, path).Output()

@@ -20,7 +20,12 @@ key "b" { algorithm hmac-md5; secret "c2VjcmV0"; };
 // planText returns the plan for a configuration as text.
 func planText(t *testing.T, text string, o plan.Options) string {
 	t.Helper()
-	dir := plantest.Write(t, map[string]string{"named.conf": text, "z": "", "more/1.conf": "acl one { 192.0.2.1; };", "more/2.conf": `zone "two." { type master; file "z"; };`})
+	dir := plantest.Write(t, map[string]string{
+		"named.conf":  text,
+		"z":           "",
+		"more/1.conf": "acl one { 192.0.2.1; };",
+		"more/2.conf": `zone "two." { type master; file "z"; };`,
+	})
 	o.Networks = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}
 	p, err := Read(filepath.Join(dir, "named.conf"), o)
 	return plantest.Text(p, err, dir)
@@ -33,56 +38,183 @@ func zone(more string) string {
 func TestRead(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{"only comments", "# a\n// b\n/* c */", ""},
-		{"include pattern, relative to the including file", `include "more/*.conf"; options { allow-transfer { one; }; };`, "two. z\n  --prefix 192.0.2.1/32 --allow transfer\n"},
-		{"missing include", "\ninclude \"none.conf\";", "ERROR DIR/named.conf:2: included file DIR/none.conf does not exist; for a copy of another host's files, set --root to its directory"},
-		{"a missing semicolon at the end", "options { }; zone a", `ERROR DIR/named.conf:1:14: unexpected end of file: missing ";" after the "zone" statement`},
+		{
+			"include pattern, relative to the including file", `include "more/*.conf"; options { allow-transfer { one; }; };`,
+			"two. z\n  --prefix 192.0.2.1/32 --allow transfer\n",
+		},
+		{
+			"missing include", "\ninclude \"none.conf\";",
+			"ERROR DIR/named.conf:2: included file DIR/none.conf does not exist; " +
+				"for a copy of another host's files, set --root to its directory",
+		},
+		{
+			"a missing semicolon at the end", "options { }; zone a",
+			`ERROR DIR/named.conf:1:14: unexpected end of file: missing ";" after the "zone" statement`,
+		},
 		{"unterminated block", "options {\n", `ERROR DIR/named.conf:2:1: unexpected end of file: missing "}"`},
-		{"a view after one that matches all clients", `view "in" { }; view "out" { };`, "view out []\n!1 no address selects view \"out\"; its records are imported, but no client sees them\n!1 view \"in\" matches all clients and precedes view \"out\"; denied to all clients: update, transfer, notify, query\n"},
+		{
+			"a view after one that matches all clients", `view "in" { }; view "out" { };`,
+			"view out []\n!1 no address selects view \"out\"; its records are imported, but no client sees them\n" +
+				"!1 view \"in\" matches all clients and precedes view \"out\"; denied to all clients: update, transfer, notify, query\n",
+		},
 
-		{"the first match decides", zone("allow-transfer { !192.0.2.1; 192.0.2.0/30; };"), "z.test. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n"},
-		{"a negated list overrides the same prefix before it", "acl office { 192.0.2.1; 192.0.2.8; }; acl blocked { 192.0.2.1; };" + zone("allow-transfer { office; !blocked; }; allow-update { 192.0.2.0/24; !blocked; };"), "z.test. z\n  --prefix 192.0.2.0/24 --allow update\n  --prefix 192.0.2.8/32 --allow transfer\n"},
-		{"a key and an address together", zone("allow-transfer { !{ !10/8; any; }; key a; };"), "z.test. z\n  --key a. --prefix 10.0.0.0/8 --allow transfer\n"},
-		{"a key that is only denied is not created", zone("allow-transfer { !key a; 10/8; };"), "z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n~0 key a. grants no access and is not created; requests signed with it are still refused\n"},
-		{"a key that is denied where unsigned requests are allowed, and used elsewhere", zone("allow-transfer { !key a; 10/8; }; allow-update { key a; };"), "z.test. z\n  --key a. --allow update\n!4 allow-transfer: the list denies a key but allows unsigned requests from the same clients; unsigned requests from these clients are denied\n"},
-		{"localnets are the networks of this host", zone("allow-update { localnets; };"), "z.test. z\n  --prefix 198.51.100.0/24 --allow update\n~4 \"localnets\" is imported as the networks of this host: [198.51.100.0/24]\n"},
+		{
+			"the first match decides", zone("allow-transfer { !192.0.2.1; 192.0.2.0/30; };"),
+			"z.test. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n",
+		},
+		{
+			"a negated list overrides the same prefix before it",
+			"acl office { 192.0.2.1; 192.0.2.8; }; acl blocked { 192.0.2.1; };" +
+				zone("allow-transfer { office; !blocked; }; allow-update { 192.0.2.0/24; !blocked; };"),
+			"z.test. z\n  --prefix 192.0.2.0/24 --allow update\n  --prefix 192.0.2.8/32 --allow transfer\n",
+		},
+		{
+			"a key and an address together", zone("allow-transfer { !{ !10/8; any; }; key a; };"),
+			"z.test. z\n  --key a. --prefix 10.0.0.0/8 --allow transfer\n",
+		},
+		{
+			"a key that is only denied is not created", zone("allow-transfer { !key a; 10/8; };"),
+			"z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n" +
+				"~0 key a. grants no access and is not created; requests signed with it are still refused\n",
+		},
+		{
+			"a key that is denied where unsigned requests are allowed, and used elsewhere",
+			zone("allow-transfer { !key a; 10/8; }; allow-update { key a; };"),
+			"z.test. z\n  --key a. --allow update\n" +
+				"!4 allow-transfer: the list denies a key but allows unsigned requests from the same clients; " +
+				"unsigned requests from these clients are denied\n",
+		},
+		{
+			"localnets are the networks of this host", zone("allow-update { localnets; };"),
+			"z.test. z\n  --prefix 198.51.100.0/24 --allow update\n" +
+				"~4 \"localnets\" is imported as the networks of this host: [198.51.100.0/24]\n",
+		},
 		{"an empty list allows no client", "acl x { }; " + zone("allow-transfer { x; };"), "z.test. z\n"},
-		{"an unknown element allows no client", zone("allow-transfer { geoip country DE; 10/8; };"), "z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n!4 \"geoip country DE\" is unsupported and allows no client\n"},
-		{"a negated unknown element disables the rest of the list", zone("allow-transfer { 10/8; !geoip country DE; any; };"), "z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n!4 \"! geoip country DE\" is unsupported, so the elements after it allow no client\n"},
+		{
+			"an unknown element allows no client", zone("allow-transfer { geoip country DE; 10/8; };"),
+			"z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n!4 \"geoip country DE\" is unsupported and allows no client\n",
+		},
+		{
+			"a negated unknown element disables the rest of the list", zone("allow-transfer { 10/8; !geoip country DE; any; };"),
+			"z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n" +
+				"!4 \"! geoip country DE\" is unsupported, so the elements after it allow no client\n",
+		},
 		{"a zone closed to queries", zone("allow-query { none; };"), "z.test. z\n  --prefix 255.255.255.255/32 --allow query\n"},
 		{"a zone open to queries has no rule", zone("allow-query { any; };"), "z.test. z\n"},
 		{"transfers over TLS", zone("allow-transfer transport tls { key a; };"), "z.test. z\n  --key a. --tls --allow transfer\n"},
 
-		{"NOTIFY targets", zone("also-notify port 5353 { 192.0.2.1; 192.0.2.2 port 54 key b; };"), "z.test. z notify=192.0.2.1@5353,192.0.2.2@54%b\n"},
+		{
+			"NOTIFY targets", zone("also-notify port 5353 { 192.0.2.1; 192.0.2.2 port 54 key b; };"),
+			"z.test. z notify=192.0.2.1@5353,192.0.2.2@54%b\n",
+		},
 		{"notify no", zone("notify no; also-notify { 192.0.2.1; };"), "z.test. z notify=off\n"},
-		{"a secondary with a named list and a server key", "server 192.0.2.2 { keys b; };" + keys + `masters up { 192.0.2.1 key a; 192.0.2.2; }; options { allow-transfer { none; }; }; zone s { type slave; masters { up; }; };`, "s. . primaries=192.0.2.1%a,192.0.2.2%b\n"},
-		{"catalog consumer", `options { allow-transfer { none; }; catalog-zones { zone "cat." default-masters { 192.0.2.9; }; }; }; zone cat { type secondary; primaries { 192.0.2.1; }; };`, "cat. . primaries=192.0.2.1 catalog=consumer template=192.0.2.9\n"},
-		{"zones of other types", zone("") + "\nzone f { type forward; };\nzone . { type hint; file x; };", "z.test. z\n!5 zone f.: unsupported zone type \"forward\"\n~6 hint zones are skipped: only resolvers need them\n"},
+		{
+			"a secondary with a named list and a server key",
+			"server 192.0.2.2 { keys b; };" + keys +
+				`masters up { 192.0.2.1 key a; 192.0.2.2; }; options { allow-transfer { none; }; }; ` +
+				`zone s { type slave; masters { up; }; };`,
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n",
+		},
+		{
+			"catalog consumer",
+			`options { allow-transfer { none; }; catalog-zones { zone "cat." default-masters { 192.0.2.9; }; }; }; ` +
+				`zone cat { type secondary; primaries { 192.0.2.1; }; };`,
+			"cat. . primaries=192.0.2.1 catalog=consumer template=192.0.2.9\n",
+		},
+		{
+			"zones of other types", zone("") + "\nzone f { type forward; };\nzone . { type hint; file x; };",
+			"z.test. z\n!5 zone f.: unsupported zone type \"forward\"\n~6 hint zones are skipped: only resolvers need them\n",
+		},
 		{"signed by named", zone("dnssec-policy default;"), "z.test. z dnssec=on\n"},
-		{"a zone with a template", `options { allow-transfer { none; }; }; template t { type primary; file "$name.db"; allow-query { none; }; }; zone a.test { template t; }; zone b.test { template t; file "b"; allow-query { any; }; }; zone c.test { template no; };`, "a.test. a.test.db\n  --prefix 255.255.255.255/32 --allow query\nb.test. b\n!1 zone c.test.: unknown template \"no\"\n"},
-		{"duplicate statement", "options { };\nzone a { allow-query { none; };\n  allow-query { any; }; };", "ERROR DIR/named.conf:3:3: duplicate \"allow-query\", first defined in line 2"},
-		{"a key for all servers in a network", "server 192.0.2.0/24 { keys b; }; server 192.0.2.1 { keys a; };" + keys + `options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1; 192.0.2.2; }; };`, "s. . primaries=192.0.2.1%a,192.0.2.2%b\n"},
-		{"a primary with a missing key is skipped", `options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1 key gone; 192.0.2.2; }; };`, "s. . primaries=192.0.2.2\n!1 server 192.0.2.1 is skipped: its key \"gone\" is not imported\n"},
-		{"a catalog with restricted member zones", `options { allow-query { 10/8; }; allow-transfer { none; }; catalog-zones { zone "cat."; }; }; zone cat { type secondary; primaries { 192.0.2.1; }; };`, "cat. . primaries=192.0.2.1\n  --prefix 10.0.0.0/8 --allow query\n!1 member zones of catalog cat.: queries to them are restricted, but Eider would allow all clients\n"},
-		{"a key denied through a named ACL", "acl ext { key a; };" + zone("allow-query { !ext; 10/8; };"), "z.test. z\n  --prefix 10.0.0.0/8 --allow query\n~0 key a. grants no access and is not created; requests signed with it are still refused\n"},
-		{"blackhole", `options { allow-transfer { 192.0.2.0/31; }; blackhole { 192.0.2.0; 128/1; 64/2; 32/3; ::/0; }; }; zone z { type master; file "z"; };`, "z. z\n  --prefix 0.0.0.0/3 --allow query\n"},
-		{"a response policy for authoritative answers", `options { allow-transfer { none; }; }; view v { response-policy { zone "z"; } recursive-only no; zone z { type master; file "z"; }; };`, "z. z\n  --prefix 255.255.255.255/32 --allow query\n!1 `response-policy` in view has no equivalent access rule; denied to all clients: query\n"},
+		{
+			"a zone with a template",
+			`options { allow-transfer { none; }; }; template t { type primary; file "$name.db"; allow-query { none; }; }; ` +
+				`zone a.test { template t; }; zone b.test { template t; file "b"; allow-query { any; }; }; zone c.test { template no; };`,
+			"a.test. a.test.db\n  --prefix 255.255.255.255/32 --allow query\nb.test. b\n!1 zone c.test.: unknown template \"no\"\n",
+		},
+		{
+			"duplicate statement", "options { };\nzone a { allow-query { none; };\n  allow-query { any; }; };",
+			"ERROR DIR/named.conf:3:3: duplicate \"allow-query\", first defined in line 2",
+		},
+		{
+			"a key for all servers in a network",
+			"server 192.0.2.0/24 { keys b; }; server 192.0.2.1 { keys a; };" + keys +
+				`options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1; 192.0.2.2; }; };`,
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n",
+		},
+		{
+			"a primary with a missing key is skipped",
+			`options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1 key gone; 192.0.2.2; }; };`,
+			"s. . primaries=192.0.2.2\n!1 server 192.0.2.1 is skipped: its key \"gone\" is not imported\n",
+		},
+		{
+			"a catalog with restricted member zones",
+			`options { allow-query { 10/8; }; allow-transfer { none; }; catalog-zones { zone "cat."; }; }; ` +
+				`zone cat { type secondary; primaries { 192.0.2.1; }; };`,
+			"cat. . primaries=192.0.2.1\n  --prefix 10.0.0.0/8 --allow query\n" +
+				"!1 member zones of catalog cat.: queries to them are restricted, but Eider would allow all clients\n",
+		},
+		{
+			"a key denied through a named ACL", "acl ext { key a; };" + zone("allow-query { !ext; 10/8; };"),
+			"z.test. z\n  --prefix 10.0.0.0/8 --allow query\n" +
+				"~0 key a. grants no access and is not created; requests signed with it are still refused\n",
+		},
+		{
+			"blackhole",
+			`options { allow-transfer { 192.0.2.0/31; }; blackhole { 192.0.2.0; 128/1; 64/2; 32/3; ::/0; }; }; ` +
+				`zone z { type master; file "z"; };`,
+			"z. z\n  --prefix 0.0.0.0/3 --allow query\n",
+		},
+		{
+			"a response policy for authoritative answers",
+			`options { allow-transfer { none; }; }; ` +
+				`view v { response-policy { zone "z"; } recursive-only no; zone z { type master; file "z"; }; };`,
+			"z. z\n  --prefix 255.255.255.255/32 --allow query\n" +
+				"!1 `response-policy` in view has no equivalent access rule; denied to all clients: query\n",
+		},
 		{"duplicate options", "options { };\noptions { };", "ERROR DIR/named.conf:2: duplicate `options` statement"},
-		{"a global dnssec-policy does not apply to secondaries", `options { allow-transfer { none; }; dnssec-policy default; }; zone s { type slave; masters { 192.0.2.1; }; }; zone t { type slave; masters { 192.0.2.1; }; inline-signing yes; }; zone p { type master; file "z"; };`, "s. . primaries=192.0.2.1\nt. . primaries=192.0.2.1 dnssec=on\np. z dnssec=on\n"},
+		{
+			"a global dnssec-policy does not apply to secondaries",
+			`options { allow-transfer { none; }; dnssec-policy default; }; zone s { type slave; masters { 192.0.2.1; }; }; ` +
+				`zone t { type slave; masters { 192.0.2.1; }; inline-signing yes; }; zone p { type master; file "z"; };`,
+			"s. . primaries=192.0.2.1\nt. . primaries=192.0.2.1 dnssec=on\np. z dnssec=on\n",
+		},
 		{"unsupported option", zone("check-names warn;"), "z.test. z\n~4 `check-names` in zone is ignored\n"},
-		{"an unknown access option closes the zone", zone("allow-odd-thing 7; allow-update { key a; };"), "z.test. z\n  --prefix 255.255.255.255/32 --allow query\n!4 `allow-odd-thing` in zone is unknown; denied to all clients: update, transfer, notify, query\n"},
+		{
+			"an unknown access option closes the zone", zone("allow-odd-thing 7; allow-update { key a; };"),
+			"z.test. z\n  --prefix 255.255.255.255/32 --allow query\n" +
+				"!4 `allow-odd-thing` in zone is unknown; denied to all clients: update, transfer, notify, query\n",
+		},
 
 		{
-			"update-policy: names", zone("update-policy { grant a name h.z.test A; grant a wildcard *.z.test ANY; grant a self . TXT; grant a selfsub . TXT; grant b zonesub TXT; };"),
-			"z.test. z\n  --key a. --allow update --owner exact:h.z.test. --type A\n  --key a. --allow update --owner wildcard:*.z.test.\n  --key a. --allow update --owner self --type TXT\n  --key b. --allow update --type TXT\n!4 \"grant a selfsub . TXT\": the owner a. is not in the zone z.test.\n",
+			"update-policy: names",
+			zone("update-policy { grant a name h.z.test A; grant a wildcard *.z.test ANY; grant a self . TXT; " +
+				"grant a selfsub . TXT; grant b zonesub TXT; };"),
+			"z.test. z\n  --key a. --allow update --owner exact:h.z.test. --type A\n" +
+				"  --key a. --allow update --owner wildcard:*.z.test.\n  --key a. --allow update --owner self --type TXT\n" +
+				"  --key b. --allow update --type TXT\n!4 \"grant a selfsub . TXT\": the owner a. is not in the zone z.test.\n",
 		},
-		{"update-policy: a grant without types excludes NS and SOA", zone("update-policy { deny b name x.z.test; grant a name z.test; };"), "z.test. z\n  --key a. --allow update --owner exact:z.test. --type A --type AAAA --type AFSDB --type APL --type CAA --type CERT --type CNAME --type CSYNC --type DHCID --type DNAME --type DS --type EUI48 --type EUI64 --type HINFO --type HIP --type HTTPS --type IPSECKEY --type KX --type L32 --type L64 --type LOC --type LP --type MX --type NAPTR --type NID --type OPENPGPKEY --type PTR --type RP --type RT --type SMIMEA --type SPF --type SRV --type SSHFP --type SVCB --type TLSA --type TXT --type URI --type X25 --type ISDN --type PX --type GPOS --type AVC --type TALINK\n~4 an update-policy rule without types is imported for the common types, not for all except NS and SOA\n"},
 		{
-			"update-policy: a grant that overlaps an earlier deny", zone("update-policy { deny a subdomain x.z.test TXT; grant a subdomain z.test TXT; grant b subdomain z.test TXT; };"),
-			"z.test. z\n  --key b. --allow update --type TXT\n!4 \"grant a subdomain z.test TXT\" is skipped: it overlaps an earlier `deny`, and access rules can only allow\n",
+			"update-policy: a grant without types excludes NS and SOA",
+			zone("update-policy { deny b name x.z.test; grant a name z.test; };"),
+			"z.test. z\n  --key a. --allow update --owner exact:z.test. --type A --type AAAA --type AFSDB --type APL --type CAA --type " +
+				"CERT --type CNAME --type CSYNC --type DHCID --type DNAME --type DS --type EUI48 --type EUI64 --type HINFO --type HIP " +
+				"--type HTTPS --type IPSECKEY --type KX --type L32 --type L64 --type LOC --type LP --type MX --type NAPTR --type NID " +
+				"--type OPENPGPKEY --type PTR --type RP --type RT --type SMIMEA --type SPF --type SRV --type SSHFP --type SVCB --type " +
+				"TLSA --type TXT --type URI --type X25 --type ISDN --type PX --type GPOS --type AVC --type TALINK\n" +
+				"~4 an update-policy rule without types is imported for the common types, not for all except NS and SOA\n",
 		},
 		{
-			"update-policy: Kerberos, and the local key", zone("update-policy { grant X krb5-self . A; };") + `zone y { type master; file "z"; update-policy local; };`,
-			"z.test. z\ny. z\n!4 \"grant X krb5-self . A\": the identity matches no imported TSIG key\n!4 `update-policy local` uses a session key that named generates at each start\n",
+			"update-policy: a grant that overlaps an earlier deny",
+			zone("update-policy { deny a subdomain x.z.test TXT; grant a subdomain z.test TXT; grant b subdomain z.test TXT; };"),
+			"z.test. z\n  --key b. --allow update --type TXT\n" +
+				"!4 \"grant a subdomain z.test TXT\" is skipped: it overlaps an earlier `deny`, and access rules can only allow\n",
+		},
+		{
+			"update-policy: Kerberos, and the local key",
+			zone("update-policy { grant X krb5-self . A; };") + `zone y { type master; file "z"; update-policy local; };`,
+			"z.test. z\ny. z\n!4 \"grant X krb5-self . A\": the identity matches no imported TSIG key\n" +
+				"!4 `update-policy local` uses a session key that named generates at each start\n",
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -97,7 +229,8 @@ func TestRead(t *testing.T) {
 func TestView(t *testing.T) {
 	text := keys + `acl inner { 10/8; }; options { allow-transfer { key a; }; };
 view chaos CH { zone "bind" CH { type master; file "z"; }; };
-view in { match-clients { inner; }; zone "in." { type master; file "z"; allow-update { any; }; }; zone "open." { type master; file "z"; allow-query { any; }; allow-transfer { 10.1/16; 192.0.2.1; }; }; };
+view in { match-clients { inner; }; zone "in." { type master; file "z"; allow-update { any; }; };
+  zone "open." { type master; file "z"; allow-query { any; }; allow-transfer { 10.1/16; 192.0.2.1; }; }; };
 view out { match-clients { !key b; 192.0.2.0/24; 10.1/16; }; zone "out." { type master; file "z"; }; zone "in." { in-view in; }; };
 view rest { zone "rest." { type master; file "z"; }; };`
 	for _, tt := range []struct{ view, want string }{
@@ -150,7 +283,8 @@ func TestViews(t *testing.T) {
 			`a. a.world
   @office a.office
 c. c.world
-  --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4 --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow query --hidden
+  --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4` +
+				` --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow query --hidden
 b. b.office
   --prefix 10.0.0.0/8 --allow query --hidden
 view office [10.0.0.0/8]
@@ -161,11 +295,14 @@ view office [10.0.0.0/8]
 			"a. a.office\nview office [10.0.0.0/8]\n",
 		},
 		{
-			"clients with recursion see the zones of the default view", "options { allow-transfer { none; }; };" + view("office", office) + view("world", "", "a"),
+			"clients with recursion see the zones of the default view",
+			"options { allow-transfer { none; }; };" + view("office", office) + view("world", "", "a"),
 			"a. a.world\nview office [10.0.0.0/8]\n",
 		},
 		{
-			"the first view wins, not the longest prefix", options + view("one", "match-clients { 10.1/16; };", "a") + view("two", "match-clients { 10.1.2/24; 10/8; };", "a") + view("three", "match-clients { !10.3/16; any; };", "a") + view("rest", "", "a"),
+			"the first view wins, not the longest prefix",
+			options + view("one", "match-clients { 10.1/16; };", "a") + view("two", "match-clients { 10.1.2/24; 10/8; };", "a") +
+				view("three", "match-clients { !10.3/16; any; };", "a") + view("rest", "", "a"),
 			`a. a.three
   @two a.two
   @one a.one
@@ -186,7 +323,8 @@ view office [10.0.0.0/8]
 `,
 		},
 		{
-			"allow-query per view", options + view("office", office, "a allow-query { 10.1/16; };") + view("guests", "match-clients { 11/8; };", "a"),
+			"allow-query per view",
+			options + view("office", office, "a allow-query { 10.1/16; };") + view("guests", "match-clients { 11/8; };", "a"),
 			`a. a.guests
   @office a.office
   --prefix 10.1.0.0/16 --prefix 11.0.0.0/8 --allow query
@@ -202,16 +340,21 @@ view inner []
 !2 ` + "`match-destinations` in view has no equivalent access rule; denied to all clients: update, transfer, notify, query\n",
 		},
 		{
-			"keys do not select views", keys + options + view("office", "match-clients { key a; 10/8; };", "a") + view("world", "match-clients { !key a; any; };", "a allow-transfer { key b; };"),
+			"keys do not select views",
+			keys + options + view("office", "match-clients { key a; 10/8; };", "a") +
+				view("world", "match-clients { !key a; any; };", "a allow-transfer { key b; };"),
 			`a. a.world
   @office a.office
-  --key b. --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4 --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow transfer
+  --key b. --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4` +
+				` --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow transfer
 view office [10.0.0.0/8]
 !5 key a. selects view "office" from any address; Eider selects views by address only
 `,
 		},
 		{
-			"secondaries of each view", options + view("office", office, "a allow-transfer { 10.0.0.9; 192.0.2.9; }; also-notify { 10.0.0.9; };") + view("world", "", "a allow-transfer { 10.0.0.9; 192.0.2.9; }; also-notify { 192.0.2.9; };"),
+			"secondaries of each view",
+			options + view("office", office, "a allow-transfer { 10.0.0.9; 192.0.2.9; }; also-notify { 10.0.0.9; };") +
+				view("world", "", "a allow-transfer { 10.0.0.9; 192.0.2.9; }; also-notify { 192.0.2.9; };"),
 			`a. a.world notify=192.0.2.9,10.0.0.9
   @office a.office
   --prefix 192.0.2.9/32 --allow transfer
@@ -220,13 +363,17 @@ view office [10.0.0.0/8]
 `,
 		},
 		{
-			"a zone that is secondary in one view", options + view("office", office, "a") + "view world { zone a { type secondary; primaries { 192.0.2.1; }; }; };",
+			"a zone that is secondary in one view",
+			options + view("office", office, "a") + "view world { zone a { type secondary; primaries { 192.0.2.1; }; }; };",
 			`a. . primaries=192.0.2.1
 view office [10.0.0.0/8]
 !2 secondary zones cannot differ by view: clients of view "office" get the data of view "world"
 `,
 		},
-		{"invalid view name", options + view("Head Office", office, "a") + view("world", "", "a"), "a. a.world\n  @head-office a.Head Office\nview head-office [10.0.0.0/8]\n~2 view \"Head Office\" is renamed to head-office\n"},
+		{
+			"invalid view name", options + view("Head Office", office, "a") + view("world", "", "a"),
+			"a. a.world\n  @head-office a.Head Office\nview head-office [10.0.0.0/8]\n~2 view \"Head Office\" is renamed to head-office\n",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got := planText(t, tt.text, plan.Options{})
@@ -240,15 +387,23 @@ view office [10.0.0.0/8]
 // A view may match clients by country if another view matches all remaining clients.
 func TestViewsByCountry(t *testing.T) {
 	text := func(clients string) string {
-		return `options { allow-transfer { none; }; }; view de { match-clients { ` + clients + ` }; zone a { type primary; file "de"; }; }; view world { zone a { type primary; file "world"; }; };`
+		return `options { allow-transfer { none; }; }; view de { match-clients { ` + clients +
+			` }; zone a { type primary; file "de"; }; }; view world { zone a { type primary; file "world"; }; };`
 	}
 	const note = "~1 view \"de\" matches clients by country, so the cluster needs a GeoIP database\n"
-	const alone = `view de { match-clients { geoip country DE; }; zone a { type primary; file "de"; }; }; view world { zone b { type primary; file "world"; }; };`
-	if got, want := planText(t, alone, plan.Options{}), "!1 a zone that was visible only in some countries is denied to all clients\n"; !strings.Contains(got, want) || !strings.Contains(got, "~1 clients of view \"de\" also see zones of the default view that their view did not have\n") || !strings.Contains(got, "a. de\n  --prefix 255.255.255.255/32 --allow query --hidden") {
+	const alone = `view de { match-clients { geoip country DE; }; zone a { type primary; file "de"; }; }; ` +
+		`view world { zone b { type primary; file "world"; }; };`
+	got, want := planText(t, alone, plan.Options{}), "!1 a zone that was visible only in some countries is denied to all clients\n"
+	if !strings.Contains(got, want) ||
+		!strings.Contains(got, "~1 clients of view \"de\" also see zones of the default view that their view did not have\n") ||
+		!strings.Contains(got, "a. de\n  --prefix 255.255.255.255/32 --allow query --hidden") {
 		t.Errorf("got\n%s", got)
 	}
 	for _, tt := range []struct{ clients, want string }{
-		{`geoip country DE; geoip db "x" country "at"; geoip continent AF;`, "a. world\n  @de de\nview de [] country=DE country=AT continent=AF\n" + note},
+		{
+			`geoip country DE; geoip db "x" country "at"; geoip continent AF;`,
+			"a. world\n  @de de\nview de [] country=DE country=AT continent=AF\n" + note,
+		},
 		{`10/8; geoip country DE;`, "a. world\n  @de de\nview de [10.0.0.0/8] country=DE\n" + note},
 	} {
 		if got := planText(t, text(tt.clients), plan.Options{}); got != tt.want {
@@ -260,7 +415,8 @@ func TestViewsByCountry(t *testing.T) {
 // An unsupported criterion, such as the AS number, denies all clients. With --ignore, the view
 // keeps its records but has no clients.
 func TestViewsByASNumber(t *testing.T) {
-	const text = `options { allow-transfer { none; }; }; view de { match-clients { geoip asnum "AS64496"; }; zone a { type primary; file "de"; }; }; view world { zone a { type primary; file "world"; }; };`
+	const text = `options { allow-transfer { none; }; }; view de { match-clients { geoip asnum "AS64496"; }; ` +
+		`zone a { type primary; file "de"; }; }; view world { zone a { type primary; file "world"; }; };`
 	for _, tt := range []struct {
 		ignore []string
 		want   string
@@ -328,7 +484,9 @@ func TestAddedZones(t *testing.T) {
 
 // No input causes a panic, excessive run time or an invalid plan.
 func FuzzRead(f *testing.F) {
-	f.Add(keys + `options { directory "/x"; allow-transfer { !{ !10/8; any; }; key a; }; }; zone "z" { type master; file "z"; update-policy { grant a self . A; }; };`)
+	f.Add(keys +
+		`options { directory "/x"; allow-transfer { !{ !10/8; any; }; key a; }; }; ` +
+		`zone "z" { type master; file "z"; update-policy { grant a self . A; }; };`)
 	f.Add("acl a { a; }; primaries p { p; }; options { allow-query { a; }; also-notify { p; }; }; zone z { type slave; masters { p; }; };")
 	f.Fuzz(func(t *testing.T, text string) {
 		path := filepath.Join(t.TempDir(), "named.conf")

@@ -93,8 +93,17 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 
 func newReader(o plan.Options) *reader {
 	return &reader{
-		Options: o, plan: plan.New("BIND", o), acls: map[string]*statement{}, lists: map[string]*statement{}, tls: map[string][]statement{},
-		policies: map[string][]statement{}, templates: map[string]*statement{}, rules: map[string][]access.Rule{}, rulesByKey: map[ruleKey][]access.Rule{}, catalogZones: map[record.Name]statement{}, refusedKeys: map[record.Name]bool{},
+		Options:      o,
+		plan:         plan.New("BIND", o),
+		acls:         map[string]*statement{},
+		lists:        map[string]*statement{},
+		tls:          map[string][]statement{},
+		policies:     map[string][]statement{},
+		templates:    map[string]*statement{},
+		rules:        map[string][]access.Rule{},
+		rulesByKey:   map[ruleKey][]access.Rule{},
+		catalogZones: map[record.Name]statement{},
+		refusedKeys:  map[record.Name]bool{},
 	}
 }
 

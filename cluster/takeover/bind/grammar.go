@@ -9,7 +9,8 @@ import (
 )
 
 // topLevelNames are the names of top-level statements.
-var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http include key key-store logging managed-keys options parental-agents plugin primaries masters remote-servers server statistics-channels template tls trust-anchors trusted-keys view zone")
+var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http include key key-store logging managed-keys options " +
+	"parental-agents plugin primaries masters remote-servers server statistics-channels template tls trust-anchors trusted-keys view zone")
 
 // inlineKeywords are statement names that also occur inside other statements.
 var inlineKeywords = strings.Fields("port tls http dscp dnsrps-enable")
@@ -44,7 +45,8 @@ func (p *parser) checkSemicolon(s *statement, depth int) error {
 // mustBeUnique reports whether a statement may occur only once in a block. These statements affect
 // access, so the reader must not guess which one applies.
 func mustBeUnique(name string) bool {
-	return strings.HasPrefix(name, "allow-") || strings.HasPrefix(name, "match-") || slices.Contains([]string{"blackhole", "update-policy", "type", "file", "primaries", "masters"}, name)
+	return strings.HasPrefix(name, "allow-") || strings.HasPrefix(name, "match-") ||
+		slices.Contains([]string{"blackhole", "update-policy", "type", "file", "primaries", "masters"}, name)
 }
 
 // checkDuplicates returns an error if block repeats a statement that must be unique, as named does.
@@ -56,7 +58,8 @@ func (p *parser) checkDuplicates(block []statement) error {
 		}
 		if k := slices.IndexFunc(block[:i], func(s statement) bool { return s.name() == name }); k >= 0 {
 			w := block[i].words[0]
-			return fmt.Errorf("%s:%d:%d: duplicate %q, first defined in line %d", block[i].at.File, w.line, w.column, name, block[k].at.Line)
+			return fmt.Errorf("%s:%d:%d: duplicate %q, first defined in line %d",
+				block[i].at.File, w.line, w.column, name, block[k].at.Line)
 		}
 	}
 	return nil

@@ -41,7 +41,8 @@ func writeBlock(b *strings.Builder, block []statement) {
 func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) []access.Rule {
 	secure := strings.EqualFold(argumentOf(s.words, "transport"), "tls") // allow-transfer port 853 transport tls { ... }
 	if port := argumentOf(s.words, "port"); port != "" && !secure {
-		r.plan.CloseZones(s.at, op, "`eider acl add --prefix PREFIX`, and a firewall", "`%s` is limited to port %s, which access rules cannot express", s.name(), port)
+		r.plan.CloseZones(s.at, op, "`eider acl add --prefix PREFIX`, and a firewall",
+			"`%s` is limited to port %s, which access rules cannot express", s.name(), port)
 		return nil
 	}
 	key := ruleKey{s, op, clients.text} // most zones share the statement
@@ -74,7 +75,8 @@ type ruleKey struct {
 func (r *reader) buildRules(s *statement, list []plan.Match, op access.Operation) []access.Rule {
 	rules, _, err := plan.Rules(list, op)
 	if err != nil {
-		r.plan.NotImported(s.at, "`eider acl add` for the clients to allow", "%s: %v; unsigned requests from these clients are denied", s.name(), err)
+		r.plan.NotImported(s.at, "`eider acl add` for the clients to allow", "%s: %v; unsigned requests from these clients are denied",
+			s.name(), err)
 	}
 	return rules
 }
@@ -84,7 +86,8 @@ func (r *reader) elements(s *statement) []plan.Match {
 	r.budget = maxElements
 	list := r.matches(s.block(), 0)
 	if r.budget < 0 {
-		r.plan.NotImported(s.at, "`eider acl add --prefix PREFIX`", "`%s` expands to more than %d elements and allows no client", s.name(), maxElements)
+		r.plan.NotImported(s.at, "`eider acl add --prefix PREFIX`", "`%s` expands to more than %d elements and allows no client",
+			s.name(), maxElements)
 		return nil
 	}
 	return list
@@ -94,7 +97,8 @@ func (r *reader) elements(s *statement) []plan.Match {
 func (r *reader) matches(block []statement, depth int) []plan.Match {
 	list := []plan.Match{}
 	for i := range block {
-		if r.budget--; r.budget < 0 {
+		r.budget--
+		if r.budget < 0 {
 			return list
 		}
 		s := &block[i]
@@ -132,12 +136,16 @@ func applyLaterNegations(list []plan.Match) []plan.Match {
 	later := make(map[netip.Prefix]bool)
 	for _, m := range slices.Backward(list) {
 		out = append(out, m)
-		if prefixes := inlinedPrefixes(&m, nil); m.Not && m.List != nil {
+		prefixes := inlinedPrefixes(&m, nil)
+		if m.Not && m.List != nil {
 			for _, p := range prefixes {
 				later[p] = true
 			}
-		} else if prefixes = slices.DeleteFunc(prefixes, func(p netip.Prefix) bool { return !later[p] }); !m.Not && len(prefixes) > 0 {
-			out = append(out, plan.Match{Not: true, Set: plan.Addresses(prefixes...)})
+		} else {
+			prefixes = slices.DeleteFunc(prefixes, func(p netip.Prefix) bool { return !later[p] })
+			if !m.Not && len(prefixes) > 0 {
+				out = append(out, plan.Match{Not: true, Set: plan.Addresses(prefixes...)})
+			}
 		}
 	}
 	slices.Reverse(out)
@@ -176,7 +184,8 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 			return unknown
 		case !r.plan.HasKey(key): // no client can use the key
 			if !r.refusedKeys[key.Lower()] {
-				r.plan.NotImported(at, "`eider key add`, then `eider acl add`", "key %q is not imported, nor are the settings that use it", words[1].text)
+				r.plan.NotImported(at, "`eider key add`, then `eider acl add`", "key %q is not imported, nor are the settings that use it",
+					words[1].text)
 			}
 			return plan.MatchNone()
 		}
@@ -204,7 +213,8 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 		if r.Files.Root != "" {
 			return unknown // the networks of another host are unknown
 		}
-		r.plan.Difference(at, "`eider acl add --prefix PREFIX` for other networks", "\"localnets\" is imported as the networks of this host: %v", r.Networks)
+		r.plan.Difference(at, "`eider acl add --prefix PREFIX` for other networks",
+			"\"localnets\" is imported as the networks of this host: %v", r.Networks)
 		return plan.Match{Set: plan.Addresses(r.Networks...)}
 	}
 	prefix, ok := plan.ParsePrefix(text)
@@ -258,7 +268,8 @@ func (r *reader) remotes(s *statement, depth int) (out []remote) {
 
 // expandRemote expands one element: ADDRESS or NAME, followed by port, key and tls.
 func (r *reader) expandRemote(at plan.Location, words []word, port string, depth int) (out []remote) {
-	if r.budget--; len(words) == 0 || r.budget < 0 {
+	r.budget--
+	if len(words) == 0 || r.budget < 0 {
 		return nil
 	}
 	text, key, tls := words[0].text, argumentOf(words, "key"), argumentOf(words, "tls")

@@ -16,45 +16,62 @@ const (
 )
 
 // supportedNames are the statements that the reader converts or that need no conversion.
-const supportedNames = `options directory recursion type file zone view include key acl server primaries masters remote-servers tls template
-	allow-query allow-transfer allow-update update-policy allow-notify also-notify notify blackhole match-clients in-view
-	masterfile-format masterfile-style journal serial-update-method catalog-zones allow-new-zones new-zones-directory
-	dnssec-policy auto-dnssec inline-signing key-directory
-	empty-zones-enable disable-empty-zone empty-server empty-contact rrset-order minimal-responses minimal-any auth-nxdomain
-	answer-cookie cookie-algorithm cookie-secret send-cookie nocookie-udp-size require-server-cookie keep-response-order message-compression no-case-compress glue-cache
-	transfer-format transfer-message-size provide-ixfr request-ixfr request-expire request-nsid try-tcp-refresh notify-delay notify-defer
-	version hostname server-id reuseport root-key-sentinel match-mapped-addresses automatic-interface-scan geoip-directory
-	suppress-initial-notify zero-no-soa-ttl zero-no-soa-ttl-cache nsec3-test-zone random-device dscp tkey-domain tkey-dhkey
-	has-old-clients fake-iquery multiple-cnames rfc2308-type1 treat-cr-as-space host-statistics use-id-pool use-ixfr maintain-ixfr-base deallocate-on-exit
-	serial-queries topology request-sit nosit-udp-size sit-secret acache-enable acache-cleaning-interval max-acache-size cleaning-interval statistics-interval
-	dnssec-enable provide-zoneversion request-zoneversion request-ixfr-max-diffs`
+const supportedNames = `options directory recursion type file zone view include key acl server primaries masters
+	remote-servers tls template allow-query allow-transfer allow-update update-policy allow-notify also-notify notify
+	blackhole match-clients in-view masterfile-format masterfile-style journal serial-update-method catalog-zones
+	allow-new-zones new-zones-directory dnssec-policy auto-dnssec inline-signing key-directory empty-zones-enable
+	disable-empty-zone empty-server empty-contact rrset-order minimal-responses minimal-any auth-nxdomain answer-cookie
+	cookie-algorithm cookie-secret send-cookie nocookie-udp-size require-server-cookie keep-response-order
+	message-compression no-case-compress glue-cache transfer-format transfer-message-size provide-ixfr request-ixfr
+	request-expire request-nsid try-tcp-refresh notify-delay notify-defer version hostname server-id reuseport
+	root-key-sentinel match-mapped-addresses automatic-interface-scan geoip-directory suppress-initial-notify
+	zero-no-soa-ttl zero-no-soa-ttl-cache nsec3-test-zone random-device dscp tkey-domain tkey-dhkey has-old-clients
+	fake-iquery multiple-cnames rfc2308-type1 treat-cr-as-space host-statistics use-id-pool use-ixfr maintain-ixfr-base
+	deallocate-on-exit serial-queries topology request-sit nosit-udp-size sit-secret acache-enable
+	acache-cleaning-interval max-acache-size cleaning-interval statistics-interval dnssec-enable provide-zoneversion
+	request-zoneversion request-ixfr-max-diffs`
 
 // unrestrictiveNames are unsupported statements that do not restrict access, by closest equivalent.
 var unrestrictiveNames = map[string]string{
-	hintResolver: `allow-recursion allow-recursion-on allow-query-cache allow-query-cache-on attach-cache forward forwarders dual-stack-servers
-		dnssec-validation dnssec-accept-expired dnssec-must-be-secure dnssec-lookaside disable-algorithms disable-ds-digests trust-anchors trusted-keys managed-keys validate-except trust-anchor-telemetry nta-lifetime nta-recheck
-		managed-keys-directory bindkeys-file max-cache-size max-cache-ttl max-ncache-ttl min-cache-ttl min-ncache-ttl max-stale-ttl lame-ttl servfail-ttl prefetch qname-minimization synth-from-dnssec
-		recursive-clients clients-per-query max-clients-per-query max-query-count max-query-restarts max-recursion-depth max-recursion-queries max-validations-per-fetch max-validation-failures-per-fetch max-delegation-servers
-		resolver-query-timeout resolver-retry-interval resolver-nonbackoff-tries stale-answer-enable stale-answer-ttl stale-answer-client-timeout stale-cache-enable stale-refresh-time
-		fetches-per-server fetches-per-zone fetch-quota-params deny-answer-addresses deny-answer-aliases delegation-only root-delegation-only nxdomain-redirect max-rsa-exponent-size
-		dns64 dns64-contact dns64-server resolver-use-dns64 min-delegation-ttl max-delegation-ttl ipv4only-enable ipv4only-server ipv4only-contact preferred-glue additional-from-auth additional-from-cache allow-v6-synthesis
+	hintResolver: `allow-recursion allow-recursion-on allow-query-cache allow-query-cache-on attach-cache forward
+		forwarders dual-stack-servers dnssec-validation dnssec-accept-expired dnssec-must-be-secure dnssec-lookaside
+		disable-algorithms disable-ds-digests trust-anchors trusted-keys managed-keys validate-except
+		trust-anchor-telemetry nta-lifetime nta-recheck managed-keys-directory bindkeys-file max-cache-size
+		max-cache-ttl max-ncache-ttl min-cache-ttl min-ncache-ttl max-stale-ttl lame-ttl servfail-ttl prefetch
+		qname-minimization synth-from-dnssec recursive-clients clients-per-query max-clients-per-query max-query-count
+		max-query-restarts max-recursion-depth max-recursion-queries max-validations-per-fetch
+		max-validation-failures-per-fetch max-delegation-servers resolver-query-timeout resolver-retry-interval
+		resolver-nonbackoff-tries stale-answer-enable stale-answer-ttl stale-answer-client-timeout stale-cache-enable
+		stale-refresh-time fetches-per-server fetches-per-zone fetch-quota-params deny-answer-addresses
+		deny-answer-aliases delegation-only root-delegation-only nxdomain-redirect max-rsa-exponent-size dns64
+		dns64-contact dns64-server resolver-use-dns64 min-delegation-ttl max-delegation-ttl ipv4only-enable
+		ipv4only-server ipv4only-contact preferred-glue additional-from-auth additional-from-cache allow-v6-synthesis
 		server-addresses server-names dnsrps-enable dnsrps-options dnsrps-library`,
-	plan.HintSigning: `sig-validity-interval dnskey-sig-validity dnssec-update-mode dnssec-dnskey-kskonly dnssec-loadkeys-interval dnssec-secure-to-insecure update-check-ksk
-		sig-signing-nodes sig-signing-signatures sig-signing-type parental-agents parental-source parental-source-v6 checkds key-store`,
+	plan.HintSigning: `sig-validity-interval dnskey-sig-validity dnssec-update-mode dnssec-dnskey-kskonly
+		dnssec-loadkeys-interval dnssec-secure-to-insecure update-check-ksk sig-signing-nodes sig-signing-signatures
+		sig-signing-type parental-agents parental-source parental-source-v6 checkds key-store`,
 	plan.HintListen: `listen-on listen-on-v6 port interface-interval tls-port https-port http-port allow-proxy allow-proxy-on`,
-	plan.HintFiles: `pid-file session-keyfile session-keyname session-keyalg lock-file dump-file secroots-file recursing-file cache-file lmdb-mapsize
-		flush-zones-on-shutdown named-xfer ixfr-tmp-file ixfr-base initial-file`,
-	plan.HintLimits: `tcp-clients transfers-out transfers-in transfers-per-ns max-udp-size edns-udp-size tcp-listen-queue serial-query-rate notify-rate startup-notify-rate update-quota
-		tcp-idle-timeout tcp-keepalive-timeout tcp-advertised-timeout tcp-initial-timeout tcp-primaries-timeout tcp-reuse-timeout tcp-receive-buffer tcp-send-buffer udp-receive-buffer udp-send-buffer response-padding
-		max-transfer-idle-in max-transfer-idle-out max-transfer-time-in max-transfer-time-out min-transfer-rate-in http-listener-clients http-streams-per-connection
-		sig0checks-quota sig0checks-quota-exempt sig0key-checks-limit sig0message-checks-limit coresize datasize files stacksize reserved-sockets rate-limit`,
-	plan.HintTimers:  `min-refresh-time max-refresh-time min-retry-time max-retry-time dialup heartbeat-interval`,
-	plan.HintSource:  `transfer-source transfer-source-v6 alt-transfer-source alt-transfer-source-v6 use-alt-transfer-source notify-source notify-source-v6 query-source query-source-v6 avoid-v4-udp-ports avoid-v6-udp-ports use-v4-udp-ports use-v6-udp-ports use-queryport-pool queryport-pool-ports queryport-pool-updateinterval v6-bias`,
+	plan.HintFiles: `pid-file session-keyfile session-keyname session-keyalg lock-file dump-file secroots-file
+		recursing-file cache-file lmdb-mapsize flush-zones-on-shutdown named-xfer ixfr-tmp-file ixfr-base initial-file`,
+	plan.HintLimits: `tcp-clients transfers-out transfers-in transfers-per-ns max-udp-size edns-udp-size
+		tcp-listen-queue serial-query-rate notify-rate startup-notify-rate update-quota tcp-idle-timeout
+		tcp-keepalive-timeout tcp-advertised-timeout tcp-initial-timeout tcp-primaries-timeout tcp-reuse-timeout
+		tcp-receive-buffer tcp-send-buffer udp-receive-buffer udp-send-buffer response-padding max-transfer-idle-in
+		max-transfer-idle-out max-transfer-time-in max-transfer-time-out min-transfer-rate-in http-listener-clients
+		http-streams-per-connection sig0checks-quota sig0checks-quota-exempt sig0key-checks-limit
+		sig0message-checks-limit coresize datasize files stacksize reserved-sockets rate-limit`,
+	plan.HintTimers: `min-refresh-time max-refresh-time min-retry-time max-retry-time dialup heartbeat-interval`,
+	plan.HintSource: `transfer-source transfer-source-v6 alt-transfer-source alt-transfer-source-v6 use-alt-transfer-source ` +
+		`notify-source notify-source-v6 query-source query-source-v6 avoid-v4-udp-ports avoid-v6-udp-ports ` +
+		`use-v4-udp-ports use-v6-udp-ports use-queryport-pool queryport-pool-ports queryport-pool-updateinterval v6-bias`,
 	plan.HintJournal: `max-journal-size max-ixfr-ratio max-ixfr-log-size`,
-	plan.HintChecks:  `check-names check-mx check-integrity check-sibling check-srv-cname check-mx-cname check-wildcard check-dup-records check-spf check-svcb max-zone-ttl max-records max-records-per-type max-types-per-name`,
+	plan.HintChecks: `check-names check-mx check-integrity check-sibling check-srv-cname check-mx-cname check-wildcard ` +
+		`check-dup-records check-spf check-svcb max-zone-ttl max-records max-records-per-type max-types-per-name`,
 	plan.HintMetrics: `statistics-file memstatistics memstatistics-file zone-statistics`,
-	plan.HintDnstap:  `querylog responselog dnstap dnstap-output dnstap-identity dnstap-version fstrm-set-buffer-hint fstrm-set-flush-timeout fstrm-set-input-queue-size fstrm-set-output-notify-threshold fstrm-set-output-queue-model fstrm-set-output-queue-size fstrm-set-reopen-interval`,
-	hintLoad:         `database`,
+	plan.HintDnstap: `querylog responselog dnstap dnstap-output dnstap-identity dnstap-version ` +
+		`fstrm-set-buffer-hint fstrm-set-flush-timeout fstrm-set-input-queue-size fstrm-set-output-notify-threshold ` +
+		`fstrm-set-output-queue-model fstrm-set-output-queue-size fstrm-set-reopen-interval`,
+	hintLoad: `database`,
 
 	"":                            "sortlist send-report-channel log-report-channel",
 	"primaries are tried in turn": "multi-master",
@@ -80,8 +97,12 @@ var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.
 
 // topLevelOptions are the top-level statements that the reader does not convert.
 var topLevelOptions = plan.NewOptionTable(supportedNames, map[string]string{
-	plan.HintLogs: "logging", plan.HintControl: "controls", plan.HintMetrics: "statistics-channels", hintHTTPS: "http", plan.HintSigning: "parental-agents key-store",
-	hintResolver: "trusted-keys managed-keys trust-anchors",
+	plan.HintLogs:    "logging",
+	plan.HintControl: "controls",
+	plan.HintMetrics: "statistics-channels",
+	hintHTTPS:        "http",
+	plan.HintSigning: "parental-agents key-store",
+	hintResolver:     "trusted-keys managed-keys trust-anchors",
 }, plan.OptionTable{"plugin": blockOptions["plugin"], "dlz": blockOptions["dlz"], "dyndb": blockOptions["dyndb"]})
 
 // checkOptions calls plan.Plan.CheckOption for each statement and returns the operations to deny.

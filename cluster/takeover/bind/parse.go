@@ -134,7 +134,8 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			case depth > 0:
 				return s, false, p.errorf("unexpected end of file: missing \"}\"")
 			case len(s.words) > 0:
-				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column), "unexpected end of file: missing \";\" after the %q statement", plan.Truncate(s.text(0)))
+				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column),
+					"unexpected end of file: missing \";\" after the %q statement", plan.Truncate(s.text(0)))
 			}
 			return s, true, nil
 		}

@@ -38,7 +38,8 @@ func (r *reader) dnssecSetting(in *scope) string {
 		}
 	}
 	if param := policy.find("nsec3param"); param != nil {
-		if setting += ",nsec3"; isYes(argumentOf(param.words, "optout")) {
+		setting += ",nsec3"
+		if isYes(argumentOf(param.words, "optout")) {
 			setting += "-optout"
 		}
 	}

@@ -24,7 +24,9 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 		return nil
 	}
 	if !policy.hasBlock() {
-		r.plan.NotImported(policy.at, "`eider key add`, `eider acl add --zone ZONE --key KEY --allow update`, and `nsupdate -k` with that key", "`update-policy local` uses a session key that named generates at each start")
+		r.plan.NotImported(policy.at,
+			"`eider key add`, `eider acl add --zone ZONE --key KEY --allow update`, and `nsupdate -k` with that key",
+			"`update-policy local` uses a session key that named generates at each start")
 		return nil
 	}
 	var rules, denied []access.Rule
@@ -45,7 +47,8 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 		}
 		for _, rule := range converted {
 			if i := firstOverlap(denied, rule); i >= 0 {
-				r.plan.NotImported(s.at, "narrower rules, with --owner and --type", "%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
+				r.plan.NotImported(s.at, "narrower rules, with --owner and --type",
+					"%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
 				continue
 			}
 			rules = append(rules, plan.RestrictRule(rule, clients.list)...)
@@ -66,8 +69,9 @@ const hintUseKey = "`eider acl add --key KEY --allow update`, with a TSIG key fo
 // commonTypes are the types of a grant without a type list. BIND allows all but SOA, NS and DNSSEC
 // types; this list also omits rare types.
 var commonTypes = func() (types []record.Type) {
-	for _, text := range strings.Fields(`A AAAA AFSDB APL CAA CERT CNAME CSYNC DHCID DNAME DS EUI48 EUI64 HINFO HIP HTTPS IPSECKEY KX L32 L64 LOC LP MX
-		NAPTR NID OPENPGPKEY PTR RP RT SMIMEA SPF SRV SSHFP SVCB TLSA TXT URI X25 ISDN PX GPOS AVC TALINK`) {
+	for _, text := range strings.Fields(`A AAAA AFSDB APL CAA CERT CNAME CSYNC DHCID DNAME DS EUI48 EUI64 HINFO HIP
+		HTTPS IPSECKEY KX L32 L64 LOC LP MX NAPTR NID OPENPGPKEY PTR RP RT SMIMEA SPF SRV SSHFP SVCB TLSA TXT URI X25
+		ISDN PX GPOS AVC TALINK`) {
 		if t, ok := zonefile.ParseType(text); ok {
 			types = append(types, t)
 		}
@@ -130,7 +134,8 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 		rules = append(rules, rule)
 	}
 	if implicit && !deny {
-		r.plan.Difference(s.at, "`eider acl add --type TYPE` for other types", "an update-policy rule without types is imported for the common types, not for all except NS and SOA")
+		r.plan.Difference(s.at, "`eider acl add --type TYPE` for other types",
+			"an update-policy rule without types is imported for the common types, not for all except NS and SOA")
 	}
 	return rules, nil
 }

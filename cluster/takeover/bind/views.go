@@ -53,14 +53,21 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		if err := sub.read(all); err != nil {
 			return err
 		}
-		parts[i] = plan.View{Plan: sub.plan, At: v.at, Name: o.View, Clients: plan.UnsignedClients(sub.viewClients.list), Resolves: allowsRecursion(newScope(v.block(), global))}
+		parts[i] = plan.View{
+			Plan:     sub.plan,
+			At:       v.at,
+			Name:     o.View,
+			Clients:  plan.UnsignedClients(sub.viewClients.list),
+			Resolves: allowsRecursion(newScope(v.block(), global)),
+		}
 		if r.matchesByRequest(v) {
 			parts[i].Clients = plan.UnsignedClients(nil)
 		} else {
 			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
 		}
 		for _, key := range plan.KeysThatExtendAccess(sub.viewClients.list) {
-			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients", "key %s selects view %q from any address; Eider selects views by address only", key, o.View)
+			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients",
+				"key %s selects view %q from any address; Eider selects views by address only", key, o.View)
 		}
 	}
 	return r.plan.Merge(parts)
@@ -77,7 +84,9 @@ func allowsRecursion(in *scope) bool {
 func (r *reader) matchesByRequest(view *statement) bool {
 	for i := range view.block() {
 		s := &view.block()[i]
-		if name := s.name(); (name == "match-destinations" || name == "match-recursive-only") && r.hasEffect(s) && !slices.Contains(r.Ignore, name) {
+		name := s.name()
+		isUnsupported := name == "match-destinations" || name == "match-recursive-only"
+		if isUnsupported && r.hasEffect(s) && !slices.Contains(r.Ignore, name) {
 			return true
 		}
 	}
@@ -116,7 +125,9 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 			if r.merged {
 				r.viewClients = r.viewClients.and("nobody", nil)
 			}
-			r.closed |= r.plan.CloseZones(v.at, plan.AllOperations, "`--ignore match-destinations` or `--ignore match-recursive-only`, if that option separates the views", "view %q matches all clients and precedes view %q", v.text(1), r.viewName(view))
+			r.closed |= r.plan.CloseZones(v.at, plan.AllOperations,
+				"`--ignore match-destinations` or `--ignore match-recursive-only`, if that option separates the views",
+				"view %q matches all clients and precedes view %q", v.text(1), r.viewName(view))
 		case clients != nil:
 			r.viewClients = r.viewClients.and(statementText(clients), r.elements(clients))
 			return

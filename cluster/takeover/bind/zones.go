@@ -119,7 +119,9 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "no zone file is configured")
 		return false
 	}
-	file = strings.NewReplacer("$name", strings.TrimSuffix(z.Apex.Lower().String(), "."), "$view", cmp.Or(r.View, "_default"), "$type", firstArgument(in.statements["type"])).Replace(file) // variables of templates
+	// Variables of templates.
+	file = strings.NewReplacer("$name", strings.TrimSuffix(z.Apex.Lower().String(), "."), "$view",
+		cmp.Or(r.View, "_default"), "$type", firstArgument(in.statements["type"])).Replace(file)
 	path := r.Files.Path(r.dir, file)
 	journal := path + ".jnl"
 	if j := firstArgument(in.statements["journal"]); j != "" {
@@ -128,7 +130,8 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	format := cmp.Or(in.value("masterfile-format"), "text")
 	z.Include = func(name string) string { return r.Files.Path(r.dir, name) } // named's working directory
 	if r.signs(in) {
-		if z.Unsigned = r.Unsigned; !r.Unsigned {
+		z.Unsigned = r.Unsigned
+		if !r.Unsigned {
 			z.Keys, z.DNSSEC = r.keyLoader(z, in), r.dnssecSetting(in)
 		}
 		if signed := path + ".signed"; exists(signed) { // inline signing: named serves this file
@@ -143,7 +146,9 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	if format == "text" && journal == "" {
 		z.File = path // Text is only the fallback
 	} else if _, err := plan.LookPath(compileProgram); err != nil {
-		r.plan.SkipZone(z.At, z.Apex.String(), "install bind9-utils; or set `masterfile-format text` and run `rndc sync -clean`", "reading its file (format %s%s) requires %s, which is not installed", format, textIf(journal != "", " with a journal"), compileProgram)
+		r.plan.SkipZone(z.At, z.Apex.String(), "install bind9-utils; or set `masterfile-format text` and run `rndc sync -clean`",
+			"reading its file (format %s%s) requires %s, which is not installed",
+			format, textIf(journal != "", " with a journal"), compileProgram)
 		return false
 	}
 	return true
@@ -172,7 +177,10 @@ type compileJob struct {
 
 // text returns the zone in zone file format, with the journal applied.
 func (c compileJob) text(ctx context.Context) ([]byte, error) {
-	args := []string{"-q", "-i", "none", "-k", "ignore", "-m", "ignore", "-M", "ignore", "-n", "ignore", "-r", "ignore", "-S", "ignore", "-W", "ignore", "-f", c.format, "-F", "text", "-s", "full", "-o", "-", "-w", c.dir}
+	args := []string{
+		"-q", "-i", "none", "-k", "ignore", "-m", "ignore", "-M", "ignore", "-n", "ignore", "-r", "ignore",
+		"-S", "ignore", "-W", "ignore", "-f", c.format, "-F", "text", "-s", "full", "-o", "-", "-w", c.dir,
+	}
 	if c.journal != "" {
 		args = append(args, "-J", c.journal)
 	}
@@ -230,9 +238,11 @@ func (r *reader) formatPrimaries(at plan.Location, list []remote) (texts []strin
 			host := in.find("remote-hostname")
 			switch {
 			case in.find("cert-file") != nil:
-				r.plan.NotImported(at, "a TSIG key instead of the certificate", "transfers from %s use no client certificate, although `tls %s` has one", m.addr, m.tls)
+				r.plan.NotImported(at, "a TSIG key instead of the certificate",
+					"transfers from %s use no client certificate, although `tls %s` has one", m.addr, m.tls)
 			case host == nil && in.find("ca-file") != nil:
-				r.plan.NotImported(at, "`remote-hostname` in `tls`, or `eider zone set ZONE primaries=tls://ADDR#NAME`", "primary %s is skipped: `tls %s` verifies its IP address, but Eider can only verify a host name", m.addr, m.tls)
+				r.plan.NotImported(at, "`remote-hostname` in `tls`, or `eider zone set ZONE primaries=tls://ADDR#NAME`",
+					"primary %s is skipped: `tls %s` verifies its IP address, but Eider can only verify a host name", m.addr, m.tls)
 				continue
 			}
 			text = "tls://" + text
@@ -291,10 +301,12 @@ func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
 	}
 	also := in.find("also-notify")
 	if also == nil {
-		r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for each secondary", "without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider allows none")
+		r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for each secondary",
+			"without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider allows none")
 		return nil
 	}
-	r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for other secondaries", "without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider only allows those in `also-notify`")
+	r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for other secondaries",
+		"without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider only allows those in `also-notify`")
 	var list []plan.Match
 	for _, m := range r.remotes(also, 0) {
 		addr, _, _ := strings.Cut(m.addr, "@")

@@ -19,7 +19,8 @@ type entry struct {
 }
 
 // aclKeys are the supported options of an ACL.
-var aclKeys = strings.Fields("address key remote action deny protocol update-type update-owner update-owner-match update-owner-name comment")
+var aclKeys = strings.Fields("address key remote action deny protocol update-type update-owner " +
+	"update-owner-match update-owner-name comment")
 
 // accessRules converts the ACLs of a zone.
 func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) {
@@ -53,7 +54,8 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 				continue
 			}
 			if op == access.Update && len(in.all("master")) > 0 {
-				r.notImportedOnce(it.at, "send updates to the primary", "acl %q: Knot DNS forwards updates of secondary zones to the primary; Eider refuses them", it.id)
+				r.notImportedOnce(it.at, "send updates to the primary",
+					"acl %q: Knot DNS forwards updates of secondary zones to the primary; Eider refuses them", it.id)
 			} else if op == access.Update {
 				out = append(out, r.updateRules(apex, in, it, list, clients)...)
 			} else {
@@ -104,7 +106,8 @@ func (r *reader) isSupported(it *item) bool {
 		}
 	}
 	if unsupported != "" {
-		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client", it.id, plan.Truncate(unsupported))
+		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client",
+			it.id, plan.Truncate(unsupported))
 	}
 	return unsupported == ""
 }
@@ -150,7 +153,8 @@ func (r *reader) buildRules(list []entry, op access.Operation) []access.Rule {
 		}
 	}
 	if err != nil {
-		r.notImportedOnce(plan.Location{File: "acl"}, "a separate rule for the key: `eider acl add`", "%s: %v; signed and unsigned requests from these clients are denied", op.Names()[0], err)
+		r.notImportedOnce(plan.Location{File: "acl"}, "a separate rule for the key: `eider acl add`",
+			"%s: %v; signed and unsigned requests from these clients are denied", op.Names()[0], err)
 	}
 	return rules
 }
@@ -162,7 +166,8 @@ func (r *reader) remoteEntries(list []remote, complete bool) (out []entry, _ boo
 		p, ok := plan.ParsePrefix(addr)
 		if !ok || m.certificate {
 			if m.certificate {
-				r.notImportedOnce(m.at, "a TSIG key: `eider key add`, then `eider acl add --key KEY --prefix "+addr+"`", "remote %q is denied: it authenticates with a certificate, which access rules cannot express", m.id)
+				r.notImportedOnce(m.at, "a TSIG key: `eider key add`, then `eider acl add --key KEY --prefix "+addr+"`",
+					"remote %q is denied: it authenticates with a certificate, which access rules cannot express", m.id)
 			}
 			complete = false
 			continue

@@ -22,8 +22,11 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 		t := r.named["template"][id]
 		member := plan.Zone{At: z.At, Apex: z.Apex}
 		r.applyModules(&member, zoneItem{own: &item{at: z.At}, template: t})
-		if member.Closed|r.checkZoneOptions(t) != 0 || isOn(t.last("dnssec-signing")) || slices.ContainsFunc(member.Rules, func(rule access.Rule) bool { return rule.Allow&access.Query != 0 }) {
-			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, then `eider zone create ZONE primaries=ADDR catalog=consumer`", "template %q signs or restricts the member zones, which a catalog in Eider cannot do", plan.Truncate(id))
+		isQueryRule := func(rule access.Rule) bool { return rule.Allow&access.Query != 0 }
+		if member.Closed|r.checkZoneOptions(t) != 0 || isOn(t.last("dnssec-signing")) || slices.ContainsFunc(member.Rules, isQueryRule) {
+			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, "+
+				"then `eider zone create ZONE primaries=ADDR catalog=consumer`",
+				"template %q signs or restricts the member zones, which a catalog in Eider cannot do", plan.Truncate(id))
 			return false
 		}
 	}
@@ -34,7 +37,8 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 			z.Settings = append(z.Settings, "template="+strings.Join(template, ","))
 		}
 		if len(t.all("acl"))+len(t.all("notify")) > 0 || len(list) > 1 {
-			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER` and `eider zone set MEMBER notify=ADDR`", "catalog %s: transfer ACLs and NOTIFY targets of its member zones", z.Apex)
+			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER` and `eider zone set MEMBER notify=ADDR`",
+				"catalog %s: transfer ACLs and NOTIFY targets of its member zones", z.Apex)
 		}
 	}
 	return true
@@ -61,7 +65,8 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		return nil
 	}
 	if err == nil {
-		_, err = zonefile.ReadFile(z.File, zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}, collect)
+		_, err = zonefile.ReadFile(z.File,
+			zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}, collect)
 	}
 	if err == nil && len(templates) == 0 {
 		err = errors.New("catalog-template is missing")
@@ -79,7 +84,12 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		if name, err := record.ParseName(member); err != nil || r.configured[name.Lower()] {
 			continue
 		}
-		if err := r.addZone(&item{at: plan.Location{File: z.Source()}, id: member, lines: []line{{key: "template", values: []string{template}}}}); err != nil {
+		err := r.addZone(&item{
+			at:    plan.Location{File: z.Source()},
+			id:    member,
+			lines: []line{{key: "template", values: []string{template}}},
+		})
+		if err != nil {
 			return fmt.Errorf("catalog %s: %w", z.Apex, err)
 		}
 	}

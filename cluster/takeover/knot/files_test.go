@@ -16,7 +16,9 @@ func TestFileNames(t *testing.T) {
 		{"0/25.2.0.192.in-addr.arpa", "%c[0-3].zone", "0_25.zone"},
 		{"Example.ORG", "%s", "example.org"},
 	} {
-		dir := plantest.Write(t, map[string]string{"knot.conf": "template:\n  - id: default\n    file: \"" + tt.pattern + "\"\nzone:\n  - domain: " + tt.zone + "\n"})
+		dir := plantest.Write(t, map[string]string{
+			"knot.conf": "template:\n  - id: default\n    file: \"" + tt.pattern + "\"\nzone:\n  - domain: " + tt.zone + "\n",
+		})
 		p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
 		if err != nil || len(p.Zones) != 1 || p.Zones[0].File != "/var/lib/knot/"+tt.want {
 			t.Errorf("%s in %q: %+v, %v", tt.zone, tt.pattern, p, err)

@@ -26,10 +26,13 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 	dir := r.databasePath("journal-db", "journal")
 	if _, err := plan.LookPath(journalProgram); err != nil {
 		if journalOnly {
-			r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "the zone is only in the journal (`zonefile-load: none`); reading it requires %s, which is not installed", journalProgram)
+			r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer,
+				"the zone is only in the journal (`zonefile-load: none`); reading it requires %s, which is not installed", journalProgram)
 			return false
 		}
-		r.plan.NotImported(z.At, "run `knotc zone-flush`, then import again", "recent changes may be missing from zone files (`zonefile-sync: %s`); reading the journal requires %s, which is not installed", sync, journalProgram)
+		r.plan.NotImported(z.At, "run `knotc zone-flush`, then import again",
+			"recent changes may be missing from zone files (`zonefile-sync: %s`); reading the journal requires %s, which is not installed",
+			sync, journalProgram)
 		return true
 	}
 	if r.journaled == nil {
@@ -102,7 +105,8 @@ func (j *journal) read() error {
 	if j.file == "" {
 		return nil
 	}
-	_, err := zonefile.ReadFile(j.file, zonefile.Options{Form: zonefile.RFC1035, Origin: j.apex, Before: zonefile.Before{TTL: j.ttl}}, j.add)
+	_, err := zonefile.ReadFile(j.file,
+		zonefile.Options{Form: zonefile.RFC1035, Origin: j.apex, Before: zonefile.Before{TTL: j.ttl}}, j.add)
 	return err
 }
 

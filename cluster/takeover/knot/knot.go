@@ -80,7 +80,16 @@ type reader struct {
 
 // Read reads a knot.conf and its includes.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
-	r := &reader{Options: o, plan: plan.New("Knot DNS", o), items: map[string][]*item{}, named: map[string]map[string]*item{}, checked: map[string]access.Operation{}, rulesByACL: map[string][]access.Rule{}, reported: map[plan.Remark]bool{}, configured: map[record.Name]bool{}}
+	r := &reader{
+		Options:    o,
+		plan:       plan.New("Knot DNS", o),
+		items:      map[string][]*item{},
+		named:      map[string]map[string]*item{},
+		checked:    map[string]access.Operation{},
+		rulesByACL: map[string][]access.Rule{},
+		reported:   map[plan.Remark]bool{},
+		configured: map[record.Name]bool{},
+	}
 	text, err := r.Files.Read(path)
 	if err == nil {
 		err = r.readFile(path, text, 0)

@@ -12,7 +12,11 @@ import (
 
 // dynamicModules describes the answers that modules generate at query time.
 var dynamicModules = map[string]string{
-	"synthrecord": "records synthesized from addresses", "geoip": "location-dependent answers", "dnsproxy": "proxied answers", "authsignal": "signals for DNSSEC bootstrapping", "whoami": "answers with the client address",
+	"synthrecord": "records synthesized from addresses",
+	"geoip":       "location-dependent answers",
+	"dnsproxy":    "proxied answers",
+	"authsignal":  "signals for DNSSEC bootstrapping",
+	"whoami":      "answers with the client address",
 }
 
 // applyModules converts the global modules, then those of the zone.
@@ -45,7 +49,8 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 		for _, l := range it.lines {
 			if l.key != "address" && l.key != "comment" && !slices.Contains(r.Ignore, l.key) {
 				z.Closed |= r.checkOnce(ref+" "+l.key, func() access.Operation {
-					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`", "`%s` in mod-queryacl has no equivalent access rule", plan.Truncate(l.key))
+					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`",
+						"`%s` in mod-queryacl has no equivalent access rule", plan.Truncate(l.key))
 				})
 			}
 		}

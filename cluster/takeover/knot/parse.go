@@ -31,7 +31,8 @@ func parse(file string, text []byte) (all []line, err error) {
 			l.isItem, rest = true, strings.TrimLeft(after, " \t")
 		}
 		key, value, ok := strings.Cut(rest, ":")
-		if l.key = strings.TrimSpace(key); !ok || l.key == "" || strings.ContainsAny(l.key, " \"#[]") {
+		l.key = strings.TrimSpace(key)
+		if !ok || l.key == "" || strings.ContainsAny(l.key, " \"#[]") {
 			return nil, fmt.Errorf("%s: expected \"key: value\", got %q", l.at, plan.Truncate(rest))
 		}
 		if l.values, err = parseValues(value); err != nil {

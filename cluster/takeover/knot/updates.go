@@ -30,7 +30,8 @@ func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, cl
 	for _, rule := range rules {
 		c, err := r.scopeOf(apex, it, rule.Key)
 		if err != "" {
-			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update`, for each name", "acl %q in zone %s: %s", it.id, apex, err)
+			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update`, for each name", "acl %q in zone %s: %s",
+				it.id, apex, err)
 		}
 		for _, owner := range c.owners {
 			scoped := rule
@@ -69,9 +70,12 @@ func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, befor
 		if len(narrowed) == 0 {
 			continue
 		}
-		open, closed := r.buildRules(append(slices.Clone(out), clients...), access.Update), r.buildRules(append(append(slices.Clone(out), narrowed...), clients...), access.Update)
+		open := r.buildRules(append(slices.Clone(out), clients...), access.Update)
+		closed := r.buildRules(append(append(slices.Clone(out), narrowed...), clients...), access.Update)
 		if !sameRules(open, closed) {
-			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update` for the permitted updates", "acl %q denies part of what acl %q allows; access rules can only allow, so clients that match both are denied all of it", it.id, allow.id)
+			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update` for the permitted updates",
+				"acl %q denies part of what acl %q allows; access rules can only allow, so clients that match both are denied all of it",
+				it.id, allow.id)
 		}
 		out = append(out, narrowed...)
 	}
@@ -96,7 +100,8 @@ func (r *reader) disjoint(apex record.Name, a, b *item, key record.Name) bool {
 	if problemX+problemY != "" {
 		return false
 	}
-	if len(x.types) > 0 && len(y.types) > 0 && !slices.ContainsFunc(x.types, func(t record.Type) bool { return slices.Contains(y.types, t) }) {
+	if len(x.types) > 0 && len(y.types) > 0 &&
+		!slices.ContainsFunc(x.types, func(t record.Type) bool { return slices.Contains(y.types, t) }) {
 		return true
 	}
 	for _, one := range x.owners {

@@ -108,12 +108,17 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "the zone is stored in a database (`zone-db-input`)")
 		return false
 	}
-	for key, what := range map[string]string{"include-from": "records included from other zones", "reverse-generate": "PTR records generated from other zones"} {
+	for key, what := range map[string]string{
+		"include-from":     "records included from other zones",
+		"reverse-generate": "PTR records generated from other zones",
+	} {
 		if in.last(key) != "" {
-			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (`%s`) are imported from the zone file and are no longer updated", z.Apex, what, key)
+			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (`%s`) are imported from the zone file and are no longer updated",
+				z.Apex, what, key)
 		}
 	}
-	z.File = r.Files.Path(r.Files.Path("", cmp.Or(in.last("storage"), defaultStorage)), expandFileName(cmp.Or(in.last("file"), "%s.zone"), z.Apex))
+	z.File = r.Files.Path(r.Files.Path("", cmp.Or(in.last("storage"), defaultStorage)),
+		expandFileName(cmp.Or(in.last("file"), "%s.zone"), z.Apex))
 	z.Include = func(name string) string {
 		if filepath.IsAbs(name) {
 			return r.Files.Path("", name)
@@ -126,7 +131,9 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 		}
 	}
 	if skip := in.all("zonefile-skip"); len(skip) > 0 && z.File != "" {
-		r.plan.NotImported(z.At, "`eider record remove`", "zone %s: Eider serves the records in the zone file that Knot DNS skips (`zonefile-skip: %s`)", z.Apex, strings.Join(skip, ", "))
+		r.plan.NotImported(z.At, "`eider record remove`",
+			"zone %s: Eider serves the records in the zone file that Knot DNS skips (`zonefile-skip: %s`)",
+			z.Apex, strings.Join(skip, ", "))
 	}
 	return true
 }
@@ -236,7 +243,8 @@ func (r *reader) remotes(at plan.Location, ids []string) (out []remote, complete
 }
 
 // remoteKeys are the options of a remote that are supported or irrelevant to its identity.
-var remoteKeys = strings.Fields("address via key quic tls cert-key cert-hostname cert-validate block-notify-after-transfer no-edns automatic-acl comment")
+var remoteKeys = strings.Fields("address via key quic tls cert-key cert-hostname cert-validate " +
+	"block-notify-after-transfer no-edns automatic-acl comment")
 
 func (r *reader) remote(at plan.Location, id string) (out []remote, complete bool) {
 	it := r.named["remote"][id]

@@ -82,7 +82,15 @@ type reader struct {
 
 // Read reads an nsd.conf and its includes.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
-	r := &reader{Options: o, plan: plan.New("NSD", o), patterns: map[string]*section{}, tls: map[string]string{}, rules: map[string][]access.Rule{}, byPatterns: map[string]*attributes{}, rulesByLines: map[linesKey][]access.Rule{}}
+	r := &reader{
+		Options:      o,
+		plan:         plan.New("NSD", o),
+		patterns:     map[string]*section{},
+		tls:          map[string]string{},
+		rules:        map[string][]access.Rule{},
+		byPatterns:   map[string]*attributes{},
+		rulesByLines: map[linesKey][]access.Rule{},
+	}
 	text, err := r.Files.Read(path)
 	if err == nil {
 		err = r.readFile(path, text, 0)
@@ -142,7 +150,8 @@ func (r *reader) read(dirs defaultPaths) error {
 		case "tls-auth":
 			r.tls[s.first("name")] = s.first("auth-domain-name")
 			if s.first("client-cert") != "" {
-				r.plan.NotImported(s.at, "a TSIG key instead of the certificate", "tls-auth %q has a client certificate; nodes do not present one to primaries", s.first("name"))
+				r.plan.NotImported(s.at, "a TSIG key instead of the certificate",
+					"tls-auth %q has a client certificate; nodes do not present one to primaries", s.first("name"))
 			}
 		case "zone":
 		default:

@@ -31,7 +31,8 @@ func (r *reader) withPatterns(attrs []attribute, depth int) (all []attribute) {
 		r.budget = maxAttributes
 	}
 	for _, a := range attrs {
-		if r.budget--; r.budget < 0 {
+		r.budget--
+		if r.budget < 0 {
 			return nil
 		}
 		if a.name != "include-pattern" {
@@ -186,7 +187,8 @@ func expandFileName(pattern string, apex record.Name) string {
 		}
 		return "."
 	}
-	return strings.NewReplacer("%s", name, "%1", char(0), "%2", char(1), "%3", char(2), "%z", label(0), "%y", label(1), "%x", label(2)).Replace(pattern)
+	return strings.NewReplacer("%s",
+		name, "%1", char(0), "%2", char(1), "%3", char(2), "%z", label(0), "%y", label(1), "%x", label(2)).Replace(pattern)
 }
 
 // resolveKey returns the name of a key, or "" for NOKEY, and reports whether it is usable.
@@ -196,7 +198,8 @@ func (r *reader) resolveKey(at plan.Location, text string) (record.Name, bool) {
 	}
 	key, ok := r.plan.UseKey(text)
 	if !ok {
-		r.plan.NotImported(at, "`eider key add`, then `eider acl add` or `eider zone set`", "key %q is not imported, nor are the settings that use it", text)
+		r.plan.NotImported(at, "`eider key add`, then `eider acl add` or `eider zone set`",
+			"key %q is not imported, nor are the settings that use it", text)
 	}
 	return key, ok
 }
@@ -283,7 +286,8 @@ func (r *reader) buildRules(lines []attribute, op access.Operation) []access.Rul
 		set, ok := parseAddresses(a.value(0))
 		if a.value(1) == "BLOCKED" {
 			if !ok {
-				r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`", "invalid address %q, so `%s` allows no client", a.value(0), a.name)
+				r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`", "invalid address %q, so `%s` allows no client",
+					a.value(0), a.name)
 			}
 			blocked = append(blocked, plan.Match{Not: true, Set: set, Unknown: !ok})
 			continue
@@ -296,9 +300,11 @@ func (r *reader) buildRules(lines []attribute, op access.Operation) []access.Rul
 		case !ok:
 			r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`", "invalid address %q", a.value(0))
 		case hasPort:
-			r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`, without the port", "`%s` is limited to source port %s, which access rules cannot express", a.name, port)
+			r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`, without the port",
+				"`%s` is limited to source port %s, which access rules cannot express", a.name, port)
 		case a.value(2) != "":
-			r.plan.NotImported(a.at, "`eider acl add --key KEY --tls --allow transfer`, with a TSIG key instead of the certificate", "`%s` requires the certificate of %q, which access rules cannot express", a.name, a.value(2))
+			r.plan.NotImported(a.at, "`eider acl add --key KEY --tls --allow transfer`, with a TSIG key instead of the certificate",
+				"`%s` requires the certificate of %q, which access rules cannot express", a.name, a.value(2))
 		default:
 			if key, ok := r.resolveKey(a.at, a.value(1)); ok {
 				list = append(list, plan.Match{Set: set, Key: key})

@@ -78,7 +78,8 @@ func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
 	if len(from) == 0 || bytes.Count(from[1:], []byte{0}) == len(from)-1 && bytes.Count(to[1:], []byte{255}) == len(to)-1 {
 		return false // the old server matches the whole range
 	}
-	p.Difference(at, "check the allowed clients with `eider acl list`", "`%s` is imported as the whole range; some versions of %s compare addresses differently and deny part of it", span, p.Server)
+	p.Difference(at, "check the allowed clients with `eider acl list`",
+		"`%s` is imported as the whole range; some versions of %s compare addresses differently and deny part of it", span, p.Server)
 	return true
 }
 

@@ -53,7 +53,8 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 			default:
 				m.Key = keys[random.IntN(3)]
 				if random.IntN(4) > 0 {
-					m.Set = Addresses(netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(random.IntN(16))}), 28+random.IntN(5)).Masked())
+					m.Set = Addresses(netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(random.IntN(16))}),
+						28+random.IntN(5)).Masked())
 				}
 			}
 			list = append(list, m)
@@ -74,7 +75,8 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 			for _, key := range keys {
 				want := referenceAllows(list, from, key, func(*Match) bool { return random.IntN(2) == 0 })
 				got := slices.ContainsFunc(rules, func(r access.Rule) bool {
-					return (r.Key == "" || r.Key == key) && (len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) }))
+					return (r.Key == "" || r.Key == key) &&
+						(len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) }))
 				})
 				if got != want && (same || got) || everyone && !want {
 					t.Fatalf("%v with key %q: list allows: %v, rules allow: %v (%v)\n%s", from, key, want, got, err, fmt.Sprint(list))
@@ -99,7 +101,10 @@ func TestQueryRules(t *testing.T) {
 		{"unknown element", []Match{{Unknown: true}}, []access.Rule{DenyQueries()}},
 		{"negated unknown element", []Match{{Not: true, Unknown: true}, {}}, []access.Rule{DenyQueries()}},
 		{"all allowed", []Match{{}}, nil},
-		{"both lists", MatchBoth([]Match{{Set: Loopback}}, []Match{{Not: true, Set: Addresses(netip.MustParsePrefix("::1/128"))}, {}}), []access.Rule{{Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Query}}},
+		{
+			"both lists", MatchBoth([]Match{{Set: Loopback}}, []Match{{Not: true, Set: Addresses(netip.MustParsePrefix("::1/128"))}, {}}),
+			[]access.Rule{{Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Query}},
+		},
 	} {
 		if got, _, err := Rules(tt.list, access.Query); err != nil || !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: %v, %v", tt.rule, got, err)
@@ -115,7 +120,10 @@ func TestCheckOption(t *testing.T) {
 		{"journal", "[update transfer]", "`journal` in zone is ignored"},
 		{"geoip", "[update] [query]", "!`geoip` in zone has no equivalent access rule; denied to all clients: transfer, query"},
 		{"allow-strange", "[query]", "!`allow-strange` in zone is unknown; denied to all clients: update, transfer, notify, query"},
-		{"strange-timeout", "[update transfer]", "`strange-timeout` in zone is unknown and ignored; its name does not suggest access control"},
+		{
+			"strange-timeout", "[update transfer]",
+			"`strange-timeout` in zone is unknown and ignored; its name does not suggest access control",
+		},
 		{"known-to-the-user", "[update transfer]", "`known-to-the-user` in zone is ignored because of --ignore"},
 	} {
 		p := New("x", Options{Ignore: []string{"known-to-the-user"}})
@@ -144,7 +152,10 @@ func TestCheckOption(t *testing.T) {
 }
 
 func TestParsePrefix(t *testing.T) {
-	for text, want := range map[string]string{"10/8": "10.0.0.0/8", "192.168.7.1/16": "192.168.0.0/16", "::1": "::1/128", "::ffff:192.0.2.1": "192.0.2.1/32", "x/8": "", "1.2.3.4.5/8": "", "10/40": ""} {
+	for text, want := range map[string]string{
+		"10/8": "10.0.0.0/8", "192.168.7.1/16": "192.168.0.0/16", "::1": "::1/128",
+		"::ffff:192.0.2.1": "192.0.2.1/32", "x/8": "", "1.2.3.4.5/8": "", "10/40": "",
+	} {
 		p, ok := ParsePrefix(text)
 		if ok != (want != "") || ok && p.String() != want {
 			t.Errorf("%s: %v, %v", text, p, ok)

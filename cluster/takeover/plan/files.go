@@ -42,7 +42,8 @@ func (f *Files) Path(dir, name string) string {
 
 // Read returns the content of a configuration file.
 func (f *Files) Read(path string) ([]byte, error) {
-	if f.files++; f.files > maxFiles {
+	f.files++
+	if f.files > maxFiles {
 		return nil, fmt.Errorf("%s: more than %d configuration files", path, maxFiles)
 	}
 	file, err := os.Open(path)
@@ -54,7 +55,8 @@ func (f *Files) Read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.size += len(b); f.size > maxText {
+	f.size += len(b)
+	if f.size > maxText {
 		return nil, fmt.Errorf("%s: the configuration and its includes exceed %d MiB", path, maxText>>20)
 	}
 	if b, err = text.Decode(b); err != nil {
@@ -81,7 +83,8 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 	for _, path := range paths {
 		content, err := f.Read(path)
 		if errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("%s: included file %s does not exist; for a copy of another host's files, set --root to its directory", at, path)
+			return fmt.Errorf("%s: included file %s does not exist; for a copy of another host's files, set --root to its directory",
+				at, path)
 		}
 		if errors.Is(err, os.ErrPermission) {
 			return fmt.Errorf("%s: cannot read an included file; run the command as root or as the user of the old server: %w", at, err)

@@ -55,8 +55,10 @@ func Restrictive(ops access.Operation, instead string) OptionEffect {
 const UnknownOption = ""
 
 // accessWords are the parts of option names that suggest access control.
-var accessWords = strings.Fields(`access acl allow allowed auth authorized blackhole blacklist block blocked blocklist client clients deny denied denylist disable drop exclude
-	filter forbid from geoip hidden hide match only password permit plugin policy private prohibit protect provide refuse reject restrict restricted script secure security trust trusted tsig view whitelist`)
+var accessWords = strings.Fields(`access acl allow allowed auth authorized blackhole blacklist block blocked blocklist
+	client clients deny denied denylist disable drop exclude filter forbid from geoip hidden hide match only password
+	permit plugin policy private prohibit protect provide refuse reject restrict restricted script secure security trust
+	trusted tsig view whitelist`)
 
 // suggestsAccessControl reports whether the name of an option suggests that it restricts access.
 func suggestsAccessControl(name string) bool {
@@ -81,7 +83,8 @@ func (p *Plan) CheckOption(at Location, table OptionTable, name, section string)
 	case !known && table[UnknownOption].denies != 0:
 		return p.CloseZones(at, table[UnknownOption].denies, table[UnknownOption].instead, "`%s` in %s is unknown", Truncate(name), section)
 	case !known && suggestsAccessControl(name):
-		return p.CloseZones(at, AllOperations, "`--ignore "+Truncate(name)+"`, if it does not restrict access", "`%s` in %s is unknown", Truncate(name), section)
+		return p.CloseZones(at, AllOperations, "`--ignore "+Truncate(name)+"`, if it does not restrict access", "`%s` in %s is unknown",
+			Truncate(name), section)
 	case !known:
 		p.Difference(at, "", "`%s` in %s is unknown and ignored; its name does not suggest access control", Truncate(name), section)
 		return 0
@@ -108,7 +111,8 @@ func DenyQueries() access.Rule {
 // denyOperations returns a copy of rules that allows none of ops.
 func denyOperations(rules []access.Rule, ops access.Operation) (out []access.Rule) {
 	for _, r := range rules {
-		if r.Allow &^= ops; r.Allow != 0 {
+		r.Allow &^= ops
+		if r.Allow != 0 {
 			out = append(out, r)
 		}
 	}

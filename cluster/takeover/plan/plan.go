@@ -165,7 +165,8 @@ func (p *Plan) NotImported(at Location, instead, what string, a ...any) {
 
 // SkipZone adds a remark about a zone that is not imported.
 func (p *Plan) SkipZone(at Location, zone, instead, why string, a ...any) {
-	p.Remarks = append(p.Remarks, Remark{At: at, Zone: zone, What: "zone " + zone + ": " + fmt.Sprintf(why, a...), Instead: instead, Lost: true})
+	p.Remarks = append(p.Remarks,
+		Remark{At: at, Zone: zone, What: "zone " + zone + ": " + fmt.Sprintf(why, a...), Instead: instead, Lost: true})
 }
 
 // Add adds a zone. For a duplicate, it only adds a remark.
@@ -202,7 +203,8 @@ func (p *Plan) AddKey(at Location, name, algorithm, secret string) bool {
 	apex = apex.Lower()
 	if i := slices.IndexFunc(p.Keys, func(k Key) bool { return k.Name == apex }); i >= 0 {
 		if k := p.Keys[i]; k.Secret != secret || k.Algorithm != algorithm {
-			p.NotImported(at, "rename one of the keys, on the server and on its clients", "duplicate key %q with a different secret or algorithm; using the one at %s", name, k.At)
+			p.NotImported(at, "rename one of the keys, on the server and on its clients",
+				"duplicate key %q with a different secret or algorithm; using the one at %s", name, k.At)
 		}
 		return true
 	}
@@ -242,7 +244,8 @@ func (p *Plan) RefuseKey(name record.Name) {
 // (RFC 6303, RFC 6761). Authoritative servers do not need them.
 func LocalZone(apex record.Name) bool {
 	switch apex.Lower() {
-	case record.MustName("localhost."), record.MustName("127.in-addr.arpa."), record.MustName("0.in-addr.arpa."), record.MustName("255.in-addr.arpa."):
+	case record.MustName("localhost."), record.MustName("127.in-addr.arpa."), record.MustName("0.in-addr.arpa."),
+		record.MustName("255.in-addr.arpa."):
 		return true
 	}
 	return false

@@ -84,7 +84,10 @@ func (p *Plan) Merge(views []View) error {
 
 // RefusedKeyRemark returns the remark for a key removed by RefuseKey.
 func RefusedKeyRemark(key record.Name) Remark {
-	return Remark{At: Location{File: "named.conf"}, What: fmt.Sprintf("key %s grants no access and is not created; requests signed with it are still refused", key)}
+	return Remark{
+		At:   Location{File: "named.conf"},
+		What: fmt.Sprintf("key %s grants no access and is not created; requests signed with it are still refused", key),
+	}
 }
 
 // merger holds the state of Merge.
@@ -107,7 +110,9 @@ func (m *merger) assignClients() error {
 		}
 	}
 	tooMany := func(v *View, n int) error {
-		return fmt.Errorf("%s: view %q needs %d prefixes, but the limit is %d; use larger networks, or import each view into its own cluster with --view NAME", v.At, v.Name, n, record.MaxViewPrefixes)
+		return fmt.Errorf("%s: view %q needs %d prefixes, but the limit is %d; "+
+			"use larger networks, or import each view into its own cluster with --view NAME",
+			v.At, v.Name, n, record.MaxViewPrefixes)
 	}
 	for k, set := range sets {
 		if n := len(set.Prefixes()); n > maxSetPrefixes {
@@ -129,14 +134,18 @@ func (m *merger) assignClients() error {
 		view := record.ClientView{Name: name, Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents}
 		m.p.Views = append(m.p.Views, view)
 		if view.HasLocations() {
-			m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`", "view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
+			m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`",
+				"view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
 		}
 		switch {
 		case k == 0:
-			m.p.Difference(v.At, "", "clients of view %q inside networks of other views are assigned to the empty view %s and get the default records", v.Name, name)
+			m.p.Difference(v.At, "",
+				"clients of view %q inside networks of other views are assigned to the empty view %s and get the default records",
+				v.Name, name)
 			continue
 		case len(prefixes) == 0 && !view.HasLocations():
-			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, to add clients", "no address selects view %q; its records are imported, but no client sees them", v.Name)
+			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, to add clients",
+				"no address selects view %q; its records are imported, but no client sees them", v.Name)
 		}
 		m.names[viewOf[k]] = name
 	}
@@ -228,9 +237,12 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 			rules = append(rules, other.Rules...)
 			continue
 		case z.Secondary():
-			m.p.NotImported(other.At, "make the zone primary, then use `eider view set` and records with @"+m.names[other.view]+" in the owner", "secondary zones cannot differ by view: clients of view %q get the data of view %q", name, from)
+			m.p.NotImported(other.At,
+				"make the zone primary, then use `eider view set` and records with @"+m.names[other.view]+" in the owner",
+				"secondary zones cannot differ by view: clients of view %q get the data of view %q", name, from)
 		case other.Secondary():
-			m.p.NotImported(other.At, "`eider zone load` into a separate cluster, or records with @"+m.names[other.view], "zones that are secondary in view %q and primary in view %q: clients of both get the primary version", name, from)
+			m.p.NotImported(other.At, "`eider zone load` into a separate cluster, or records with @"+m.names[other.view],
+				"zones that are secondary in view %q and primary in view %q: clients of both get the primary version", name, from)
 		default:
 			z.InViews = append(z.InViews, InView{m.names[other.view], other.Zone})
 			for _, r := range other.Rules {
@@ -242,7 +254,8 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 			z.Settings = mergeNotify(z.Settings, other.Settings)
 		}
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
-			m.p.NotImported(other.At, "`eider record set NAME@"+m.names[other.view]+"`, or the HTTP API", "dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
+			m.p.NotImported(other.At, "`eider record set NAME@"+m.names[other.view]+"`, or the HTTP API",
+				"dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
 		}
 	}
 	m.reportMissing(list)
@@ -259,7 +272,8 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 func (m *merger) reportMissing(list []viewZone) {
 	has := func(i int) bool { return slices.ContainsFunc(list, func(z viewZone) bool { return z.view == i }) }
 	if !slices.ContainsFunc(list, func(z viewZone) bool { return !m.views[z.view].isRegional() }) {
-		m.p.NotImported(list[0].At, "to serve it to all clients, find its query rule with `eider acl list` and run `eider acl remove`", "a zone that was visible only in some countries is denied to all clients")
+		m.p.NotImported(list[0].At, "to serve it to all clients, find its query rule with `eider acl list` and run `eider acl remove`",
+			"a zone that was visible only in some countries is denied to all clients")
 	}
 	for i := range m.views {
 		if v := &m.views[i]; !m.reported[i] && has(m.defaultView) && !has(i) && v.isRegional() {

@@ -42,10 +42,11 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 		}
 		note := record.Note{Comments: set.comments}
 		for _, line := range set.disabled {
-			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line), zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true}, func(rr zonefile.RR) error {
-				note.TTL, note.Disabled = rr.TTL, append(note.Disabled, rr.Data)
-				return nil
-			})
+			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line),
+				zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true}, func(rr zonefile.RR) error {
+					note.TTL, note.Disabled = rr.TTL, append(note.Disabled, rr.Data)
+					return nil
+				})
 			if err != nil {
 				r.plan.NotImported(d.at, "", "a disabled record of %s %s: %v", set.name, set.kind, err)
 			}
@@ -54,7 +55,8 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 			continue
 		}
 		if size, err := note.Append(nil); err != nil || len(size) > record.MaxNote {
-			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total", set.name, set.kind, record.MaxNote)
+			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total",
+				set.name, set.kind, record.MaxNote)
 			continue
 		}
 		op, err := record.NoteOp(apex, owner, t, note.TTL, note.Comments, note.Disabled)

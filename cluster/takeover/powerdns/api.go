@@ -49,7 +49,8 @@ func (a *apiClient) get(ctx context.Context, path string, out any) error {
 	defer resp.Body.Close()
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized:
-		return fmt.Errorf("%s: the API key was rejected; put the `api-key` of pdns.conf into a file and pass it with --api-key-file", a.base)
+		return fmt.Errorf("%s: the API key was rejected; put the `api-key` of pdns.conf into a file and pass it with --api-key-file",
+			a.base)
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("%w for %s: %s", errBadResponse, path, resp.Status)
 	}
@@ -146,7 +147,8 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 		d, err := r.fetchZone(ctx, a, z.URL)
 		switch {
 		case errors.Is(err, errBadResponse): // continue with the other zones
-			r.plan.SkipZone(plan.Location{File: a.base}, z.Name, "run `pdnsutil check-zone ZONE` on the old server, then import again", "%v", err)
+			r.plan.SkipZone(plan.Location{File: a.base}, z.Name,
+				"run `pdnsutil check-zone ZONE` on the old server, then import again", "%v", err)
 		case err != nil:
 			return err
 		default:

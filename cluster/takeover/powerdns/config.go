@@ -41,7 +41,14 @@ type reader struct {
 }
 
 // renamedSettings maps names from before PowerDNS 4.5 to the current ones.
-var renamedSettings = map[string]string{"master": "primary", "slave": "secondary", "slave-cycle-interval": "xfr-cycle-interval", "slave-renotify": "secondary-do-renotify", "superslave": "autosecondary", "supermaster": "autosecondary"}
+var renamedSettings = map[string]string{
+	"master":               "primary",
+	"slave":                "secondary",
+	"slave-cycle-interval": "xfr-cycle-interval",
+	"slave-renotify":       "secondary-do-renotify",
+	"superslave":           "autosecondary",
+	"supermaster":          "autosecondary",
+}
 
 // Read reads a pdns.conf, a SQLite database, or the HTTP API if path is a URL.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
@@ -56,7 +63,8 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 		return r.plan, r.readAPI(ctx, path, o.APIKey)
 	case IsDatabase(path):
 		r.settings["allow-axfr-ips"] = setting{}
-		r.plan.Difference(plan.Location{File: path}, "import pdns.conf instead of the database", "the database lacks the global settings for transfers and updates; only transfers that zone metadata permits are allowed")
+		r.plan.Difference(plan.Location{File: path}, "import pdns.conf instead of the database",
+			"the database lacks the global settings for transfers and updates; only transfers that zone metadata permits are allowed")
 		return r.plan, r.readDatabase(ctx, path, false, true)
 	}
 	r.knowsDefaults = true
@@ -87,13 +95,15 @@ func (r *reader) readConfig(path string, text []byte, depth int) error {
 		if i := commentStart(line); i >= 0 {
 			line = line[:i]
 		}
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		name, value, ok := strings.Cut(line, "=")
 		more := strings.HasSuffix(name, "+")
 		name = strings.TrimSpace(strings.TrimSuffix(name, "+"))
-		if value = strings.TrimSpace(value); !ok { // a flag without a value
+		value = strings.TrimSpace(value)
+		if !ok { // a flag without a value
 			value = "yes"
 		}
 		name = cmp.Or(renamedSettings[name], name)
@@ -170,10 +180,13 @@ func (r *reader) readBackends(ctx context.Context, path string) error {
 			continue
 		}
 		if !r.isOn("api") && !r.isOn("webserver") {
-			return fmt.Errorf("%s: backend %s %s, so it can only be read through the HTTP API; set `api=yes`, `webserver=yes` and `api-key`, then import again", path, name, why)
+			return fmt.Errorf("%s: backend %s %s, so it can only be read through the HTTP API; "+
+				"set `api=yes`, `webserver=yes` and `api-key`, then import again",
+				path, name, why)
 		}
 		host, port := cmp.Or(r.settings["webserver-address"].value, "127.0.0.1"), cmp.Or(r.settings["webserver-port"].value, "8081")
-		return r.readAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value)) // the API covers all backends
+		// The API covers all backends.
+		return r.readAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value))
 	}
 	for _, name := range launch {
 		var err error

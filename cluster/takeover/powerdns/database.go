@@ -41,7 +41,9 @@ func IsDatabase(path string) bool {
 func query[T any](ctx context.Context, path, statement string, each func(T) error) error {
 	program, err := exec.LookPath(sqlite)
 	if err != nil {
-		return fmt.Errorf("%s: reading it requires %s, which is not installed (Debian: sqlite3); or use the HTTP API: eider import http://127.0.0.1:8081 --api-key-file FILE", path, sqlite)
+		return fmt.Errorf("%s: reading it requires %s, which is not installed (Debian: sqlite3); "+
+			"or use the HTTP API: eider import http://127.0.0.1:8081 --api-key-file FILE",
+			path, sqlite)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -114,10 +116,11 @@ type zoneExtras struct {
 // queryOptional is like query, for a table that some versions of PowerDNS lack.
 func queryOptional[T any](ctx context.Context, path, table, statement string, each func(T) error) error {
 	present := false
-	err := query(ctx, path, "SELECT name FROM sqlite_master WHERE type = 'table' AND name = '"+table+"'", func(struct{ Name string }) error {
-		present = true
-		return nil
-	})
+	err := query(ctx, path, "SELECT name FROM sqlite_master WHERE type = 'table' AND name = '"+table+"'",
+		func(struct{ Name string }) error {
+			present = true
+			return nil
+		})
 	if err != nil || !present {
 		return err
 	}
@@ -145,11 +148,13 @@ func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool
 		return all[id]
 	}
 	if err == nil {
-		err = query(ctx, path, "SELECT "+column+" AS domain, upper(kind) AS kind, coalesce(content, '') AS content FROM domainmetadata ORDER BY id", func(m metaRow) error {
-			b := extrasOf(m.Domain)
-			b.meta[m.Kind] = append(b.meta[m.Kind], m.Content)
-			return nil
-		})
+		err = query(ctx, path,
+			"SELECT "+column+" AS domain, upper(kind) AS kind, coalesce(content, '') AS content FROM domainmetadata ORDER BY id",
+			func(m metaRow) error {
+				b := extrasOf(m.Domain)
+				b.meta[m.Kind] = append(b.meta[m.Kind], m.Content)
+				return nil
+			})
 	}
 	if err == nil && signs {
 		err = query(ctx, path, "SELECT *, "+column+" AS zone FROM cryptokeys", func(k signingKey) error {
@@ -177,19 +182,21 @@ func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool
 func (r *reader) readDomains(ctx context.Context, path string, known map[string]*zoneExtras) error {
 	var all []domain
 	index := map[int64]int{}
-	err := query(ctx, path, "SELECT id, name, coalesce(type, 'NATIVE') AS type, coalesce(master, '') AS master FROM domains ORDER BY id", func(row domainRow) error {
-		index[row.ID] = len(all)
-		d := domain{at: plan.Location{File: path}, name: row.Name, kind: strings.ToUpper(row.Type), masters: fields(row.Master)}
-		if b := known[fmt.Sprint(row.ID)]; b != nil {
-			d.meta, d.keys = b.meta, b.keys
-		}
-		d.soaEdit = r.soaEdit(&d)
-		if d.name != strings.ToLower(d.name) {
-			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow query`, to restrict it", "zone %s: PowerDNS refuses all queries because the stored name has upper-case letters; Eider serves the zone", d.name)
-		}
-		all = append(all, d)
-		return nil
-	})
+	err := query(ctx, path, "SELECT id, name, coalesce(type, 'NATIVE') AS type, coalesce(master, '') AS master FROM domains ORDER BY id",
+		func(row domainRow) error {
+			index[row.ID] = len(all)
+			d := domain{at: plan.Location{File: path}, name: row.Name, kind: strings.ToUpper(row.Type), masters: fields(row.Master)}
+			if b := known[fmt.Sprint(row.ID)]; b != nil {
+				d.meta, d.keys = b.meta, b.keys
+			}
+			d.soaEdit = r.soaEdit(&d)
+			if d.name != strings.ToLower(d.name) {
+				r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow query`, to restrict it",
+					"zone %s: PowerDNS refuses all queries because the stored name has upper-case letters; Eider serves the zone", d.name)
+			}
+			all = append(all, d)
+			return nil
+		})
 	if err != nil {
 		return err
 	}
@@ -205,31 +212,36 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 	if n, err := strconv.ParseUint(r.settings["default-ttl"].value, 10, 31); err == nil {
 		ttl = fmt.Sprint(n)
 	}
-	err = query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, 0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id", func(rr recordRow) error {
-		i, ok := index[rr.Domain]
-		if !ok {
-			return nil // the zone was deleted
-		}
-		if i != last {
-			end()
-			last, start = i, r.spool.size
-			r.beginZone()
-		}
-		if rr.Type == "MX" || rr.Type == "SRV" {
-			rr.Content = fmt.Sprint(rr.Prio, " ", rr.Content)
-		}
-		r.addRecord(&all[i], row{rr.Name, rr.Type, rr.Content, rr.TTL, rr.Disabled != 0})
-		return nil
-	})
-	end()
-	if err == nil {
-		err = queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id", func(row commentRow) error {
-			if i, ok := index[row.Domain]; ok {
-				set := all[i].annotationsFor(row.Name, row.Type)
-				set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
+	err = query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+
+		") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, "+
+		"0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id",
+		func(rr recordRow) error {
+			i, ok := index[rr.Domain]
+			if !ok {
+				return nil // the zone was deleted
 			}
+			if i != last {
+				end()
+				last, start = i, r.spool.size
+				r.beginZone()
+			}
+			if rr.Type == "MX" || rr.Type == "SRV" {
+				rr.Content = fmt.Sprint(rr.Prio, " ", rr.Content)
+			}
+			r.addRecord(&all[i], row{rr.Name, rr.Type, rr.Content, rr.TTL, rr.Disabled != 0})
 			return nil
 		})
+	end()
+	if err == nil {
+		err = queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, "+
+			"coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id",
+			func(row commentRow) error {
+				if i, ok := index[row.Domain]; ok {
+					set := all[i].annotationsFor(row.Name, row.Type)
+					set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
+				}
+				return nil
+			})
 	}
 	if err == nil && r.isOn("autosecondary") {
 		err = queryOptional(ctx, path, "supermasters", "SELECT ip FROM supermasters", func(row struct{ IP string }) error {

@@ -11,7 +11,12 @@ import (
 // convertFile converts the records that only PowerDNS supports in a zone file of the BIND backend.
 // A file without such records is imported as it is.
 func (r *reader) convertFile(d *domain, z *plan.Zone) {
-	o := zonefile.Options{Form: zonefile.RFC1035, Origin: z.Apex, Include: z.Include, Before: zonefile.Before{TTL: z.FileTTL, Last: z.LastTTL}}
+	o := zonefile.Options{
+		Form:    zonefile.RFC1035,
+		Origin:  z.Apex,
+		Include: z.Include,
+		Before:  zonefile.Before{TTL: z.FileTTL, Last: z.LastTTL},
+	}
 	special := false
 	o.Unread = func(u zonefile.Unread) error {
 		special = special || isPowerDNSOnly(u)
@@ -29,14 +34,17 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		case strings.EqualFold(u.Words[0], "LUA"):
 			at := d.at
 			d.at = plan.Location{File: u.File, Line: u.Line}
-			if r.convertLUA(d, row{name: u.Owner.String(), kind: "LUA", content: content, ttl: u.TTL}) && !r.mayServe("enable-lua-records") && d.meta.first("ENABLE-LUA-RECORDS") != "1" {
+			if r.convertLUA(d, row{name: u.Owner.String(), kind: "LUA", content: content, ttl: u.TTL}) &&
+				!r.mayServe("enable-lua-records") && d.meta.first("ENABLE-LUA-RECORDS") != "1" {
 				// Unlike a database, a zone file is written for one server, so the record is
 				// intentional.
-				r.plan.Difference(d.at, "`eider record remove`, to keep it disabled", "the LUA record of %s is enabled by the import; in PowerDNS it is disabled, as `enable-lua-records` is off", u.Owner)
+				r.plan.Difference(d.at, "`eider record remove`, to keep it disabled",
+					"the LUA record of %s is enabled by the import; in PowerDNS it is disabled, as `enable-lua-records` is off", u.Owner)
 			}
 			d.at = at
 		default:
-			d.autoHintRecords = append(d.autoHintRecords, autoHintRecord{row{name: u.Owner.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
+			d.autoHintRecords = append(d.autoHintRecords,
+				autoHintRecord{row{name: u.Owner.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
 		}
 		return nil
 	}
@@ -55,5 +63,6 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 
 // isPowerDNSOnly reports whether only PowerDNS supports a record.
 func isPowerDNSOnly(u zonefile.Unread) bool {
-	return u.Owner != "" && len(u.Words) > 1 && (strings.EqualFold(u.Words[0], "LUA") || hasAutoHint(u.Words[0], strings.Join(u.Words[1:], " ")))
+	return u.Owner != "" && len(u.Words) > 1 &&
+		(strings.EqualFold(u.Words[0], "LUA") || hasAutoHint(u.Words[0], strings.Join(u.Words[1:], " ")))
 }

@@ -13,12 +13,28 @@ func TestBINDBackendFiles(t *testing.T) {
 	const zone = "$TTL 3600\n@ SOA ns1.example.net. h.example.net. 7 3600 900 604800 300\n@ NS ns1\nns1 A 192.0.2.1\nns1 AAAA 2001:db8::1\n"
 	for _, tt := range []struct{ rule, settings, records, want string }{
 		{"ifportup", "", `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`, "www.z.test. 60 IN POOL 192.0.2.10 check=tcp:443"},
-		{"an address of the other family next to it", "", `www AAAA 2001:db8::7` + "\n" + `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`, "www.z.test. 60 IN POOL 192.0.2.10 2001:db8::7 check=tcp:443"},
-		{"a name server keeps static addresses", "", `ns2 60 LUA A "ifportup(53, {'192.0.2.10'})"` + "\n@ NS ns2", "ns2.z.test. 60 IN A 192.0.2.10"},
-		{"hints of the name itself", "svc-autohints=yes", "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto ipv6hint=auto", "ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\" ipv4hint=\"192.0.2.1\" ipv6hint=\"2001:db8::1\""},
-		{"hints of a relative target, without addresses of one family", "svc-autohints", "x A 192.0.2.7\n_dns SVCB 1 x ipv4hint=auto ipv6hint=auto", "_dns.z.test.\t3600\tIN\tSVCB\t1 x.z.test. ipv4hint=\"192.0.2.7\""},
+		{
+			"an address of the other family next to it", "",
+			`www AAAA 2001:db8::7` + "\n" + `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`,
+			"www.z.test. 60 IN POOL 192.0.2.10 2001:db8::7 check=tcp:443",
+		},
+		{
+			"a name server keeps static addresses", "",
+			`ns2 60 LUA A "ifportup(53, {'192.0.2.10'})"` + "\n@ NS ns2", "ns2.z.test. 60 IN A 192.0.2.10",
+		},
+		{
+			"hints of the name itself", "svc-autohints=yes", "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto ipv6hint=auto",
+			"ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\" ipv4hint=\"192.0.2.1\" ipv6hint=\"2001:db8::1\"",
+		},
+		{
+			"hints of a relative target, without addresses of one family", "svc-autohints",
+			"x A 192.0.2.7\n_dns SVCB 1 x ipv4hint=auto ipv6hint=auto", "_dns.z.test.\t3600\tIN\tSVCB\t1 x.z.test. ipv4hint=\"192.0.2.7\"",
+		},
 		{"svc-autohints is off", "", "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto", "ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\""},
-		{"owner inherited from a LUA record", "", "x 60 LUA A \"ifportup(443, {'192.0.2.10'})\"\n  A 192.0.2.11", "x.z.test. 60 IN POOL 192.0.2.10 192.0.2.11 check=tcp:443"},
+		{
+			"owner inherited from a LUA record", "", "x 60 LUA A \"ifportup(443, {'192.0.2.10'})\"\n  A 192.0.2.11",
+			"x.z.test. 60 IN POOL 192.0.2.10 192.0.2.11 check=tcp:443",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir := plantest.Write(t, map[string]string{

@@ -17,7 +17,8 @@ type autoHintRecord struct {
 }
 
 func hasAutoHint(kind, content string) bool {
-	return (strings.EqualFold(kind, "HTTPS") || strings.EqualFold(kind, "SVCB")) && (strings.Contains(content, "ipv4hint=auto") || strings.Contains(content, "ipv6hint=auto"))
+	isBinding := strings.EqualFold(kind, "HTTPS") || strings.EqualFold(kind, "SVCB")
+	return isBinding && (strings.Contains(content, "ipv4hint=auto") || strings.Contains(content, "ipv6hint=auto"))
 }
 
 // addAutoHints writes the records with automatic hints of a zone whose other records are in the
@@ -30,7 +31,11 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 	addresses := map[record.Name][]netip.Addr{}
 	if r.isOn("svc-autohints") && r.spool.flush() == nil {
 		text, _ := r.spool.from(start)(context.Background()) //nolint:errcheck // the import reads the same text and reports the error
-		_, _ = zonefile.Read(strings.NewReader(string(text)), zonefile.Options{Form: zonefile.RFC1035, Part: true, Unread: func(zonefile.Unread) error { return nil }}, func(rr zonefile.RR) error {
+		_, _ = zonefile.Read(strings.NewReader(string(text)), zonefile.Options{
+			Form:   zonefile.RFC1035,
+			Part:   true,
+			Unread: func(zonefile.Unread) error { return nil },
+		}, func(rr zonefile.RR) error {
 			if a, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.IsGenerated() {
 				addresses[rr.Owner.Lower()] = append(addresses[rr.Owner.Lower()], a)
 			}
@@ -69,9 +74,11 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 		}
 		h.content = strings.Join(params, " ")
 		if r.isOn("svc-autohints") {
-			r.plan.Difference(d.at, "`eider record set`, when the addresses change", "%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
+			r.plan.Difference(d.at, "`eider record set`, when the addresses change",
+				"%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
 		} else {
-			r.plan.Difference(d.at, "`eider record set`, to add hints", "%s records with automatic hints: the hints are removed, as `svc-autohints` is off", h.kind)
+			r.plan.Difference(d.at, "`eider record set`, to add hints",
+				"%s records with automatic hints: the hints are removed, as `svc-autohints` is off", h.kind)
 		}
 		r.addRecord(d, h.row)
 	}

@@ -13,16 +13,30 @@ func TestLUA(t *testing.T) {
 		{"a port", `A "ifportup(443, {'192.0.2.1', '192.0.2.2'})"`, "192.0.2.1 192.0.2.2 check=tcp:443"},
 		{"IPv6", `AAAA "ifportup(25, {'2001:db8::1'}, {selector='all', timeout=5})"`, "2001:db8::1 check=tcp:25"},
 		{
-			"URL, groups and stringmatch in several strings", `A ( "ifurlup('https://www.lua.org/', " "{{'192.0.2.1', '192.0.2.2'}, {'198.51.100.1'}}, " "{stringmatch='Lua', interval=30})" )`,
+			"URL, groups and stringmatch in several strings",
+			`A ( "ifurlup('https://www.lua.org/', " "{{'192.0.2.1', '192.0.2.2'}, {'198.51.100.1'}}, " ` +
+				`"{stringmatch='Lua', interval=30})" )`,
 			"192.0.2.1 192.0.2.2 else 198.51.100.1 check=https:/ name=www.lua.org status=200 word=Lua redirects=10 every=30s",
 		},
-		{"a path, a port and a status", `a "ifurlup('http://192.0.2.1:8080/up?x=1', {'192.0.2.1'}, {httpcode=204})"`, "192.0.2.1 check=http:8080/up?x=1 status=204 redirects=10"},
-		{"stringmatch with spaces", `A "ifurlup('http://a.test/', {'192.0.2.1'}, {stringmatch='all is well'})"`, "192.0.2.1 check=http:/ name=a.test status=200 redirects=10 but option stringmatch=\"all is well\" is ignored"},
-		{"pickclosest", `A "ifportup(443, {'192.0.2.1'}, {selector='pickclosest'})"`, "192.0.2.1 check=tcp:443 but the client's location is ignored"},
+		{
+			"a path, a port and a status", `a "ifurlup('http://192.0.2.1:8080/up?x=1', {'192.0.2.1'}, {httpcode=204})"`,
+			"192.0.2.1 check=http:8080/up?x=1 status=204 redirects=10",
+		},
+		{
+			"stringmatch with spaces", `A "ifurlup('http://a.test/', {'192.0.2.1'}, {stringmatch='all is well'})"`,
+			"192.0.2.1 check=http:/ name=a.test status=200 redirects=10 but option stringmatch=\"all is well\" is ignored",
+		},
+		{
+			"pickclosest", `A "ifportup(443, {'192.0.2.1'}, {selector='pickclosest'})"`,
+			"192.0.2.1 check=tcp:443 but the client's location is ignored",
+		},
 		{"pickrandom", `A "pickrandom({'192.0.2.1','192.0.2.2'})"`, "192.0.2.1 192.0.2.2"},
 		{"pickwrandom", `A "pickwrandom({{15, '192.0.2.1'}, {100, \"198.51.100.5\"}})"`, "192.0.2.1*15 198.51.100.5*100"},
 		{"pickwhashed", `AAAA "pickwhashed({{0, '2001:db8::1'}, {7, '2001:db8::2'}})"`, "2001:db8::1*0 2001:db8::2*7"},
-		{"large weights are scaled", `A "pickwhashed({{1, '192.0.2.1'}, {2500, '192.0.2.2'}, {7500, '192.0.2.3'}})"`, "192.0.2.1*1 192.0.2.2*333 192.0.2.3*1000 but weights are scaled to at most 1000 and rounded"},
+		{
+			"large weights are scaled", `A "pickwhashed({{1, '192.0.2.1'}, {2500, '192.0.2.2'}, {7500, '192.0.2.3'}})"`,
+			"192.0.2.1*1 192.0.2.2*333 192.0.2.3*1000 but weights are scaled to at most 1000 and rounded",
+		},
 		{"a weight that is computed", `A "pickwrandom({{1+1, '192.0.2.1'}})"`, "! can run its code"},
 		{"a program", `A ";if country('US') then return '192.0.2.1' end"`, "! can run its code"},
 		{"another function", `A "createForward()"`, "! can run its code"},
@@ -60,7 +74,8 @@ func FuzzLUA(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content string) {
 		if _, c, err := parseLUA(content); err == nil && len(c.groups) > 0 {
 			pool := record.Pool{Groups: c.groups, Weights: c.weights, Check: c.check}
-			if _, err := record.ParsePool(pool.String()); err != nil && !strings.Contains(err.Error(), "POOL") && !strings.Contains(err.Error(), "address") {
+			_, err := record.ParsePool(pool.String())
+			if err != nil && !strings.Contains(err.Error(), "POOL") && !strings.Contains(err.Error(), "address") {
 				t.Errorf("%q became %q: %v", content, pool.String(), err)
 			}
 		}

@@ -18,8 +18,9 @@ const (
 
 // scriptOptions are the settings that restrict access with a script.
 var scriptOptions = plan.OptionTable{
-	"lua-prequery-script":         plan.Restrictive(access.Query, "`eider acl add --allow query` for the clients that the script allows"),
-	"lua-dnsupdate-policy-script": plan.Restrictive(access.Update, "`eider acl add --owner OWNER --type TYPE --allow update` for the updates that the script allows"),
+	"lua-prequery-script": plan.Restrictive(access.Query, "`eider acl add --allow query` for the clients that the script allows"),
+	"lua-dnsupdate-policy-script": plan.Restrictive(access.Update,
+		"`eider acl add --owner OWNER --type TYPE --allow update` for the updates that the script allows"),
 }
 
 // configOptions are the settings of pdns.conf.
@@ -43,24 +44,45 @@ var configOptions = plan.NewOptionTable(convertedSettings+" "+internalSettings, 
 }, scriptOptions)
 
 // convertedSettings are the settings that the reader converts or that need no conversion.
-const convertedSettings = `allow-axfr-ips allow-dnsupdate-from also-notify bind-config bind-dnssec-db bind-hybrid chroot default-soa-content default-soa-edit default-soa-edit-signed default-ttl disable-axfr dnsupdate dnsupdate-require-tsig
-	ignore-unknown-settings include-dir launch lua-axfr-script only-notify primary secondary secondary-do-renotify send-signed-notify
-	allow-unsigned-notify allow-unsigned-autoprimary allow-unsigned-supermaster enable-lua-records expand-alias outgoing-axfr-expand-alias resolve-across-zones views`
+const convertedSettings = `allow-axfr-ips allow-dnsupdate-from also-notify bind-config bind-dnssec-db bind-hybrid chroot
+	default-soa-content default-soa-edit default-soa-edit-signed default-ttl disable-axfr dnsupdate
+	dnsupdate-require-tsig ignore-unknown-settings include-dir launch lua-axfr-script only-notify primary secondary
+	secondary-do-renotify send-signed-notify allow-unsigned-notify allow-unsigned-autoprimary allow-unsigned-supermaster
+	enable-lua-records expand-alias outgoing-axfr-expand-alias resolve-across-zones views`
 
 // internalSettings configure the files, caches, threads, logging and other internals of PowerDNS.
-const internalSettings = `any-to-tcp api-key axfr-fetch-timeout axfr-lower-serial bind-autoprimaries bind-autoprimary-config bind-autoprimary-destdir bind-check-interval bind-dnssec-db-journal-mode bind-ignore-broken-records bind-supermaster-config bind-supermaster-destdir bind-supermasters
-	cache-ttl carbon-instance carbon-interval carbon-namespace carbon-ourname config-dir config-name consistent-backends control-console daemon default-api-rectify default-ksk-algorithms default-ksk-size default-publish-cdnskey default-publish-cds default-soa-mail default-soa-name default-zsk-algorithms default-zsk-size
-	delay-notifications direct-dnskey direct-dnskey-signature disable-axfr-rectify disable-syslog disable-tcp distributor-threads dname-processing dnsproxy-udp-port-range dnssec-key-cache-ttl do-ipv6-additional-processing domain-metadata-cache-ttl edns-cookie-secret entropy-source guardian load-modules
-	local-address-nonexist-fail local-ipv6-nonexist-fail log-dns-details log-dns-queries log-timestamp logging-facility loglevel loglevel-show lua-consistent-hashes-cleanup-interval lua-consistent-hashes-expire-delay lua-global-include-dir lua-health-checks-expire-delay lua-health-checks-interval lua-records-exec-limit lua-records-insert-whitespace
-	max-cache-entries max-ent-entries max-generate-steps max-include-depth max-nsec3-iterations max-packet-cache-entries max-queue-length max-signature-cache-entries max-tcp-connection-duration max-tcp-connections-per-client max-tcp-transactions-per-conn module-dir negquery-cache-ttl no-config no-shuffle non-local-bind
-	out-of-zone-additional-processing overload-queue-length prevent-self-notification proxy-protocol-maximum-size query-cache-ttl query-local-address query-local-address6 query-logging queue-limit receiver-threads recursive-cache-ttl retrieval-threads reuseport rng secondary-check-signature-freshness security-poll-suffix setgid setuid signing-threads socket-dir
-	soa-expire-default soa-minimum-ttl soa-refresh-default soa-retry-default svc-autohints tcp-control-address tcp-control-port tcp-control-range tcp-control-secret tcp-idle-timeout traceback-handler upgrade-unknown-types webserver-address webserver-allow-from webserver-connection-timeout webserver-hash-plaintext-credentials webserver-loglevel webserver-max-bodysize webserver-password
-	enable-lua-record-updates gss-max-contexts logging-structured soa-edit-spread webserver-cross-origin-request-header default-soa-edit-api max-pointers-per-name max-pointers-per-packet-byte max-pointers-to-pointers member-catalog-group naptr-additional-processing rrsig-expiry-extend webserver-max-concurrent-connections
-	webserver-port webserver-print-arguments workaround-11804 write-pid xfr-cycle-interval xfr-max-received-mbytes zone-cache-refresh-interval zone-metadata-cache-ttl`
+const internalSettings = `any-to-tcp api-key axfr-fetch-timeout axfr-lower-serial bind-autoprimaries
+	bind-autoprimary-config bind-autoprimary-destdir bind-check-interval bind-dnssec-db-journal-mode
+	bind-ignore-broken-records bind-supermaster-config bind-supermaster-destdir bind-supermasters cache-ttl
+	carbon-instance carbon-interval carbon-namespace carbon-ourname config-dir config-name consistent-backends
+	control-console daemon default-api-rectify default-ksk-algorithms default-ksk-size default-publish-cdnskey
+	default-publish-cds default-soa-mail default-soa-name default-zsk-algorithms default-zsk-size delay-notifications
+	direct-dnskey direct-dnskey-signature disable-axfr-rectify disable-syslog disable-tcp distributor-threads
+	dname-processing dnsproxy-udp-port-range dnssec-key-cache-ttl do-ipv6-additional-processing
+	domain-metadata-cache-ttl edns-cookie-secret entropy-source guardian load-modules local-address-nonexist-fail
+	local-ipv6-nonexist-fail log-dns-details log-dns-queries log-timestamp logging-facility loglevel loglevel-show
+	lua-consistent-hashes-cleanup-interval lua-consistent-hashes-expire-delay lua-global-include-dir
+	lua-health-checks-expire-delay lua-health-checks-interval lua-records-exec-limit lua-records-insert-whitespace
+	max-cache-entries max-ent-entries max-generate-steps max-include-depth max-nsec3-iterations max-packet-cache-entries
+	max-queue-length max-signature-cache-entries max-tcp-connection-duration max-tcp-connections-per-client
+	max-tcp-transactions-per-conn module-dir negquery-cache-ttl no-config no-shuffle non-local-bind
+	out-of-zone-additional-processing overload-queue-length prevent-self-notification proxy-protocol-maximum-size
+	query-cache-ttl query-local-address query-local-address6 query-logging queue-limit receiver-threads
+	recursive-cache-ttl retrieval-threads reuseport rng secondary-check-signature-freshness security-poll-suffix setgid
+	setuid signing-threads socket-dir soa-expire-default soa-minimum-ttl soa-refresh-default soa-retry-default
+	svc-autohints tcp-control-address tcp-control-port tcp-control-range tcp-control-secret tcp-idle-timeout
+	traceback-handler upgrade-unknown-types webserver-address webserver-allow-from webserver-connection-timeout
+	webserver-hash-plaintext-credentials webserver-loglevel webserver-max-bodysize webserver-password
+	enable-lua-record-updates gss-max-contexts logging-structured soa-edit-spread webserver-cross-origin-request-header
+	default-soa-edit-api max-pointers-per-name max-pointers-per-packet-byte max-pointers-to-pointers
+	member-catalog-group naptr-additional-processing rrsig-expiry-extend webserver-max-concurrent-connections
+	webserver-port webserver-print-arguments workaround-11804 write-pid xfr-cycle-interval xfr-max-received-mbytes
+	zone-cache-refresh-interval zone-metadata-cache-ttl`
 
 // metadataOptions are the kinds of zone metadata.
-var metadataOptions = plan.NewOptionTable(`ALSO-NOTIFY ALLOW-AXFR-FROM TSIG-ALLOW-AXFR AXFR-MASTER-TSIG ALLOW-DNSUPDATE-FROM TSIG-ALLOW-DNSUPDATE SOA-EDIT-API SOA-EDIT-DNSUPDATE SOA-EDIT PRESIGNED API-RECTIFY NOTIFY-DNSUPDATE IXFR NSEC3PARAM NSEC3NARROW
-	RFC1123-CONFORMANCE ENABLE-LUA-RECORDS LUA-AXFR-SCRIPT`, map[string]string{
+var metadataOptions = plan.NewOptionTable(`ALSO-NOTIFY ALLOW-AXFR-FROM TSIG-ALLOW-AXFR AXFR-MASTER-TSIG
+	ALLOW-DNSUPDATE-FROM TSIG-ALLOW-DNSUPDATE SOA-EDIT-API SOA-EDIT-DNSUPDATE SOA-EDIT PRESIGNED API-RECTIFY
+	NOTIFY-DNSUPDATE IXFR NSEC3PARAM NSEC3NARROW RFC1123-CONFORMANCE ENABLE-LUA-RECORDS LUA-AXFR-SCRIPT`, map[string]string{
 	plan.HintSource:                                "AXFR-SOURCE",
 	"send updates to the primary":                  "FORWARD-DNSUPDATE",
 	"the targets in `notify=` are always notified": "SLAVE-RENOTIFY",
@@ -90,7 +112,9 @@ func (r *reader) checkSettings(fromAPI bool) {
 // isBackendSetting reports whether a setting configures a backend.
 func isBackendSetting(name string) bool {
 	kind, _, _ := strings.Cut(name, "-")
-	return slices.Contains([]string{"geoip", "gmysql", "godbc", "gpgsql", "gsqlite3", "ldap", "lmdb", "lua2", "pipe", "random", "remote", "tinydns"}, kind)
+	return slices.Contains([]string{
+		"geoip", "gmysql", "godbc", "gpgsql", "gsqlite3", "ldap", "lmdb", "lua2", "pipe", "random", "remote", "tinydns",
+	}, kind)
 }
 
 func (r *reader) checkMetadata(d *domain) (closed access.Operation) {

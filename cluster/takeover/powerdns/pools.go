@@ -32,7 +32,8 @@ func (r *reader) convertLUA(d *domain, row row) bool {
 		err = errDifferentChecks
 	}
 	if err != nil {
-		r.plan.NotImported(d.at, "`eider record set` with a POOL, or a program that changes records by DNS UPDATE", "LUA record of %s for %s in zone %s: %v", row.name, kind, d.name, err)
+		r.plan.NotImported(d.at, "`eider record set` with a POOL, or a program that changes records by DNS UPDATE",
+			"LUA record of %s for %s in zone %s: %v", row.name, kind, d.name, err)
 		return false
 	}
 	if c.warnings != "" {
@@ -64,7 +65,8 @@ func mergeWeights(a, b *luaAnswer) map[netip.Addr]int {
 	out := make(map[netip.Addr]int)
 	for _, c := range [...]*luaAnswer{a, b} {
 		for _, address := range slices.Concat(c.groups...) {
-			if out[address] = 1; c.weights != nil {
+			out[address] = 1
+			if c.weights != nil {
 				out[address] = c.weights[address]
 			}
 		}
@@ -79,7 +81,8 @@ func (r *reader) endZone(d *domain) {
 		c := d.luaRecords[name]
 		needsPool := c.check.Kind != "" || c.weights != nil
 		if needsPool && d.servers[name] {
-			r.plan.Difference(d.at, "", "LUA record of %s in zone %s: a name server needs fixed addresses, so all are imported as static records", name, d.name)
+			r.plan.Difference(d.at, "",
+				"LUA record of %s in zone %s: a name server needs fixed addresses, so all are imported as static records", name, d.name)
 			needsPool = false
 		}
 		if needsPool {
@@ -87,7 +90,8 @@ func (r *reader) endZone(d *domain) {
 				if slices.Contains(slices.Concat(c.groups...), other.Addr) {
 					continue
 				}
-				if c.groups[0] = append(c.groups[0], other.Addr); c.weights != nil {
+				c.groups[0] = append(c.groups[0], other.Addr)
+				if c.weights != nil {
 					c.weights[other.Addr] = 1
 				}
 			}
@@ -101,7 +105,8 @@ func (r *reader) endZone(d *domain) {
 			}
 			for _, other := range others[name] {
 				r.spool.commentOut(other.at)
-				r.plan.Difference(d.at, "", "address %v of %s becomes part of the POOL for its LUA record and is also health-checked", other.Addr, name)
+				r.plan.Difference(d.at, "", "address %v of %s becomes part of the POOL for its LUA record and is also health-checked",
+					other.Addr, name)
 			}
 			r.spool.add("%s. %d IN POOL %s", name, c.ttl, pool.String())
 			continue

@@ -75,7 +75,9 @@ func (r *reader) addAlias(d *domain, next row) {
 	name := strings.ToLower(strings.TrimSuffix(next.name, "."))
 	if previous, ok := d.aliases[name]; ok {
 		r.spool.commentOut(previous.offset)
-		r.plan.NotImported(d.at, "`eider record set` with a POOL, to answer with both", "the ALIAS record of %s in zone %s to %s: a name can have only one, and PowerDNS uses the last, to %s", next.name, d.name, previous.target, next.content)
+		r.plan.NotImported(d.at, "`eider record set` with a POOL, to answer with both",
+			"the ALIAS record of %s in zone %s to %s: a name can have only one, and PowerDNS uses the last, to %s",
+			next.name, d.name, previous.target, next.content)
 	}
 	d.aliases[name] = spooledAlias{next.content, r.spool.size}
 	r.writeRecord(d, next)
@@ -106,13 +108,15 @@ func (r *reader) writeRecord(d *domain, row row) {
 
 // reportInvalid adds a remark about an invalid record, which is not imported.
 func (r *reader) reportInvalid(d *domain, name string, err error) {
-	r.plan.NotImported(d.at, "`eider record add`, with a valid value", "invalid record of %s in zone %s, which PowerDNS does not serve either: %v", name, d.name, err)
+	r.plan.NotImported(d.at, "`eider record add`, with a valid value",
+		"invalid record of %s in zone %s, which PowerDNS does not serve either: %v", name, d.name, err)
 }
 
 // reportDisabled adds a remark about a record that PowerDNS does not serve because a setting is
 // off.
 func (r *reader) reportDisabled(d *domain, row row, setting string) {
-	r.plan.NotImported(d.at, "`eider record set` with a POOL or an ALIAS, to serve it", "%s record of %s in zone %s: PowerDNS does not serve it because `%s` is off", row.kind, row.name, d.name, setting)
+	r.plan.NotImported(d.at, "`eider record set` with a POOL or an ALIAS, to serve it",
+		"%s record of %s in zone %s: PowerDNS does not serve it because `%s` is off", row.kind, row.name, d.name, setting)
 }
 
 // validIfLenient reports whether line is a valid record with --lenient. The import decides later
@@ -121,7 +125,9 @@ func validIfLenient(line string) bool {
 	if strings.ContainsAny(line, "\r\n") {
 		return false
 	}
-	_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line+"\n"), zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true}, func(zonefile.RR) error { return nil })
+	_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line+"\n"),
+		zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true},
+		func(zonefile.RR) error { return nil })
 	return err == nil
 }
 

@@ -66,7 +66,8 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 	slices.SortStableFunc(list, func(a, b network) int { return cmp.Compare(a.Bits(), b.Bits()) })
 	for _, n := range list { // longer prefixes override shorter ones
 		for i := range clients {
-			if clients[i].RemovePrefix(n.Prefix); i == n.view {
+			clients[i].RemovePrefix(n.Prefix)
+			if i == n.view {
 				clients[i].AddPrefix(n.Prefix)
 			}
 		}

@@ -92,7 +92,8 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	apex, err := record.ParseName(d.name)
 	switch {
 	case strings.Contains(d.name, ".."):
-		r.plan.SkipZone(d.at, d.name, "set `views=yes` in pdns.conf and import through the HTTP API, if the variant is in use", "zone variant for a view")
+		r.plan.SkipZone(d.at, d.name, "set `views=yes` in pdns.conf and import through the HTTP API, if the variant is in use",
+			"zone variant for a view")
 		return nil
 	case err != nil:
 		r.plan.SkipZone(d.at, d.name, "", "%v", err)
@@ -119,7 +120,8 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		r.plan.SkipZone(d.at, apex.String(), "", "the zone has no records")
 		return nil
 	case d.presigned() && file == nil && !d.hasNSEC && !r.Unsigned:
-		r.plan.SkipZone(d.at, apex.String(), plan.HintTransfer, "the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover")
+		r.plan.SkipZone(d.at, apex.String(), plan.HintTransfer,
+			"the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover")
 		return nil
 	default:
 		z.Notes = r.annotationOps(d, apex)
@@ -127,8 +129,11 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	}
 	r.setSigning(&z, d)
 	z.Closed |= r.closed | r.checkMetadata(d)
-	if script := cmp.Or(d.meta.first("LUA-AXFR-SCRIPT"), r.settings["lua-axfr-script"].value); z.Secondary() && script != "" && !strings.EqualFold(script, "NONE") {
-		z.Closed |= r.plan.CloseZones(d.at, access.Query|access.Transfer, "filter the zone on the primary, then `eider acl add --allow query`", "the script %s modifies incoming transfers, which Eider stores unmodified", script)
+	script := cmp.Or(d.meta.first("LUA-AXFR-SCRIPT"), r.settings["lua-axfr-script"].value)
+	if z.Secondary() && script != "" && !strings.EqualFold(script, "NONE") {
+		z.Closed |= r.plan.CloseZones(d.at, access.Query|access.Transfer,
+			"filter the zone on the primary, then `eider acl add --allow query`",
+			"the script %s modifies incoming transfers, which Eider stores unmodified", script)
 	}
 	r.addRules(&z, d)
 	r.addSettings(&z, d)
@@ -191,7 +196,9 @@ func (r *reader) matches(d *domain, what string, op access.Operation, prefixes [
 			all = append(all, entry{p, text[0] == '!'})
 			continue
 		}
-		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix ADDR --allow "+op.Names()[0]+"` for each address (for AUTO-NS: those of the zone's name servers)", "%s: unsupported address %q", what, text)
+		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix ADDR --allow "+op.Names()[0]+
+			"` for each address (for AUTO-NS: those of the zone's name servers)",
+			"%s: unsupported address %q", what, text)
 		if text[0] == '!' {
 			out = append(out, plan.Match{Not: true, Unknown: true})
 		}
@@ -211,7 +218,10 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 	if !r.isRestrictionOn("disable-axfr") {
 		z.Rules = append(z.Rules, r.sharedRules(access.Transfer, d.meta["ALLOW-AXFR-FROM"], d.meta["TSIG-ALLOW-AXFR"], func() []plan.Match {
 			from := []plan.Match{}
-			for _, list := range [2][]plan.Match{r.matches(d, "allow-axfr-ips", access.Transfer, r.listOr("allow-axfr-ips", defaultClients...)), r.matches(d, "zone "+d.name+": ALLOW-AXFR-FROM", access.Transfer, d.meta["ALLOW-AXFR-FROM"])} {
+			for _, list := range [2][]plan.Match{
+				r.matches(d, "allow-axfr-ips", access.Transfer, r.listOr("allow-axfr-ips", defaultClients...)),
+				r.matches(d, "zone "+d.name+": ALLOW-AXFR-FROM", access.Transfer, d.meta["ALLOW-AXFR-FROM"]),
+			} {
 				if len(list) > 0 { // each of the lists grants access
 					from = append(from, plan.Match{List: list})
 				}
@@ -224,13 +234,15 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 	}
 	if z.Secondary() {
 		if s, present := r.settings["forward-dnsupdate"]; r.isOn("dnsupdate") && (!present || s.value != "no") {
-			r.plan.NotImported(d.at, "send updates to the primary", "PowerDNS forwards updates of secondary zones to the primary; Eider refuses them")
+			r.plan.NotImported(d.at, "send updates to the primary",
+				"PowerDNS forwards updates of secondary zones to the primary; Eider refuses them")
 		}
 		return
 	}
 	if d.fromFile {
 		if r.isOn("dnsupdate") {
-			r.plan.Difference(d.at, "`eider acl add --allow update`", "`dnsupdate` is on, but the BIND backend does not support updates; they remain denied")
+			r.plan.Difference(d.at, "`eider acl add --allow update`",
+				"`dnsupdate` is on, but the BIND backend does not support updates; they remain denied")
 		}
 		return
 	}
@@ -238,16 +250,19 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 	own := d.meta["ALLOW-DNSUPDATE-FROM"]
 	if !r.isOn("dnsupdate") {
 		if len(keys)+len(own) > 0 {
-			r.plan.Difference(d.at, "`eider acl add --allow update`", "zone metadata allows updates, but `dnsupdate` is off; they remain denied")
+			r.plan.Difference(d.at, "`eider acl add --allow update`",
+				"zone metadata allows updates, but `dnsupdate` is off; they remain denied")
 		}
 		return
 	}
 	if len(keys) == 0 && r.isRestrictionOn("dnsupdate-require-tsig") {
-		r.plan.Difference(d.at, "`eider acl add --key KEY --allow update`", "updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`")
+		r.plan.Difference(d.at, "`eider acl add --key KEY --allow update`",
+			"updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`")
 		return
 	}
 	z.Rules = append(z.Rules, r.sharedRules(access.Update, own, keys, func() []plan.Match {
-		from := r.matches(d, "zone "+d.name+": update ACL", access.Update, append(r.listOr("allow-dnsupdate-from", defaultClients...), own...))
+		from := r.matches(d, "zone "+d.name+": update ACL", access.Update,
+			append(r.listOr("allow-dnsupdate-from", defaultClients...), own...))
 		if len(keys) == 0 {
 			return from
 		}
@@ -281,7 +296,8 @@ func (r *reader) sharedRules(op access.Operation, from, keys []string, clients f
 func (r *reader) withKey(d *domain, text string, from []plan.Match) []plan.Match {
 	key, ok := r.plan.UseKey(text)
 	if !ok {
-		r.plan.NotImported(d.at, "`eider key add`, then `eider acl add`", "zone %s: key %q is not imported, nor are the settings that use it", d.name, text)
+		r.plan.NotImported(d.at, "`eider key add`, then `eider acl add`",
+			"zone %s: key %q is not imported, nor are the settings that use it", d.name, text)
 		return nil
 	}
 	from = slices.Clone(from)
@@ -319,7 +335,8 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 	case len(only) == 0:
 		setting = "only:" + setting
 	case len(only) > 2:
-		r.plan.Difference(r.settings["only-notify"].at, "`eider zone set ZONE notify=only:ADDR`", "`only-notify` is ignored: all name servers of a zone are notified")
+		r.plan.Difference(r.settings["only-notify"].at, "`eider zone set ZONE notify=only:ADDR`",
+			"`only-notify` is ignored: all name servers of a zone are notified")
 	}
 	if setting != "" {
 		z.Settings = append(z.Settings, "notify="+setting)
@@ -348,8 +365,11 @@ func (r *reader) reportImplicitTransfer(z *plan.Zone, d *domain, addr, key strin
 		return
 	}
 	if !slices.ContainsFunc(z.Rules, func(rule access.Rule) bool {
-		return rule.Allow&access.Transfer != 0 && rule.Key == "" && slices.ContainsFunc(rule.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
+		return rule.Allow&access.Transfer != 0 && rule.Key == "" &&
+			slices.ContainsFunc(rule.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
 	}) {
-		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix "+host+" --allow transfer`", "NOTIFY target %s is not in any transfer ACL; PowerDNS allows transfers for 15 minutes after a NOTIFY, but Eider does not", host)
+		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix "+host+" --allow transfer`",
+			"NOTIFY target %s is not in any transfer ACL; PowerDNS allows transfers for 15 minutes after a NOTIFY, but Eider does not",
+			host)
 	}
 }

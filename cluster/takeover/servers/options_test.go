@@ -14,10 +14,13 @@ import (
 func TestHarmlessOptions(t *testing.T) {
 	const zone = "$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n"
 	bind := func(options string) string {
-		return "options { directory \"DIR\"; allow-transfer { 192.0.2.1; }; " + options + " };\nzone \"z.test\" { type primary; file \"zone\"; };\n"
+		return "options { directory \"DIR\"; allow-transfer { 192.0.2.1; }; " + options +
+			" };\nzone \"z.test\" { type primary; file \"zone\"; };\n"
 	}
 	knot := func(options, ofZone string) string {
-		return options + "\nacl:\n  - id: a\n    address: 192.0.2.1\n    action: transfer\nzone:\n  - domain: z.test\n    file: DIR/zone\n    acl: a\n" + ofZone
+		return options +
+			"\nacl:\n  - id: a\n    address: 192.0.2.1\n    action: transfer\nzone:\n  - domain: z.test\n    file: DIR/zone\n    acl: a\n" +
+			ofZone
 	}
 	nsd := func(options string) string {
 		return "server:\n  zonesdir: DIR\n" + options + "\nzone:\n  name: z.test\n  zonefile: zone\n  provide-xfr: 192.0.2.1 NOKEY\n"
@@ -27,13 +30,25 @@ func TestHarmlessOptions(t *testing.T) {
 	}
 	for _, tt := range []struct{ release, file, text string }{
 		{"BIND 9.20", "named.conf", bind("tcp-reuse-timeout 50; resolver-use-dns64 yes;")},
-		{"BIND 9.21", "named.conf", bind("notify-cfg CDS { notify yes; }; request-ixfr-max-diffs 5; request-zoneversion yes; min-delegation-ttl 60; max-delegation-ttl 3600;")},
+		{
+			"BIND 9.21", "named.conf",
+			bind("notify-cfg CDS { notify yes; }; request-ixfr-max-diffs 5; request-zoneversion yes; " +
+				"min-delegation-ttl 60; max-delegation-ttl 3600;"),
+		},
 		{"a later BIND", "named.conf", bind("moon-phase full;")},
-		{"Knot 3.5", "knot.conf", knot("clear: zone\nmod-dnserr:\n  - id: report\n    report-channel: channel.example", "    module: [mod-alias, mod-dnserr/report]\n")},
+		{
+			"Knot 3.5", "knot.conf",
+			knot("clear: zone\nmod-dnserr:\n  - id: report\n    report-channel: channel.example",
+				"    module: [mod-alias, mod-dnserr/report]\n"),
+		},
 		{"a later Knot", "knot.conf", knot("server:\n    moon-phase: full", "    moon-phase: full\n")},
 		{"NSD 4.15", "nsd.conf", nsd("  tcp-listen-queue: 256\n  reload-config: yes\n  allow-proxy: 192.0.2.7 NOKEY")},
 		{"a later NSD", "nsd.conf", nsd("  moon-phase: full")},
-		{"PowerDNS 5.1", "pdns.conf", powerdns("logging-structured=yes\nprotobuf-servers=192.0.2.7:4242\nenable-lua-record-updates=yes\nsoa-edit-spread=yes\ngss-max-contexts=5\nwebserver-cross-origin-request-header=x")},
+		{
+			"PowerDNS 5.1", "pdns.conf",
+			powerdns("logging-structured=yes\nprotobuf-servers=192.0.2.7:4242\nenable-lua-record-updates=yes\n" +
+				"soa-edit-spread=yes\ngss-max-contexts=5\nwebserver-cross-origin-request-header=x"),
+		},
 		{"a later PowerDNS", "pdns.conf", powerdns("moon-phase=full")},
 	} {
 		t.Run(tt.release, func(t *testing.T) {
@@ -44,7 +59,9 @@ func TestHarmlessOptions(t *testing.T) {
 			if err != nil || len(p.Zones) != 1 {
 				t.Fatalf("%+v, %v", p, err)
 			}
-			if z := p.Zones[0]; z.Closed != 0 || len(z.Rules) != 1 || z.Rules[0].Allow != access.Transfer || z.Rules[0].Prefixes[0].String() != "192.0.2.1/32" {
+			z := p.Zones[0]
+			if z.Closed != 0 || len(z.Rules) != 1 || z.Rules[0].Allow != access.Transfer ||
+				z.Rules[0].Prefixes[0].String() != "192.0.2.1/32" {
 				t.Errorf("closed to %v, rules %+v", z.Closed.Names(), z.Rules)
 			}
 			if text := plantest.Text(p, nil, dir); strings.Contains(text, "\n!") {

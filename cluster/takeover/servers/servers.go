@@ -25,10 +25,20 @@ type server struct {
 }
 
 var all = []server{
-	{"bind", []string{"named.conf", "named.boot.conf"}, []string{"/etc/bind/named.conf", "/etc/named.conf", "/usr/local/etc/namedb/named.conf"}, bind.Read},
+	{
+		"bind",
+		[]string{"named.conf", "named.boot.conf"},
+		[]string{"/etc/bind/named.conf", "/etc/named.conf", "/usr/local/etc/namedb/named.conf"},
+		bind.Read,
+	},
 	{"nsd", []string{"nsd.conf"}, []string{"/etc/nsd/nsd.conf", "/var/nsd/etc/nsd.conf", "/usr/local/etc/nsd/nsd.conf"}, nsd.Read},
 	{"knot", []string{"knot.conf"}, []string{"/etc/knot/knot.conf", "/usr/local/etc/knot/knot.conf"}, knot.Read},
-	{"powerdns", []string{"pdns.conf"}, []string{"/etc/powerdns/pdns.conf", "/etc/pdns/pdns.conf", "/usr/local/etc/pdns/pdns.conf"}, powerdns.Read},
+	{
+		"powerdns",
+		[]string{"pdns.conf"},
+		[]string{"/etc/powerdns/pdns.conf", "/etc/pdns/pdns.conf", "/usr/local/etc/pdns/pdns.conf"},
+		powerdns.Read,
+	},
 }
 
 // Names returns the names of the supported servers.
@@ -84,7 +94,9 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 		return powerdns.Read(path, o)
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `eider zone load %s`", path, path)
+		return nil,
+			fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `eider zone load %s`",
+				path, path)
 	}
 	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s", path, strings.Join(Names(), "|"))
 }

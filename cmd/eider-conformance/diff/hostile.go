@@ -37,8 +37,9 @@ func header(p []byte, at int) int {
 // HostileRules are tried in order.
 var HostileRules = []HostileRule{
 	{
-		Name:  "FORMERR where others are silent",
-		Why:   "RFC 1035 section 4.1.1 defines an rcode for unparsable queries; RFC 8906 section 1: silence is a failure and causes retries; BIND also responds",
+		Name: "FORMERR where others are silent",
+		Why: "RFC 1035 section 4.1.1 defines an rcode for unparsable queries; " +
+			"RFC 8906 section 1: silence is a failure and causes retries; BIND also responds",
 		Match: func(p []byte, ours, majority string) bool { return majority == "silence" && ours == "FORMERR" },
 	},
 	{
@@ -58,7 +59,8 @@ var HostileRules = []HostileRule{
 	},
 	{
 		Name: "irrelevant records in a query are ignored",
-		Why:  "RFC 1035 section 4.1.1: FORMERR is for a query that cannot be interpreted; Knot also answers these, while NSD and BIND check the record's RDATA or class",
+		Why: "RFC 1035 section 4.1.1: FORMERR is for a query that cannot be interpreted; " +
+			"Knot also answers these, while NSD and BIND check the record's RDATA or class",
 		Match: func(p []byte, ours, majority string) bool {
 			return majority == "FORMERR" && header(p, 6)+header(p, 8)+header(p, 10) > 0
 		},

@@ -14,12 +14,14 @@ var Rules = []Rule{
 		Name: "ANY: different subset of RRsets",
 		Why:  "RFC 8482 section 4.1: ANY may be answered with one RRset or a subset of those at the name; likewise RRSIG",
 		Match: func(c *Case, parts []Part) bool {
-			return c.isMetaQuery() && only(parts, InAnswer, Truncated) && len(c.Ours.Sections[Answer]) > 0 && c.hasCompleteRRsets() && (c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0)
+			return c.isMetaQuery() && only(parts, InAnswer, Truncated) && len(c.Ours.Sections[Answer]) > 0 &&
+				c.hasCompleteRRsets() && (c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0)
 		},
 	},
 	{
-		Name:  "alias loop",
-		Why:   "RFC 1034 section 3.6.2 requires loops to be signaled but does not say how; RFC 6672 section 2.2: a DNAME into its own subtree grows names until they are too long",
+		Name: "alias loop",
+		Why: "RFC 1034 section 3.6.2 requires loops to be signaled but does not say how; " +
+			"RFC 6672 section 2.2: a DNAME into its own subtree grows names until they are too long",
 		Match: func(c *Case, _ []Part) bool { return (c.Ours.Loop() || c.Theirs.Loop()) && c.samePath() },
 	},
 	{
@@ -53,7 +55,8 @@ var Rules = []Rule{
 	},
 	{
 		Name: "name starting with * that matches another wildcard",
-		Why:  "RFC 4592 section 2.1.3: it is an ordinary nonexistent name and needs the full denial (RFC 4035 section 3.1.3.3, RFC 5155 sections 7.2.5 and 7.2.6); Knot and NSD omit some or all of it",
+		Why: "RFC 4592 section 2.1.3: it is an ordinary nonexistent name and needs the full denial (RFC 4035 section 3.1.3.3, " +
+			"RFC 5155 sections 7.2.5 and 7.2.6); Knot and NSD omit some or all of it",
 		Match: func(c *Case, parts []Part) bool {
 			if slices.Contains(parts, InGlue) { // the wildcard's alias leads to a delegation
 				return only(parts, InAuth, InGlue) && c.hasSynthesizedGlue() && c.hasStarLabel() && c.isSectionSubset(Authority)
@@ -62,13 +65,15 @@ var Rules = []Rule{
 		},
 	},
 	{
-		Name:  "names of another hosted zone are visible",
-		Why:   "RFC 1034 section 4.3.2 step 3 searches only the zone found in step 2; NSD keeps all zones in one tree, so names of a parent or child zone exist too",
+		Name: "names of another hosted zone are visible",
+		Why: "RFC 1034 section 4.3.2 step 3 searches only the zone found in step 2; " +
+			"NSD keeps all zones in one tree, so names of a parent or child zone exist too",
 		Match: func(c *Case, _ []Part) bool { return c.Peer == "nsd" && c.overlapsOtherZone() },
 	},
 	{
 		Name: "zero byte in a label",
-		Why:  "RFC 2181 section 11: labels may contain any byte; Knot uses zero as its label separator and confuses such names, NSD picks the wrong preceding NSEC",
+		Why: "RFC 2181 section 11: labels may contain any byte; " +
+			"Knot uses zero as its label separator and confuses such names, NSD picks the wrong preceding NSEC",
 		Match: func(c *Case, parts []Part) bool {
 			return (c.Peer == "knot" || c.Peer == "nsd" && only(parts, InAuth, Truncated)) && c.hasZeroBytes()
 		},
@@ -82,9 +87,11 @@ var Rules = []Rule{
 	},
 	{
 		Name: "NSEC, NSEC3 or RRSIG query for an alias",
-		Why:  "RFC 1034 section 3.6.2: only an existing type takes precedence over the CNAME, which NSEC3 never is; RFC 4035 section 2.5: NSEC and RRSIG coexist with it; NSD follows the CNAME for these but not for NSEC3",
+		Why: "RFC 1034 section 3.6.2: only an existing type takes precedence over the CNAME, which NSEC3 never is; " +
+			"RFC 4035 section 2.5: NSEC and RRSIG coexist with it; NSD follows the CNAME for these but not for NSEC3",
 		Match: func(c *Case, _ []Part) bool {
-			return c.Peer == "nsd" && (c.Type == dns.TypeNSEC || c.Type == dns.TypeNSEC3 || c.Type == dns.TypeRRSIG) && len(c.Ours.Aliases())+len(c.Theirs.Aliases()) > 0
+			return c.Peer == "nsd" && (c.Type == dns.TypeNSEC || c.Type == dns.TypeNSEC3 || c.Type == dns.TypeRRSIG) &&
+				len(c.Ours.Aliases())+len(c.Theirs.Aliases()) > 0
 		},
 	},
 	{
@@ -102,7 +109,8 @@ var Rules = []Rule{
 	},
 	{
 		Name: "empty non-terminal without NSEC3 because of opt-out",
-		Why:  "RFC 5155 sections 7.1 and 7.2.1: the denial starts at the closest provable encloser; NSD omits that record, Knot the entire denial and AA",
+		Why: "RFC 5155 sections 7.1 and 7.2.1: the denial starts at the closest provable encloser; " +
+			"NSD omits that record, Knot the entire denial and AA",
 		Match: func(c *Case, parts []Part) bool {
 			return c.DO && only(parts, InAuth, Flags, Truncated) && c.hasOptOutAncestor()
 		},
@@ -128,7 +136,8 @@ var Rules = []Rule{
 		Name: "NSEC query that matches a wildcard",
 		Why:  "RFC 4035 section 3.1.3.3: a wildcard answer includes the NSEC that denies the name; Knot omits it if it is also the answer",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "knot" && c.Type == dns.TypeNSEC && c.DO && only(parts, InAuth) && subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
+			return c.Peer == "knot" && c.Type == dns.TypeNSEC && c.DO && only(parts, InAuth) &&
+				subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
 	{
@@ -143,20 +152,24 @@ var Rules = []Rule{
 		Name: "name too long after DNAME substitution",
 		Why:  "RFC 6672 section 2.2: YXDOMAIN ends the lookup; Knot sometimes returns NXDOMAIN, or adds the target's records or an SOA",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "knot" && c.Ours.Rcode == dns.RcodeYXDomain && c.Ours.Has(Answer, dns.TypeDNAME) && (c.Theirs.Rcode == dns.RcodeNameError || only(parts, InAnswer, InAuth, InGlue))
+			return c.Peer == "knot" && c.Ours.Rcode == dns.RcodeYXDomain && c.Ours.Has(Answer, dns.TypeDNAME) &&
+				(c.Theirs.Rcode == dns.RcodeNameError || only(parts, InAnswer, InAuth, InGlue))
 		},
 	},
 	{
 		Name: "NSEC3 of the next closer name omitted",
-		Why:  "RFC 5155 section 7.2.5: wildcard NODATA needs the closest encloser, the next closer name and the wildcard; NSD sometimes omits the second",
+		Why: "RFC 5155 section 7.2.5: wildcard NODATA needs the closest encloser, the next closer name and the wildcard; " +
+			"NSD sometimes omits the second",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC3) && c.Ours.OnlyAliases() && c.hasWildcard() &&
+			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC3) &&
+				c.Ours.OnlyAliases() && c.hasWildcard() &&
 				subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
 	{
 		Name: "label that sorts before *",
-		Why:  "RFC 4034 section 6.1: smaller bytes sort before *; NSD assumes that a wildcard is the first child and returns the wrong NSEC",
+		Why: "RFC 4034 section 6.1: smaller bytes sort before *; " +
+			"NSD assumes that a wildcard is the first child and returns the wrong NSEC",
 		Match: func(c *Case, parts []Part) bool {
 			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC) && c.hasLabelBeforeStar()
 		},

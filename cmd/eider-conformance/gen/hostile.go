@@ -152,7 +152,10 @@ var mutations = []mutation{
 	}},
 	{"meta-type", func(r *rand.Rand, q Question) []byte {
 		p := q.Packet()
-		return setUint16(p, questionEnd(p)-4, pick(r, []uint16{0, dns.TypeOPT, dns.TypeTSIG, dns.TypeTKEY, dns.TypeAXFR, dns.TypeIXFR, dns.TypeMAILA, dns.TypeMAILB, 65535, uint16(128 + r.IntN(128))}))
+		return setUint16(p, questionEnd(p)-4, pick(r, []uint16{
+			0, dns.TypeOPT, dns.TypeTSIG, dns.TypeTKEY, dns.TypeAXFR, dns.TypeIXFR, dns.TypeMAILA, dns.TypeMAILB,
+			65535, uint16(128 + r.IntN(128)),
+		}))
 	}},
 	{"EDNS version", func(r *rand.Rand, q Question) []byte { return withOPT(q, byte(1+r.IntN(255)), 0) }},
 	{"EDNS flags", func(r *rand.Rand, q Question) []byte { return withOPT(q, 0, uint16(r.IntN(65536))) }},

@@ -83,7 +83,8 @@ func (b *builder) fillFirst(p *plan, z *Zone) {
 		apex := strings.EqualFold(h.Name, z.Apex)
 		omit := b.chance(25)
 		switch {
-		case apex && (h.Rrtype == dns.TypeSOA || h.Rrtype == dns.TypeNS), strings.HasPrefix(name, "*") && h.Rrtype == dns.TypeNS: // a wildcard NS can make a server reject the zone, so both versions have it
+		case apex && (h.Rrtype == dns.TypeSOA || h.Rrtype == dns.TypeNS), strings.HasPrefix(name, "*") && h.Rrtype == dns.TypeNS:
+			// A wildcard NS can make a server reject the zone, so both versions have it.
 			omit = false
 		case h.Rrtype == dns.TypeNS || h.Rrtype == dns.TypeDS: // keep or drop a delegation as a whole
 			if _, known := cuts[name]; !known {
@@ -130,7 +131,9 @@ func (s typesByName) canAdd(name string, t uint16, apex string) bool {
 		return false
 	}
 	for other, types := range s {
-		if other != strings.ToLower(name) && (slices.Contains(types, dns.TypeDNAME) && under(name, other) || t == dns.TypeDNAME && under(other, name)) {
+		occluded := slices.Contains(types, dns.TypeDNAME) && under(name, other)
+		occludes := t == dns.TypeDNAME && under(other, name)
+		if other != strings.ToLower(name) && (occluded || occludes) {
 			return false // RFC 6672 section 2.4
 		}
 	}

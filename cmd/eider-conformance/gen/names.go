@@ -10,8 +10,13 @@ import (
 
 // commonLabels are realistic labels; oddLabels are unusual but legal (RFC 2181 section 11).
 var (
-	commonLabels = []string{"a", "b", "c", "d", "www", "ns", "ns1", "mail", "sub", "x", "0", "_tcp", "_sip", "xn--e1a", "z", "ent", "Mixed", "UP", "a-b"}
-	oddLabels    = []string{`\000`, `\001`, `\255`, `\000\000`, `a\046b`, `\092`, `sp\032ace`, `\034`, `\059x`, `x\036ORIGIN`, `\064`, `\040\041`, `**`, `\127\128`, `a\000`, `-`, `\010`, `\195\164`, `*a`}
+	commonLabels = []string{
+		"a", "b", "c", "d", "www", "ns", "ns1", "mail", "sub", "x", "0", "_tcp", "_sip", "xn--e1a", "z", "ent", "Mixed", "UP", "a-b",
+	}
+	oddLabels = []string{
+		`\000`, `\001`, `\255`, `\000\000`, `a\046b`, `\092`, `sp\032ace`, `\034`, `\059x`, `x\036ORIGIN`, `\064`,
+		`\040\041`, `**`, `\127\128`, `a\000`, `-`, `\010`, `\195\164`, `*a`,
+	}
 	// longLabel has the maximum length.
 	longLabel = strings.Repeat("l", 62) + "m"
 )

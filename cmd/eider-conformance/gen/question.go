@@ -74,9 +74,12 @@ func (q Question) Packet() []byte {
 
 // queryTypes lists the QTYPEs. Repetition increases the weight.
 var queryTypes = []uint16{
-	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeNS, dns.TypeNS, dns.TypeSOA, dns.TypeCNAME, dns.TypeCNAME, dns.TypeDNAME, dns.TypeDNAME,
-	dns.TypeMX, dns.TypeTXT, dns.TypeTXT, dns.TypeSRV, dns.TypePTR, dns.TypeDS, dns.TypeDS, dns.TypeDS, dns.TypeDNSKEY, dns.TypeNSEC, dns.TypeNSEC3, dns.TypeNSEC3PARAM,
-	dns.TypeRRSIG, dns.TypeANY, dns.TypeANY, typeUnknown, typeUnknown + 1, dns.TypeCAA, dns.TypeHTTPS, dns.TypeLOC, dns.TypeSPF, dns.TypeRP, dns.TypeNAPTR,
+	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeNS, dns.TypeNS,
+	dns.TypeSOA, dns.TypeCNAME, dns.TypeCNAME, dns.TypeDNAME, dns.TypeDNAME,
+	dns.TypeMX, dns.TypeTXT, dns.TypeTXT, dns.TypeSRV, dns.TypePTR, dns.TypeDS, dns.TypeDS, dns.TypeDS,
+	dns.TypeDNSKEY, dns.TypeNSEC, dns.TypeNSEC3, dns.TypeNSEC3PARAM,
+	dns.TypeRRSIG, dns.TypeANY, dns.TypeANY, typeUnknown, typeUnknown + 1, dns.TypeCAA, dns.TypeHTTPS, dns.TypeLOC,
+	dns.TypeSPF, dns.TypeRP, dns.TypeNAPTR,
 }
 
 // Questions returns n queries for the family's zones.

@@ -84,7 +84,13 @@ func (s *signer) keys() {
 	sum := sha256.Sum256([]byte(s.z.Apex))
 	s.private = ed25519.NewKeyFromSeed(sum[:])
 	public := base64.StdEncoding.EncodeToString(s.private.Public().(ed25519.PublicKey))
-	s.dnskey = &dns.DNSKEY{Hdr: dns.RR_Header{Name: s.z.Apex, Rrtype: dns.TypeDNSKEY, Class: dns.ClassINET, Ttl: 3600}, Flags: 257, Protocol: 3, Algorithm: dns.ED25519, PublicKey: public}
+	s.dnskey = &dns.DNSKEY{
+		Hdr:       dns.RR_Header{Name: s.z.Apex, Rrtype: dns.TypeDNSKEY, Class: dns.ClassINET, Ttl: 3600},
+		Flags:     257,
+		Protocol:  3,
+		Algorithm: dns.ED25519,
+		PublicKey: public,
+	}
 	s.all = append(s.all, s.dnskey)
 	soa := s.z.Plain[0].(*dns.SOA)
 	s.ttl = min(soa.Minttl, soa.Hdr.Ttl)
@@ -121,7 +127,8 @@ func (s *signer) sort() {
 			continue
 		}
 		hide = ""
-		if n.cut = n.sets[dns.TypeNS] != nil && !strings.EqualFold(n.name, s.z.Apex); n.cut || n.sets[dns.TypeDNAME] != nil {
+		n.cut = n.sets[dns.TypeNS] != nil && !strings.EqualFold(n.name, s.z.Apex)
+		if n.cut || n.sets[dns.TypeDNAME] != nil {
 			hide = n.key
 		}
 	}
@@ -149,7 +156,11 @@ func (s *signer) nsec() {
 	}
 	for i, n := range owners {
 		next := owners[(i+1)%len(owners)]
-		s.add(&dns.NSEC{Hdr: dns.RR_Header{Name: n.name, Rrtype: dns.TypeNSEC, Class: dns.ClassINET, Ttl: s.ttl}, NextDomain: next.name, TypeBitMap: n.types(dns.TypeNSEC, dns.TypeRRSIG)})
+		s.add(&dns.NSEC{
+			Hdr:        dns.RR_Header{Name: n.name, Rrtype: dns.TypeNSEC, Class: dns.ClassINET, Ttl: s.ttl},
+			NextDomain: next.name,
+			TypeBitMap: n.types(dns.TypeNSEC, dns.TypeRRSIG),
+		})
 	}
 }
 
@@ -157,7 +168,13 @@ func (s *signer) nsec() {
 func (s *signer) nsec3() {
 	o := s.z.Sign
 	salt := uint8(len(o.Salt) / 2)
-	s.add(&dns.NSEC3PARAM{Hdr: dns.RR_Header{Name: s.z.Apex, Rrtype: dns.TypeNSEC3PARAM, Class: dns.ClassINET, Ttl: 0}, Hash: dns.SHA1, Iterations: o.Iterations, SaltLength: salt, Salt: o.Salt})
+	s.add(&dns.NSEC3PARAM{
+		Hdr:        dns.RR_Header{Name: s.z.Apex, Rrtype: dns.TypeNSEC3PARAM, Class: dns.ClassINET, Ttl: 0},
+		Hash:       dns.SHA1,
+		Iterations: o.Iterations,
+		SaltLength: salt,
+		Salt:       o.Salt,
+	})
 	var flags uint8
 	if o.OptOut {
 		flags = 1
@@ -217,7 +234,14 @@ func (s *signer) sign() {
 				continue
 			}
 			rrset := n.sets[t]
-			sig := &dns.RRSIG{Hdr: dns.RR_Header{Ttl: rrset[0].Header().Ttl}, Algorithm: dns.ED25519, KeyTag: s.dnskey.KeyTag(), SignerName: s.z.Apex, Inception: inception, Expiration: expiration}
+			sig := &dns.RRSIG{
+				Hdr:        dns.RR_Header{Ttl: rrset[0].Header().Ttl},
+				Algorithm:  dns.ED25519,
+				KeyTag:     s.dnskey.KeyTag(),
+				SignerName: s.z.Apex,
+				Inception:  inception,
+				Expiration: expiration,
+			}
 			if err := sig.Sign(s.private, rrset); err != nil {
 				panic(fmt.Sprintf("sign %v: %v", rrset[0], err)) // a bug in this package
 			}

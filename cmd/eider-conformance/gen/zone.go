@@ -17,7 +17,8 @@ const (
 
 // commonTypes lists the types of ordinary records. Repetition increases the weight.
 var commonTypes = []uint16{
-	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeTXT, dns.TypeTXT, dns.TypeMX, dns.TypeMX, dns.TypeSRV, dns.TypePTR,
+	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeTXT, dns.TypeTXT, dns.TypeMX,
+	dns.TypeMX, dns.TypeSRV, dns.TypePTR,
 	dns.TypeCAA, dns.TypeHINFO, dns.TypeNAPTR, dns.TypeRP, dns.TypeAFSDB, dns.TypeSSHFP, dns.TypeTLSA, dns.TypeHTTPS, dns.TypeSPF,
 	dns.TypeKX, dns.TypeMINFO, dns.TypeLOC, typeUnknown, typeUnknown + 1, 1234,
 }
@@ -39,7 +40,8 @@ func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 	if len(n.sets[t]) > 0 || alias || t == dns.TypeCNAME && len(n.sets) > 0 {
 		return
 	}
-	if t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil && name != p.apex || t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil && name != p.apex {
+	dnameWithNS := t == dns.TypeDNAME && n.sets[dns.TypeNS] != nil || t == dns.TypeNS && n.sets[dns.TypeDNAME] != nil
+	if dnameWithNS && name != p.apex {
 		return
 	}
 	ttl := pick(b.rng, []uint32{0, 1, 60, 300, 3600, 86400, 1<<31 - 1})
@@ -99,7 +101,8 @@ func (b *builder) fill(p *plan) {
 }
 
 func (b *builder) apex(p *plan) {
-	soa := fmt.Sprintf("%s %s %d 3600 600 86400 %d", b.target(p), "hostmaster."+p.apex, 1+b.rng.IntN(1000), pick(b.rng, []int{0, 5, 60, 300, 7200}))
+	soa := fmt.Sprintf("%s %s %d 3600 600 86400 %d",
+		b.target(p), "hostmaster."+p.apex, 1+b.rng.IntN(1000), pick(b.rng, []int{0, 5, 60, 300, 7200}))
 	b.put(p, p.apex, dns.TypeSOA, soa)
 	b.put(p, p.apex, dns.TypeNS, b.servers(p, p.apex)...)
 	if b.chance(50) {
@@ -147,7 +150,8 @@ func (b *builder) cut(p *plan, name string, child *plan) {
 			targets = append(targets, rr.(*dns.NS).Ns)
 		}
 	}
-	if targets = append(targets, b.servers(p, name)...); b.chance(4) {
+	targets = append(targets, b.servers(p, name)...)
+	if b.chance(4) {
 		for i := range 25 { // more glue than fits
 			ns := fmt.Sprintf("ns%d.%s", i, name)
 			if !fits(ns) {
@@ -308,7 +312,10 @@ func dropGluelessNS(rrs []dns.RR) []dns.RR {
 		return false
 	})
 	if left == 0 {
-		kept = slices.Insert(kept, 1, dns.RR(&dns.NS{Hdr: dns.RR_Header{Name: apex, Rrtype: dns.TypeNS, Class: dns.ClassINET, Ttl: 300}, Ns: "ns.elsewhere.example."}))
+		kept = slices.Insert(kept, 1, dns.RR(&dns.NS{
+			Hdr: dns.RR_Header{Name: apex, Rrtype: dns.TypeNS, Class: dns.ClassINET, Ttl: 300},
+			Ns:  "ns.elsewhere.example.",
+		}))
 	}
 	return kept
 }

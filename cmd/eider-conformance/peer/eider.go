@@ -81,7 +81,8 @@ func (e *Eider) sign(apex, policy string) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	req, err := http.NewRequest(http.MethodPatch, "http://"+e.node.HTTP+"/eider/v1/zones/"+url.PathEscape(apex)+"/settings", bytes.NewReader(body))
+	req, err := http.NewRequest(http.MethodPatch,
+		"http://"+e.node.HTTP+"/eider/v1/zones/"+url.PathEscape(apex)+"/settings", bytes.NewReader(body))
 	if err != nil {
 		return 0, err
 	}

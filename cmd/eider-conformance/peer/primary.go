@@ -75,7 +75,8 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	soa := Raw{q.Name, dns.TypeSOA, soaData()}
 	all := [][]Raw{{soa}}
 	if q.Qtype == dns.TypeAXFR {
-		all = [][]Raw{{soa, {q.Name, dns.TypeNS, wireName("ns.invalid.")}}, {record, soa}} // the SOA after the record exposes a parser that misreads its length
+		// The SOA after the record exposes a parser that misreads its length.
+		all = [][]Raw{{soa, {q.Name, dns.TypeNS, wireName("ns.invalid.")}}, {record, soa}}
 	}
 	if len(record.Data) > maxMessage/2 && len(all) > 1 {
 		all = append(all[:1], []Raw{record}, []Raw{soa})

@@ -48,7 +48,8 @@ func (s *Server) SOA(zones []Zone) ([]bool, error) {
 	loaded := make([]bool, len(zones))
 	for i, r := range replies {
 		var m dns.Msg
-		loaded[i] = m.Unpack(r) == nil && m.Authoritative && len(m.Answer) > 0 && m.Answer[0].Header().Rrtype == dns.TypeSOA // a DNAME in a parent zone may redirect the query
+		// A DNAME in a parent zone may redirect the query.
+		loaded[i] = m.Unpack(r) == nil && m.Authoritative && len(m.Answer) > 0 && m.Answer[0].Header().Rrtype == dns.TypeSOA
 	}
 	return loaded, nil
 }
@@ -79,7 +80,8 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 			_ = conn.SetReadDeadline(time.Now().Add(retryTimeout))
 			n, err = conn.Read(buf)
 		}
-		if quiet++; err == nil {
+		quiet++
+		if err == nil {
 			quiet = 0
 		}
 		switch {
@@ -193,7 +195,8 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 		if err := exchange(conn, packets[from:to], replies[from:to], from); err != nil {
 			_ = conn.Close()
 			conn = nil
-			switch fails++; {
+			fails++
+			switch {
 			case step > 1: // find the query that the server rejects
 				step, fails = 1, 0
 			case fails > tries/2:

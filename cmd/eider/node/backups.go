@@ -39,7 +39,13 @@ func (n *Node) writeBackup(w io.Writer) error {
 		return err
 	}
 	id := n.store.Cluster()
-	h := backup.Header{Cluster: n.settings.Config.Cluster, ClusterID: hex.EncodeToString(id[:]), Node: n.settings.Node.ID, Version: n.settings.Version, Made: time.Now().UTC()}
+	h := backup.Header{
+		Cluster:   n.settings.Config.Cluster,
+		ClusterID: hex.EncodeToString(id[:]),
+		Node:      n.settings.Node.ID,
+		Version:   n.settings.Version,
+		Made:      time.Now().UTC(),
+	}
 	_, err := backup.Write(n.store, h, w)
 	fsm.Rotten(err)
 	return err
@@ -139,7 +145,9 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 	if before != nil {
 		defer func() { <-before.stopped }()
 	}
-	if before != nil && before.config.Dir == c.Dir { // the previous schedule may still write to this directory; do not wait for another one, which may hang
+	// The previous schedule may still write to this directory; do not wait for another one, which
+	// may hang.
+	if before != nil && before.config.Dir == c.Dir {
 		select {
 		case <-before.stopped:
 		case <-ctx.Done():
@@ -149,7 +157,8 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 	for c.Dir != "" {
 		wait := b.untilNext(c.Every)
 		if wait <= 0 {
-			if wait = c.Every; !b.create(ctx, c.Dir, c.Keep) {
+			wait = c.Every
+			if !b.create(ctx, c.Dir, c.Keep) {
 				wait = min(backupRetry, c.Every)
 			}
 		}

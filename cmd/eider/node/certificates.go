@@ -17,7 +17,8 @@ func (n *Node) openCertificates() (err error) {
 	s := n.settings
 	if s.Node.QueryCert != "" {
 		log := n.log.With(slog.String("of", "query_cert_file"))
-		if n.queryCert, err = pki.OpenPublic(s.Node.QueryCert, s.Node.QueryKey, log); err != nil { // an expired public certificate must not prevent plain DNS and Raft
+		// An expired public certificate must not prevent plain DNS and Raft.
+		if n.queryCert, err = pki.OpenPublic(s.Node.QueryCert, s.Node.QueryKey, log); err != nil {
 			log.Error("DNS over TLS, QUIC and HTTPS is disabled until the certificate and its key are valid", slog.Any("err", err))
 		}
 	}

@@ -39,7 +39,9 @@ func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 
 // neutralFiles may exist in a data directory before the first start of a node, or after all other
 // files were lost.
-var neutralFiles = []string{cleanFile, datadir.QuarantineDir, config.AdminSocketName, config.SecretFileName, statistics.FileName, "lost+found"}
+var neutralFiles = []string{
+	cleanFile, datadir.QuarantineDir, config.AdminSocketName, config.SecretFileName, statistics.FileName, "lost+found",
+}
 
 // checkIsDataDir returns an error if a directory contains files, but none of a node. Otherwise all
 // files of the node would be reported as missing but valid.
@@ -60,7 +62,9 @@ func checkIsDataDir(dir, raftDir string) error {
 			return fmt.Errorf("%s is not a data directory; did you mean %s?", dir, filepath.Join(dir, filepath.Dir(found[0])))
 		}
 	}
-	return fmt.Errorf("%s is not a data directory: it contains no files of a node; name the data_dir of the configuration, or eider-data/ID in the working directory of the node", dir)
+	return fmt.Errorf("%s is not a data directory: it contains no files of a node; "+
+		"name the data_dir of the configuration, or eider-data/ID in the working directory of the node",
+		dir)
 }
 
 // checkStore verifies the checkpoint.
@@ -69,7 +73,8 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 	facts, err := store.Inspect(filepath.Join(dir, storeFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		f.OK, f.Says, f.Then = true, "missing", "the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
+		f.OK, f.Says, f.Then = true, "missing",
+			"the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
 	case errors.Is(err, store.ErrLocked):
 		return at, of, f, datadir.ErrInUse
 	case datadir.ExplainReadError(err) != nil:
@@ -78,10 +83,12 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 		f.Says, f.Then = err.Error(), "the next start fails with this error; run a release that supports the format"
 	case err != nil:
 		f.Says = err.Error()
-		f.Then = "the next start moves it to quarantine and refuses queries until other nodes have restored the data. A single-node cluster does not start; restore a backup with `eider restore`"
+		f.Then = "the next start moves it to quarantine and refuses queries until other nodes have restored the data. " +
+			"A single-node cluster does not start; restore a backup with `eider restore`"
 	default:
 		f.OK = true
-		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x", facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
+		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
+			facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
 		at = datadir.Checkpoint{Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum}
 		of = facts.Cluster
 	}
@@ -99,7 +106,8 @@ func checkCleanStop(dir, raftDir string) datadir.Finding {
 	case json.Unmarshal(b, &then) != nil || !sameFiles(then, fileStates(dir, raftDir)):
 		f.Says, f.Then = "the files have changed since the node stopped", "the next start verifies all files first"
 	default:
-		f.Says, f.Then = "the node was stopped cleanly and its files are unchanged", "the next start loads the store without a separate verification"
+		f.Says, f.Then = "the node was stopped cleanly and its files are unchanged",
+			"the next start loads the store without a separate verification"
 	}
 	return f
 }

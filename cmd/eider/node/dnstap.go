@@ -28,7 +28,8 @@ func (n *Node) setDnstap(to config.Dnstap) {
 		t.sender.Close()
 		t.sender = nil
 	}
-	if t.config = to; to.To == "" {
+	t.config = to
+	if to.To == "" {
 		return
 	}
 	network, address := to.Address()

@@ -114,9 +114,11 @@ func (g *gcTuner) afterGC() {
 	metrics.Read(g.sample)
 	now, forced := time.Now(), g.sample[1].Value.Uint64()
 	after := now.Sub(g.lastGC)
-	g.headroom, g.minPercent = nextHeadroom(g.headroom, after, hasUDPQueries.Load()), nextMinPercent(g.minPercent, after, forced != g.forced)
+	g.headroom, g.minPercent = nextHeadroom(g.headroom, after, hasUDPQueries.Load()),
+		nextMinPercent(g.minPercent, after, forced != g.forced)
 	g.lastGC, g.forced = now, forced
-	if p := gcPercent(g.headroom, g.sample[0].Value.Uint64(), g.minPercent); 8*abs(p-g.percent) > g.percent { // SetGCPercent stops all threads for some microseconds, so small changes are skipped
+	// SetGCPercent stops all threads for some microseconds, so small changes are skipped.
+	if p := gcPercent(g.headroom, g.sample[0].Value.Uint64(), g.minPercent); 8*abs(p-g.percent) > g.percent {
 		g.percent = p
 		debug.SetGCPercent(p)
 	}

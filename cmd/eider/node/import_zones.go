@@ -86,15 +86,18 @@ func (t *importLog) record(l zoneload.Loaded) {
 	switch {
 	case l.Err != nil && errors.Is(l.Err, context.Canceled):
 	case errors.Is(l.Err, zonefile.ErrInclude):
-		t.log.Error("zone file skipped", file, slog.Any("err", l.Err), slog.String("instead", "--include-dir DIR allows includes from more directories"))
+		t.log.Error("zone file skipped", file,
+			slog.Any("err", l.Err), slog.String("instead", "--include-dir DIR allows includes from more directories"))
 	case l.Err != nil:
 		t.log.Error("zone file skipped", file, slog.Any("err", l.Err))
 	case l.Unchanged:
 		t.existing++
 		t.lastExisting = l
 	default:
-		if t.loaded++; t.loaded <= maxLoggedZones {
-			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records), slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))
+		t.loaded++
+		if t.loaded <= maxLoggedZones {
+			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
+				slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))
 		}
 	}
 }
@@ -107,7 +110,8 @@ func (t *importLog) finish() {
 	switch t.existing {
 	case 0:
 	case 1:
-		t.log.Info("zone already exists, file skipped", slog.String("file", t.lastExisting.Source.Path), slog.Any("zone", t.lastExisting.Zone))
+		t.log.Info("zone already exists, file skipped",
+			slog.String("file", t.lastExisting.Source.Path), slog.Any("zone", t.lastExisting.Zone))
 	default:
 		t.log.Info("zones already exist, files skipped", slog.Int("zones", t.existing))
 	}

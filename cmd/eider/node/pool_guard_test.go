@@ -25,7 +25,10 @@ func TestProposeChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &checks.Guard{Allow: func() []config.CheckTarget { return []config.CheckTarget{loopback} }, Own: func() checks.NodeAddresses { return *own }}
+	g := &checks.Guard{
+		Allow: func() []config.CheckTarget { return []config.CheckTarget{loopback} },
+		Own:   func() checks.NodeAddresses { return *own },
+	}
 	pool := func(kind record.OpKind, text string) record.Change {
 		return record.Change{By: text, Ops: []record.Op{{Kind: kind, Type: record.TypePool, Data: [][]byte{[]byte(text)}}}}
 	}

@@ -22,7 +22,8 @@ func (n *Node) readiness() (but []string, err error) {
 	stale := n.activeConfig().node.Stale
 	since := time.Duration(st.Staleness * float64(time.Second))
 	refuses := stale.Answer == config.StaleServfail && stale.Limit > 0 && since >= stale.Limit // otherwise it still answers for some zones
-	switch since = since.Round(time.Second); {
+	since = since.Round(time.Second)
+	switch {
 	case st.LeftBehind > 0:
 		return nil, errors.New(st.Error)
 	case st.Stale && refuses:

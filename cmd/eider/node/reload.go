@@ -150,7 +150,8 @@ func (n *Node) apply(next *activeConfig) {
 	old := n.active.Swap(next)
 	limits := &next.config.Limits
 	if err := n.dns.Reconfigure(nameserverOptions(next)); err != nil {
-		n.log.Error("failed to apply the limits of the configuration", slog.Any("err", err)) // cannot happen: the configuration was validated
+		// Cannot happen: the configuration was validated.
+		n.log.Error("failed to apply the limits of the configuration", slog.Any("err", err))
 	}
 	n.stale.update()
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))

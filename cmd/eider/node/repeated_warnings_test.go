@@ -14,7 +14,8 @@ import (
 func TestRepeatedWarningsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		log := slog.New(newRepeatFilter(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo}))).With(slog.String("node", "0"))
+		log := slog.New(newRepeatFilter(slog.NewTextHandler(&out,
+			&slog.HandlerOptions{Level: slog.LevelInfo}))).With(slog.String("node", "0"))
 		raft := log.With(slog.String("part", "raft"))
 		for i := range 1200 { // ten minutes with a failed node, as logged by the Raft library
 			raft.Warn("failed to heartbeat to", slog.String("peer", "127.0.0.1:4322"), slog.Any("err", fmt.Errorf("attempt %d", i)))

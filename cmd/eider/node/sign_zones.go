@@ -15,10 +15,19 @@ import (
 // newSigner returns the component that signs zones while this node is the leader.
 func (n *Node) newSigner() *signer.Signer {
 	return signer.Open(signer.Options{
-		View: func() *store.View { return n.store.View() }, Preview: func(changes [][]byte, now int64) (*store.PreviewedEntry, error) {
+		View: func() *store.View { return n.store.View() },
+		Preview: func(changes [][]byte, now int64) (*store.PreviewedEntry, error) {
 			return n.store.PreviewEntry(changes, now)
 		},
-		Propose: n.proposer.Propose, Leading: n.isLeader, Secret: n.secret, Applied: n.appliedEverywhere, HandOver: n.transferToSigner, Ahead: n.clockOffset, Alone: n.isSingleNode, Resolvers: n.resolvers, Log: n.log,
+		Propose:   n.proposer.Propose,
+		Leading:   n.isLeader,
+		Secret:    n.secret,
+		Applied:   n.appliedEverywhere,
+		HandOver:  n.transferToSigner,
+		Ahead:     n.clockOffset,
+		Alone:     n.isSingleNode,
+		Resolvers: n.resolvers,
+		Log:       n.log,
 	})
 }
 
@@ -64,7 +73,8 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) 
 		case st.ID == own:
 			all, compared = append(all, 0), !st.ClusterClock.IsZero()
 		case st.Role != monitor.RoleUnreachable && !st.Clock.IsZero():
-			if all = append(all, st.Clock.Sub(asked)); !st.ClusterClock.IsZero() {
+			all = append(all, st.Clock.Sub(asked))
+			if !st.ClusterClock.IsZero() {
 				ahead, ok = st.ClusterClock.Sub(asked), true
 			}
 		}

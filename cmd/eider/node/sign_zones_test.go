@@ -19,13 +19,29 @@ func TestClockOfMost(t *testing.T) {
 		want  time.Duration
 		ok    bool
 	}{
-		{"the median of three clocks is correct", []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", time.Hour+time.Second, 0)}, time.Hour, true},
+		{
+			"the median of three clocks is correct",
+			[]monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", time.Hour+time.Second, 0)},
+			time.Hour, true,
+		},
 		{"one wrong clock of three is ignored", []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", 0, 0)}, 0, true},
 		{"a single node trusts its clock", []monitor.NodeStatus{fresh}, 0, true},
 		{"with two nodes, each trusts its own clock", []monitor.NodeStatus{fresh, node("b", time.Hour, time.Hour)}, 0, true},
-		{"a restarted node uses the estimate of another one while the third is unreachable", []monitor.NodeStatus{fresh, node("b", time.Hour, time.Minute), away}, time.Minute, true},
-		{"a node with an estimate keeps it while the third is unreachable", []monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, 0), away}, 0, false},
-		{"two restarted nodes have no estimate", []monitor.NodeStatus{fresh, {ID: "b", Role: "follower", Clock: now.Add(time.Hour)}, away}, 0, false},
+		{
+			"a restarted node uses the estimate of another one while the third is unreachable",
+			[]monitor.NodeStatus{fresh, node("b", time.Hour, time.Minute), away},
+			time.Minute, true,
+		},
+		{
+			"a node with an estimate keeps it while the third is unreachable",
+			[]monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, 0), away},
+			0, false,
+		},
+		{
+			"two restarted nodes have no estimate",
+			[]monitor.NodeStatus{fresh, {ID: "b", Role: "follower", Clock: now.Add(time.Hour)}, away},
+			0, false,
+		},
 	} {
 		if got, ok := medianClockOffset(tt.nodes, "a", now); ok != tt.ok || ok && got != tt.want {
 			t.Errorf("%s: %v, %t, want %v, %t", tt.rule, got, ok, tt.want, tt.ok)

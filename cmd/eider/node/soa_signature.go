@@ -41,7 +41,9 @@ func (w *soaSignatureCheck) addNotes(results []record.Result) []record.Result {
 			if shared { // other goroutines may use the results
 				results, shared = slices.Clone(results), false
 			}
-			results[i].Reason = fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: sign the zone again where its keys are, with a later serial, and load it", z.Zone, z.Serial)
+			results[i].Reason = fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, "+
+				"so validating resolvers reject it: sign the zone again where its keys are, with a later serial, and load it",
+				z.Zone, z.Serial)
 			w.logUnsigned(z)
 			break
 		}

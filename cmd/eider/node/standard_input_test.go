@@ -8,7 +8,8 @@ import (
 
 // With -s, only errors are printed, regardless of how answers are split into writes.
 func TestQuietWriter(t *testing.T) {
-	const answers = "OK index=1 zone=a. serial=2\nREFUSED: no zone\nUNCHANGED index=2\nERROR: no verb\nNOT-FOUND index=3\nUNAVAILABLE: not done\nQUEUED ops=1\n"
+	const answers = "OK index=1 zone=a. serial=2\nREFUSED: no zone\nUNCHANGED index=2\nERROR: no verb\n" +
+		"NOT-FOUND index=3\nUNAVAILABLE: not done\nQUEUED ops=1\n"
 	var out bytes.Buffer
 	q := &quietWriter{w: &out}
 	for i := 0; i < len(answers); i += 7 {

@@ -63,7 +63,8 @@ func (n *Node) status() monitor.NodeStatus {
 		if f.Halted != "" {
 			st.Error = f.Halted
 		} else if f.FoldError != "" {
-			st.Troubles = append(st.Troubles, storeFile+" cannot be written: "+f.FoldError+"; changes are only stored in memory and in the log")
+			st.Troubles = append(st.Troubles,
+				storeFile+" cannot be written: "+f.FoldError+"; changes are only stored in memory and in the log")
 		}
 		st.ApplyPanics = f.Panics
 	}

@@ -58,7 +58,9 @@ func unmodifiedMappings(smaps, file string, size uint64) (ranges [][2]uintptr) {
 		case !strings.HasSuffix(f[0], ":"): // the first line of a mapping
 			var permissions string
 			_, err := fmt.Sscanf(line, "%x-%x %s %x", &from, &to, &permissions, &offset)
-			matches, modified = err == nil && offset < size && !strings.Contains(permissions, "w") && strings.HasSuffix(line, " "+file+"\n"), true
+			mapsFile := err == nil && offset < size && strings.HasSuffix(line, " "+file+"\n")
+			matches = mapsFile && !strings.Contains(permissions, "w")
+			modified = true
 		case f[0] == "Anonymous:":
 			modified = f[1] != "0"
 		case f[0] == "Swap:" && matches && !modified && f[1] == "0": // follows Anonymous

@@ -52,5 +52,12 @@ func newOpenIDClient(o *config.OpenID) *oidc.Client {
 	if o.Issuer == "" {
 		return nil
 	}
-	return oidc.New(oidc.Options{Issuer: o.Issuer, ClientID: o.ClientID, SecretFile: o.SecretFile, Name: o.Name, Groups: o.Groups, Scopes: o.Scopes})
+	return oidc.New(oidc.Options{
+		Issuer:     o.Issuer,
+		ClientID:   o.ClientID,
+		SecretFile: o.SecretFile,
+		Name:       o.Name,
+		Groups:     o.Groups,
+		Scopes:     o.Scopes,
+	})
 }

@@ -16,7 +16,12 @@ import (
 // Write writes a database dated September 2026 into dir. Each network consists of a prefix, a
 // country code and a continent code.
 func Write(dir string, networks [][3]string) (path string, err error) {
-	tree, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "GeoLite2-Country", IncludeReservedNetworks: true, DisableIPv4Aliasing: true, BuildEpoch: 1_790_000_000})
+	tree, err := mmdbwriter.New(mmdbwriter.Options{
+		DatabaseType:            "GeoLite2-Country",
+		IncludeReservedNetworks: true,
+		DisableIPv4Aliasing:     true,
+		BuildEpoch:              1_790_000_000,
+	})
 	if err != nil {
 		return "", err
 	}
@@ -25,7 +30,10 @@ func Write(dir string, networks [][3]string) (path string, err error) {
 		if err != nil {
 			return "", err
 		}
-		where := mmdbtype.Map{"country": mmdbtype.Map{"iso_code": mmdbtype.String(n[1])}, "continent": mmdbtype.Map{"code": mmdbtype.String(n[2])}}
+		where := mmdbtype.Map{
+			"country":   mmdbtype.Map{"iso_code": mmdbtype.String(n[1])},
+			"continent": mmdbtype.Map{"code": mmdbtype.String(n[2])},
+		}
 		if err := tree.Insert(prefix, where); err != nil {
 			return "", err
 		}

@@ -152,7 +152,8 @@ func (m *Mesh) readHello(conn net.Conn) (hello []byte, from int, err error) {
 	if _, err := io.ReadFull(conn, id); err != nil {
 		return nil, 0, err
 	}
-	if from = slices.Index(m.ids, string(id)); from < 0 {
+	from = slices.Index(m.ids, string(id))
+	if from < 0 {
 		return nil, 0, fmt.Errorf("unknown node %s", strconv.Quote(string(id)))
 	}
 	return append(hello, id...), from, conn.SetReadDeadline(time.Time{})

@@ -17,11 +17,22 @@ var hosts = []layout{
 	{t: 1, fields: []field{octets("address", []byte{192, 0, 2, 1}, sizes(3, 5, 16)...)}, owners: unusualOwners},
 	{t: 28, fields: []field{octets("address", fill(16), sizes(4, 15, 17)...)}, owners: []string{"*"}},
 	{t: 10, fields: []field{octets("data", fill(4), sizes(0, 1, 255, 65000)...)}}, // NULL
-	{t: 11, fields: []field{octets("address", []byte{192, 0, 2, 1}, sizes(3)...), u8("protocol", 6, 0, 17, 255), octets("ports", []byte{0, 0, 0, 0x40}, // WKS
-		append(sizes(0, 1, 8192, 8193), piece{"with a zero at the end", []byte{0x40, 0}})...)}},
-	{t: 13, fields: []field{text("cpu", "PC"), text("os", "Linux")}},                                                                  // HINFO
-	{t: 16, fields: []field{text("text", "v=spf1 -all"), octets("more", nil, texts()...)}, owners: []string{"*"}},                     // TXT
-	{t: 19, fields: []field{text("address", "311061700956", "1", "123", "1234", "12a4", "-1234", "1234 ", strings.Repeat("1", 254))}}, // X25
+	// WKS.
+	{
+		t: 11,
+		fields: []field{
+			octets("address", []byte{192, 0, 2, 1}, sizes(3)...),
+			u8("protocol", 6, 0, 17, 255),
+			octets("ports", []byte{0, 0, 0, 0x40},
+				append(sizes(0, 1, 8192, 8193), piece{"with a zero at the end", []byte{0x40, 0}})...),
+		},
+	},
+	// HINFO.
+	{t: 13, fields: []field{text("cpu", "PC"), text("os", "Linux")}},
+	// TXT.
+	{t: 16, fields: []field{text("text", "v=spf1 -all"), octets("more", nil, texts()...)}, owners: []string{"*"}},
+	// X25.
+	{t: 19, fields: []field{text("address", "311061700956", "1", "123", "1234", "12a4", "-1234", "1234 ", strings.Repeat("1", 254))}},
 	{t: 20, fields: []field{text("address", "150862028003217", "1", "+49", "15a"), octets("subaddress", str("004"), // ISDN
 		piece{"missing", nil}, piece{"empty", []byte{0}}, piece{"not a number", str("x-y")}, piece{"twice", []byte("\x011\x012")})}},
 	{t: 22, fields: []field{octets("address", []byte{0x47, 0, 5, 0x80}, sizes(1, 2, 20, 21, 255, 256)...)}}, // NSAP
@@ -31,7 +42,9 @@ var hosts = []layout{
 		text("altitude", "10.0", "-10", "1e3", "x", "99999999", "10m"),
 	}},
 	{t: 29, fields: []field{ // LOC
-		u8("version", 0, 1, 255), u8("size", 0x12, 0, 0x10, 0x01, 0x99, 0x9a, 0xa1, 0x0a, 0xff), u8("horizontal precision", 0x16, 0, 0x09, 0x9a, 0xa0, 0x0f),
+		u8("version", 0, 1, 255),
+		u8("size", 0x12, 0, 0x10, 0x01, 0x99, 0x9a, 0xa1, 0x0a, 0xff),
+		u8("horizontal precision", 0x16, 0, 0x09, 0x9a, 0xa0, 0x0f),
 		u8("vertical precision", 0x13, 0, 0x9a, 0xa0, 0x0b),
 		u32("latitude", 1<<31+1000, 0, 1<<31, 1<<31+324000000, 1<<31+324000001, 1<<31-324000000, 1<<31-324000001, 1<<32-1),
 		u32("longitude", 1<<31+1000, 0, 1<<31, 1<<31+648000000, 1<<31+648000001, 1<<31-648000000, 1<<31-648000001, 1<<32-1),
@@ -39,13 +52,31 @@ var hosts = []layout{
 	}},
 	{t: 31, fields: []field{octets("data", fill(4), sizes(1, 255)...)}}, // EID
 	{t: 32, fields: []field{octets("data", fill(4), sizes(1, 255)...)}}, // NIMLOC
-	{t: 34, whole: []piece{{"E.164 of digits", []byte("\x014969")}, {"E.164 of letters", []byte("\x01abcd")}, {"E.164 of nothing", []byte{1}}}, fields: []field{u8("format", 0, 1, 2, 255), octets("address", fill(20), append(sizes(0, 1, 19, 21), piece{"of letters", []byte("abc")}, piece{"of digits", []byte("4969")})...)}}, // ATMA
-	{t: 38, fields: []field{u8("prefix length", 64, 0, 1, 127, 128, 129, 255), octets("suffix", append(make([]byte, 7), 9), sizes(0, 7, 8, 9, 16)...), nameField("prefix name")}, whole: []piece{ // A6
-		{"128 bits of prefix and a name", []byte("\x80\x04host\x00")},
-		{"no prefix and a name", append(append([]byte{0}, fill(16)...), 0)},
-		{"no prefix", append([]byte{0}, fill(16)...)},
-		{"bits of the prefix in the suffix", append([]byte{60}, append([]byte{0xff}, append(fill(8), 0)...)...)},
-	}},
+	// ATMA.
+	{
+		t:     34,
+		whole: []piece{{"E.164 of digits", []byte("\x014969")}, {"E.164 of letters", []byte("\x01abcd")}, {"E.164 of nothing", []byte{1}}},
+		fields: []field{
+			u8("format", 0, 1, 2, 255),
+			octets("address", fill(20),
+				append(sizes(0, 1, 19, 21), piece{"of letters", []byte("abc")}, piece{"of digits", []byte("4969")})...),
+		},
+	},
+	// A6.
+	{
+		t: 38,
+		fields: []field{
+			u8("prefix length", 64, 0, 1, 127, 128, 129, 255),
+			octets("suffix", append(make([]byte, 7), 9), sizes(0, 7, 8, 9, 16)...),
+			nameField("prefix name"),
+		},
+		whole: []piece{
+			{"128 bits of prefix and a name", []byte("\x80\x04host\x00")},
+			{"no prefix and a name", append(append([]byte{0}, fill(16)...), 0)},
+			{"no prefix", append([]byte{0}, fill(16)...)},
+			{"bits of the prefix in the suffix", append([]byte{60}, append([]byte{0xff}, append(fill(8), 0)...)...)},
+		},
+	},
 	{t: 40, fields: []field{u8("coding", 1, 0, 2, 255), u8("subcoding", 1, 0, 255), octets("data", fill(3), sizes(0, 1)...)}}, // SINK
 	{t: 42, fields: []field{octets("items", []byte{0, 1, 24, 3, 192, 0, 2}, prefixes()...)}},                                  // APL
 	{t: 49, fields: []field{octets("data", append([]byte{0, 1, 1}, fill(32)...), sizes(1, 2, 3, 35, 300)...)}},                // DHCID
@@ -62,7 +93,8 @@ var hosts = []layout{
 	{t: 109, fields: []field{octets("address", fill(8), sizes(6, 7, 9)...)}},                                                  // EUI64
 	{t: 258, fields: []field{text("text", "app-name:x"), octets("more", nil, texts()...)}},                                    // AVC
 	{t: 259, fields: []field{ // DOA
-		u32("enterprise", 0, 1<<32-1), u32("type", 1, 0), u8("location", 1, 0, 2, 3, 4, 255), text("media type", "text/plain"), octets("data", fill(5), sizes(0, 1)...),
+		u32("enterprise", 0, 1<<32-1), u32("type", 1, 0), u8("location", 1, 0, 2, 3, 4, 255),
+		text("media type", "text/plain"), octets("data", fill(5), sizes(0, 1)...),
 	}},
 	{t: 261, fields: []field{text("text", "qnamemin"), octets("more", str("exterr=15-17"), texts()...)}}, // RESINFO
 	{t: 262, fields: []field{text("text", "ETH"), octets("more", nil, texts()...)}},                      // WALLET
@@ -70,8 +102,11 @@ var hosts = []layout{
 
 // unusualOwners contains names that some implementations cannot print, parse or store.
 var unusualOwners = []string{
-	"*", "@", "a\\.", "\\.", "x.a\\.", "x.\\.", "x.$a", "*.odd", "odd.*", "*.*", "a\\.b", "a\\032b", "\\034a\\034", "a\\;b", "\\;a", "\\(a", "a\\)", "\\$a", "\\$ORIGIN", "\\$TTL", "\\@", "a\\\\b", "\\000", "a\\000b", "\\009a", "\\010a", "a\\013", "\\127", "\\228", "\\255", "'a", "a'b", "#a", "a=b", "a,b", "a/b", "a_b", "-a", "a-", "--", "_", "1", "IN", "A", "300",
-	"\\042a", "a\\042", "+", "~", "a|b", "{a}", "[a]", "\\037", "?", "!", "&", "<a>", "a:b", "`", "^", "UPPER", strings.Repeat("o", 63), strings.Repeat("o", 63) + "." + strings.Repeat("p", 63) + "." + strings.Repeat("q", 63), strings.Repeat("o.", 100) + "o",
+	"*", "@", "a\\.", "\\.", "x.a\\.", "x.\\.", "x.$a", "*.odd", "odd.*", "*.*", "a\\.b", "a\\032b", "\\034a\\034", "a\\;b", "\\;a",
+	"\\(a", "a\\)", "\\$a", "\\$ORIGIN", "\\$TTL", "\\@", "a\\\\b", "\\000", "a\\000b", "\\009a", "\\010a", "a\\013",
+	"\\127", "\\228", "\\255", "'a", "a'b", "#a", "a=b", "a,b", "a/b", "a_b", "-a", "a-", "--", "_", "1", "IN", "A", "300",
+	"\\042a", "a\\042", "+", "~", "a|b", "{a}", "[a]", "\\037", "?", "!", "&", "<a>", "a:b", "`", "^", "UPPER", strings.Repeat("o", 63),
+	strings.Repeat("o", 63) + "." + strings.Repeat("p", 63) + "." + strings.Repeat("q", 63), strings.Repeat("o.", 100) + "o",
 }
 
 // texts returns data that follows a first character-string.
@@ -134,33 +169,70 @@ var pointers = []layout{
 	{t: 21, fields: []field{u16("preference", 10, limits16...), nameField("host")}},                                 // RT
 	{t: 23, fields: []field{nameField("owner")}},                                                                    // NSAP-PTR
 	{t: 26, fields: []field{u16("preference", 10, limits16...), nameField("map822"), nameField("mapx400")}},         // PX
-	{t: 33, fields: []field{u16("priority", 0, 65535), u16("weight", 0, 65535), u16("port", 443, limits16...), nameField("target")}, owners: []string{"*", "_sip._udp"}}, // SRV
-	{t: 35, fields: []field{ // NAPTR
-		u16("order", 100, limits16...), u16("preference", 10, limits16...), text("flags", "u", "", "s", "S", "up", "0", "9", "-", "u u", "!"),
-		text("services", "E2U+sip", "", "e2u", "a b", "+", "E2U+sip:x"), text("regexp", "!^.*$!sip:info@example.org!", expressions...), nameField("replacement"),
-	}, whole: []piece{{"neither regexp nor replacement", []byte("\x00\x01\x00\x01\x01u\x00\x00\x00")}, {"regexp and replacement", []byte("\x00\x01\x00\x01\x01u\x00\x08!^.*$!x!\x01a\x00")}, {"replacement only", []byte("\x00\x01\x00\x01\x01s\x00\x00\x01a\x00")}}},
+	// SRV.
+	{
+		t:      33,
+		fields: []field{u16("priority", 0, 65535), u16("weight", 0, 65535), u16("port", 443, limits16...), nameField("target")},
+		owners: []string{"*", "_sip._udp"},
+	},
+	{
+		t: 35,
+		fields: []field{ // NAPTR
+			u16("order", 100, limits16...),
+			u16("preference", 10, limits16...),
+			text("flags", "u", "", "s", "S", "up", "0", "9", "-", "u u", "!"),
+			text("services", "E2U+sip", "", "e2u", "a b", "+", "E2U+sip:x"),
+			text("regexp", "!^.*$!sip:info@example.org!", expressions...),
+			nameField("replacement"),
+		},
+		whole: []piece{
+			{"neither regexp nor replacement", []byte("\x00\x01\x00\x01\x01u\x00\x00\x00")},
+			{"regexp and replacement", []byte("\x00\x01\x00\x01\x01u\x00\x08!^.*$!x!\x01a\x00")},
+			{"replacement only", []byte("\x00\x01\x00\x01\x01s\x00\x00\x01a\x00")},
+		},
+	},
 	{t: 36, fields: []field{u16("preference", 10, limits16...), nameField("exchanger")}},                   // KX
 	{t: 39, fields: []field{nameField("target")}, owners: []string{"*", "*.odd", "@"}, whole: selfTargets}, // DNAME
 	{t: 58, fields: []field{nameField("previous"), nameField("next")}},                                     // TALINK
 	{t: 107, fields: []field{u16("preference", 10, limits16...), nameField("fqdn")}},                       // LP
-	{t: 256, fields: []field{u16("priority", 10, limits16...), u16("weight", 1, limits16...), octets("target", []byte("https://example.org/"), // URI
-		piece{"empty", nil}, piece{"of one octet", []byte("x")}, piece{"in quotes", []byte(`"x"`)}, piece{"with a backslash", []byte(`a\b`)}, piece{"with spaces and zeros", []byte("a b\x00\xff")}, piece{"long", []byte(strings.Repeat("u", 1000))})}},
+	// URI.
+	{
+		t: 256,
+		fields: []field{u16("priority", 10, limits16...), u16("weight", 1, limits16...), octets("target", []byte("https://example.org/"),
+			piece{"empty", nil}, piece{"of one octet", []byte("x")}, piece{"in quotes", []byte(`"x"`)},
+			piece{"with a backslash", []byte(`a\b`)},
+			piece{"with spaces and zeros", []byte("a b\x00\xff")}, piece{"long", []byte(strings.Repeat("u", 1000))})},
+	},
 }
 
 // selfTargets contains targets at or near the owner.
-var selfTargets = []piece{{"the owner", []byte("\x03odd" + Here)}, {"below the owner", []byte("\x01a\x03odd" + Here)}, {"the apex", []byte(Here)}, {"the wildcard", []byte("\x01*" + Here)}}
+var selfTargets = []piece{
+	{"the owner", []byte("\x03odd" + Here)},
+	{"below the owner", []byte("\x01a\x03odd" + Here)},
+	{"the apex", []byte(Here)},
+	{"the wildcard", []byte("\x01*" + Here)},
+}
 
 // expressions contains values for the regexp field of NAPTR (RFC 3402 section 3.2).
 var expressions = []string{
-	"!^.*$!x!i", "!^.*$!x!ii", "!^.*$!x!g", "!^.*$!x", "!^.*$", "!", "!!", "!!!", "!!x!", "!a!!", "!a!b!c!", "!(a)!\\1!", "!a!\\1!", "!(a)!\\2!", "!(a)(b)!\\2\\1!", "!(a!x!", "!a)!x!", "![a!x!", "!*a!x!",
-	"!a{2}!x!", "!a{2,1}!x!", "!a\\!b!x!", "!a!b\\!c!", "1a1b1", "0a0b0", "\\a\\b\\", "iaibi", "/a/b/", " a b ", "!a!b!\x00", "!a|b!x!", "!a||b!x!", "!()!x!", "!a!\\0!", "!a!\\9!", "!(a)!\\a!", "!a\\!x!",
-	"!^(\\+44)(.*)$!\\1\\2!", "!a**!x!", "!a+?!x!", "![[:alpha:]]!x!", "![[:foo:]]!x!", "![b-a]!x!", "!\\1!x!", "!(a)\\1!x!", "x", "!\xc3\xa4!x!", "!a{256}!x!", "!a{,2}!x!", "!^*!x!", "!|a!x!", "!a!x!I",
+	"!^.*$!x!i", "!^.*$!x!ii", "!^.*$!x!g", "!^.*$!x", "!^.*$", "!", "!!", "!!!", "!!x!", "!a!!", "!a!b!c!",
+	"!(a)!\\1!", "!a!\\1!", "!(a)!\\2!", "!(a)(b)!\\2\\1!", "!(a!x!", "!a)!x!", "![a!x!", "!*a!x!",
+	"!a{2}!x!", "!a{2,1}!x!", "!a\\!b!x!", "!a!b\\!c!", "1a1b1", "0a0b0", "\\a\\b\\", "iaibi", "/a/b/", " a b ",
+	"!a!b!\x00", "!a|b!x!", "!a||b!x!", "!()!x!", "!a!\\0!", "!a!\\9!", "!(a)!\\a!", "!a\\!x!",
+	"!^(\\+44)(.*)$!\\1\\2!", "!a**!x!", "!a+?!x!", "![[:alpha:]]!x!", "![[:foo:]]!x!", "![b-a]!x!", "!\\1!x!",
+	"!(a)\\1!x!", "x", "!\xc3\xa4!x!", "!a{256}!x!", "!a{,2}!x!", "!^*!x!", "!|a!x!", "!a!x!I",
 }
 
 // unknown returns unassigned types and types that are newer than most servers.
 func unknown() (all []layout) {
-	for _, t := range []uint16{53 + 13, 67, 68, 110, 127, 263, 264, 265, 1000, 32767, 32770, 40000, 65280, 65400, 65401, 65402, 65533, 65534} { // 66: DSYNC
-		all = append(all, layout{t: typeOf(t), fields: []field{octets("data", fill(9), append(sizes(0, 1, 400), piece{"like a pointer", []byte{0xff, 0xff}})...)}})
+	// 66: DSYNC
+	for _, t := range []uint16{
+		53 + 13, 67, 68, 110, 127, 263, 264, 265, 1000, 32767, 32770, 40000, 65280, 65400, 65401, 65402, 65533, 65534,
+	} {
+		all = append(all, layout{
+			t:      typeOf(t),
+			fields: []field{octets("data", fill(9), append(sizes(0, 1, 400), piece{"like a pointer", []byte{0xff, 0xff}})...)},
+		})
 	}
 	return all
 }

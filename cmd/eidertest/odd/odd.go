@@ -98,10 +98,20 @@ func (l *layout) forms() []Form {
 		if len(good.Data) > 12 && end > 4 && end < len(good.Data)-2 && end%7 != 0 {
 			continue // sample only some offsets in long RDATA
 		}
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: good.Data[:end], What: fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data))})
+		all = append(all, Form{
+			Owner: Owner,
+			Type:  l.t,
+			Data:  good.Data[:end],
+			What:  fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data)),
+		})
 	}
 	for _, more := range [][]byte{{0}, {0xff}, {3, 'a', 'b', 'c'}} {
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: append(slices.Clone(good.Data), more...), What: fmt.Sprintf("trailing data %x", more)})
+		all = append(all, Form{
+			Owner: Owner,
+			Type:  l.t,
+			Data:  append(slices.Clone(good.Data), more...),
+			What:  fmt.Sprintf("trailing data %x", more),
+		})
 	}
 	return all
 }

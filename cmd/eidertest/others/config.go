@@ -107,7 +107,8 @@ func writeKnot(s *Setup) (string, error) {
 				aclIDs[z.Key] = fmt.Sprintf("notify%d", len(aclIDs))
 				fmt.Fprintf(&acls, "  - id: %s\n    address: 127.0.0.0/8\n    action: [notify, transfer]\n%s", aclIDs[z.Key], keyLine)
 			}
-			fmt.Fprintf(&zones, "    master: [%s]\n    acl: %s\n    zonefile-sync: -1\n    retry-max-interval: 1\n", strings.Join(ids, ", "), aclIDs[z.Key])
+			fmt.Fprintf(&zones, "    master: [%s]\n    acl: %s\n    zonefile-sync: -1\n    retry-max-interval: 1\n",
+				strings.Join(ids, ", "), aclIDs[z.Key])
 		}
 		zones.WriteString(z.More)
 	}

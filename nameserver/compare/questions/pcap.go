@@ -104,7 +104,8 @@ func readPcapng(r *bufio.Reader, skipped *Skipped, put Put) error {
 			return endOfCapture(io.ErrUnexpectedEOF, skipped)
 		}
 		if binary.BigEndian.Uint32(head) == blockSection { // a palindrome in both byte orders
-			if order = binary.LittleEndian; order.Uint32(head[8:]) != byteOrderMagic {
+			order = binary.LittleEndian
+			if order.Uint32(head[8:]) != byteOrderMagic {
 				order = binary.BigEndian
 			}
 			links = links[:0]

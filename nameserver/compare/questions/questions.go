@@ -146,7 +146,11 @@ func parse(p []byte) (q compare.Question, reason string) {
 	if err != nil || end+4 > len(p) || binary.BigEndian.Uint16(p[4:]) != 1 {
 		return q, skipIncomplete
 	}
-	q = compare.Question{Name: name, Type: binary.BigEndian.Uint16(p[end:]), Flags: binary.BigEndian.Uint16(p[2:]) & (reply.RD | reply.AD | reply.CD)}
+	q = compare.Question{
+		Name:  name,
+		Type:  binary.BigEndian.Uint16(p[end:]),
+		Flags: binary.BigEndian.Uint16(p[2:]) & (reply.RD | reply.AD | reply.CD),
+	}
 	switch {
 	case binary.BigEndian.Uint16(p[end+2:]) != dns.ClassINET:
 		return q, skipOtherClass

@@ -149,15 +149,52 @@ func TestRead(t *testing.T) {
 		want    []string
 		skipped map[string]uint64
 	}{
-		{"Ethernet, IPv4 and UDP; replies are ignored", pcap(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))), ethernet(0x0806, make([]byte, 28)), ethernet(etherIPv4, ipv4(protoUDP, udp(answer, 53)))), []string{said}, nil},
+		{
+			"Ethernet, IPv4 and UDP; replies are ignored",
+			pcap(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))),
+				ethernet(0x0806, make([]byte, 28)), ethernet(etherIPv4, ipv4(protoUDP, udp(answer, 53)))),
+			[]string{said},
+			nil,
+		},
 		{"the other byte order", pcap(binary.BigEndian, linkRaw, ipv4(protoUDP, udp(one, 53))), []string{said}, nil},
-		{"another port; multicast DNS is ignored", pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 5300)), ipv4(protoUDP, udp(plain, 5353))), []string{said}, nil},
-		{"VLAN, IPv6 with options, and TCP with two questions", pcap(binary.LittleEndian, linkEthernet, ethernet(etherVLAN, append([]byte{0, 7, 0x86, 0xdd}, ipv6(protoTCP, tcp(53, one, plain))...))), []string{said, saidPlain}, nil},
-		{"tcpdump -i any", pcap(binary.LittleEndian, linkCooked, append([]byte{15: 0, 14: 8}, ipv4(protoUDP, udp(one, 53))...)), []string{said}, nil},
-		{"tcpdump -i any, version 2", pcap(binary.LittleEndian, linkCooked2, append([]byte{0: 8, 19: 0}, ipv4(protoUDP, udp(one, 53))...)), []string{said}, nil},
-		{"an incomplete capture", pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 53)), ipv4(protoUDP, udp(one, 53)))[:24+16+len(ipv4(protoUDP, udp(one, 53)))+30], []string{said}, map[string]uint64{skipIncomplete: 1}},
+		{
+			"another port; multicast DNS is ignored",
+			pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 5300)), ipv4(protoUDP, udp(plain, 5353))),
+			[]string{said},
+			nil,
+		},
+		{
+			"VLAN, IPv6 with options, and TCP with two questions",
+			pcap(binary.LittleEndian, linkEthernet,
+				ethernet(etherVLAN, append([]byte{0, 7, 0x86, 0xdd}, ipv6(protoTCP, tcp(53, one, plain))...))),
+			[]string{said, saidPlain},
+			nil,
+		},
+		{
+			"tcpdump -i any", pcap(binary.LittleEndian, linkCooked, append([]byte{15: 0, 14: 8}, ipv4(protoUDP, udp(one, 53))...)),
+			[]string{said},
+			nil,
+		},
+		{
+			"tcpdump -i any, version 2",
+			pcap(binary.LittleEndian, linkCooked2, append([]byte{0: 8, 19: 0}, ipv4(protoUDP, udp(one, 53))...)),
+			[]string{said},
+			nil,
+		},
+		{
+			"an incomplete capture",
+			pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 53)),
+				ipv4(protoUDP, udp(one, 53)))[:24+16+len(ipv4(protoUDP, udp(one, 53)))+30],
+			[]string{said},
+			map[string]uint64{skipIncomplete: 1},
+		},
 		{"pcapng", pcapng(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53)))), []string{said}, nil},
-		{"compressed pcapng in the other byte order", zipped(pcapng(binary.BigEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))))), []string{said}, nil},
+		{
+			"compressed pcapng in the other byte order",
+			zipped(pcapng(binary.BigEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))))),
+			[]string{said},
+			nil,
+		},
 		{
 			"UPDATE, CH and transfers",
 			pcap(binary.LittleEndian, linkRaw,
@@ -172,23 +209,40 @@ func TestRead(t *testing.T) {
 			dnstapFile(t,
 				&dnstap.Message{Type: dnstap.Message_AUTH_QUERY.Enum(), QueryMessage: one},
 				&dnstap.Message{Type: dnstap.Message_RESOLVER_QUERY.Enum(), QueryMessage: one},
-				&dnstap.Message{Type: dnstap.Message_AUTH_RESPONSE.Enum(), ResponseMessage: query(t, "c.example.org.", func(m *dns.Msg) { m.Response = true })}),
+				&dnstap.Message{
+					Type:            dnstap.Message_AUTH_RESPONSE.Enum(),
+					ResponseMessage: query(t, "c.example.org.", func(m *dns.Msg) { m.Response = true }),
+				}),
 			[]string{said, "c.example.org. MX +rd +dnssec 4000"},
 			nil,
 		},
-		{"dnsperf", []byte("\ufeff; a comment\r\nwww.example.org A\r\n\n\\000\\.x.example.org. TYPE65280\nexample.org ANY"), []string{"www.example.org. A +dnssec 1232", `\000\.x.example.org. TYPE65280 +dnssec 1232`, "example.org. ANY +dnssec 1232"}, nil},
 		{
-			"eider tail", []byte("15:04:05.000  192.0.2.100  udp    www.example.org.             A       NOERROR      92\n15:04:05.000  192.0.2.100  udp    id.server.             CH TXT       NOERROR      92\n15:04:05.000  192.0.2.100  tcp    example.org.             UPDATE       NOERROR      92  3ms\n; 3 queries, 0 of them not shown\n"),
+			"dnsperf", []byte("\ufeff; a comment\r\nwww.example.org A\r\n\n\\000\\.x.example.org. TYPE65280\nexample.org ANY"),
+			[]string{"www.example.org. A +dnssec 1232", `\000\.x.example.org. TYPE65280 +dnssec 1232`, "example.org. ANY +dnssec 1232"},
+			nil,
+		},
+		{
+			"eider tail",
+			[]byte("15:04:05.000  192.0.2.100  udp    www.example.org.             A       NOERROR      92\n" +
+				"15:04:05.000  192.0.2.100  udp    id.server.             CH TXT       NOERROR      92\n" +
+				"15:04:05.000  192.0.2.100  tcp    example.org.             UPDATE       NOERROR      92  3ms\n" +
+				"; 3 queries, 0 of them not shown\n"),
 			[]string{"www.example.org. A +dnssec 1232"},
 			map[string]uint64{skipOtherClass: 1, skipNotQuery: 1},
 		},
 		{
-			"eider tail --json", []byte(`{"time":"2026-01-01T00:00:00Z","client":"192.0.2.1","transport":"udp","name":"a\\032b.example.org.","type":"AAAA","rcode":"NOERROR","size":1}` + "\n" + `{"summary":{"end":true}}`),
+			"eider tail --json",
+			[]byte(`{"time":"2026-01-01T00:00:00Z","client":"192.0.2.1","transport":"udp",` +
+				`"name":"a\\032b.example.org.","type":"AAAA","rcode":"NOERROR","size":1}` +
+				"\n" + `{"summary":{"end":true}}`),
 			[]string{`a\032b.example.org. AAAA +dnssec 1232`},
 			map[string]uint64{skipNoQuestion: 1},
 		},
 		{
-			"a query log of BIND", []byte("01-Jan-2026 00:00:00.000 queries: info: client @0x7f 192.0.2.1#5353 (www.example.org): query: www.example.org IN TXT +E(0)DC (192.0.2.2)\n01-Jan-2026 client @0x7f 192.0.2.1#5353 (x): query: x IN A - (192.0.2.2)\n"),
+			"a query log of BIND",
+			[]byte("01-Jan-2026 00:00:00.000 queries: info: client @0x7f 192.0.2.1#5353 (www.example.org): " +
+				"query: www.example.org IN TXT +E(0)DC (192.0.2.2)\n" +
+				"01-Jan-2026 client @0x7f 192.0.2.1#5353 (x): query: x IN A - (192.0.2.2)\n"),
 			[]string{"www.example.org. TXT +rd +cd +dnssec 1232", "x. A"},
 			nil,
 		},

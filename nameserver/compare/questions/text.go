@@ -55,7 +55,8 @@ func readText(r io.Reader, skipped *Skipped, put Put) error {
 		if others > 0 { // the file is a list of queries
 			return first
 		}
-		if known = true; reason != "" {
+		known = true
+		if reason != "" {
 			skipped.add(reason)
 			continue
 		}
@@ -77,7 +78,8 @@ func parseLine(line string) (q compare.Question, reason string, err error) {
 		return parseJSON(line)
 	case strings.Contains(line, " query: "):
 		return parseQueryLog(line)
-	case len(fields) >= 7 && len(fields[0]) == len("15:04:05.000") && fields[0][2] == ':' && fields[0][8] == '.': // the format of eider tail
+	case len(fields) >= 7 && len(fields[0]) == len("15:04:05.000") && fields[0][2] == ':' && fields[0][8] == '.':
+		// The format of eider tail.
 		if len(fields) > 7 && isClass(fields[4]) {
 			return q, skipOtherClass, nil
 		}

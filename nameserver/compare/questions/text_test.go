@@ -11,10 +11,13 @@ import (
 // error.
 func TestInvalidLines(t *testing.T) {
 	const (
-		start = "01-Jan-2026 00:00:00.000 general: info: managed-keys-zone: loaded serial 0\n01-Jan-2026 00:00:00.001 general: notice: running\n"
-		a     = "01-Jan-2026 00:00:01.000 queries: info: client @0x7f 192.0.2.1#5353 (a.example): query: a.example IN A +E(0)K (192.0.2.2)\n"
-		xfer  = "01-Jan-2026 00:00:02.000 xfer-out: info: client @0x7f 192.0.2.3#5353 (b.example): transfer of 'b.example/IN': AXFR started\n"
-		odd   = "01-Jan-2026 00:00:03.000 queries: info: client @0x7f 192.0.2.1#5353 (a..b): query: a..b IN A + (192.0.2.2)\n"
+		start = "01-Jan-2026 00:00:00.000 general: info: managed-keys-zone: loaded serial 0\n" +
+			"01-Jan-2026 00:00:00.001 general: notice: running\n"
+		a = "01-Jan-2026 00:00:01.000 queries: info: client @0x7f 192.0.2.1#5353 (a.example): query: " +
+			"a.example IN A +E(0)K (192.0.2.2)\n"
+		xfer = "01-Jan-2026 00:00:02.000 xfer-out: info: client @0x7f 192.0.2.3#5353 (b.example): " +
+			"transfer of 'b.example/IN': AXFR started\n"
+		odd = "01-Jan-2026 00:00:03.000 queries: info: client @0x7f 192.0.2.1#5353 (a..b): query: a..b IN A + (192.0.2.2)\n"
 	)
 	for _, tt := range []struct {
 		rule, text string
@@ -31,7 +34,8 @@ func TestInvalidLines(t *testing.T) {
 		var skipped Skipped
 		count := 0
 		err := Read(strings.NewReader(tt.text), &skipped, func(compare.Question) error { count++; return nil })
-		if count != tt.count || skipped.Counts()[skipNoQuestion] != tt.skipped || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+		if count != tt.count || skipped.Counts()[skipNoQuestion] != tt.skipped || (err == nil) != (tt.err == "") ||
+			err != nil && !strings.Contains(err.Error(), tt.err) {
 			t.Errorf("%s: asked %d, left out %v, %v", tt.rule, count, skipped.Counts(), err)
 		}
 	}

@@ -26,7 +26,8 @@ func (r *Reply) Loop() bool {
 			return true
 		}
 		for _, d := range r.Sections[Answer] {
-			if d.Type == dns.TypeDNAME && a.Owner != d.Owner && IsSubdomain(a.Owner, d.Owner) && IsSubdomain(a.Data, d.Owner) && IsSubdomain(d.Data, d.Owner) {
+			redirected := d.Type == dns.TypeDNAME && a.Owner != d.Owner && IsSubdomain(a.Owner, d.Owner)
+			if redirected && IsSubdomain(a.Data, d.Owner) && IsSubdomain(d.Data, d.Owner) {
 				return true
 			}
 		}

@@ -78,7 +78,8 @@ func Parse(p []byte) (*Reply, error) {
 			if err != nil {
 				return nil, fmt.Errorf("section %d: %w", s, err)
 			}
-			if at = end; rr.Type != dns.TypeOPT {
+			at = end
+			if rr.Type != dns.TypeOPT {
 				r.Sections[s] = append(r.Sections[s], rr)
 			}
 		}
@@ -97,7 +98,8 @@ func (r *Reply) record(p []byte, at int) (rr Record, end int, err error) {
 		return rr, 0, errShort
 	}
 	rr.Type, rr.Class, rr.TTL = binary.BigEndian.Uint16(p[at:]), binary.BigEndian.Uint16(p[at+2:]), binary.BigEndian.Uint32(p[at+4:])
-	if end = at + 10 + int(binary.BigEndian.Uint16(p[at+8:])); end > len(p) {
+	end = at + 10 + int(binary.BigEndian.Uint16(p[at+8:]))
+	if end > len(p) {
 		return rr, 0, errShort
 	}
 	if rr.Type == dns.TypeOPT {
@@ -114,8 +116,10 @@ func (r *Reply) record(p []byte, at int) (rr Record, end int, err error) {
 // layout describes the names in the rdata of a type: the number of bytes before them, and the
 // number of names.
 var layout = map[uint16]struct{ before, names int }{
-	dns.TypeNS: {0, 1}, dns.TypeCNAME: {0, 1}, dns.TypePTR: {0, 1}, dns.TypeDNAME: {0, 1}, dns.TypeMB: {0, 1}, dns.TypeMG: {0, 1}, dns.TypeMR: {0, 1}, dns.TypeMD: {0, 1}, dns.TypeMF: {0, 1},
-	dns.TypeSOA: {0, 2}, dns.TypeMINFO: {0, 2}, dns.TypeRP: {0, 2}, dns.TypeMX: {2, 1}, dns.TypeAFSDB: {2, 1}, dns.TypeRT: {2, 1}, dns.TypeKX: {2, 1},
+	dns.TypeNS: {0, 1}, dns.TypeCNAME: {0, 1}, dns.TypePTR: {0, 1}, dns.TypeDNAME: {0, 1}, dns.TypeMB: {0, 1},
+	dns.TypeMG: {0, 1}, dns.TypeMR: {0, 1}, dns.TypeMD: {0, 1}, dns.TypeMF: {0, 1},
+	dns.TypeSOA: {0, 2}, dns.TypeMINFO: {0, 2}, dns.TypeRP: {0, 2}, dns.TypeMX: {2, 1}, dns.TypeAFSDB: {2, 1},
+	dns.TypeRT: {2, 1}, dns.TypeKX: {2, 1},
 	dns.TypePX: {2, 2}, dns.TypeSRV: {6, 1}, dns.TypeSVCB: {2, 1}, dns.TypeHTTPS: {2, 1}, dns.TypeRRSIG: {18, 1}, dns.TypeNSEC: {0, 1},
 }
 

@@ -86,7 +86,9 @@ func TestSound(t *testing.T) {
 		ok   bool
 	}{
 		{"an answer", reply(t, nil, []string{"www.example. 60 A 192.0.2.1"}), true},
-		{"aliases in order", reply(t, nil, []string{"www.example. 60 CNAME a.example.", "a.example. 60 CNAME b.example.", "b.example. 60 A 192.0.2.1"}), true},
+		{"aliases in order", reply(t, nil, []string{
+			"www.example. 60 CNAME a.example.", "a.example. 60 CNAME b.example.", "b.example. 60 A 192.0.2.1",
+		}), true},
 		{"aliases out of order", reply(t, nil, []string{"a.example. 60 CNAME b.example.", "www.example. 60 CNAME a.example."}), false},
 		{"a DNAME and its CNAME", reply(t, nil, []string{"example. 60 DNAME net.", "www.example. 60 CNAME www.net."}), true},
 		{"another name", reply(t, nil, []string{"other.example. 60 A 192.0.2.1"}), false},

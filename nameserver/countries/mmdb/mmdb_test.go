@@ -15,7 +15,12 @@ import (
 
 func file(t *testing.T, ipVersion int, data map[string]mmdbtype.Map) []byte {
 	t.Helper()
-	tree, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-Country", IPVersion: ipVersion, IncludeReservedNetworks: true, BuildEpoch: 1_700_000_000})
+	tree, err := mmdbwriter.New(mmdbwriter.Options{
+		DatabaseType:            "Test-Country",
+		IPVersion:               ipVersion,
+		IncludeReservedNetworks: true,
+		BuildEpoch:              1_700_000_000,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,9 +48,21 @@ func TestPublishers(t *testing.T) {
 		data mmdbtype.Map
 		want countries.Location
 	}{
-		{"MaxMind, DB-IP", mmdbtype.Map{"country": mmdbtype.Map{"iso_code": is("DE")}, "continent": mmdbtype.Map{"code": is("EU")}}, countries.Location{Country: "DE", Continent: "EU"}},
-		{"IPinfo", mmdbtype.Map{"country": is("Germany"), "country_code": is("DE"), "continent": is("Europe"), "continent_code": is("EU")}, countries.Location{Country: "DE", Continent: "EU"}},
-		{"two-letter codes only", mmdbtype.Map{"country": is("DE"), "continent": is("EU")}, countries.Location{Country: "DE", Continent: "EU"}},
+		{
+			"MaxMind, DB-IP",
+			mmdbtype.Map{"country": mmdbtype.Map{"iso_code": is("DE")}, "continent": mmdbtype.Map{"code": is("EU")}},
+			countries.Location{Country: "DE", Continent: "EU"},
+		},
+		{
+			"IPinfo",
+			mmdbtype.Map{"country": is("Germany"), "country_code": is("DE"), "continent": is("Europe"), "continent_code": is("EU")},
+			countries.Location{Country: "DE", Continent: "EU"},
+		},
+		{
+			"two-letter codes only",
+			mmdbtype.Map{"country": is("DE"), "continent": is("EU")},
+			countries.Location{Country: "DE", Continent: "EU"},
+		},
 		{"a country without a continent", mmdbtype.Map{"country_code": is("DE")}, countries.Location{Country: "DE", Continent: "EU"}},
 		{"continents only", mmdbtype.Map{"continent": mmdbtype.Map{"code": is("AS")}}, countries.Location{Continent: "AS"}},
 	} {
@@ -82,7 +99,10 @@ func TestInvalidFiles(t *testing.T) {
 		{"another file", []byte("country,prefix\n"), "not a MaxMind DB file"},
 		{"nothing", nil, "not a MaxMind DB file"},
 		{"truncated", valid[:len(valid)/2], "not a MaxMind DB file"},
-		{"without countries", file(t, 6, map[string]mmdbtype.Map{"203.0.113.0/24": {"autonomous_system_number": mmdbtype.Uint32(64496)}}), `"Test-Country"`},
+		{
+			"without countries",
+			file(t, 6, map[string]mmdbtype.Map{"203.0.113.0/24": {"autonomous_system_number": mmdbtype.Uint32(64496)}}), `"Test-Country"`,
+		},
 	} {
 		if _, err := Pack(tt.file); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v", tt.rule, err)

@@ -39,7 +39,8 @@ func newWorld(seed uint64) *world {
 	w := &world{r: rand.New(rand.NewPCG(seed, 1)), dsSeen: map[Set]int64{}, keysSeen: map[Set]int64{}, signaturesSeen: map[Set]int64{}}
 	w.ttl.ds, w.ttl.addKeys, w.ttl.zone = uint32(1+w.r.IntN(40)), uint32(1+w.r.IntN(20)), uint32(1+w.r.IntN(30))
 	for i := range w.nodes {
-		if n := &w.nodes[i]; w.r.IntN(2) == 0 {
+		n := &w.nodes[i]
+		if w.r.IntN(2) == 0 {
 			n.off = w.r.Int64N(150)
 			n.on = n.off + 10 + w.r.Int64N(190)
 		}
@@ -126,7 +127,8 @@ func (w *world) tick() string {
 	for d, at := range w.dsSeen {
 		for k, keysAt := range w.keysSeen {
 			for s, signed := range w.signaturesSeen {
-				if w.t-at <= int64(w.ttl.ds) && w.t-keysAt <= int64(w.ttl.addKeys) && w.t-signed <= int64(w.ttl.zone) && !validates(now.Keys, d, k, s) {
+				if w.t-at <= int64(w.ttl.ds) && w.t-keysAt <= int64(w.ttl.addKeys) &&
+					w.t-signed <= int64(w.ttl.zone) && !validates(now.Keys, d, k, s) {
 					return fmt.Sprintf("second %d: DS %b, DNSKEY %b, signed by %b of %+v", w.t, d, k, s, now.Keys)
 				}
 			}
@@ -199,7 +201,8 @@ func run(seed uint64, change func(*world)) (bogus string, done bool, w *world) {
 		again = 1 + w.r.Int64N(200)
 	}
 	for w.t < 4000 {
-		if bogus = w.tick(); bogus != "" {
+		bogus = w.tick()
+		if bogus != "" {
 			return bogus, false, w
 		}
 		if w.t == again {

@@ -126,7 +126,8 @@ func (m *migration) run() (bogus string, done bool) {
 			}
 		}
 		m.recordResponses()
-		if bogus = m.bogus(); bogus != "" {
+		bogus = m.bogus()
+		if bogus != "" {
 			return bogus, false
 		}
 		now := m.log[len(m.log)-1]
@@ -166,7 +167,8 @@ func TestMigrationWithoutPrivateKeys(t *testing.T) {
 		if !done {
 			s := m.log[len(m.log)-1]
 			next, reason, until := s.WaitsFor(m.facts())
-			t.Fatalf("seed %d: not done at second %d, here %v, there %v, waits for %v to %v until %d: %+v", seed, m.t, m.clusterInNS, m.providerInNS, reason, next, until, s)
+			t.Fatalf("seed %d: not done at second %d, here %v, there %v, waits for %v to %v until %d: %+v",
+				seed, m.t, m.clusterInNS, m.providerInNS, reason, next, until, s)
 		}
 	}
 }
@@ -179,7 +181,8 @@ func TestHastyMigrationIsBogus(t *testing.T) {
 			bad++
 		}
 	}
-	if t.Logf("%d of 100 went bogus", bad); bad < 50 {
+	t.Logf("%d of 100 went bogus", bad)
+	if bad < 50 {
 		t.Errorf("only %d of 100 went bogus", bad)
 	}
 }

@@ -27,7 +27,8 @@ func (s State) Next(f Facts) (State, Move) {
 
 // withFacts returns s updated with the events since the last step.
 func (s State) withFacts(f Facts) State {
-	s.DNSKEY, s.Signing, s.DS, s.Others = expireVersions(s.DNSKEY, f), expireVersions(s.Signing, f), expireVersions(s.DS, f), s.cachedOthers(f)
+	s.DNSKEY, s.Signing, s.DS, s.Others = expireVersions(s.DNSKEY, f), expireVersions(s.Signing, f),
+		expireVersions(s.DS, f), s.cachedOthers(f)
 	if s.AskedAt == 0 && f.Applied {
 		s.AskedAt = f.Now
 	}

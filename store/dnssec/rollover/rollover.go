@@ -120,7 +120,8 @@ func (s State) Migrated(now int64, keyTTL, zoneTTL, ns uint32) State {
 	}
 	raiseTTL(s.DNSKEY, keyTTL)
 	raiseTTL(s.Signing, zoneTTL)
-	if ksks := s.KSKs(s.Want); s.Ask == 0 { // the parent zone may already have their DS
+	ksks := s.KSKs(s.Want)
+	if s.Ask == 0 { // the parent zone may already have their DS
 		s.Asked = append(s.singletons(ksks), ksks)
 	}
 	return s
@@ -181,7 +182,8 @@ func (s *State) Resigning() bool {
 func (s *State) SecurityStatus() (secure, bogus bool) {
 	current := last(s.DS)
 	for i := range s.Signing {
-		if v := &s.Signing[i]; v.Stopped == 0 && !s.valid(dsSet{current.Keys, current.Strange}, keySet{s.Published(), ^s.ExternalKeys()}, v.Keys) {
+		v := &s.Signing[i]
+		if v.Stopped == 0 && !s.valid(dsSet{current.Keys, current.Strange}, keySet{s.Published(), ^s.ExternalKeys()}, v.Keys) {
 			return false, true
 		}
 	}
@@ -224,7 +226,8 @@ func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint3
 func observe(list []Version, at int64, keys Set, hasUnknown bool, ttl uint32) []Version {
 	list = slices.Clone(list)
 	current := &list[len(list)-1]
-	if current.TTL = max(current.TTL, ttl); current.Keys != keys || current.Strange != hasUnknown {
+	current.TTL = max(current.TTL, ttl)
+	if current.Keys != keys || current.Strange != hasUnknown {
 		current.Stopped, current.Ended = at, at
 		list = append(list, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
 	}

@@ -36,10 +36,18 @@ func TestRolloverSequences(t *testing.T) {
 		before  []Move
 		after   []Move // once the parent zone has the requested DS
 	}{
-		{"RFC 6781 4.1.1.1: a ZSK is published before it signs, without involving the parent zone", both, 1, 13, []Move{Publish, Resign, Retire}, nil},
+		{
+			"RFC 6781 4.1.1.1: a ZSK is published before it signs, without involving the parent zone", both, 1, 13,
+			[]Move{Publish, Resign, Retire},
+			nil,
+		},
 		{"RFC 6781 4.1.2: two KSKs sign until the parent has the new DS", both, 0, 13, []Move{Publish, Ask}, []Move{Retire}},
 		{"RFC 6781 4.1.3: a CSK also waits for the parent zone", csk, 0, 13, []Move{Publish, Resign, Ask}, []Move{Retire}},
-		{"RFC 6781 4.1.4: signatures of a new algorithm come before its key", csk, 0, 15, []Move{Resign, Publish, Ask}, []Move{Retire, Resign}},
+		{
+			"RFC 6781 4.1.4: signatures of a new algorithm come before its key", csk, 0, 15,
+			[]Move{Resign, Publish, Ask},
+			[]Move{Retire, Resign},
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := facts()
@@ -123,7 +131,8 @@ func TestBrokenZoneCanBeRepaired(t *testing.T) {
 	s.Want = 0
 	for range 100 {
 		f.Now += 3600
-		if s, _ = s.Next(f); s.Published() != 1 {
+		s, _ = s.Next(f)
+		if s.Published() != 1 {
 			t.Fatalf("the key was removed while it has a DS: %+v", s)
 		}
 	}
@@ -142,7 +151,8 @@ func TestRestored(t *testing.T) {
 	moves := []Move{}
 	for len(moves) == 0 { // the new key is published
 		next, move := s.Next(f)
-		if s = next; move != None {
+		s = next
+		if move != None {
 			moves = append(moves, move)
 		}
 		f.Now++

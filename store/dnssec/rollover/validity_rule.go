@@ -66,7 +66,8 @@ func (s *State) mayPublish(keys Set, f Facts) bool {
 	before, ours := cachedKeys(s.DNSKEY, f), ^s.ExternalKeys()
 	for _, d := range s.possibleDS(f) {
 		for _, signing := range s.cachedSigners(f) {
-			if !s.valid(d, keySet{keys, ours}, signing) && slices.ContainsFunc(before, func(k Set) bool { return s.valid(d, keySet{k, ours}, signing) }) {
+			if !s.valid(d, keySet{keys, ours}, signing) &&
+				slices.ContainsFunc(before, func(k Set) bool { return s.valid(d, keySet{k, ours}, signing) }) {
 				return false
 			}
 		}

@@ -38,7 +38,8 @@ func (s *State) Since(f Facts) (at int64) {
 	for _, list := range [][]Version{s.DNSKEY, s.Signing, s.DS} {
 		for i := range list {
 			v := &list[i]
-			if at = max(at, v.Since, v.Stopped, v.Ended); v.Ended != 0 && !v.mayBeCached(f) {
+			at = max(at, v.Since, v.Stopped, v.Ended)
+			if v.Ended != 0 && !v.mayBeCached(f) {
 				at = max(at, v.CachedUntil(f)+1)
 			}
 		}
@@ -59,13 +60,15 @@ func (s *State) Stuck(now, timeout int64) bool {
 // move in Unix seconds.
 func (s State) WaitsFor(f Facts) (next Move, reason Reason, until int64) {
 	s = s.withFacts(f)
-	if _, next = s.move(f); next != None {
+	_, next = s.move(f)
+	if next != None {
 		return next, Leader, f.Now
 	}
 	for _, t := range s.expirations(f) {
 		later := f
 		later.Now, later.Swept, later.Applied = t, false, false
-		if _, next = s.withFacts(later).move(later); next != None {
+		_, next = s.withFacts(later).move(later)
+		if next != None {
 			return next, Caches, t
 		}
 	}

@@ -38,7 +38,8 @@ func (c *checker) readChain(p []byte) {
 	if p == nil {
 		return
 	}
-	if c.param = p; len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 {
+	c.param = p
+	if len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 {
 		c.skip = true
 		c.report(c.Apex, record.TypeNSEC3PARAM, " is malformed or uses an unknown hash algorithm")
 		return
@@ -130,7 +131,8 @@ func (c *checker) nsec3Key(key []byte) []byte {
 func (c *checker) checkHashedName(key []byte, kind nameKind) {
 	c.matchNSEC3(key, kind, len(c.nodes) > 0)
 	for at := record.ParentKey(key); len(at) > len(c.apexKey) && !bytes.HasPrefix(c.last, at); at = record.ParentKey(at) {
-		if c.nodes = c.Node(at, c.nodes[:0]); len(c.nodes) == 0 {
+		c.nodes = c.Node(at, c.nodes[:0])
+		if len(c.nodes) == 0 {
 			kind, _ = c.kindOf(at)
 			c.matchNSEC3(at, kind, false)
 		}

@@ -65,13 +65,15 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 	}
 	c.checkExternalKeys()
 	done := false
-	if run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.isUnchanged(record.TypeNSEC3PARAM); run.report.Incremental {
+	run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.isUnchanged(record.TypeNSEC3PARAM)
+	if run.report.Incremental {
 		done = c.checkTouched()
 	}
 	for w := (Walk{from: c.apexKey}); ctx.Err() == nil; {
 		done = done || w.checkNames(c, namesPerStep)
 		c.verifyQueued()
-		if run.takeProblems(c); done || e.StopAtError && run.report.Errors > 0 {
+		run.takeProblems(c)
+		if done || e.StopAtError && run.report.Errors > 0 {
 			break
 		}
 	}
@@ -103,7 +105,8 @@ func (run *externalRun) takeProblems(c *checker) {
 		if p.Warning {
 			count, list = &run.report.Warnings, &run.warnings
 		}
-		if *count++; len(*list) < max(run.Limit, 1) {
+		*count++
+		if len(*list) < max(run.Limit, 1) {
 			p.Kind = cmp.Or(p.Kind, KindDenial) // all others are reported with their kind
 			*list = append(*list, p)
 		}
@@ -173,12 +176,13 @@ func (c *checker) checkEntryPoint(keys record.Set) {
 			signers.Data, signedByKSK = append(signers.Data, k.dnskey), signedByKSK || k.hasFlag(sepFlag)
 		}
 	}
+	isKSK := func(k *Key) bool { return k.hasFlag(sepFlag) && !k.hasFlag(revokeFlag) }
 	if len(c.DS) > 0 {
 		set := signers.Append(nil)
 		if !slices.ContainsFunc(c.DS, func(ds []byte) bool { return dsMatchesKey(c.Apex, ds, set, nil) }) {
 			c.fail(KindDS, record.TypeDNSKEY, " is not signed by any key that matches the DS in the parent zone")
 		}
-	} else if !signedByKSK && len(signers.Data) > 0 && slices.ContainsFunc(c.keys, func(k *Key) bool { return k.hasFlag(sepFlag) && !k.hasFlag(revokeFlag) }) {
+	} else if !signedByKSK && len(signers.Data) > 0 && slices.ContainsFunc(c.keys, isKSK) {
 		c.fail(KindKeys, record.TypeDNSKEY, " is not signed by a KSK")
 	}
 }
@@ -192,11 +196,13 @@ func (c *checker) checkTouched() (done bool) {
 		c.fresh[string(record.AppendTypeKey(slices.Clip(key), t))] = struct{}{}
 	}
 	for _, t := range c.external.Touched {
-		if mark(t.Key, t.Type); t.Type == record.TypeNSEC3 {
+		mark(t.Key, t.Type)
+		if t.Type == record.TypeNSEC3 {
 			hashes = append(hashes, t.Key)
 			continue
 		}
-		if names = append(names, t.Key); c.param == nil {
+		names = append(names, t.Key)
+		if c.param == nil {
 			names = append(names, c.predecessor(t.Key))
 			if link := c.Before(OfNSEC, t.Key, nil); link != nil { // it may be occluded (nextLink)
 				names = append(names, link)

@@ -71,7 +71,8 @@ func (c *checker) checkExternalSignatures(s *signedSet, w *worker) {
 		r.problem = problemf(KindSignature, " has no signature")
 		return
 	case required >= 0:
-		r.problem = problemf(KindAlgorithm, " has no valid signature with algorithm %d, for which the parent zone has a DS", c.external.required[required])
+		r.problem = problemf(KindAlgorithm, " has no valid signature with algorithm %d, for which the parent zone has a DS",
+			c.external.required[required])
 		return
 	case c.external.MinValidity > 0 && left < c.external.MinValidity:
 		r.problem = problemf(KindTime, " has a signature that expires too soon, %s", displayTime(r.expires))
@@ -95,7 +96,8 @@ func (c *checker) verifyExternal(s *signedSet, rrsig []byte, w *worker) (*Key, P
 		return nil, problemf(KindSignature, " has a signature whose signer is not the zone")
 	}
 	algorithm, tag := rrsig[2], binary.BigEndian.Uint16(rrsig[tagAt:])
-	expiration, inception := c.unixTime(binary.BigEndian.Uint32(rrsig[expirationAt:])), c.unixTime(binary.BigEndian.Uint32(rrsig[inceptionAt:]))
+	expiration := c.unixTime(binary.BigEndian.Uint32(rrsig[expirationAt:]))
+	inception := c.unixTime(binary.BigEndian.Uint32(rrsig[inceptionAt:]))
 	switch now := c.external.Now.Unix(); {
 	case expiration < now:
 		return nil, problemf(KindTime, " has a signature that expired %s", displayTime(expiration))

@@ -29,8 +29,10 @@ func (c *checker) checkKeySet(keys, previous record.Set) {
 		case known:
 			c.report(c.Apex, record.TypeDNSKEY, " has two keys with key tag %d; resolvers may reject zones with key tag collisions", k.tag)
 		}
-		if seen[id] = existed; k.dnskey[1]&sepFlag != 0 {
-			if sepAlgorithms = append(sepAlgorithms, k.algorithm); signers[id] {
+		seen[id] = existed
+		if k.dnskey[1]&sepFlag != 0 {
+			sepAlgorithms = append(sepAlgorithms, k.algorithm)
+			if signers[id] {
 				signing = append(signing, k.algorithm)
 			}
 		}
@@ -126,7 +128,10 @@ func dsMatchesKey(apex record.Name, ds []byte, keys record.Set, signers map[uint
 	}
 	return anyOf(keys, func(dnskey []byte) bool {
 		tag := tagOf(dnskey)
-		if len(dnskey) <= algorithmAt || tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] || signers != nil && !signers[keyID(ds[2], tag)] {
+		if len(dnskey) <= algorithmAt || tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] {
+			return false
+		}
+		if signers != nil && !signers[keyID(ds[2], tag)] {
 			return false
 		}
 		text := append([]byte(apex.Lower()), dnskey...)

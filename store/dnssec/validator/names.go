@@ -58,7 +58,8 @@ func (c *checker) successor(key []byte) []byte {
 func (c *checker) predecessor(key []byte) []byte {
 	last := c.Before(OfData, key, nil)
 	if last == nil {
-		if last = c.Before(OfData, pastSubtree, nil); last == nil {
+		last = c.Before(OfData, pastSubtree, nil)
+		if last == nil {
 			return c.apexKey
 		}
 	}

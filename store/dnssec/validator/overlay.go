@@ -82,7 +82,8 @@ func (o *overlay) Node(key []byte, dst []record.TypeSet) []record.TypeSet {
 	dst = o.Content.Node(key, dst)
 	sets := dst[:from]
 	for _, ts := range dst[from:] {
-		if ts.Set = o.Get(key, ts.Type); ts.Set != nil {
+		ts.Set = o.Get(key, ts.Type)
+		if ts.Set != nil {
 			sets = append(sets, ts)
 		}
 	}

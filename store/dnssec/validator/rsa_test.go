@@ -15,7 +15,13 @@ func TestUnusualRSAKeysAreVerified(t *testing.T) {
 		algorithm uint8
 		bits      int
 		exponent  int64
-	}{{algRSASHA1, 512, 65537}, {algRSASHA256, 512, 65537}, {algRSASHA512, 768, 65537}, {algRSASHA256, 1024, 1<<32 + 1}, {algRSASHA256, 1024, 1<<31 + 11}} {
+	}{
+		{algRSASHA1, 512, 65537},
+		{algRSASHA256, 512, 65537},
+		{algRSASHA512, 768, 65537},
+		{algRSASHA256, 1024, 1<<32 + 1},
+		{algRSASHA256, 1024, 1<<31 + 11},
+	} {
 		var private *rsa.PrivateKey
 		var d *big.Int
 		e, one := big.NewInt(tt.exponent), big.NewInt(1)
@@ -24,7 +30,8 @@ func TestUnusualRSAKeysAreVerified(t *testing.T) {
 			if private, err = rsa.GenerateKey(rand.Reader, tt.bits); err != nil {
 				t.Fatal(err)
 			}
-			d = new(big.Int).ModInverse(e, new(big.Int).Mul(new(big.Int).Sub(private.Primes[0], one), new(big.Int).Sub(private.Primes[1], one)))
+			d = new(big.Int).ModInverse(e,
+				new(big.Int).Mul(new(big.Int).Sub(private.Primes[0], one), new(big.Int).Sub(private.Primes[1], one)))
 		}
 		text := []byte("text")
 		hash, _ := rsaHash(tt.algorithm)

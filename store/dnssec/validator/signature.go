@@ -117,8 +117,10 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 				continue
 			}
 			known = true
-			if valid = k.isUnverifiable() || c.Verified && !s.fresh; !valid {
-				if valid = w.verifies(k, s, rrsig, rrsig[at:]); valid {
+			valid = k.isUnverifiable() || c.Verified && !s.fresh
+			if !valid {
+				valid = w.verifies(k, s, rrsig, rrsig[at:])
+				if valid {
 					s.valid++
 				}
 			}

@@ -106,7 +106,8 @@ func (z *Zone) newChecker() *checker {
 	state := z.apexState(c.apexKey)
 	for _, dnskey := range state.Keys {
 		k := z.key(dnskey)
-		if c.keys = append(c.keys, k); !slices.Contains(c.algorithms, k.algorithm) {
+		c.keys = append(c.keys, k)
+		if !slices.Contains(c.algorithms, k.algorithm) {
 			c.algorithms = append(c.algorithms, k.algorithm)
 		}
 	}
@@ -153,7 +154,8 @@ func (c *checker) report(owner record.Name, t record.Type, format string, args .
 // signs, where it indicates a bug.
 func (c *checker) warn(kind Kind, owner record.Name, t record.Type, format string, args ...any) {
 	c.report(owner, t, format, args...)
-	if p := &c.problems[len(c.problems)-1]; c.external != nil {
+	p := &c.problems[len(c.problems)-1]
+	if c.external != nil {
 		p.Kind, p.Warning = kind, true
 	}
 }

@@ -51,7 +51,8 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 	}
 	w.changed = w.changed || w.version != version
 	c.last = w.last
-	if c.matched = w.matched; done || w.checkNames(c, limit) {
+	c.matched = w.matched
+	if done || w.checkNames(c, limit) {
 		done = true
 		*w = Walk{}
 	} else {
@@ -91,7 +92,8 @@ func (w *Walk) advance(c *checker) bool {
 			data = nsec
 		}
 	}
-	if w.from = data; data != nil {
+	w.from = data
+	if data != nil {
 		return true
 	}
 	if c.param == nil || c.skip {
@@ -164,7 +166,8 @@ func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, 
 	more := 0
 	for _, dnskey := range z.apexState(apex.Key()).Keys {
 		if k := NewKey(dnskey); k.isUnverifiable() {
-			problems = append(problems, Problem{Owner: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
+			problems = append(problems,
+				Problem{Owner: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
 		}
 	}
 	for done := false; !done; {
