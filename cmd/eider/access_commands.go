@@ -41,7 +41,7 @@ func keyCommands() *cli.Command {
 			parseKeyExport, exportKey),
 		localCommand("init-secret", "create the file that encrypts TSIG keys", "",
 			helpText("The file encrypts the TSIG keys in the log and in checkpoints. Create it once, at the path of \"secret_file\" in the configuration,\nand copy it to every node. "+
-				"A node without it serves all zones but cannot verify signatures. Running nodes detect the file without a restart.\nThe configuration is that of -c, of the working directory, or of the local service. Without a configuration, the file is secret.key in the data directory.\nKeys from a backup can only be decrypted with the file of the cluster that created them.",
+				"A node without it serves all zones but cannot verify signatures. Running nodes detect the file without a restart.\nThe configuration is that of -c, of the working directory, or of the local service. Without a configuration, the file is secret.key in the data directory,\nand a single node creates it at its start.\nKeys from a backup can only be decrypted with the file of the cluster that created them.",
 				"eider key init-secret -c cluster-config.json",
 				"eider key init-secret"),
 			[]cli.Flag{configFlag(), dataDirFlag()},

@@ -26,7 +26,8 @@ func nodeCommand() *cli.Command {
 	return localCommand("node", "run a node", "",
 		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data,
 and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps,
-and logs only warnings and errors.
+and logs only warnings and errors. It creates secret.key in the data directory, which encrypts keys:
+keep a copy with your backups.
 With -c and -n it runs the node ID of a cluster configuration.
 
 Each zone file given with -z is loaded once, if its zone has never existed in the cluster. Restarts
@@ -181,7 +182,7 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 		}
 		s.File = path
 	} else {
-		s.Config.Nodes[0].HTTPLoc = freeWebLoc()
+		s.Config.Nodes[0].HTTPLoc, s.CreateSecret = freeWebLoc(), true
 	}
 	if err := addJoinAddresses(c, s.Config); err != nil {
 		return s, newUsageError("node", err)

@@ -44,6 +44,9 @@ func initSecret(c *cli.Context) error {
 		if err := checkNoKeys(c, conf.SecretFile); err != nil {
 			return err
 		}
+	} else if path == "" && access.CheckSecret(conf.SecretFile) == nil { // the node has created it
+		printLine(c, "%s already exists and stays as it is", conf.SecretFile)
+		return nil
 	}
 	if err := access.Init(conf.SecretFile); err != nil {
 		return err

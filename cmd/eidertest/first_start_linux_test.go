@@ -58,4 +58,11 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "192.0.2.1\n") {
 		t.Errorf("%s%v\n%s", commands, err, out)
 	}
+	// The node has created its secret, and scripts that create one still work.
+	shell = exec.Command("sh", "-ec", `"$0" zone create signed.test dnssec=on; cp eider-data/secret.key first
+		"$0" key init-secret; cmp first eider-data/secret.key; stat -c mode=%a eider-data/secret.key`, eider)
+	shell.Dir = node.Dir
+	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "mode=600") {
+		t.Errorf("signing a zone: %v\n%s", err, out)
+	}
 }

@@ -219,6 +219,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)
 	}
+	n.prepareSecret(c.Status()) // before any change can need it
 	n.proposer.set(c)
 	return nil
 }

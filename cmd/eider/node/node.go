@@ -32,6 +32,8 @@ type Settings struct {
 	Version string   // of this program, with the commit it was built from
 	Commit  string
 	Log     *slog.Logger // repeated warnings are logged once a minute
+
+	CreateSecret bool // create Config.SecretFile if this is a single node without keys
 }
 
 // ErrAnew is returned by Run if the process has to be restarted. The new process quarantines
