@@ -73,6 +73,8 @@ type Options struct {
 	// call it. Nil: no such checks.
 	CheckChange func(*record.Change) error
 
+	SandboxServer SandboxServer // nil: sandboxes serve only lines and the routes of zones and records below /v1
+
 	Version  string        // of Eider
 	AutoZone bool          // create a zone when a record is added outside all zones
 	Timeout  time.Duration // of a change; 0: DefaultTimeout
@@ -123,6 +125,9 @@ type Server struct {
 	running         sync.WaitGroup
 	leaveInProgress chan struct{} // holds a value while a request to leave the cluster is being answered
 
+	sandboxServer SandboxServer
+	sandboxes     sync.Map // *Sandbox by ID
+
 	backingUp sync.Mutex // allows one backup at a time
 
 	mu                    sync.Mutex
@@ -148,10 +153,14 @@ func New(o Options) (*Server, error) {
 		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
 		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload, checkChange: o.CheckChange,
 		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
-		collector:    monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
-		observer:     tail.Observer{Reader: o.Reader, Tap: o.Tap},
-		httpListener: newConnListener(), leaveInProgress: make(chan struct{}, 1),
+		collector:     monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
+		observer:      tail.Observer{Reader: o.Reader, Tap: o.Tap},
+		sandboxServer: o.SandboxServer,
+		httpListener:  newConnListener(), leaveInProgress: make(chan struct{}, 1),
 		conns: make(map[net.Conn]struct{}), unauthenticatedByHost: make(map[string]int),
+	}
+	if s.sandboxServer == nil {
+		s.sandboxServer = func(_ *Sandbox, o Options) (*Server, error) { return New(o) }
 	}
 	if s.timeout <= 0 {
 		s.timeout = DefaultTimeout

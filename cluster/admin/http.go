@@ -31,6 +31,7 @@ func (s *Server) httpServer() *http.Server {
 	for _, r := range client.Routes() {
 		s.mux.HandleFunc(r.Pattern(), s.routeHandler(r))
 	}
+	s.mux.HandleFunc(client.SandboxPath+"/{id}/", s.serveInSandbox)
 	s.mux.Handle("GET "+ProfilePath, profileHandler())
 	return &http.Server{
 		Handler:           httppanic.Recover(s.log, s.admitRequest(s.mux)),

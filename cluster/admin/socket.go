@@ -264,7 +264,10 @@ func (s *Server) serveConn(c *adminConn) {
 
 // serveConnLines serves the line protocol on a connection.
 func (s *Server) serveConnLines(c *adminConn) {
-	err := s.console.Serve(operator.WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
+	target, err := s.selectConsole(c)
+	if err == nil {
+		err = target.Serve(operator.WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
+	}
 	for _, authErr := range []error{accounts.ErrInvalidToken, accounts.ErrInvalidCertificate} {
 		if errors.Is(err, authErr) {
 			s.CountRefusal()
@@ -279,19 +282,22 @@ func (s *Server) serveConnLines(c *adminConn) {
 
 var httpMethods = []string{"GET /", "POST /", "HEAD /", "PUT /", "DELETE /", "PATCH /", "OPTIONS /", "OPTIONS *", "PRI * "}
 
-// detectHTTP reports whether the input starts with an HTTP request line. It waits for no more bytes
+// detectHTTP reports whether the input starts with an HTTP request line.
+func detectHTTP(in *bufio.Reader) (isHTTP bool, err error) { return startsWith(in, httpMethods...) }
+
+// startsWith reports whether the input starts with one of the prefixes. It waits for no more bytes
 // than necessary: "A" is sufficient to detect a line.
-func detectHTTP(in *bufio.Reader) (isHTTP bool, err error) {
+func startsWith(in *bufio.Reader, prefixes ...string) (bool, error) {
 	for n := 1; ; n++ {
 		b, err := in.Peek(n)
 		if len(b) < n {
 			if len(b) > 0 {
-				return false, nil // the input ended before a complete method
+				return false, nil // the input ended before a complete prefix
 			}
 			return false, err
 		}
 		possible := false
-		for _, m := range httpMethods {
+		for _, m := range prefixes {
 			if len(b) >= len(m) && string(b[:len(m)]) == m {
 				return true, nil
 			}

@@ -138,7 +138,7 @@ func (s *Server) postRollback(r *request) (any, error) {
 	return out, err
 }
 
-// servePlan applies or previews a plan with the options of the request.
+// servePlan applies a plan with the options of the request.
 func (s *Server) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
 	plan func(operator.Reader, operator.ChangeOptions) (history.Plan, error),
 ) (client.ChangeResult, error) {
@@ -154,27 +154,8 @@ func (s *Server) servePlan(r *request, apply func(context.Context, operator.Call
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	if r.query.Get("dry_run") == "1" {
-		return s.previewPlan(ctx, r.caller(), build)
-	}
 	res, p, err := apply(ctx, r.caller(), record.MaxOps, build)
 	return planResponse(res, &p, err)
-}
-
-func (s *Server) previewPlan(ctx context.Context, caller operator.Caller, build planner) (client.ChangeResult, error) {
-	view, err := s.confirmedView(ctx)
-	if err != nil {
-		return changeResponse(record.Result{}, err)
-	}
-	defer view.Close()
-	res, diff := record.Result{Status: record.Unchanged}, []history.ChangeEntry(nil)
-	plan, err := build(view)
-	if err == nil && plan.HasEffect() {
-		res, diff, err = s.PreviewChange(view, caller, plan.Change)
-	}
-	out, err := planResponse(res, &plan, err)
-	out.Index, out.DryRun, out.Diff = view.Index(), true, diff
-	return out, err
 }
 
 // planResponse returns the response to an undo or a rollback.

@@ -55,6 +55,8 @@ var handlers = map[string]handler{
 	"POST /v1/trials/end":        withTimeout((*Server).postEndTrial),
 	"POST /v1/propose":           (*Server).postPropose,
 	"POST /v1/try":               (*Server).postPreview,
+	"POST /v1/sandboxes":         (*Server).postSandbox,
+	"POST /v1/sandboxes/{id}":    (*Server).postSandboxEffect,
 	"GET /v1/keys":               withAccess((*Server).getKeys),
 	"POST /v1/keys":              withAccess((*Server).postKey),
 	"POST /v1/keys/remove":       withAccess((*Server).postRemoveKey),
@@ -87,6 +89,10 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 			req.Body = http.MaxBytesReader(w, req.Body, rt.BodyLimit(maxAccessBodySize))
 		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
+		if rt.Method != http.MethodGet && r.query.Has("dry_run") {
+			r.respond(nil, fmt.Errorf("%s has no parameter dry_run; nothing was changed", rt.Path))
+			return
+		}
 		wait, _ := r.timeout(s.changeTimeout()) // the handler reports an invalid one
 		if err := s.ConfirmCaller(req, rt, r.caller(), cmp.Or(wait, s.changeTimeout())); err != nil {
 			r.respond(nil, withStatus(http.StatusServiceUnavailable, err))

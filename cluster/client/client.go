@@ -52,6 +52,7 @@ type Client struct {
 	tls              *tls.Config // nil: not encrypted
 	token            string      // sent with each request, unless empty
 	level            Level
+	sandbox          string // ID of the sandbox that receives the requests; empty: none
 }
 
 // WithLevel returns a client that reads at another consistency level.
@@ -145,21 +146,24 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	if c.token == "" {
-		return conn, nil
+	if c.token != "" {
+		err = sendSetupLine(conn, "AUTH: "+c.token)
 	}
-	if err := c.sendAuthLine(conn); err != nil {
+	if err == nil && c.sandbox != "" {
+		err = sendSetupLine(conn, SandboxLine+c.sandbox)
+	}
+	if err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, nil
 }
 
-// sendAuthLine sends the token and reads the response byte by byte, to leave later data on the
-// connection.
-func (c *Client) sendAuthLine(conn net.Conn) error {
+// sendSetupLine sends a line that must be answered with OK. It reads the response byte by byte, to
+// leave later data on the connection.
+func sendSetupLine(conn net.Conn, line string) error {
 	conn.SetDeadline(time.Now().Add(setupTimeout))
-	if _, err := fmt.Fprintf(conn, "AUTH: %s\n", c.token); err != nil {
+	if _, err := fmt.Fprintln(conn, line); err != nil {
 		return err
 	}
 	var response []byte

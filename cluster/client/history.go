@@ -119,17 +119,12 @@ type ChangeResult struct {
 	Note   string     `json:"note,omitempty"`
 
 	history.Omissions // of an undo or a rollback
-
-	DryRun bool                  `json:"dry_run,omitempty"` // nothing was applied
-	Diff   []history.ChangeEntry `json:"diff,omitempty"`    // with DryRun: the differences in each zone
 }
 
-// Undo reverses the change with this number in the history. With dryRun, it only returns the result.
-func (c *Client) Undo(ctx context.Context, number uint64, options operator.ChangeOptions, dryRun bool) (ChangeResult, error) {
+// Undo reverses the change with this number in the history.
+func (c *Client) Undo(ctx context.Context, number uint64, options operator.ChangeOptions) (ChangeResult, error) {
 	q := url.Values{"change": {strconv.FormatUint(number, 10)}}
-	if options.SetParams(q); dryRun {
-		q.Set("dry_run", "1")
-	}
+	options.SetParams(q)
 	done, err := v1Undo.call(ctx, c, q, noBody{})
 	if isUnknownRoute(err) {
 		err = errors.New("this node runs an older release without undo; use an upgraded node or `eider zone rollback`")

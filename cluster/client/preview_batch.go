@@ -20,8 +20,8 @@ func (s *BatchSize) Add(changes []record.Change) bool {
 	return s.changes <= maxProposeChanges && s.bytes <= MaxProposeBody
 }
 
-// CannotPreview reports whether an error of PreviewChanges means that the client has no permission
-// for the preview, or that the node does not support it.
+// CannotPreview reports whether an error of OpenSandbox or PreviewChanges means that the client has no
+// permission for the preview, or that the node does not support it.
 func CannotPreview(err error) bool {
 	var reqErr *RequestError
 	return errors.As(err, &reqErr) && (reqErr.noRoute || reqErr.Status == http.StatusForbidden)

@@ -50,7 +50,6 @@ var (
 	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback", "restore the content that a zone had at a serial, with a new serial", query{zoneParam, {"serial", "serial to restore"}, forceParam, {"owner", "make the change as this owner of records"}, {"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"}, timeoutParam})
 	v1Undo     = postJSON[noBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
 		{"change", "number of the change"},
-		{"dry_run", "1: return the result and the differences without applying them"},
 		forceParam,
 		{"owner", "make the change as this owner of records"},
 		{"confirm", "revert the undo unless it is confirmed within this time, for example 10m"},

@@ -107,14 +107,16 @@ func (s *Syncer) refresh(ctx context.Context, updates []*update) error {
 func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 	updates, err := s.prepare(ctx, plan)
 	if err == nil {
-		err = s.checkUndoable(ctx, updates)
-	}
-	if err == nil {
 		err = s.preview(ctx, updates, false)
 	}
 	if err != nil {
 		return nil, err
 	}
+	return s.applyUpdates(ctx, updates), nil
+}
+
+// applyUpdates proposes verified updates, again after concurrent changes, and returns their results.
+func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	trials := &trialTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
 	proposer := operator.ChangeOptions{Force: s.Options.Force}.WrapProposer(trials)
 	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
@@ -138,7 +140,7 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 	for i, u := range updates {
 		results[i] = trials.withTrials(u, u.outcome())
 	}
-	return results, nil
+	return results
 }
 
 // propose proposes updates and sets their results: first the content, then remaining adoptions.

@@ -4,33 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
-	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
-
-// recorder is a Proposer that collects changes and reports success.
-type recorder struct{ changes []record.Change }
-
-func (r *recorder) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
-	for _, c := range changes {
-		c.Ops = slices.Clone(c.Ops) // a loader reuses them
-		r.changes = append(r.changes, c)
-	}
-	return slices.Repeat([]record.Result{{Status: record.OK}}, len(changes)), nil
-}
 
 // Preview returns an error if the cluster would refuse a plan. It ignores guards, which the user may
 // override when applying the plan. If the node previews no changes for this client, Preview checks
 // only the sources of the changed zones, with zoneload.PreviewLoad.
 func (s *Syncer) Preview(ctx context.Context, plan *Plan, sources []zoneload.Source) error {
+	return s.previewOrCheck(ctx, plan, sources, true)
+}
+
+// DryRun is like Preview, but does not ignore guards. It fails if Apply would.
+func (s *Syncer) DryRun(ctx context.Context, plan *Plan, sources []zoneload.Source) error {
+	return s.previewOrCheck(ctx, plan, sources, false)
+}
+
+func (s *Syncer) previewOrCheck(ctx context.Context, plan *Plan, sources []zoneload.Source, ignoreGuards bool) error {
 	updates, err := s.prepare(ctx, plan)
 	if err == nil {
-		err = s.preview(ctx, updates, true)
+		err = s.preview(ctx, updates, ignoreGuards)
 	}
 	if !client.CannotPreview(err) {
 		return err
@@ -48,71 +44,55 @@ func (s *Syncer) Preview(ctx context.Context, plan *Plan, sources []zoneload.Sou
 	return errors.Join(errs...)
 }
 
-// preview returns an error if the cluster would refuse any update. The changes of a zone must be
-// in one request, so a zone that exceeds its size is not previewed.
+// preview applies copies of the updates in a sandbox, and returns an error if any fails.
 func (s *Syncer) preview(ctx context.Context, updates []*update, ignoreGuards bool) error {
-	var batch []record.Change
-	var origins []*update
-	var refusals []string
-	var guarded []*update
-	flush := func() error {
-		var results []record.Result
-		err := s.retry(ctx, func() (err error) {
-			ctx, cancel := context.WithTimeout(ctx, draft.DefaultTimeout)
-			defer cancel()
-			results, err = s.Node.PreviewChanges(ctx, batch)
-			return err
-		})
-		var reported *update
-		for i, res := range results {
-			u := origins[i]
-			// Apply handles concurrent changes and signing.
-			if u == reported || res.Status != record.Refused || lostRace(res) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures {
-				continue
-			}
-			reported = u
-			switch isGuard := res.Cause == record.CauseGuard; {
-			case isGuard && ignoreGuards:
-			case isGuard && s.Options.Force && !batch[i].Marked(record.OpOverrule):
-				guarded = append(guarded, u)
-			default:
-				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))
-			}
-		}
-		batch, origins = nil, nil
+	if err := s.checkUndoable(ctx, updates); err != nil {
 		return err
 	}
-	run := func(updates []*update, options operator.ChangeOptions) error {
-		var size client.BatchSize
-		for _, u := range updates {
-			var r recorder
-			dryRun := *u
-			if propose(ctx, draft.Sender{Proposer: &r}, []*update{&dryRun}); dryRun.err != nil {
-				return fmt.Errorf("zone %s: %w", u.plan.Apex, dryRun.err)
-			}
-			for i := range r.changes {
-				options.AddTo(&r.changes[i])
-			}
-			if !new(client.BatchSize).Add(r.changes) {
-				continue
-			}
-			if !size.Add(r.changes) {
-				if err := flush(); err != nil {
-					return err
-				}
-				size = client.BatchSize{}
-				size.Add(r.changes)
-			}
-			batch, origins = append(batch, r.changes...), append(origins, slices.Repeat([]*update{u}, len(r.changes))...)
+	var sandbox *client.Sandbox
+	err := s.retry(ctx, func() (err error) {
+		sandbox, err = s.Node.OpenSandbox(ctx)
+		return err
+	})
+	if client.CannotPreview(err) {
+		return s.previewOnOlderNode(ctx, updates, ignoreGuards)
+	}
+	if err != nil {
+		return err
+	}
+	defer sandbox.Close()
+	copies := make([]*update, len(updates))
+	for i, u := range updates {
+		copied := *u
+		copies[i] = &copied
+	}
+	inSandbox := *s
+	inSandbox.Node = sandbox.Client
+	var refusals []string
+	for i, result := range inSandbox.applyUpdates(ctx, copies) {
+		u := copies[i]
+		switch {
+		case result.Status != StatusError, ignoreGuards && u.result.Cause == record.CauseGuard:
+			continue
+		case u.err == nil:
+			result.Reason = u.result.Reason
 		}
-		return flush()
+		refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, result.Reason))
 	}
-	err := run(updates, operator.ChangeOptions{})
-	if err == nil {
-		err = run(guarded, operator.ChangeOptions{Force: true}) // tokens may not override guards
+	if s.Previewed != nil {
+		effect, err := sandbox.Effect(ctx)
+		if err != nil {
+			return err
+		}
+		s.Previewed(&effect)
 	}
-	if err == nil && len(refusals) > 0 {
-		err = fmt.Errorf("the cluster refuses %s:%s", operator.Count(len(refusals), "zone"), formatList(refusals))
+	return refusalError(refusals)
+}
+
+// refusalError returns an error that lists the refused zones, or nil if there are none.
+func refusalError(refusals []string) error {
+	if len(refusals) == 0 {
+		return nil
 	}
-	return err
+	return fmt.Errorf("the cluster refuses %s:%s", operator.Count(len(refusals), "zone"), formatList(refusals))
 }

@@ -23,6 +23,8 @@ type Syncer struct {
 
 	Warn    func(zonefile.Warning) // may be nil
 	Signing func(progress string)  // see draft.Sender
+
+	Previewed func(*client.Effect) // is called with the effect of a plan before it is applied; may be nil
 }
 
 // Files are compared in batches of up to batchZones zones or batchRecords records, which limits

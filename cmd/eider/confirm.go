@@ -78,8 +78,8 @@ func formatTrial(t *client.Trial) string {
 
 // parseConfirmation parses the IDs of pending changes.
 func parseConfirmation(c *cli.Context) ([]string, error) {
-	if c.Bool("list") && (c.NArg() > 0 || c.Bool("undo")) {
-		return nil, usageErrorf(c, "--list takes neither IDs nor --undo")
+	if c.Bool("list") && (c.NArg() > 0 || c.Bool("undo") || c.Bool(flagDryRun)) {
+		return nil, usageErrorf(c, "--list takes neither IDs nor --undo nor --dry-run")
 	}
 	return c.Args().Slice(), nil
 }

@@ -29,7 +29,8 @@ const (
 
 // connect connects to the first node that responds. The addresses come from --socket, else from -n
 // and -c, else from the data directory, else from the environment, else from the defaults: the
-// working directory or the local service. The caller closes the client.
+// working directory or the local service. In a dry run, it returns the client of a sandbox on
+// that node. The caller closes the client.
 func connect(c *cli.Context) (*client.Client, error) {
 	how, err := parseCredentials(c)
 	if err != nil {
@@ -58,6 +59,9 @@ func connect(c *cli.Context) (*client.Client, error) {
 		ctx, cancel := context.WithTimeout(c.Context, wait)
 		_, err = conn.Status(ctx)
 		cancel()
+		if d := dryRunOf(c); err == nil && d != nil {
+			return d.enter(c, conn)
+		}
 		if err == nil {
 			return conn, nil
 		}

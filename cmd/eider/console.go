@@ -98,7 +98,7 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (
 		if typed {
 			text = trimLineNumber(text)
 		}
-		fmt.Fprint(c.App.Writer, text)
+		fmt.Fprint(c.App.Writer, markLine(c, text))
 		if typed {
 			fmt.Fprint(c.App.ErrWriter, prompt)
 		}

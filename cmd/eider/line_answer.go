@@ -13,7 +13,7 @@ import (
 
 // lineAnswer is a parsed answer to a line, and the output of --json.
 type lineAnswer struct {
-	Status string       `json:"status"` // OK, UNCHANGED, NOT-FOUND, REFUSED, ERROR, UNAVAILABLE, DRY-RUN
+	Status string       `json:"status"` // OK, UNCHANGED, NOT-FOUND, REFUSED, ERROR, UNAVAILABLE
 	Index  uint64       `json:"index,omitempty"`
 	Zones  []zoneSerial `json:"zones,omitempty"`
 	Reason string       `json:"reason,omitempty"`
@@ -24,12 +24,9 @@ type zoneSerial struct {
 	Serial uint32 `json:"serial"`
 }
 
-// dryRun is the status of a change that --dry-run would have made.
-const dryRun = "DRY-RUN"
-
-// succeeded reports whether the requested state exists, or would exist after a dry run.
+// succeeded reports whether the requested state exists.
 func (a lineAnswer) succeeded() bool {
-	return a.Status == "OK" || a.Status == "UNCHANGED" || a.Status == dryRun
+	return a.Status == "OK" || a.Status == "UNCHANGED"
 }
 
 func parseAnswer(text string) lineAnswer {

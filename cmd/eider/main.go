@@ -189,9 +189,11 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	for _, cmd := range app.Commands {
 		cmd.OnUsageError = onUsageError
 		cmd.Aliases = formerNames[cmd.Name]
+		addDryRun(cmd.Name, cmd)
 		for _, sub := range cmd.Subcommands {
 			sub.OnUsageError = onUsageError
 			sub.Aliases = formerNames[cmd.Name+" "+sub.Name]
+			addDryRun(cmd.Name+" "+sub.Name, sub)
 		}
 	}
 	return app

@@ -133,7 +133,7 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 		"key add k --secret YQ==":             "",
 		"record add x TXT ''":                 "",
 		"record add x TXT a -- b --json":      "could be text or the end of the options",
-		"record add x TXT a -dry-run":         `warning: "-dry-run" is not an option`,
+		"record add x TXT a -lenient":         `warning: "-lenient" is not an option`,
 		"record set x TXT a -expirse 1h":      `warning: "-expirse" is not an option`,
 		"record add x TXT a -- -dry-run":      "",
 		"record add x TXT v=spf1 -mx -all":    "",

@@ -45,14 +45,21 @@ func printIndex(c *cli.Context, w io.Writer, index uint64, err error) {
 
 // writeJSON prints a value as one line of JSON.
 func writeJSON(c *cli.Context, v any) error {
-	enc := json.NewEncoder(unescaped(c.App.Writer))
+	if d := dryRunOf(c); d != nil {
+		return d.hold(c, v)
+	}
+	return encodeJSON(unescaped(c.App.Writer), v)
+}
+
+func encodeJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
 
 // printLine prints a line to standard output.
 func printLine(c *cli.Context, format string, a ...any) {
-	fmt.Fprintf(c.App.Writer, format+"\n", a...)
+	fmt.Fprintln(c.App.Writer, markLine(c, fmt.Sprintf(format, a...)))
 }
 
 // printEach prints each item on its own line, with --json as an object.

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -20,18 +18,4 @@ func changedZones(change *record.Change, changed []zoneSerial) []zoneSerial {
 		}
 	}
 	return changed
-}
-
-// previewProposer is a Proposer that previews changes without making them.
-type previewProposer struct{ node *client.Client }
-
-func (p previewProposer) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
-	for _, change := range changes {
-		res, err := p.node.Preview(ctx, change)
-		if err != nil {
-			return out, err
-		}
-		out = append(out, res)
-	}
-	return out, nil
 }

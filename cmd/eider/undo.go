@@ -21,8 +21,7 @@ func undoCommand() *cli.Command {
 			"eider undo 812 --dry-run",
 			"eider undo 812",
 			"eider undo 813 --owner git"),
-		connectionFlags(recordFlags(boolFlag("dry-run", "show the differences without changing anything"),
-			timeoutFlag(defaultTimeout), jsonFlag())...),
+		connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 		parseUndo, undoChange)
 }
 
@@ -38,7 +37,7 @@ func parseUndo(c *cli.Context) (uint64, error) {
 }
 
 func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number uint64) error {
-	done, err := node.Undo(ctx, number, changeOptions(c), c.Bool("dry-run"))
+	done, err := node.Undo(ctx, number, changeOptions(c))
 	if err != nil {
 		return err
 	}
@@ -54,24 +53,7 @@ func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number
 	return statusError(exitPartlyUndone)
 }
 
-// printRestored prints the result of an undo or a rollback, and the differences of a preview.
+// printRestored prints the result of an undo or a rollback.
 func printRestored(c *cli.Context, done client.ChangeResult) error {
-	for i := 0; i < len(done.Diff) && !c.Bool("json"); i++ {
-		e := &done.Diff[i]
-		if e.Deleted {
-			printLine(c, "- zone %s", e.Zone)
-			continue
-		}
-		for _, line := range formatDiffLines(e) {
-			printLine(c, "%s", line)
-		}
-		if e.Partial {
-			printLine(c, "... and further differences in %s", e.Zone)
-		}
-	}
-	status := done.Status
-	if done.DryRun && status == record.OK.String() {
-		status = dryRun
-	}
-	return printChangeDone(c, done, fmt.Sprintf("%s index=%d", status, done.Index))
+	return printChangeDone(c, done, fmt.Sprintf("%s index=%d", done.Status, done.Index))
 }

@@ -33,7 +33,7 @@ func zoneCommands() *cli.Command {
 				"eider zone replace example.com example.com.zone",
 				"eider zone replace --dry-run example.com example.com.zone"),
 			connectionFlags(recordFlags(
-				boolFlag("dry-run", "show the difference without changing the zone"),
+				boolFlag("dry-run", "show the difference and check it like a real change, without changing the zone"),
 				lenientFlag(), jsonFlag())...),
 			parseZoneReplacement, replaceZone),
 		zoneSyncCommand(),
@@ -79,7 +79,6 @@ func zoneCommands() *cli.Command {
 				"eider zone delete example.com",
 				"eider zone delete --dry-run example.com"),
 			connectionFlags(boolFlag("force", "override guards, and delete a signed zone even if the parent zone has DS records: resolvers would reject any unsigned successor"),
-				boolFlag("dry-run", "show the result without deleting the zone"),
 				confirmFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			zoneArg, deleteZone),
 		localCommand("check", "validate zone files without a cluster", "FILE|ZONE=FILE|DIR...",

@@ -11,7 +11,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
@@ -59,15 +58,11 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 	return servers, addresses, nil
 }
 
-// proposeChange proposes operations as one change and prints the result. With --dry-run it prints
-// what the result would be. With --wait it then waits for the secondaries.
+// proposeChange proposes operations as one change and prints the result. With --wait it then waits
+// for the secondaries.
 func proposeChange(ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op) (record.Status, error) {
-	var p operator.Proposer = node
-	if c.Bool("dry-run") {
-		p = previewProposer{node}
-	}
 	change := record.Change{Ops: ops}
-	results, err := changeOptions(c).WrapProposer(p).Propose(ctx, []record.Change{change})
+	results, err := changeOptions(c).WrapProposer(node).Propose(ctx, []record.Change{change})
 	if err != nil {
 		return 0, err
 	}
@@ -79,11 +74,8 @@ func proposeChange(ctx context.Context, c *cli.Context, node *client.Client, ops
 	for _, z := range res.Zones {
 		a.Zones = append(a.Zones, zoneSerial{z.Zone.String(), z.Serial})
 	}
-	switch {
-	case res.Status == record.NotFound && a.Reason == "":
+	if res.Status == record.NotFound && a.Reason == "" {
 		a.Reason = "no such zone; `eider zone list` lists the existing zones, and with --deleted those that can be restored"
-	case c.Bool("dry-run") && res.Status == record.OK:
-		a.Status = dryRun
 	}
 	if err := printResult(c, a, formatResult(fmt.Sprintf("%s index=%d", a.Status, a.Index), a.Zones, a.Reason)); err != nil {
 		return res.Status, err

@@ -155,13 +155,14 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 		out.Status = "UNCHANGED"
 		return false, false, printReplaced(e.c, out)
 	}
-	if !e.c.Bool("json") {
+	isDryRun := e.c.Bool(flagDryRun) // it lists the differences itself
+	if !e.c.Bool("json") && !isDryRun {
 		if err := printDiff(e.c, d.Diff, out); err != nil {
 			return false, true, err
 		}
 	}
 	warnLikelyMistakes(e.c, d.Diff, next)
-	if !e.c.Bool("yes") {
+	if !e.c.Bool("yes") && !isDryRun {
 		switch promptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
 		case 'e':
 			return true, true, nil
@@ -194,7 +195,7 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 	if err := printReplaced(e.c, out); err != nil {
 		return false, false, err
 	}
-	return false, false, waitForSecondaries(e.c, e.node, zoneSerial{out.Zone, out.Serial})
+	return false, isDryRun, waitForSecondaries(e.c, e.node, zoneSerial{out.Zone, out.Serial})
 }
 
 // editBuffer is a buffer limited to maxEditSize.
@@ -216,6 +217,10 @@ func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	keep, err := e.run(ctx)
 	if !keep {
 		return errors.Join(err, os.RemoveAll(filepath.Dir(e.path)))
+	}
+	if err == nil && c.Bool(flagDryRun) {
+		printNotice(c, "your text is in %s; to commit it: `eider zone replace %s FILE`", e.path, apex)
+		return nil
 	}
 	if err == nil {
 		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `eider zone replace %s FILE`", e.path, apex)

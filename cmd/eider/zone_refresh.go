@@ -103,6 +103,9 @@ func parseRefresh(c *cli.Context) (record.Name, error) {
 	if c.Bool("confirm-removals") && c.Bool("force") {
 		return "", usageErrorf(c, "--force and --confirm-removals are mutually exclusive")
 	}
+	if c.Bool(flagDryRun) && !c.Bool("confirm-removals") {
+		return "", usageErrorf(c, "--dry-run requires --confirm-removals; to preview a transfer, use `eider compare`")
+	}
 	return zoneArg(c)
 }
 

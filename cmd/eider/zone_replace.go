@@ -31,6 +31,8 @@ type replaceResult struct {
 	Whole   bool     `json:"whole,omitempty"` // loaded completely, because the difference was too large
 	Note    string   `json:"note,omitempty"`
 	Diff    []string `json:"diff,omitempty"` // with --dry-run
+
+	Preview *client.Effect `json:"preview,omitempty"` // with --dry-run
 }
 
 func isFile(path string) bool {
@@ -124,23 +126,15 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	out.Removed, out.Added = d.Diff.Count()
 	warnLikelyMistakes(c, d.Diff, next)
 	switch {
-	case c.Bool("dry-run"):
-		out.Status = "DRY-RUN"
-		return errors.Join(printDiff(c, d.Diff, out), previewReplacement(ctx, c, node, d))
+	case c.Bool(flagDryRun):
+		return previewReplacement(ctx, c, node, d, out)
 	case d.Diff.Empty():
 		out.Status = "UNCHANGED"
 		return printReplaced(c, out)
 	}
-	d.Signing = signingProgress(c)
-	res, whole, err := d.Commit(ctx, changeOptions(c).WrapProposer(node))
+	res, whole, err := commitReplacement(ctx, c, node, d)
 	if err != nil {
 		return err
-	}
-	if res.Status == record.Refused {
-		if res.Cause == record.CauseSerial {
-			return fmt.Errorf("refused: %s: the zone was changed in the meantime; check the difference again", res.Reason)
-		}
-		return fmt.Errorf("refused: %s", res.Reason)
 	}
 	out.Status, out.Index, out.Whole, out.Note = res.Status.String(), res.Index, whole, res.Reason
 	for _, z := range res.Zones {
@@ -152,28 +146,42 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	return waitForSecondaries(c, node, zoneSerial{out.Zone, out.Serial})
 }
 
-// previewReplacement returns an error if the cluster would refuse a difference for another reason
-// than a guard. It cannot preview a difference that is too large for one change.
-func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) error {
-	if d.Diff.Empty() {
-		return nil
-	}
-	change, fits := d.Diff.Change(nil, changeOptions(c).Ops()...)
-	if !fits {
-		return nil
-	}
-	results, err := node.PreviewChanges(ctx, []record.Change{change})
+// commitReplacement commits a difference. A refusal is an error.
+func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) (res record.Result, whole bool, err error) {
+	d.Signing = signingProgress(c)
+	res, whole, err = d.Commit(ctx, changeOptions(c).WrapProposer(node))
 	switch {
-	case client.CannotPreview(err):
-		return nil
-	case err != nil:
+	case err != nil || res.Status != record.Refused:
+	case res.Cause == record.CauseSerial:
+		err = fmt.Errorf("refused: %s: the zone was changed in the meantime; check the difference again", res.Reason)
+	default:
+		err = fmt.Errorf("refused: %s", res.Reason)
+	}
+	return res, whole, err
+}
+
+// previewReplacement prints a difference, and returns the error with which committing it would fail.
+func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft, out replaceResult) (err error) {
+	out.Status = dryRunStatus
+	if d.Diff.Empty() {
+		return printDiff(c, d.Diff, out)
+	}
+	out.Preview, err = inSandbox(ctx, node, func(sandbox *client.Client) error {
+		res, whole, err := commitReplacement(ctx, c, sandbox, d)
+		if err == nil {
+			out.Whole, out.Note = whole, res.Reason
+		}
 		return err
+	})
+	printErr := printDiff(c, d.Diff, out)
+	switch {
+	case out.Preview == nil && client.CannotPreview(err):
+		printWarning(c, "the node has not checked the difference: %v", err)
+		err = nil
+	case out.Preview != nil && !c.Bool("json"):
+		printConsequences(c, out.Preview)
 	}
-	res := results[0]
-	if res.Status != record.Refused || res.Cause == record.CauseGuard || res.Cause == record.CauseSignatures {
-		return nil
-	}
-	return fmt.Errorf("the cluster would refuse the change: %s", res.Reason)
+	return errors.Join(printErr, err)
 }
 
 func printReplaced(c *cli.Context, out replaceResult) error {

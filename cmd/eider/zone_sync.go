@@ -33,8 +33,8 @@ func zoneSyncCommand() *cli.Command {
 		connectionFlags(
 			checkedFlag("owner", "manage only the records of the owner `NAME`, and adopt identical ones without an owner; self: your token", operator.ParseOwner),
 			boolFlag("yes", "apply the plan without asking for confirmation", "y"),
-			boolFlag("dry-run", "show the plan without applying it"),
-			boolFlag("check", "like --dry-run, with status 3 if something would change"),
+			boolFlag("dry-run", "show the plan and check it like a real sync, without applying it"),
+			boolFlag("check", "like --dry-run, but ignore guards; status 3 if something would change"),
 			boolFlag("strict", "with --check: also count records without an owner in RRsets of the files, and zones without a file"),
 			stringFlag("out", "save the plan to `FILE` without applying it"),
 			stringFlag("plan", "use the plan saved in `FILE` instead of zone files"),
@@ -102,7 +102,7 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 	}
 	var refusal error // the plan is still shown, but not saved
 	if err == nil && pending && onlyShowsPlan(c) {
-		refusal = syncer.Preview(ctx, plan, in.sources)
+		refusal = previewPlan(ctx, c, syncer, plan, in.sources)
 	}
 	if err == nil && refusal == nil && c.IsSet("out") {
 		err = savePlan(plan, c.String("out"))
@@ -137,6 +137,15 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 		return statusError(exitWouldChange)
 	}
 	return err
+}
+
+// previewPlan returns an error if the cluster would refuse a plan, and prints its consequences.
+func previewPlan(ctx context.Context, c *cli.Context, syncer zonesync.Syncer, plan *zonesync.Plan, sources []zoneload.Source) error {
+	syncer.Previewed = func(effect *client.Effect) { printConsequences(c, effect) }
+	if c.Bool(flagDryRun) {
+		return syncer.DryRun(ctx, plan, sources)
+	}
+	return syncer.Preview(ctx, plan, sources)
 }
 
 func savePlan(plan *zonesync.Plan, path string) error {

@@ -68,9 +68,9 @@ func New() Tree {
 const forkGeneration = 1 << 63
 
 // Fork returns a tree that starts with a frozen root and its number of entries. It can be modified
-// independently of the original tree.
+// independently of the original tree, which may be a fork.
 func Fork(root *Node, entries int) Tree {
-	return Tree{Root: root, Entries: entries, generation: forkGeneration}
+	return Tree{Root: root, Entries: entries, generation: max(forkGeneration, root.generation+1)}
 }
 
 // Fork is like the function Fork, but t may itself be a fork. t must not be modified while the

@@ -81,7 +81,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Access: &access.Editor{
 			Secret: n.secret, View: func() access.View { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Uses: n.keyUses,
 		},
-		Audit: n.audit, Reload: n.Reload,
+		Audit: n.audit, Reload: n.Reload, SandboxServer: n.newSandboxServer,
 		Version: n.settings.Version, AutoZone: n.autoZone(s.Config), Timeout: s.Config.Timeouts.Propose, Patience: n.proposer.Patience, Log: n.log,
 	}); err != nil {
 		return err

@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Sandbox is a private copy of the state, in which a client runs a command with --dry-run. It has a
+// Server of its own that cannot reach the cluster. Its methods are safe for concurrent use.
+type Sandbox struct {
+	role   tokens.Role // of the caller who opened it; only that caller knows its ID
+	server *Server
+
+	mu         sync.Mutex
+	before     operator.Reader
+	preview    *Preview
+	current    *store.View          // nil after a change
+	configured map[record.Name]bool // zones whose settings a change has named, in lower case
+}
+
+// SandboxServer returns a Server with the options o, to which it may add components that change
+// nothing except through the sandbox.
+type SandboxServer func(b *Sandbox, o Options) (*Server, error)
+
+// newSandbox returns a sandbox that starts with a view, which must stay open while it is used.
+func (s *Server) newSandbox(before operator.Reader, caller operator.Caller) (*Sandbox, error) {
+	preview, err := s.Preview(before, caller)
+	if err != nil {
+		return nil, err
+	}
+	b := &Sandbox{role: caller.Role, before: before, preview: preview, configured: map[record.Name]bool{}}
+	o := Options{
+		Proposer: b, Reader: func() operator.Reader { return b.View() },
+		Wait:      func(context.Context, uint64) error { return nil },
+		ReadIndex: func(context.Context) (uint64, error) { return b.View().Index(), nil },
+		Local:     s.localStatus, Checks: s.checks, Catalogs: s.catalogs, CheckChange: s.checkChange,
+		Version: s.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, Patience: s.scaleTimeout, Clock: s.clock,
+	}
+	b.server, err = s.sandboxServer(b, o)
+	return b, err
+}
+
+// Propose applies changes to the sandbox.
+func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.current = nil
+	for i := range changes {
+		for j := range changes[i].Ops {
+			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting {
+				b.configured[op.Owner.Lower()] = true
+			}
+		}
+	}
+	return b.preview.Propose(ctx, changes)
+}
+
+// View returns the state after the changes so far. It need not be closed.
+func (b *Sandbox) View() *store.View {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.current == nil {
+		b.current = store.ViewOfPreview(b.preview.Preview)
+	}
+	return b.current
+}
+
+// effect returns the effect of the changes so far.
+func (b *Sandbox) effect() client.Effect {
+	after := b.View()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out := client.Effect{Diff: b.preview.Differences()}
+	for _, apex := range slices.Sorted(maps.Keys(b.configured)) {
+		out.Settings = append(out.Settings, changedSettings(b.before, after, apex)...)
+	}
+	return out
+}
+
+// changedSettings compares the settings of a zone in two views.
+func changedSettings(before, after operator.Reader, apex record.Name) (changes []client.SettingChange) {
+	value := func(s zoneconfig.ZoneSettingInfo) string {
+		if s.Set {
+			return s.Value
+		}
+		return ""
+	}
+	zone := record.Zone{Apex: apex}
+	previous := zoneconfig.Settings(before, zone)
+	for i, setting := range zoneconfig.Settings(after, zone) {
+		if from, to := value(previous[i]), value(setting); from != to {
+			changes = append(changes, client.SettingChange{Zone: apex.String(), Key: setting.Key, From: from, To: to})
+		}
+	}
+	return changes
+}

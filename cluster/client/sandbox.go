@@ -1,0 +1,102 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// SandboxPath is the path of all sandboxes. A request for SandboxPath/ID/PATH is a request for /PATH
+// in that sandbox.
+const SandboxPath = "/v1/sandboxes"
+
+// SandboxLine, followed by an ID, is the first line of a line connection to a sandbox.
+const SandboxLine = "SANDBOX: "
+
+var (
+	v1OpenSandbox = addRoute(route.Route{
+		Method: http.MethodPost, Path: SandboxPath, Role: tokens.Admin, Query: query{timeoutParam}, Out: SandboxInfo{},
+		Sum: "open a private copy of the data until the client disconnects; its routes are below " + SandboxPath + "/ID",
+	})
+	v1SandboxEffect = postJSON[noBody, Effect](SandboxPath+"/{id}", "effect of all changes in a sandbox", nil)
+)
+
+// SandboxInfo is the response that opens a sandbox.
+type SandboxInfo struct {
+	ID string `json:"id"`
+}
+
+// Effect is the effect of all changes in a sandbox.
+type Effect struct {
+	Diff     []history.ChangeEntry `json:"diff"` // differences in each zone
+	Settings []SettingChange       `json:"settings,omitempty"`
+}
+
+// SettingChange is a changed setting of a zone. From and To are empty for the default.
+type SettingChange struct {
+	Zone string `json:"zone"`
+	Key  string `json:"key"`
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// Sandbox is a private copy of the data of a node. Changes that are sent to its Client pass through
+// the same code as others, and later requests see them, but the cluster does not.
+type Sandbox struct {
+	Client *Client
+
+	node  *Client
+	close func()
+}
+
+// OpenSandbox copies the current data, which requires a leader. The deadline of ctx only limits the
+// opening. The caller must close the sandbox. CannotPreview recognizes some of the errors.
+func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
+	path := v1OpenSandbox.URL(c.queryParams(ctx, v1OpenSandbox, nil))
+	opening, cancelOpening := withGrace(ctx)
+	defer cancelOpening()
+	lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(opening, cancel)()
+	resp, err := c.Request(lifetime, v1OpenSandbox.Method, path, nil)
+	if err != nil {
+		cancel()
+		return nil, sandboxError(err)
+	}
+	s := &Sandbox{node: c, close: func() { cancel(); resp.Body.Close() }}
+	var info SandboxInfo
+	if err := json.NewDecoder(resp.Body).Decode(&info); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("%w: reading the node's response: %w", operator.ErrNoLeader, err)
+	}
+	inside := *c
+	inside.sandbox, inside.base = info.ID, c.base+SandboxPath+"/"+url.PathEscape(info.ID)
+	s.Client = &inside
+	return s, nil
+}
+
+// sandboxError explains why a sandbox was not opened, and marks the errors that are temporary.
+func sandboxError(err error) error {
+	refused, isResponse := err.(*RequestError) //nolint:errorlint // Request does not wrap it
+	switch {
+	case !isResponse || refused.Status == http.StatusServiceUnavailable:
+		return &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
+	case refused.noRoute:
+		refused.Text = "this node runs an older release that cannot preview the command; use an upgraded node"
+	}
+	return refused
+}
+
+// Effect returns the effect of all changes so far.
+func (s *Sandbox) Effect(ctx context.Context) (Effect, error) {
+	return v1SandboxEffect.call(ctx, s.node, url.Values{"id": {s.Client.sandbox}}, noBody{})
+}
+
+// Close discards the sandbox.
+func (s *Sandbox) Close() { s.close() }

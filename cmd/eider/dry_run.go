@@ -1,0 +1,199 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const flagDryRun = "dry-run"
+
+// dryRunStatus replaces the status OK in the output of a dry run.
+const dryRunStatus = "DRY-RUN"
+
+// dryRun is the state of a command that runs in a sandbox of the node.
+type dryRun struct {
+	sandbox *client.Sandbox // nil until the command connects
+	held    []byte          // the last JSON value of the command, to which the effect is added
+}
+
+type dryRunKey struct{}
+
+// dryRunOf returns the dry run of a command in sandboxed, or nil.
+func dryRunOf(c *cli.Context) *dryRun {
+	d, _ := c.Context.Value(dryRunKey{}).(*dryRun)
+	return d
+}
+
+// sandboxed lists the commands that get --dry-run from addDryRun. `zone replace`, `zone sync` and
+// `import` list the differences in formats of their own.
+var sandboxed = []string{
+	"record add", "record remove", "record set", "record ttl", "record comment", "console", "undo", "confirm",
+	"zone create", "zone delete", "zone undelete", "zone load", "zone edit", "zone set", "zone rollback", "zone refresh",
+	"owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
+	"dnssec roll", "dnssec ds-seen", "dnssec import",
+}
+
+// addDryRun adds --dry-run to the command with that full name, if it is in sandboxed. The command
+// needs no code for it: connect returns the client of a sandbox, and the effect is printed after
+// the usual output.
+func addDryRun(name string, cmd *cli.Command) {
+	if !slices.Contains(sandboxed, name) {
+		return
+	}
+	cmd.Flags = slices.Insert(cmd.Flags, 0, boolFlag(flagDryRun, "show the result and the differences without changing anything"))
+	action := cmd.Action
+	cmd.Action = func(c *cli.Context) error {
+		if !c.Bool(flagDryRun) {
+			return action(c)
+		}
+		d := new(dryRun)
+		c.Context = context.WithValue(c.Context, dryRunKey{}, d)
+		err := action(c)
+		if d.sandbox == nil {
+			return err
+		}
+		defer d.sandbox.Close()
+		return errors.Join(err, commandError(c, d.finish(c)))
+	}
+}
+
+// enter opens the sandbox on a node, and returns its client.
+func (d *dryRun) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
+	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), defaultTimeout))
+	defer cancel()
+	if d.sandbox, err = node.OpenSandbox(ctx); err != nil {
+		node.Close()
+		return nil, err
+	}
+	return d.sandbox.Client, nil
+}
+
+// finish prints the effect of the command.
+func (d *dryRun) finish(c *cli.Context) error {
+	effect, err := d.sandbox.Effect(c.Context)
+	if err != nil {
+		return errors.Join(err, d.release(c))
+	}
+	if c.Bool("json") {
+		return d.writeEffect(c, &effect)
+	}
+	printDifferences(c, &effect)
+	printConsequences(c, &effect)
+	printNotice(c, "dry run: nothing was changed")
+	return nil
+}
+
+// markLine returns a line of the output, in a dry run with dryRunStatus in place of the status OK.
+func markLine(c *cli.Context, line string) string {
+	if rest, ok := strings.CutPrefix(line, record.OK.String()+" "); ok && dryRunOf(c) != nil {
+		return dryRunStatus + " " + rest
+	}
+	return line
+}
+
+// hold prints the previous JSON value of the command, and keeps v.
+func (d *dryRun) hold(c *cli.Context, v any) error {
+	var encoded bytes.Buffer
+	if err := errors.Join(d.release(c), encodeJSON(&encoded, v)); err != nil {
+		return err
+	}
+	d.held = encoded.Bytes()
+	return nil
+}
+
+// release prints the JSON value that is held, if any.
+func (d *dryRun) release(c *cli.Context) error {
+	if object, ok := d.takeObject(); ok {
+		return encodeJSON(unescaped(c.App.Writer), object)
+	}
+	_, err := unescaped(c.App.Writer).Write(d.held)
+	d.held = nil
+	return err
+}
+
+// takeObject returns the JSON value that is held, if it is an object, with dryRunStatus in place of
+// the status OK.
+func (d *dryRun) takeObject() (object map[string]any, ok bool) {
+	decoder := json.NewDecoder(bytes.NewReader(d.held))
+	decoder.UseNumber()
+	if decoder.Decode(&object) != nil || object == nil {
+		return nil, false
+	}
+	if object["status"] == record.OK.String() {
+		object["status"] = dryRunStatus
+	}
+	d.held = nil
+	return object, true
+}
+
+// writeEffect prints the effect as the member "preview" of the last JSON object.
+func (d *dryRun) writeEffect(c *cli.Context, effect *client.Effect) error {
+	object, ok := d.takeObject()
+	if !ok {
+		object = map[string]any{}
+	}
+	object["preview"] = effect
+	return errors.Join(d.release(c), encodeJSON(unescaped(c.App.Writer), object))
+}
+
+// printDifferences prints the removed and added zones, records, attributes and settings.
+func printDifferences(c *cli.Context, effect *client.Effect) {
+	for i := range effect.Diff {
+		e := &effect.Diff[i]
+		switch {
+		case e.Deleted:
+			printLine(c, "- zone %s", e.Zone)
+			continue
+		case e.Start:
+			printLine(c, "+ zone %s", e.Zone)
+		}
+		for _, line := range formatDiffLines(e) {
+			printLine(c, "%s", line)
+		}
+		if e.Partial {
+			printLine(c, "... and further differences in %s", e.Zone)
+		}
+	}
+	for _, s := range effect.Settings {
+		for _, side := range [][2]string{{"-", s.From}, {"+", s.To}} {
+			if side[1] != "" {
+				printLine(c, "%s setting %s %s", side[0], s.Zone, shellQuote(fmt.Sprintf("%s=%s", s.Key, side[1])))
+			}
+		}
+	}
+}
+
+// printConsequences prints the warnings to standard error.
+func printConsequences(c *cli.Context, effect *client.Effect) {
+	for i := range effect.Diff {
+		for _, text := range effect.Diff[i].Warnings {
+			printWarning(c, "%s", text)
+		}
+	}
+}
+
+// inSandbox calls try with the client of a new sandbox, and returns its effect and its error. It is
+// for commands that list the differences themselves.
+func inSandbox(ctx context.Context, node *client.Client, try func(*client.Client) error) (*client.Effect, error) {
+	sandbox, err := node.OpenSandbox(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer sandbox.Close()
+	refusal := try(sandbox.Client)
+	effect, err := sandbox.Effect(ctx)
+	if err != nil {
+		return nil, errors.Join(refusal, err)
+	}
+	return &effect, refusal
+}
