@@ -175,6 +175,11 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		}
 		r.warn(src, h.typeToken, "%s", parseErr.What)
 	}
+	if r.opts.WholeTexts && isTextType(h.typ) {
+		if err := cutTextError(src.scanner.comments, len(src.scanner.tokens)-len(rest[i:])); err != nil {
+			return err
+		}
+	}
 	if len(src.scanner.comments) > 0 {
 		r.warnTruncatedText(src, h.typ, len(src.scanner.tokens)-len(rest[i:]))
 	}

@@ -20,6 +20,13 @@ type rdataParser struct {
 	converted convertedNames
 	warnings  textWarnings
 	generic   bool // the last record was in the generic form of RFC 3597
+
+	dottedIsAbsolute bool // only names with a single label are relative
+}
+
+// isAbsolute reports whether a name in rdata is absolute even without a final dot.
+func (r *rdataParser) isAbsolute(name token) bool {
+	return r.absolute || r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1
 }
 
 // fieldKind is the data type of an rdata field.
@@ -179,7 +186,7 @@ func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tok
 		switch f.kind {
 		case kindName:
 			start, converted := len(r.wire), false
-			if r.wire, converted, err = scanName(r.wire, at, r.origin, r.absolute, f.what); err != nil {
+			if r.wire, converted, err = scanName(r.wire, at, r.origin, r.isAbsolute(at), f.what); err != nil {
 				return err
 			}
 			if converted {

@@ -16,7 +16,7 @@ import (
 // The functions in this file implement part.read.
 
 func readName(r *rdataParser, what string, tokens []token) (_ int, err *Error) {
-	r.wire, err = appendName(r.wire, tokens[0], r.origin, r.absolute, what)
+	r.wire, err = appendName(r.wire, tokens[0], r.origin, r.isAbsolute(tokens[0]), what)
 	return 1, err
 }
 

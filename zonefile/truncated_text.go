@@ -61,6 +61,17 @@ func (c *lineComment) warning() string {
 	return fmt.Sprintf("a semicolon outside quotes starts a comment; dropped: %s; to keep it, put the whole text in quotes", c.at)
 }
 
+// cutTextError returns an error if a comment after the word at the index from, or a later one, cuts
+// off a text.
+func cutTextError(comments []lineComment, from int) *Error {
+	for i := range comments {
+		if c := &comments[i]; c.index >= from && c.cutsText() {
+			return c.at.errorf("a semicolon outside quotes starts a comment, which would drop %s; put the whole text in quotes", c.at)
+		}
+	}
+	return nil
+}
+
 // startsWithTag reports whether text starts with tag=value.
 func startsWithTag(text []byte) bool {
 	n := 0

@@ -3,6 +3,8 @@ package zonefile
 import (
 	"slices"
 	"strings"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Written describes the presentation format of a type, for clients that edit rdata field by field.
@@ -22,13 +24,7 @@ type Part struct {
 func AllWritten() []Written {
 	out := make([]Written, 0, len(examples))
 	for t, text := range examples {
-		w := Written{Type: TypeString(t), Example: text}
-		for _, f := range layoutOf(t) {
-			w.Parts = append(w.Parts, Part{What: f.what})
-		}
-		for _, p := range layouts[uint16(t)] {
-			w.Parts = append(w.Parts, Part{What: p.what, Optional: p.optional})
-		}
+		w := Written{Type: TypeString(t), Parts: partsOf(t), Example: text}
 		if len(w.Parts) == 0 { // parsed as a whole, like POOL
 			w.Parts = []Part{{What: "data such as " + text}}
 		}
@@ -36,4 +32,47 @@ func AllWritten() []Written {
 	}
 	slices.SortFunc(out, func(a, b Written) int { return strings.Compare(a.Type, b.Type) })
 	return out
+}
+
+func partsOf(t record.Type) (parts []Part) {
+	for _, f := range layoutOf(t) {
+		parts = append(parts, Part{What: f.what})
+	}
+	for _, p := range layouts[uint16(t)] {
+		parts = append(parts, Part{What: p.what, Optional: p.optional})
+	}
+	return parts
+}
+
+// SplitParts returns the value of each Part in rdata, texts without their quotes. It returns nil if
+// the type has only one, or if the rdata is in the generic form.
+func SplitParts(t record.Type, rdata string) []string {
+	count := len(partsOf(t))
+	tokens, err := splitData(rdata)
+	if count < 2 || err != nil || isGeneric([]byte(rdata)) {
+		return nil
+	}
+	values := make([]string, count)
+	for i, word := range tokens[:min(len(tokens), count)] {
+		if values[i] = string(word.text); i == count-1 && (len(tokens) > count || !isTextField(t, i)) {
+			values[i] = rdata[word.column-1:]
+		}
+	}
+	return values
+}
+
+// joinParts is the inverse of SplitParts. missing is the index of the first value that is empty but
+// required, or -1.
+func joinParts(t record.Type, values []string) (rdata string, missing int) {
+	parts, words := partsOf(t), make([]string, len(values))
+	for i, value := range values {
+		words[i] = strings.TrimSpace(value)
+		switch {
+		case isTextField(t, i) && (value != "" || i < len(parts)-1) && !strings.HasPrefix(value, `"`):
+			words[i] = `"` + strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, `"`, `\"`).Replace(value) + `"` // escapes stay
+		case words[i] == "" && i < len(parts) && !parts[i].Optional:
+			return "", i
+		}
+	}
+	return strings.Join(words, " "), -1
 }

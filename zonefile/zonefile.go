@@ -98,6 +98,8 @@ type Options struct {
 	Part    bool          // the file has records for existing zones: no SOA is required, and HasTTL includes inherited TTLs
 	Content io.ReaderAt   // if set, ReadFile reads it instead of the file, which may be a pipe
 
+	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
+
 	path           string            // base of relative includes; if empty, Dir is used
 	skipCNAMECheck bool              // the caller checks for CNAME and other data
 	onError        func(*Error) bool // called for each error within a record; returns true to continue; may be nil

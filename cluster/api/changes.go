@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -25,7 +24,9 @@ type changesBody struct {
 
 // opBody is one operation of a transaction.
 type opBody struct {
-	Do      string   `json:"do"` // replace, add, remove, delete, comment, create-zone, delete-zone, set-zone
+	Do      string   `json:"do"`      // one of opMembers
+	Zone    string   `json:"zone"`    // of the RRset; empty: the closest one
+	Expires string   `json:"expires"` // add, replace: lease of these records, such as 8h, or never
 	Name    string   `json:"name"`
 	Type    string   `json:"type"`
 	TTL     *uint32  `json:"ttl"` // seconds
@@ -43,14 +44,17 @@ func (opBody) RejectUnknownMembers() {}
 
 // opMembers lists the members that each operation has besides do and name.
 var opMembers = map[string][]string{
-	"replace":     {"type", "ttl", "records"},
-	"add":         {"type", "ttl", "records"},
-	"remove":      {"type", "records"},
-	"delete":      {"type"},
-	"comment":     {"type", "comments"},
-	"create-zone": {"servers", "template"},
-	"delete-zone": {"force"},
-	"set-zone":    {"settings"},
+	"replace":         {"zone", "type", "ttl", "records", "expires"},
+	"add":             {"zone", "type", "ttl", "records", "expires"},
+	"remove":          {"zone", "type", "records"},
+	"delete":          {"zone", "type"},
+	"comment":         {"zone", "type", "comments"},
+	"disable":         {"zone", "type", "records"},
+	"enable":          {"zone", "type", "records"},
+	"remove-disabled": {"zone", "type", "records"},
+	"create-zone":     {"servers", "template"},
+	"delete-zone":     {"force"},
+	"set-zone":        {"settings"},
 }
 
 // checkMembers rejects an unknown operation, and members that the operation would ignore. Empty
@@ -65,6 +69,8 @@ func (b *opBody) checkMembers() error {
 		isSet        bool
 	}{
 		{"type", "use separate steps for records", b.Type != ""},
+		{"zone", "its name is that of the zone", b.Zone != ""},
+		{"expires", "only add and replace set a lease", b.Expires != ""},
 		{"records", "use remove for single records, or add or replace", len(b.Records) > 0},
 		{"ttl", "only add and replace set a TTL", b.TTL != nil && *b.TTL != 0},
 		{"force", "to override a guard, use the parameter force=1", b.Force},
@@ -96,40 +102,29 @@ func postChanges(c *endpoint.Call) error {
 		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	change := record.Change{Reason: body.Reason}
-	var errs endpoint.ErrorList
-	level := uint16(0)
-	if here := c.Backend.Here(); here != nil {
-		level = operator.FeatureLevel(here)
-		here.Close()
-	}
-	for i := range body.Expect {
-		pre, err := body.Expect[i].precondition(level)
-		errs.Add(fmt.Sprintf("expect[%d]", i), err)
-		change.Pre = append(change.Pre, pre)
-	}
 	var view operator.Reader
-	if slices.ContainsFunc(body.Ops, func(b opBody) bool { return b.Do == "comment" || b.Template != "" }) {
+	var level uint16
+	if body.readsState() {
 		var err error
 		if view, err = c.OpenView(); err != nil {
 			return err
 		}
+	} else {
+		view = c.Backend.Here()
+	}
+	if view != nil {
 		defer view.Close()
+		level = operator.FeatureLevel(view)
+	}
+	var errs endpoint.Problems
+	for i := range body.Expect {
+		pre, err := body.Expect[i].preconditions(c, view, level)
+		errs.Add(endpoint.Problem{Expect: &i}, err)
+		change.Pre = append(change.Pre, pre...)
 	}
 	for i := range body.Ops {
-		var ops []record.Op
-		b := &body.Ops[i]
-		err := b.checkMembers()
-		switch {
-		case err != nil:
-		case b.Do == "comment":
-			ops = make([]record.Op, 1)
-			ops[0], err = commentOp(c, view, b, body.addsRecordsTo(b))
-		case b.Do == "create-zone":
-			ops, err = b.createZoneOps(view)
-		default:
-			ops, err = b.ops()
-		}
-		errs.Add(fmt.Sprintf("ops[%d]", i), err)
+		ops, err := body.stepOps(c, view, &body.Ops[i])
+		errs.Add(endpoint.Problem{Op: &i}, err)
 		change.Ops = append(change.Ops, ops...)
 	}
 	if err := errs.Err(); err != nil {
@@ -141,6 +136,39 @@ func postChanges(c *endpoint.Call) error {
 		return err
 	}
 	return submitAndRespond(c, apex, change)
+}
+
+// readsState reports whether the change of a transaction depends on the current state.
+func (b *changesBody) readsState() bool {
+	return slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" }) ||
+		slices.ContainsFunc(b.Ops, func(s opBody) bool {
+			return s.Do == "comment" || s.isDisabling() || s.Template != "" || s.Expires != ""
+		})
+}
+
+func (b *opBody) isDisabling() bool {
+	return b.Do == "disable" || b.Do == "enable" || b.Do == "remove-disabled"
+}
+
+// stepOps returns the ops of a step.
+func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBody) ([]record.Op, error) {
+	switch err := step.checkMembers(); {
+	case err != nil:
+		return nil, err
+	case step.Do == "comment":
+		op, err := commentOp(c, view, step, b.addsRecordsTo(step))
+		return []record.Op{op}, err
+	case step.Do == "create-zone":
+		return step.createZoneOps(view)
+	case step.isDisabling():
+		return step.disablingOps(view)
+	}
+	ops, err := step.ops()
+	if err != nil || step.Expires == "" {
+		return ops, err
+	}
+	leases, err := step.leaseOps(c, view, &ops[0])
+	return append(ops, leases...), err
 }
 
 // submitAndRespond submits a change of one zone and responds with the result.
@@ -164,7 +192,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	}
 	defer view.Close()
 	for i := range ops {
-		zone, _ := record.ZoneFor(view, ops[i].Owner, ops[i].Type)
+		zone := endpoint.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
 			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
 		}
@@ -181,10 +209,10 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 // creation or deletion of a zone.
 func deletionsFirst(ops []record.Op) []record.Op {
 	type rrsetID struct {
-		owner record.Name
-		t     record.Type
+		zone, owner record.Name
+		t           record.Type
 	}
-	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Owner.Lower(), op.Type} }
+	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Zone, op.Owner.Lower(), op.Type} }
 	opCount := map[rrsetID]int{}
 	for i := range ops {
 		opCount[idOf(&ops[i])]++
@@ -219,6 +247,26 @@ func parseOwnerAndType(name, typ string) (owner record.Name, t record.Type, err 
 		return owner, 0, endpoint.Invalidf("%s: unknown record type %.40q", name, typ)
 	}
 	return owner, t, nil
+}
+
+// parseZoneOf parses the optional zone of an RRset.
+func parseZoneOf(owner record.Name, zone string) (record.Name, error) {
+	if zone == "" {
+		return "", nil
+	}
+	apex, err := endpoint.ParseAbsoluteName("zone", zone)
+	if err == nil && !owner.In(apex) {
+		err = endpoint.Invalidf("%s is not in the zone %s", owner, apex)
+	}
+	return apex.Lower(), err
+}
+
+// target returns an op with the zone, owner and type of a step.
+func (b *opBody) target() (op record.Op, err error) {
+	if op.Owner, op.Type, err = parseOwnerAndType(b.Name, b.Type); err == nil {
+		op.Zone, err = parseZoneOf(op.Owner, b.Zone)
+	}
+	return op, err
 }
 
 // parseRecords parses the data of records. New records must also be valid for secondaries.
@@ -264,11 +312,11 @@ func (b *opBody) op() (op record.Op, err error) {
 		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 		return endpoint.DeleteZoneOp(apex, b.Force), err
 	}
-	owner, t, err := parseOwnerAndType(b.Name, b.Type)
-	if err != nil {
+	if op, err = b.target(); err != nil {
 		return op, err
 	}
-	op = record.Op{Owner: owner, Type: t, TTL: zoneconfig.DefaultTTL}
+	owner, t := op.Owner, op.Type
+	op.TTL = zoneconfig.DefaultTTL
 	if b.TTL != nil {
 		op.TTL = *b.TTL
 	}
@@ -300,14 +348,16 @@ func (b *opBody) op() (op record.Op, err error) {
 	return op, nil
 }
 
-// preconditionBody is a precondition of a change: the serial of a zone, or the records of an RRset.
+// preconditionBody is a precondition of a change: the serial of a zone, or the records or the version of
+// an RRset.
 type preconditionBody struct {
 	Zone    string    `json:"zone"`
 	Serial  *uint32   `json:"serial"`
 	Name    string    `json:"name"`
 	Type    string    `json:"type"`
-	Records *[]string `json:"records"`       // null or empty: the RRset must not exist
-	TTL     *uint32   `json:"ttl,omitempty"` // of the records
+	Records *[]string `json:"records"`           // null or empty: the RRset must not exist
+	TTL     *uint32   `json:"ttl,omitempty"`     // of the records
+	Version string    `json:"version,omitempty"` // from a list with details; the records and the TTL are then not compared
 
 	// These describe an RRset in responses, which clients send back. They are not compared.
 	By       string             `json:"by,omitempty"`
@@ -315,33 +365,46 @@ type preconditionBody struct {
 	Comments []endpoint.Comment `json:"comments,omitempty"`
 	Claims   []endpoint.Claim   `json:"claims,omitempty"`
 	Answered []string           `json:"answered,omitempty"`
+
+	Disabled         []string `json:"disabled,omitempty"`
+	ReadableName     string   `json:"readable_name,omitempty"`
+	ReadableRecords  []string `json:"readable_records,omitempty"`
+	ReadableDisabled []string `json:"readable_disabled,omitempty"`
 }
 
 // RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
 func (preconditionBody) RejectUnknownMembers() {}
 
-func (b *preconditionBody) precondition(level uint16) (p record.Precondition, err error) {
-	if b.Zone != "" || b.Serial != nil {
-		hasRRset := b.Name != "" || b.Type != "" || b.Records != nil && len(*b.Records) > 0
-		if b.Zone == "" || b.Serial == nil || hasRRset {
-			return p, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, cmp.Or(b.Zone, b.Name))
-		}
+func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader, level uint16) ([]record.Precondition, error) {
+	hasRecords := b.Records != nil && len(*b.Records) > 0
+	hasRRset := b.Name != "" || b.Type != "" || b.Version != "" || hasRecords
+	hasSerial := b.Serial != nil
+	switch {
+	case hasSerial && b.Zone != "" && !hasRRset:
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
-		return record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}, err
+		return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}}, err
+	case hasSerial || !hasRRset:
+		return nil, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, cmp.Or(b.Zone, b.Name))
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
-		return p, err
+		return nil, err
 	}
-	if b.Records == nil || len(*b.Records) == 0 {
-		return record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: t}, nil
+	p := record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: t}
+	if p.Zone, err = parseZoneOf(owner, b.Zone); err != nil {
+		return nil, err
 	}
-	data, err := parseRecords(owner, t, *b.Records, false)
-	p = record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: t, Data: data}
-	if b.TTL != nil && *b.TTL != 0 && t != record.TypeView && level >= record.CorrectedLevel { // generated clients send 0
-		p.Kind, p.Serial = record.PreRRsetAndTTL, *b.TTL
+	if b.Version != "" {
+		return c.ExpectVersion(view, p.Zone, owner, t, b.Version), nil
 	}
-	return p, err
+	if hasRecords {
+		p.Kind = record.PreRRsetEquals
+		p.Data, err = parseRecords(owner, t, *b.Records, false)
+		if b.TTL != nil && *b.TTL != 0 && t != record.TypeView && level >= record.CorrectedLevel { // generated clients send 0
+			p.Kind, p.Serial = record.PreRRsetAndTTL, *b.TTL
+		}
+	}
+	return []record.Precondition{p}, err
 }
 
 // createZoneOps returns the ops of a create-zone step.

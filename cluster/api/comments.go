@@ -1,10 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
@@ -12,34 +12,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// eiderComments returns the comments of an RRset.
-func eiderComments(view operator.Reader, apex, owner record.Name, t record.Type) (out []endpoint.Comment) {
-	note := view.NoteOf(apex, owner, t)
-	for _, c := range note.UserComments() {
-		r := endpoint.Comment{Text: c.Text, By: c.Account}
-		if c.Time > 0 && c.Time <= maxJSONTime {
-			r.Time = time.Unix(int64(c.Time), 0).UTC()
-		}
-		out = append(out, r)
-	}
-	return out
-}
-
-// maxJSONTime is the last time that JSON can represent, at the end of the year 9999.
-const maxJSONTime = 253402300799
-
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
 func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
-	owner, t, err := parseOwnerAndType(b.Name, b.Type)
-	if err != nil {
+	if op, err = b.target(); err != nil {
 		return op, err
 	}
-	z, _ := record.ZoneFor(view, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
-	set, _, _ := operator.LookupRRset(view, owner, t)
-	note := view.NoteOf(z.Apex, owner, t)
+	owner, t := op.Owner, op.Type
+	z := endpoint.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
+	set := operator.ReadRRset(view, z, owner, t)
+	note := set.Note
 	visible, originals := powerdns.SplitComments(note.Comments)
-	if len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
+	isGenerated := t.Address() && operator.HasAddressSource(view, z, owner)
+	if !isGenerated && len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
 		inViews := ""
 		if set, _, _ := operator.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands", strings.TrimSuffix(owner.String(), "."))
@@ -54,7 +39,7 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 			updated = append(updated, record.Comment{Account: c.Caller.Who, Text: text})
 		}
 	}
-	op, err = record.NoteOp(z.Apex, owner, t, set.TTL, append(updated, originals...), nil)
+	op, err = record.NoteOp(cmp.Or(op.Zone, z.Apex), owner, t, set.TTL, append(updated, originals...), nil)
 	if err != nil {
 		return op, endpoint.Invalidf("%s %s: %v", owner, b.Type, err)
 	}

@@ -39,7 +39,10 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 	const readRole, adminRole = tokens.Read, tokens.Admin
 	textQuery := endpoint.Parameter{"q", "only entries that contain this text, in any case; with the wildcards * and ?, the whole text must match"}
 	rrsetQuery := append([]endpoint.Parameter{textQuery, {"type", "only these record types, for example A,AAAA"}, {"name", "only this owner name"}, {"owned_by", "only RRsets with a record of this owner"}}, pageParameters...)
+	rrsetQuery = append(rrsetQuery, endpoint.Parameter{"details", "1: add versions, disabled records and forms with Unicode"})
 	return []*endpoint.Route{
+		endpoint.NewRoute(post, endpoint.EiderPath+"/parse", readRole, "convert records as a user types them to their canonical form",
+			nil, parseBody{}, parseResult{}, 200, postParse).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/changes", adminRole, "change records and zones in one transaction", endpoint.ChangeParameters, changesBody{}, endpoint.ChangeResult{}, 200, postChanges).AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/zones", readRole, "list zones in canonical order, in pages", append([]endpoint.Parameter{textQuery}, pageParameters...), nil, zonesPage{}, 200, getEiderZones).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath, readRole, "show a summary of a zone", nil, nil, admin.ZoneLine{}, 200, endpoint.OnZone(getEiderZone)).AllowRules(),

@@ -23,7 +23,7 @@ const (
 
 var importParameters = append([]endpoint.Parameter{
 	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone; create: fail if the zone exists"},
-	{"lenient", "1: accept invalid record data with a warning"},
+	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
 }, endpoint.ChangeParameters...)
 
 // importResult is the response to an import or to its dry run.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
@@ -35,7 +34,9 @@ type importFile struct {
 }
 
 func (f *importFile) options() zonefile.Options {
-	return zonefile.Options{Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.merge}
+	return zonefile.Options{
+		Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.merge, WholeTexts: !f.lenient,
+	}
 }
 
 // read parses the file and reports all errors at once.
@@ -56,14 +57,14 @@ func (f *importFile) read() error {
 	if err == nil {
 		err = f.content.Check()
 	}
-	var problems endpoint.ErrorList
+	var problems endpoint.Problems
 	o = f.options()
 	o.Content = bytes.NewReader(f.text)
 	if report, checkErr := zonefile.Check("", o); checkErr == nil {
 		f.warnings = f.warnings[:0]
 		for _, finding := range report.Findings {
 			if finding.Fatal && err != nil {
-				problems.Add(fmt.Sprintf("line %d:%d", finding.Line, finding.Column), errors.New(finding.What))
+				problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
 			} else {
 				f.warnings = append(f.warnings, importWarning{finding.Line, finding.Column, finding.What})
 			}

@@ -1,14 +1,19 @@
 package api
 
 import (
+	"bytes"
+	"cmp"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // rrsetSearch selects the RRsets of a page.
@@ -18,6 +23,9 @@ type rrsetSearch struct {
 	name  record.Name    // only this owner name; empty: all names
 	owner record.OwnerID // only RRsets with a record of this owner; empty: all
 	limit int
+
+	details    bool // add operator.RRsetDetails, and RRsets that have only disabled records
+	isFiltered bool // there is a text to match
 
 	found, scanned, size int
 }
@@ -37,7 +45,7 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if err != nil {
 		return nil, err
 	}
-	search := &rrsetSearch{match: match, types: types, limit: limit}
+	search := &rrsetSearch{match: match, types: types, limit: limit, details: endpoint.IsSet(c.R, "details"), isFiltered: q.Get("q") != ""}
 	if text := q.Get("name"); text != "" {
 		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
@@ -66,11 +74,20 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 	if len(search.types) == 0 { // an explicit type also selects generated records
 		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
 	}
-	for set, addresses := range draft.Written(sets) {
+	written := draft.Written(sets)
+	if search.details && hasComments {
+		written = withDisabledRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
+	}
+	for set, addresses := range written {
 		if search.name != "" && !set.Owner.Equal(search.name) {
 			break
 		}
-		if len(set.Data) == 0 || cursor.includes(&set) {
+		stored := operator.StoredRRset{RRset: set}
+		if hasComments { // claims are stored with the comments
+			stored = operator.WithAttributes(view, z.Apex, set)
+		}
+		isListed := len(set.Data) > 0 || search.details && len(stored.Note.Disabled) > 0
+		if !isListed || cursor.includes(&set) {
 			continue
 		}
 		if search.scanned++; search.found == search.limit || search.scanned > maxPageScan || search.size > maxPageBytes {
@@ -79,22 +96,17 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 		if cursor = (rrsetCursor{set.Owner, set.Type}); len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
-		var claims record.Claims
-		if hasComments { // claims are stored with the comments
-			claims = operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
-		}
-		if search.owner != "" && len(claims.OwnedBy(search.owner)) == 0 {
+		if search.owner != "" && len(stored.Claims.OwnedBy(search.owner)) == 0 {
 			continue
 		}
-		row := endpoint.NewRRset(set)
-		row.Claims = endpoint.NewClaims(&set, claims)
+		row := stored.Format()
+		if search.isFiltered && !search.matches(&stored, &row) {
+			continue
+		}
+		if search.details {
+			row = stored.FormatWithDetails()
+		}
 		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
-		if hasComments {
-			row.Comments = eiderComments(view, z.Apex, set.Owner, set.Type)
-		}
-		if !search.match(row.Name) && !slices.ContainsFunc(row.Records, search.match) && !slices.ContainsFunc(row.Comments, func(r endpoint.Comment) bool { return search.match(r.Text) }) {
-			continue
-		}
 		for _, data := range row.Records {
 			search.size += len(data)
 		}
@@ -102,6 +114,55 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 		add(row)
 	}
 	return cursor, false
+}
+
+// matches reports whether an RRset contains the text, in its canonical or its readable form.
+func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRset) bool {
+	if search.match(row.Name) || search.match(zonefile.ReadableName(set.Owner)) {
+		return true
+	}
+	for i, text := range row.Records {
+		mayDiffer := strings.Contains(text, `\`) || strings.Contains(text, "xn--")
+		if search.match(text) || mayDiffer && search.match(zonefile.ReadableRData(set.Type, set.Data[i])) {
+			return true
+		}
+	}
+	matchesData := func(data []byte) bool {
+		return search.match(zonefile.FormatRData(set.Type, data)) || search.match(zonefile.ReadableRData(set.Type, data))
+	}
+	return search.details && slices.ContainsFunc(set.Note.Disabled, matchesData) ||
+		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
+}
+
+// withDisabledRRsets inserts an empty RRset for each note with disabled records whose RRset is not
+// in sets. Both are in canonical order.
+func withDisabledRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Seq[store.NotedSet],
+) iter.Seq2[record.RRset, []record.RRset] {
+	return func(yield func(record.RRset, []record.RRset) bool) {
+		next, stop := iter.Pull(notes)
+		defer stop()
+		note, more := next()
+		yieldNote := func() bool {
+			return len(note.Note.Disabled) == 0 || yield(record.RRset{Owner: note.Owner, Type: note.Type}, nil)
+		}
+		for set, addresses := range sets {
+			for ; more && set.Type != record.TypeSOA; note, more = next() { // the SOA comes first, out of order
+				order := cmp.Or(bytes.Compare(note.Owner.Key(), set.Owner.Key()), cmp.Compare(note.Type, set.Type))
+				if order > 0 {
+					break
+				}
+				if order < 0 && note.Type != record.TypeSOA && !yieldNote() {
+					return
+				}
+			}
+			if !yield(set, addresses) {
+				return
+			}
+		}
+		for more && yieldNote() {
+			note, more = next()
+		}
+	}
 }
 
 // searchPage is a page of matches in all zones, zone by zone in canonical order.

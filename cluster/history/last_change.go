@@ -17,14 +17,27 @@ func LastChange(view View, owner record.Name, t record.Type) (by string, at time
 	if !ok {
 		return "", at
 	}
+	return LastChangeIn(view, z.Apex, owner, t)
+}
+
+// LastChangeIn is LastChange for an RRset of the given zone.
+func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string, at time.Time) {
+	if apex == "" {
+		return "", at
+	}
 	n := 0
-	for entry := range complete(view).Recent(z.Apex) {
+	for entry := range complete(view).Recent(apex) {
 		d, _ := entry.Diff()
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
 					return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 				}
+			}
+		}
+		for i := range d.Attributes {
+			if a := &d.Attributes[i]; a.Type == t && a.Owner.Equal(owner) {
+				return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 			}
 		}
 		if n++; n == maxSearchedChanges {

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/eider-dns/eider/store/journal"
@@ -63,6 +64,10 @@ func (b *batchState) checkPrecondition(p *record.Precondition) error {
 		if data, ttl := b.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || withTTL && ttl != p.Serial {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
+	case record.PreRRsetDigest:
+		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], b.rrsetDigest(claimedSet{z, p.Owner.Key(), p.Type})) {
+			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
+		}
 	case record.PreNameExists:
 		if !b.hasRecords(z, name) {
 			return refuse(record.ReasonNoName, p.Owner)
@@ -89,6 +94,15 @@ func (b *batchState) checkZone(p *record.Precondition, z *zoneState) error {
 		return refuse(record.ReasonOtherSerial, p.Owner, z.serial, p.Serial)
 	}
 	return nil
+}
+
+// rrsetDigest returns the record.RRsetDigest of an RRset.
+func (b *batchState) rrsetDigest(s claimedSet) []byte {
+	set := storedIn(b.tree.Root, s.z.id, b.notesID(s.z), s.name, s.t).decode()
+	if s.t.Address() && b.isGenerated(s) {
+		set.served = nil
+	}
+	return record.RRsetDigest(s.t, set.ttl, set.served, &set.Attributes)
 }
 
 // readRRset returns the sorted records of an RRset. For type RRSIG, it returns all signatures of

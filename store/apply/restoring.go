@@ -66,13 +66,23 @@ func (b *batchState) setClaims(s claimedSet, claims record.Claims) error {
 		case b.ch.guardsOverridden:
 		case c.Owner != "" && c.Owner != b.ch.writer.ID:
 			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
-		case leasesPermanent && b.guardOf(s.z.apexKey) != nil: // see checkNewLeases
+		case leasesPermanent && b.guardOf(s.z.apexKey) != nil && b.wasPermanent(s, c.RData): // see checkNewLeases
 			return refuse(record.ReasonLeaseGuard, s.ownerName(), s.t, s.z.apex)
 		}
 		c.Expires = min(c.Expires, b.leaseStart()+int64(record.MaxLease/time.Second))
 		list = list.With(s.t, c.Restored(previous))
 	}
 	return b.writeClaims(s, current, list)
+}
+
+// wasPermanent reports whether a record was served without a lease before the change.
+func (b *batchState) wasPermanent(s claimedSet, rdata []byte) bool {
+	if s.z.created {
+		return true
+	}
+	served, _ := recordsOf(b.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
+	claims, _ := record.DecodeClaims(b.valueBefore(layout.AppendSet(nil, layout.Claim, b.notesID(s.z), s.name, s.t)))
+	return record.HasRData(s.t, served, rdata) && claims.Of(s.t, rdata).Expires == 0
 }
 
 // restoreAttributes replaces the attributes of an RRset, except for the claims in kept.

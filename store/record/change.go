@@ -237,6 +237,7 @@ const (
 	PreZoneSettingIs                     // the same for a setting of the zone with apex Owner
 	PreRRsetAndTTL                       // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
 	PreNamesUnchanged                    // see NamesUnchanged
+	PreRRsetDigest                       // Data holds the RRsetDigest of Owner/Type, without generated addresses
 	preKinds
 )
 

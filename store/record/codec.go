@@ -59,7 +59,7 @@ func (c *Change) checkLimits() error {
 		}
 	}
 	if n := c.Size(); n > MaxChange && n > c.maxSize() {
-		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; split it", n, c.maxSize())
+		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; %w", n, c.maxSize(), ErrTooLarge)
 	}
 	return nil
 }

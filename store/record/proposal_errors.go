@@ -11,3 +11,7 @@ var (
 	// same IDs, they are applied only once.
 	ErrUnknown = errors.New("outcome unknown")
 )
+
+// ErrTooLarge is wrapped by the error about a change that exceeds its maximum size. Its text is the
+// remedy.
+var ErrTooLarge = errors.New("split it")

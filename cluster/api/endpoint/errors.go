@@ -16,12 +16,13 @@ import (
 
 // Error is an error with its HTTP status.
 type Error struct {
-	Status         int
-	Text           string
-	details        []string      // all errors, if there are several
-	current        *currentState // with status 412
-	refusedByGuard bool
-	NeedsCode      bool // the sign-in requires a code of the second factor
+	Status    int
+	Text      string
+	details   []string      // all errors, if there are several
+	current   *currentState // with status 412
+	code      string        // empty: that of the status
+	problems  Problems
+	NeedsCode bool // the sign-in requires a code of the second factor
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -62,6 +63,10 @@ func (f ErrorList) Err() error {
 	if len(f) == 0 {
 		return nil
 	}
+	return f.toError()
+}
+
+func (f ErrorList) toError() *Error {
 	e := &Error{Status: http.StatusUnprocessableEntity, Text: f[0], details: f}
 	if len(f) > 1 {
 		e.Text += fmt.Sprintf("; and %d more", len(f)-1)
@@ -76,6 +81,10 @@ type ErrorBody struct {
 	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
 	Rule   bool          `json:"rule,omitempty"`   // with 409: a guard of the zone or the owner of a record rejected the change; users can override it with force=1
 	Code   bool          `json:"code,omitempty"`   // a code of the second factor is required, or the code was wrong
+
+	ErrorCode string    `json:"error_code,omitempty"` // the kind of the error, which unlike its text never changes
+	Message   string    `json:"message,omitempty"`    // the text without status and commands, if that differs
+	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
 }
 
 // WriteError sends an error as the response. Errors other than an Error have the status 500.
@@ -84,7 +93,10 @@ func WriteError(w http.ResponseWriter, err error) {
 	if !errors.As(err, &e) {
 		e = &Error{Status: http.StatusInternalServerError, Text: err.Error()}
 	}
-	b, _ := json.Marshal(ErrorBody{Error: e.Text, Errors: e.details, Now: e.current, Rule: e.refusedByGuard, Code: e.NeedsCode}) // strings can always be encoded
+	b, _ := json.Marshal(ErrorBody{ // strings can always be encoded
+		Error: e.Text, Errors: e.details, Now: e.current, Rule: e.code == codeOverrideRequired, Code: e.NeedsCode,
+		ErrorCode: e.errorCode(), Message: e.message(), Problems: e.problems,
+	})
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	switch e.Status {
@@ -107,7 +119,9 @@ func ChangeError(err error) error {
 	case lostAccess == http.StatusForbidden, errors.Is(err, operator.ErrUserRequired), errors.Is(err, operator.ErrAdminRequired):
 		return Errorf(http.StatusForbidden, "%v", err)
 	case errors.Is(err, operator.ErrLevel):
-		return Errorf(http.StatusServiceUnavailable, "not done: %v", err)
+		return &Error{Status: http.StatusServiceUnavailable, Text: "not done: " + err.Error(), code: codeFeatureLevel}
+	case errors.Is(err, record.ErrTooLarge):
+		return &Error{Status: http.StatusUnprocessableEntity, Text: err.Error(), code: codeTooLarge}
 	case retryable:
 		return Errorf(http.StatusServiceUnavailable, "not done, may be repeated: %s", strings.TrimPrefix(err.Error(), "not done: "))
 	case !outcomeKnown:
@@ -127,6 +141,16 @@ func RefusalWithState(view operator.Reader, pre []record.Precondition, res recor
 	return err
 }
 
+// refusal is RefusalWithState for the change of this request.
+func (c *Call) refusal(view operator.Reader, pre []record.Precondition, res record.Result) error {
+	err := RefusalWithState(view, pre, res)
+	var e *Error
+	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed {
+		c.addChangedVersions(view, e)
+	}
+	return err
+}
+
 // RefusalError returns the error for a change that the state machine rejected, or nil.
 func RefusalError(res record.Result) error {
 	if res.Status != record.Refused {
@@ -136,11 +160,11 @@ func RefusalError(res record.Result) error {
 	case record.CauseNoZone:
 		return NotFoundf("%s", res.Reason)
 	case record.CauseExists:
-		return Errorf(http.StatusConflict, "Conflict: %s", res.Reason)
+		return &Error{Status: http.StatusConflict, Text: "Conflict: " + res.Reason, code: codeExists}
 	case record.CauseOwner:
-		return Errorf(http.StatusConflict, "%s", res.Reason)
+		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOthersRecords}
 	case record.CauseGuard:
-		return &Error{Status: http.StatusConflict, Text: res.Reason, refusedByGuard: true}
+		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOverrideRequired}
 	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:
 		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
 	}
@@ -171,7 +195,7 @@ func KeyError(err error) error {
 	case errors.As(err, &notFound):
 		return NotFoundf("%s", notFound.What)
 	case errors.As(err, &exists):
-		return Errorf(http.StatusConflict, "Conflict: %v", err)
+		return &Error{Status: http.StatusConflict, Text: "Conflict: " + err.Error(), code: codeExists}
 	}
 	return ChangeError(err)
 }

@@ -9,13 +9,22 @@ import (
 )
 
 // ParseZoneID parses a zone ID from a path: the name with or without the final dot, in any case,
-// with special characters as =XX.
+// with special characters as =XX, and internationalized labels in either form.
 func ParseZoneID(id string) (record.Name, error) {
-	name, err := record.ParseName(DecodeID(id))
+	name, err := record.ParseName(DecodeID(asciiID(id)))
 	if err != nil {
 		return "", Invalidf("%v", err)
 	}
 	return name, nil
+}
+
+// asciiID converts the internationalized labels of an ID to their xn-- form. Other bytes outside
+// ASCII stay, since zones of earlier releases may have them.
+func asciiID(id string) string {
+	if ascii, problem := zonefile.ToASCII(id); problem == "" {
+		return ascii
+	}
+	return id
 }
 
 // DecodeID replaces =XX in an ID.
@@ -49,7 +58,7 @@ func ParseAbsoluteName(field, text string) (record.Name, error) {
 
 // ParseVariantID parses a zone ID with an optional view.
 func ParseVariantID(id string) (apex record.Name, viewName string, err error) {
-	zone, viewName := record.SplitVariant(DecodeID(id))
+	zone, viewName := record.SplitVariant(DecodeID(asciiID(id)))
 	if apex, err = record.ParseName(zone); err != nil {
 		err = Invalidf("%v", err)
 	}

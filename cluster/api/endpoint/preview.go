@@ -102,7 +102,7 @@ func (c *Call) preview(change record.Change) error {
 	if err != nil {
 		return ChangeError(err)
 	}
-	if err := RefusalWithState(view, change.Pre, res); err != nil {
+	if err := c.refusal(view, change.Pre, res); err != nil {
 		return err
 	}
 	if err := c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff)); err != nil {

@@ -204,10 +204,14 @@ func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
 		}
 		return nil
 	}
-	zone, err := ZoneContaining(view, pre.Owner, pre.Type)
-	if pre.Zone == "" {
-		pre.Zone = zone
+	if pre.Zone != "" {
+		if _, ok := record.ZoneAt(view, pre.Zone); !ok {
+			return ZoneNotFound(pre.Zone)
+		}
+		return nil
 	}
+	var err error
+	pre.Zone, err = ZoneContaining(view, pre.Owner, pre.Type)
 	return err
 }
 

@@ -6,54 +6,25 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// Comment is a comment of an RRset in the Eider API. The PowerDNS API shows the same comments.
-type Comment struct {
-	Text string    `json:"text"`
-	By   string    `json:"by,omitempty"`
-	Time time.Time `json:"time,omitzero"`
-}
-
-// RRset is an RRset in the Eider API, in the format that /changes accepts.
-type RRset struct {
-	Name    string   `json:"name"`
-	Type    string   `json:"type"`
-	TTL     uint32   `json:"ttl"` // in seconds
-	Records []string `json:"records"`
-
-	Comments []Comment `json:"comments,omitempty"` // only in lists
-	Answered []string  `json:"answered,omitempty"` // only in lists, for POOL and ALIAS: the generated addresses
-	Claims   []Claim   `json:"claims,omitempty"`   // only in lists: the records that have an owner or a lease
-}
-
-// Claim is the owner and the lease of a record.
-type Claim struct {
-	Record  string         `json:"record"` // as in RRset.Records
-	OwnerID record.OwnerID `json:"owned_by,omitempty"`
-	Expires time.Time      `json:"expires,omitzero"` // end of the lease
-}
+// The parts of an RRset in the Eider API.
+type (
+	RRset   = operator.RRset
+	Comment = operator.Comment
+	Claim   = operator.Claim
+)
 
 // NewClaims formats the claims of an RRset.
 func NewClaims(set *record.RRset, claims record.Claims) (out []Claim) {
-	for _, data := range set.Data {
-		if at, found := claims.Search(set.Type, data); found {
-			out = append(out, Claim{zonefile.FormatRData(set.Type, data), claims[at].Owner, operator.LeaseEnd(claims[at])})
-		}
-	}
-	return out
+	return (&operator.StoredRRset{RRset: *set, Attributes: record.Attributes{Claims: claims}}).Format().Claims
 }
 
 // NewRRset formats an RRset without its comments.
-func NewRRset(set record.RRset) RRset {
-	out := RRset{Name: set.Owner.String(), Type: zonefile.TypeString(set.Type), TTL: set.TTL, Records: make([]string, 0, len(set.Data))}
-	for _, data := range set.Data {
-		out.Records = append(out.Records, zonefile.FormatRData(set.Type, data))
-	}
-	return out
-}
+func NewRRset(set record.RRset) RRset { return (&operator.StoredRRset{RRset: set}).Format() }
 
 // currentState is the state that did not match the preconditions of a change. Clients can send it
 // as `expect` of the next attempt.
@@ -65,6 +36,7 @@ type currentState struct {
 // currentRRset is an RRset that another client has changed. It has no records if the RRset does not
 // exist.
 type currentRRset struct {
+	Zone string `json:"zone,omitempty"` // if the precondition names a zone or a version
 	RRset
 	By   string    `json:"by,omitempty"` // author and time of the last change, if it is in the journal
 	Time time.Time `json:"time,omitzero"`
@@ -81,13 +53,19 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
-			set, _, _ := operator.LookupRRset(view, p.Owner, p.Type)
+			set, zone := record.RRset{Owner: p.Owner, Type: p.Type}, ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
+			if zone.Apex != "" {
+				set = draft.RRsetIn(view, zone.ID, p.Owner, p.Type)
+			}
 			if sameRecords(p.Type, set.Data, p.Data) && (p.Kind != record.PreRRsetAndTTL || set.TTL == p.Serial) {
 				continue
 			}
 			current := currentRRset{RRset: NewRRset(set)}
+			if p.Zone != "" {
+				current.Zone = p.Zone.String()
+			}
 			if len(out.RRsets) < maxErrors { // each lookup reads the journal
-				current.By, current.Time = history.LastChange(view, p.Owner, p.Type)
+				current.By, current.Time = history.LastChangeIn(view, zone.Apex, p.Owner, p.Type)
 			}
 			out.RRsets = append(out.RRsets, current)
 		}

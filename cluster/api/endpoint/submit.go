@@ -154,7 +154,7 @@ func (c *Call) CheckResult(pre []record.Precondition, res record.Result, err err
 			return RefusalWithState(nil, pre, res)
 		}
 		defer view.Close()
-		return RefusalWithState(view, pre, res)
+		return c.refusal(view, pre, res)
 	}
 	if c.Caller.WaitAll || c.R.URL.Query().Get("wait") == "all" {
 		ctx, cancel := context.WithTimeout(c.R.Context(), MaxServedWait)

@@ -1,0 +1,110 @@
+package endpoint
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+)
+
+// Codes of errors that their HTTP status does not identify. Clients rely on all codes.
+const (
+	codeSecondFactor     = "second_factor"
+	codeExists           = "exists"
+	codeOthersRecords    = "others_records"
+	codeOverrideRequired = "override_required"
+	codeTooLarge         = "too_large"
+	codeFeatureLevel     = "feature_level"
+)
+
+// statusCodes contains the codes of all other errors.
+var statusCodes = map[int]string{
+	http.StatusUnauthorized:          "unauthorized",
+	http.StatusForbidden:             "forbidden",
+	http.StatusNotFound:              "not_found",
+	http.StatusConflict:              "conflict",
+	http.StatusPreconditionFailed:    "precondition_failed",
+	http.StatusRequestEntityTooLarge: codeTooLarge,
+	http.StatusUnprocessableEntity:   "invalid",
+	http.StatusTooManyRequests:       "rate_limited",
+	http.StatusServiceUnavailable:    "unavailable",
+	http.StatusGatewayTimeout:        "outcome_unknown",
+}
+
+func (e *Error) errorCode() string {
+	switch {
+	case e.NeedsCode:
+		return codeSecondFactor
+	case e.Status >= http.StatusInternalServerError:
+		return cmp.Or(e.code, statusCodes[e.Status], "internal")
+	}
+	return cmp.Or(e.code, statusCodes[e.Status], "bad_request")
+}
+
+// message returns the text for users of a graphical client, or "" if it is the same as Text.
+func (e *Error) message() string {
+	if text := WithoutCommands(strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")); text != e.Text {
+		return text
+	}
+	return ""
+}
+
+// WithoutCommands returns a message without its last clauses, from the first one on that recommends
+// a command or a flag. It affects only what is displayed.
+func WithoutCommands(text string) string {
+	for _, hint := range [...]string{"`eider ", ": eider ", "--force"} {
+		before, _, found := strings.Cut(text, hint)
+		clause := max(strings.LastIndex(before, "; "), strings.LastIndex(before, ". "), strings.LastIndex(before, ", or "))
+		switch {
+		case found && clause > 0:
+			text = before[:clause]
+		case found && hint[0] == ':':
+			text = before
+		}
+	}
+	return text
+}
+
+// Problem is an error in one part of a request.
+type Problem struct {
+	Op     *int   `json:"op,omitempty"`     // index in ops
+	Expect *int   `json:"expect,omitempty"` // index in expect
+	Line   int    `json:"line,omitempty"`   // in a zone file, from 1
+	Column int    `json:"column,omitempty"`
+	Text   string `json:"text"`
+}
+
+func (p *Problem) position() string {
+	switch {
+	case p.Op != nil:
+		return fmt.Sprintf("ops[%d]", *p.Op)
+	case p.Expect != nil:
+		return fmt.Sprintf("expect[%d]", *p.Expect)
+	}
+	return fmt.Sprintf("line %d:%d", p.Line, p.Column)
+}
+
+// Problems collects the errors of all parts of a request, so that one response contains them all.
+type Problems []Problem
+
+// Add appends an error at a position, unless it is nil.
+func (list *Problems) Add(at Problem, err error) {
+	if err != nil && len(*list) < maxErrors {
+		at.Text = err.Error()
+		*list = append(*list, at)
+	}
+}
+
+// Err returns nil if the list is empty.
+func (list Problems) Err() error {
+	if len(list) == 0 {
+		return nil
+	}
+	texts := make(ErrorList, len(list))
+	for i := range list {
+		texts[i] = list[i].position() + ": " + list[i].Text
+	}
+	e := texts.toError()
+	e.problems = list
+	return e
+}

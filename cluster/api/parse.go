@@ -1,0 +1,191 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Limits of a request to parse records. Its input is parsed once for each zone.
+const (
+	maxParsedZones = 1000
+	maxParsedBytes = 4 << 20
+)
+
+// parseBody contains records as a user has typed them.
+type parseBody struct {
+	Zone    string                           `json:"zone"`
+	Zones   []string                         `json:"zones"`
+	Records endpoint.BoundedList[fieldsBody] `json:"records"`
+	Text    string                           `json:"text"` // lines in zone file syntax
+}
+
+// fieldsBody is a record in a form.
+type fieldsBody struct {
+	Zone  string   `json:"zone"` // instead of the zones of the request
+	Name  string   `json:"name"`
+	View  string   `json:"view"`
+	Type  string   `json:"type"`
+	TTL   string   `json:"ttl"`
+	Data  string   `json:"data"`
+	Parts []string `json:"parts"` // instead of data, as listed by /types
+}
+
+// RejectUnknownMembers makes endpoint.BoundedList decode records strictly.
+func (fieldsBody) RejectUnknownMembers() {}
+
+// parseResult contains the canonical form of typed records.
+type parseResult struct {
+	Zones    []parsedZone   `json:"zones"`
+	Records  []parsedRecord `json:"records"` // zone by zone; for a form, also invalid ones
+	Errors   []inputProblem `json:"errors"`
+	Warnings []inputProblem `json:"warnings"`
+}
+
+type parsedZone struct {
+	Name     string `json:"name"`
+	Readable string `json:"readable"`
+}
+
+// parsedRecord has the valid members of a typed record.
+type parsedRecord struct {
+	Zone         string   `json:"zone"`
+	Name         string   `json:"name,omitempty"`
+	ReadableName string   `json:"readable_name,omitempty"`
+	View         string   `json:"view,omitempty"`
+	Type         string   `json:"type,omitempty"`
+	TTL          *uint32  `json:"ttl,omitempty"` // in seconds
+	Data         string   `json:"data"`
+	ReadableData string   `json:"readable_data"`
+	Parts        []string `json:"parts,omitempty"`
+	Target       string   `json:"target,omitempty"`  // first name in the data
+	Meaning      string   `json:"meaning,omitempty"` // of an SPF, DKIM or DMARC record
+	Line         int      `json:"line,omitempty"`
+	Explicit     bool     `json:"explicit,omitempty"` // the line has a TTL or a class
+}
+
+// inputProblem is an error or a warning about typed input.
+type inputProblem struct {
+	Record *int   `json:"record,omitempty"` // index in the request
+	Field  string `json:"field,omitempty"`
+	Part   *int   `json:"part,omitempty"` // from 0
+	Line   int    `json:"line,omitempty"`
+	Column int    `json:"column,omitempty"` // in characters
+	Text   string `json:"text"`
+}
+
+// postParse converts typed records to their canonical form. It reads no data of the cluster.
+func postParse(c *endpoint.Call) error {
+	var body parseBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	if err := c.Caller.Verify(); err != nil {
+		return endpoint.ChangeError(err)
+	}
+	zones := body.Zones
+	if body.Zone != "" || len(zones) == 0 {
+		zones = append([]string{body.Zone}, zones...)
+	}
+	switch {
+	case body.Text != "" && len(body.Records) > 0:
+		return endpoint.Invalidf("send either records or text")
+	case len(zones) > maxParsedZones || len(zones) > 1 && len(zones)*body.size() > maxParsedBytes:
+		return endpoint.Errorf(http.StatusRequestEntityTooLarge, "too many zones for this input; send fewer at a time")
+	}
+	out := parseResult{[]parsedZone{}, []parsedRecord{}, []inputProblem{}, []inputProblem{}}
+	for _, zone := range zones {
+		out.addZone(zone, &body)
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// size estimates the size of the input in bytes, including a minimum for each record.
+func (b *parseBody) size() int {
+	const perRecord = 64
+	size := len(b.Text) + perRecord*strings.Count(b.Text, "\n")
+	for _, r := range b.Records {
+		size += perRecord + len(r.Name) + len(r.Data) + len(strings.Join(r.Parts, " "))
+	}
+	return size
+}
+
+// addZone parses the input for one zone.
+func (out *parseResult) addZone(zone string, body *parseBody) {
+	if zone != "" || len(body.Records) == 0 {
+		parser, ok := out.newParser(zone, nil)
+		if !ok {
+			return
+		}
+		out.Zones = append(out.Zones, parsedZone{parser.Zone.String(), zonefile.ReadableName(parser.Zone)})
+		for _, rr := range parser.ParseText(body.Text) {
+			out.Records = append(out.Records, newParsedRecord(parser.Zone, &rr))
+		}
+		out.addProblems(&parser, nil)
+	}
+	for i, r := range body.Records {
+		var parsed parsedRecord
+		if parser, ok := out.newParser(cmp.Or(r.Zone, zone), &i); ok {
+			rr := parser.ParseFields(zonefile.Fields{Name: r.Name, View: r.View, Type: r.Type, TTL: r.TTL, Data: r.Data, Parts: r.Parts})
+			parsed = newParsedRecord(parser.Zone, &rr)
+			out.addProblems(&parser, &i)
+		}
+		out.Records = append(out.Records, parsed)
+	}
+}
+
+// newParser returns the parser for a typed zone name, or adds an error.
+func (out *parseResult) newParser(zone string, index *int) (parser zonefile.TypedParser, ok bool) {
+	apex, err := zonefile.ParseName(strings.TrimSpace(zone))
+	switch {
+	case strings.TrimSpace(zone) == "":
+		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: "expected the name of a zone"})
+	case err != nil:
+		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: err.Error()})
+	default:
+		return zonefile.TypedParser{Zone: apex.Lower()}, true
+	}
+	return parser, false
+}
+
+func (out *parseResult) addProblems(parser *zonefile.TypedParser, index *int) {
+	out.Errors, out.Warnings = appendProblems(out.Errors, parser.Errors, index), appendProblems(out.Warnings, parser.Warnings, index)
+}
+
+func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int) []inputProblem {
+	for _, p := range problems {
+		problem := inputProblem{Record: index, Field: p.Field, Line: p.Line, Column: p.Column, Text: p.Text}
+		if part := p.Part - 1; part >= 0 {
+			problem.Part = &part
+		}
+		list = append(list, problem)
+	}
+	return list
+}
+
+func newParsedRecord(zone record.Name, rr *zonefile.Typed) parsedRecord {
+	out := parsedRecord{Zone: zone.String(), View: rr.View, Line: rr.Line, Explicit: rr.Explicit}
+	if rr.Owner != "" {
+		out.Name, out.ReadableName = rr.Owner.String(), zonefile.ReadableName(rr.Owner)
+	}
+	if rr.HasTTL {
+		out.TTL = &rr.TTL
+	}
+	switch {
+	case !rr.HasData:
+	case rr.Type == record.Nothing:
+		out.Type = record.NothingText
+	default:
+		out.Type, out.Meaning = zonefile.TypeString(rr.Type), zonefile.MailMeaning(rr.Owner, rr.Type, rr.Data)
+		out.Data, out.ReadableData = zonefile.FormatRData(rr.Type, rr.Data), zonefile.ReadableRData(rr.Type, rr.Data)
+		out.Parts = zonefile.SplitParts(rr.Type, out.ReadableData)
+		if targets := zonefile.Targets(rr.Type, rr.Data); len(targets) > 0 {
+			out.Target = targets[0].String()
+		}
+	}
+	return out
+}

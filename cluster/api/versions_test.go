@@ -1,0 +1,183 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// testAPI is a server with the zone a.test, which delegates sub.a.test to another of its zones.
+type testAPI struct {
+	*testing.T
+	server *Server
+}
+
+func loadTestZones(t *testing.T, level byte) *storetest.Store {
+	s := storetest.Open(t)
+	s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}}})
+	const head = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
+	s.LoadText("$ORIGIN a.test.\n" + head + "www 60 A 192.0.2.1\nwww 60 A 192.0.2.2\nsub 60 NS ns.sub\nns.sub 60 A 192.0.2.53\n")
+	s.LoadText("$ORIGIN sub.a.test.\n" + head + "ns 60 A 192.0.2.53\n")
+	return s
+}
+
+func newTestAPI(t *testing.T, level byte) testAPI {
+	s := loadTestZones(t, level)
+	server, err := admin.New(admin.Options{Proposer: storeProposer{s, uint16(level)}, Reader: func() operator.Reader { return s.View() }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Close() })
+	return testAPI{t, New(Options{Door: userBackend{server}})}
+}
+
+// storeProposer applies changes like a cluster at a feature level.
+type storeProposer struct {
+	store *storetest.Store
+	level uint16
+}
+
+func (p storeProposer) Propose(_ context.Context, changes []record.Change) (results []record.Result, _ error) {
+	for _, c := range changes {
+		adapted, required := c.AtLevel(p.level)
+		if required > p.level {
+			return results, operator.ErrLevel
+		}
+		results = append(results, p.store.Apply(adapted)...)
+	}
+	return record.FormatReasons(results), nil
+}
+
+// userBackend treats every caller as a user with the role admin.
+type userBackend struct{ *admin.Server }
+
+func (userBackend) Redeem(string, string) (operator.Caller, error) {
+	return operator.Caller{Who: "test", Role: tokens.Admin}, nil
+}
+
+// send returns the status and the body of the response to a request of the Eider API.
+func (a testAPI) send(method, path, body string, header ...string) string {
+	r, w := newRequest(method, "/eider/v1"+path, body), httptest.NewRecorder()
+	if len(header) == 2 {
+		r.Header.Set(header[0], header[1])
+	}
+	a.server.ServeHTTP(w, r)
+	return fmt.Sprint(w.Code, " ", w.Body)
+}
+
+// change applies steps, which must succeed.
+func (a testAPI) change(query, steps string) {
+	a.Helper()
+	a.expect(a.send("POST", "/changes?"+query, `{"ops":[`+steps+`]}`), "200 {")
+}
+
+// expect checks that a response has each of the texts, except for those that start with "!".
+func (a testAPI) expect(got string, texts ...string) {
+	a.Helper()
+	for _, text := range texts {
+		if text, absent := strings.CutPrefix(text, "!"); strings.Contains(got, text) == absent {
+			a.Errorf("got %s\nwant present=%t: %s", got, !absent, text)
+		}
+	}
+}
+
+func (a testAPI) versionOfWWW() string {
+	var page rrsetsPage
+	response := a.send("GET", "/zones/a.test/rrsets?details=1&name=www.a.test.", "")
+	if err := json.Unmarshal([]byte(response[4:]), &page); err != nil || len(page.RRsets) == 0 {
+		a.Fatal(response)
+	}
+	return page.RRsets[0].Version
+}
+
+// www returns a step on the addresses of www.a.test.
+func www(do, rest string) string {
+	return fmt.Sprintf(`{"do":%q,"name":"www.a.test.","type":"A",%s}`, do, rest)
+}
+
+const firstAddress = `"records":["192.0.2.1"]`
+
+func TestVersionCoversAllThatWasSeen(t *testing.T) {
+	for _, tt := range []struct {
+		rule, query, other string
+		level              byte
+		status             string
+	}{
+		{"other RRsets", "", `{"do":"add","name":"www.a.test.","type":"TXT","records":["\"x\""]}`, 7, "200"},
+		{"data", "", www("remove", firstAddress), 7, "412"},
+		{"TTL", "", www("add", `"ttl":5,`+firstAddress), 7, "412"},
+		{"comments", "", www("comment", `"comments":["x"]`), 7, "412"},
+		{"owner", "owner=git", www("add", firstAddress), 7, "412"},
+		{"lease", "", www("add", `"expires":"1h",`+firstAddress), 7, "412"},
+		{"disabled records", "", www("disable", firstAddress), 7, "412"},
+		{"comments during an upgrade", "", www("comment", `"comments":["x"]`), 6, "412"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPI(t, tt.level)
+			edit := func(key, version string) string {
+				return a.send("POST", "/changes", `{"ops":[`+www("add", `"records":["192.0.2.3"]`)+`],"expect":[`+
+					`{"zone":"a.test.","name":"www.a.test.","type":"A","version":"`+version+`"}]}`, "Idempotency-Key", key)
+			}
+			seen := a.versionOfWWW()
+			a.change(tt.query, tt.other)
+			current, got := a.versionOfWWW(), edit("first", seen)
+			if a.expect(got, tt.status+" {"); tt.status == "412" {
+				a.expect(got, `"precondition_failed"`, `"zone":"a.test."`, current)
+				a.expect(edit("second", current), "200 {")
+				a.expect(edit("second", current), "200 {") // a repeated request gets its result
+			}
+		})
+	}
+}
+
+func TestStepsNameTheirZone(t *testing.T) {
+	a := newTestAPI(t, 7)
+	const glue = `"zone":"a.test.","name":"ns.sub.a.test.","type":"A"`
+	request := `{"ops":[{"do":"delete",` + glue + `}],"expect":[{` + glue + `,"records":["192.0.2.53"]}]}`
+	a.expect(a.send("POST", "/changes", request), "200 {")
+	a.expect(a.send("GET", "/zones/a.test/rrsets", ""), "!192.0.2.53")
+	a.expect(a.send("GET", "/zones/sub.a.test/rrsets", ""), "192.0.2.53")
+	a.expect(a.send("POST", "/changes", request), "412 {", `"records":[]`)
+	a.expect(a.send("POST", "/changes", `{"ops":[`+www("delete", `"zone":"sub.a.test."`)+`]}`), `"problems":[{"op":0,"text":"www.a.test. is not in`)
+}
+
+func TestStepsChangeAttributes(t *testing.T) {
+	const both = `"records":["192.0.2.1","192.0.2.2"]`
+	lease := func(duration string) string { return www("add", `"expires":"`+duration+`",`+firstAddress) }
+	for _, tt := range []struct {
+		rule  string
+		steps []string
+		want  []string
+	}{
+		{"disable", []string{www("disable", firstAddress)}, []string{`"records":["192.0.2.2"]`, `"disabled":["192.0.2.1"]`}},
+		{"disable all", []string{www("disable", both)}, []string{`"ttl":60,"records":[]`}},
+		{"enable", []string{www("disable", both), www("enable", both)}, []string{`"ttl":60,` + both, "!disabled"}},
+		{"remove a disabled record", []string{www("disable", firstAddress), www("remove-disabled", firstAddress)}, []string{"!192.0.2.1"}},
+		{"a lease covers one step", []string{lease("1h")}, []string{`{"record":"192.0.2.1","expires"`, `!"record":"192.0.2.2"`}},
+		{"a lease is removed", []string{lease("1h"), lease("never")}, []string{"!expires"}},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPI(t, 7)
+			for _, step := range tt.steps {
+				a.change("", step)
+			}
+			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), tt.want...)
+		})
+	}
+}
+
+func TestSearchMatchesReadableForms(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("", `{"do":"add","name":"café.a.test.","type":"TXT","records":["\"Köln\""]}`)
+	a.expect(a.send("GET", "/rrsets?q=caf%C3%A9", ""), "xn--caf-dma", "!readable")
+	a.expect(a.send("GET", "/rrsets?details=1&q=k%C3%B6ln", ""), `"readable_name":"café.a.test."`, `"readable_records":["\"Köln\""]`)
+}

@@ -1,0 +1,213 @@
+package zonefile
+
+import (
+	"crypto/ed25519"
+	"encoding/asn1"
+	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// The checks of TXT records for email examine only the text: SPF (RFC 7208), DKIM (RFC 6376) and
+// DMARC (RFC 7489). Included policies are not looked up.
+
+// maxSPFLookups is the limit of RFC 7208 section 4.6.4.
+const maxSPFLookups = 10
+
+var (
+	spfVersion   = regexp.MustCompile(`(?i)^v=spf1( |$)`)
+	spfTerm      = regexp.MustCompile(`^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(/\d+)?(//\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$`)
+	spfTypo      = regexp.MustCompile(`^(include|ip[46]|v)=`)
+	spfLookup    = regexp.MustCompile(`^(include|a|mx|ptr|exists|redirect)([:/=]|$)`)
+	dmarcVersion = regexp.MustCompile(`^v\s*=\s*DMARC1\s*(;|$)`)
+	dmarcAddress = regexp.MustCompile(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
+	dkimKey      = regexp.MustCompile(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
+)
+
+// MailWarning returns the problem of a TXT record for email, or "".
+func MailWarning(owner record.Name, t record.Type, data []byte) string {
+	_, warning := checkMail(owner, t, data)
+	return warning
+}
+
+// MailMeaning returns the effect of a valid TXT record for email, or "".
+func MailMeaning(owner record.Name, t record.Type, data []byte) string {
+	meaning, _ := checkMail(owner, t, data)
+	return meaning
+}
+
+// MailRRsetWarning returns a warning if an RRset has several SPF or DMARC records, or "".
+func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string {
+	count := func(version *regexp.Regexp) (n int) {
+		for _, data := range records {
+			if version.MatchString(joinStrings(data)) {
+				n++
+			}
+		}
+		return n
+	}
+	switch {
+	case t != record.TypeTXT:
+	case count(spfVersion) > 1:
+		return fmt.Sprintf("SPF: %s has several SPF records, so every check fails; list all senders in one record", owner)
+	case count(dmarcVersion) > 1:
+		return fmt.Sprintf("DMARC: %s has several DMARC records, so receivers ignore them; keep one", owner)
+	}
+	return ""
+}
+
+// joinStrings returns the concatenated strings of TXT rdata.
+func joinStrings(data []byte) string {
+	var text []byte
+	for ; len(data) > 0 && len(data) > int(data[0]); data = data[1+int(data[0]):] {
+		text = append(text, data[1:1+int(data[0])]...)
+	}
+	return string(text)
+}
+
+func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning string) {
+	if t != record.TypeTXT {
+		return "", ""
+	}
+	name, text := owner.Lower().String(), joinStrings(data)
+	isDKIMName := strings.Contains(name, "._domainkey.")
+	switch {
+	case strings.Contains(text, "PRIVATE KEY"):
+		return "", "this is a private key; do not publish it"
+	case spfVersion.MatchString(text):
+		return checkSPF(text)
+	case strings.HasPrefix(strings.ToLower(text), "v=spf1"):
+		return "", "SPF: a space must follow v=spf1"
+	case strings.Contains(name, "._report._dmarc."), strings.HasPrefix(text, "heritage=external-dns"): // these are no policies
+	case strings.HasPrefix(name, "_dmarc.") && text != "":
+		return checkDMARC(text)
+	case dmarcVersion.MatchString(text):
+		return "", "DMARC: the name must start with _dmarc"
+	case isDKIMName && dkimKey.MatchString(text):
+		return checkDKIM(text)
+	case !isDKIMName && strings.HasPrefix(text, "v=DKIM1"):
+		return "", "DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server"
+	}
+	return "", ""
+}
+
+var spfQualifiers = map[string]string{
+	"-all": "SPF: mail from other senders fails",
+	"~all": "SPF: mail from other senders is marked as suspicious",
+	"?all": "SPF: no statement about other senders",
+}
+
+func checkSPF(text string) (meaning, warning string) {
+	var all string
+	lookups, redirects := 0, false
+	for _, word := range strings.Split(strings.ToLower(text), " ")[1:] {
+		if word == "" {
+			continue
+		}
+		term := word
+		if strings.ContainsAny(word[:1], "-+~?") {
+			term = word[1:]
+		}
+		switch {
+		case !isSPFTerm(term):
+			return "", fmt.Sprintf("SPF: invalid term %.60q; use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, "+
+				"separated by spaces", word)
+		case all != "" && !strings.Contains(term, "="):
+			return "", `SPF: receivers ignore the senders after "all"`
+		case term == "all":
+			all = word
+		case spfLookup.MatchString(term):
+			lookups++
+			redirects = redirects || strings.HasPrefix(term, "redirect=")
+		}
+	}
+	switch {
+	case lookups > maxSPFLookups:
+		return "", fmt.Sprintf("SPF: this needs at least %d DNS lookups; receivers allow %d", lookups, maxSPFLookups)
+	case all == "" && redirects:
+		return "SPF: the policy of the other domain applies to all other senders", ""
+	case all == "":
+		return "", "SPF: end the record with ~all or -all; otherwise it says nothing about other senders"
+	case spfQualifiers[all] == "":
+		return "", "SPF: this lets anyone send mail for the domain; use ~all or -all"
+	}
+	return spfQualifiers[all], ""
+}
+
+// isSPFTerm reports whether a mechanism without its qualifier, or a modifier, is valid.
+func isSPFTerm(term string) bool {
+	mechanism, value, _ := strings.Cut(term, ":")
+	if mechanism != "ip4" && mechanism != "ip6" {
+		return spfTerm.MatchString(term) && !spfTypo.MatchString(term)
+	}
+	address, err := netip.ParseAddr(value)
+	if prefix, prefixErr := netip.ParsePrefix(value); prefixErr == nil {
+		address, err = prefix.Addr(), nil
+	}
+	return err == nil && address.Is4() == (mechanism == "ip4")
+}
+
+// parseTags parses "tag=value; ...".
+func parseTags(text string) map[string]string {
+	tags := map[string]string{}
+	for item := range strings.SplitSeq(text, ";") {
+		tag, value, _ := strings.Cut(item, "=")
+		tags[strings.TrimSpace(tag)] = strings.TrimSpace(value)
+	}
+	return tags
+}
+
+var dmarcPolicies = map[string]string{
+	"none":       "DMARC: mail that fails is delivered as usual",
+	"quarantine": "DMARC: mail that fails is treated as spam",
+	"reject":     "DMARC: mail that fails is rejected",
+}
+
+func checkDMARC(text string) (meaning, warning string) {
+	tags := parseTags(text)
+	meaning = dmarcPolicies[strings.ToLower(tags["p"])]
+	percent, percentErr := strconv.ParseUint(tags["pct"], 10, 8)
+	hasInvalidAddress := func(list string) bool {
+		return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(uri string) bool { return !dmarcAddress.MatchString(uri) })
+	}
+	switch {
+	case !dmarcVersion.MatchString(text):
+		return "", `DMARC: the record must start with "v=DMARC1;"`
+	case meaning == "":
+		return "", "DMARC: add p=none, p=quarantine or p=reject, separated by semicolons"
+	case tags["pct"] != "" && (percentErr != nil || percent > 100):
+		return "", "DMARC: pct must be a number from 0 to 100"
+	case hasInvalidAddress(tags["rua"]), hasInvalidAddress(tags["ruf"]):
+		return "", "DMARC: write report addresses as mailto:reports@example.org"
+	case tags["rua"] == "":
+		meaning += `; to get reports, add "; rua=mailto:ADDRESS"`
+	}
+	return meaning, ""
+}
+
+func checkDKIM(text string) (meaning, warning string) {
+	tags := parseTags(text)
+	encoded := strings.Join(strings.Fields(tags["p"]), "")
+	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	var sequence []asn1.RawValue
+	rest, derErr := asn1.Unmarshal(key, &sequence)
+	switch isEd25519 := tags["k"] == "ed25519"; {
+	case encoded == "":
+		return "", "DKIM: paste the public key of your mail server after p=; an empty key revokes the selector"
+	case err != nil:
+		return "", "DKIM: the key is not valid base64"
+	case isEd25519 && len(key) == ed25519.PublicKeySize:
+		return "DKIM: the Ed25519 key is complete", ""
+	case derErr == nil && len(sequence) > 2: // a public key has two elements in both of its formats
+		return "", "DKIM: this is a private key; do not publish it"
+	case !isEd25519 && derErr == nil && len(rest) == 0:
+		return "DKIM: the RSA key is complete", ""
+	}
+	return "", "DKIM: the key is incomplete or does not match the type k=; copy it again"
+}

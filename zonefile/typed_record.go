@@ -1,0 +1,348 @@
+package zonefile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Forms accept records as people type them for one zone. An owner is relative unless it ends with
+// a dot or with the name of the zone. A name in rdata is relative only if it has a single label.
+// No text is ever cut at a semicolon.
+
+// Fields is a record as it is typed into a form.
+type Fields struct {
+	Name, View, Type, TTL, Data string
+
+	Parts []string // replaces Data: one value for each Part of the type, texts without quotes
+}
+
+// Typed is a record that a user has typed.
+type Typed struct {
+	Owner    record.Name // empty if it is invalid
+	View     string      // empty for all clients
+	Type     record.Type
+	TTL      uint32 // in seconds
+	HasTTL   bool
+	Data     []byte
+	HasData  bool // Type and Data are valid
+	Line     int  // in a text, from 1
+	Explicit bool // the line has a TTL or a class
+}
+
+// Problem is an error or a warning about typed input.
+type Problem struct {
+	Field        string // of a form: name, view, type, ttl or data
+	Part         int    // of data with several parts, from 1; otherwise 0
+	Line, Column int    // from 1, the column in characters; 0 if unknown
+	Text         string
+}
+
+// TypedParser parses typed records of one zone, and collects their problems.
+type TypedParser struct {
+	Zone             record.Name
+	Errors, Warnings []Problem
+
+	lines []string // of the current input
+	field string   // the current field; empty in a text
+}
+
+// ParseFields parses the fields of a form. Without a type, it ignores the data.
+func (p *TypedParser) ParseFields(f Fields) (rr Typed) {
+	if err := p.parseOwner(&rr, p.startField("name", f.Name)); err != nil {
+		p.addError(err)
+	}
+	view := p.startField("view", strings.ToLower(f.View))
+	switch name := string(view.text); {
+	case name == "":
+	case !record.ValidViewName(name):
+		p.addError(view.expected("the name of a view, such as office"))
+	case rr.View != "" && rr.View != name:
+		p.addError(view.errorf("the name selects the view %s, but the view %s is chosen; remove @%[1]s from the name", rr.View, name))
+	default:
+		rr.View = name
+	}
+	if ttl := p.startField("ttl", f.TTL); len(ttl.text) > 0 {
+		var err *Error
+		rr.TTL, err = parseTTL(ttl)
+		rr.HasTTL = err == nil
+		p.addError(err)
+	}
+	typ := p.startField("type", f.Type)
+	if len(typ.text) == 0 {
+		return rr
+	}
+	if rr.View != "" && typ.is(record.NothingText) {
+		rr.Type = record.Nothing
+	} else {
+		var err *Error
+		if rr.Type, err = parseType(typ); err != nil {
+			p.addError(err)
+			return rr
+		}
+	}
+	p.parseDataField(&rr, &f)
+	return rr
+}
+
+// startField makes a field the current input, and returns its text as one word.
+func (p *TypedParser) startField(name, text string) token {
+	p.field, p.lines = name, strings.Split(text, "\n")
+	trimmed := strings.TrimSpace(text)
+	return token{text: []byte(trimmed), line: 1, column: strings.Index(text, trimmed) + 1}
+}
+
+// parseOwner sets the owner and the view of rr.
+func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
+	if len(t.text) == 0 {
+		t.text = []byte{viewSeparator}
+	}
+	if n, problem := scanWord(t.text); problem != "" || n < len(t.text) {
+		return t.errorf("expected a name without spaces, semicolons and parentheses, got %s", t)
+	}
+	t, view := splitView(t)
+	isApex := string(t.text) == "@"
+	if !isApex && hasViewSeparator(t.text) {
+		return t.errorf(`expected a view only at the end of the name, as in www@office, got %s; write \@ for an @ in a name`, t)
+	}
+	wire, _, err := scanName(nil, t, p.Zone, !isApex, "a name")
+	if err != nil {
+		return err
+	}
+	if !record.Name(wire).In(p.Zone) {
+		if wire, _, err = scanName(nil, t, p.Zone, false, "a name"); err != nil {
+			return err
+		}
+		if !record.Name(wire).In(p.Zone) {
+			return t.errorf("%s is not in the zone %s; omit the final dot for a name in this zone", t.text, ReadableName(p.Zone))
+		}
+		if DomainSuffix(string(t.text)) {
+			p.addWarning(t, fmt.Sprintf("%s is not in this zone, so the name becomes %s", t.text, ReadableName(record.Name(wire))))
+		}
+	}
+	rr.Owner, rr.View = record.Name(wire), view
+	return nil
+}
+
+// parseDataField parses the data of a form, which may have several lines.
+func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
+	parts, data := partsOf(rr.Type), f.Data
+	if f.Parts != nil {
+		var missing int
+		if data, missing = joinParts(rr.Type, f.Parts); missing >= 0 {
+			p.Errors = append(p.Errors, Problem{Field: "data", Part: missing + 1, Text: "expected " + parts[missing].What})
+			return
+		}
+	}
+	whole := p.startField("data", data)
+	var tokens []token
+	var err *Error
+	if isPlainText(rr.Type, whole.text) {
+		tokens = []token{p.plainText(whole)}
+	} else {
+		tokens, err = splitData(data)
+	}
+	if err == nil {
+		err = p.parseData(rr, token{line: 1, column: 1}, tokens)
+	}
+	if err == nil {
+		return
+	}
+	p.addError(err)
+	if len(parts) > 1 {
+		p.Errors[len(p.Errors)-1].Part = min(wordsBefore(tokens, err)+1, len(parts))
+	}
+}
+
+// isPlainText reports whether data is the text of a TXT record itself, not its zone file syntax.
+func isPlainText(t record.Type, data []byte) bool {
+	inner := bytes.TrimLeft(data, "( \t\r\n")
+	return (t == record.TypeTXT || t == typeSPF) && len(inner) > 0 && inner[0] != '"' && !isGeneric(data)
+}
+
+// plainText returns a text as one string. Line breaks become spaces, which SPF requires and DKIM
+// and DMARC ignore.
+func (p *TypedParser) plainText(t token) token {
+	t.raw = true
+	if bytes.ContainsAny(t.text, "\r\n") {
+		lines := strings.FieldsFunc(string(t.text), func(c rune) bool { return c == '\r' || c == '\n' })
+		for i := range lines {
+			lines[i] = strings.TrimSpace(lines[i])
+		}
+		t.text = []byte(strings.Join(lines, " "))
+		p.addWarning(t, "the line breaks of the text become spaces")
+	}
+	return t
+}
+
+func newTextTokenizer(text string) *tokenizer {
+	return &tokenizer{lines: lineReader{br: bufio.NewReaderSize(strings.NewReader(text), len(text))}}
+}
+
+// splitData returns the words of rdata in zone file syntax.
+func splitData(data string) (tokens []token, _ *Error) {
+	for scanner := newTextTokenizer(data); ; scanner.text = nil { // the tokens keep their memory
+		err := scanner.next()
+		var syntaxErr *Error
+		if errors.As(err, &syntaxErr) {
+			return tokens, syntaxErr
+		}
+		if err != nil {
+			return tokens, nil
+		}
+		tokens = append(tokens, scanner.tokens...)
+		if err := cutTextError(scanner.comments, 0); err != nil {
+			return tokens[:len(tokens)-1], err
+		}
+	}
+}
+
+// wordsBefore returns the number of words that start before the position of an error.
+func wordsBefore(tokens []token, err *Error) (n int) {
+	for _, t := range tokens {
+		if t.line < err.Line || t.line == err.Line && t.column < err.Column {
+			n++
+		}
+	}
+	return n
+}
+
+// parseData sets the data of rr, whose other fields are known.
+func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
+	parser := rdataParser{origin: p.Zone, dottedIsAbsolute: true}
+	data, err := parser.parse(rr.Type, head, tokens)
+	if err != nil {
+		return err
+	}
+	if rr.Owner != "" {
+		if err := parser.checkInterop(rr.Owner, rr.Type, head); err != nil {
+			return err
+		}
+		data = record.WithServerName(rr.Owner, rr.Type, data)
+	}
+	if rr.View != "" {
+		if _, _, err := wrapInView(rr.View, &header{typ: rr.Type, typeToken: head}, rr.TTL, data); err != nil {
+			return err
+		}
+	}
+	rr.Data, rr.HasData = data, true
+	for i := range parser.warnings {
+		p.addWarning(parser.warnings[i].at, parser.warnings[i].String())
+	}
+	if rr.Owner == "" {
+		return nil
+	}
+	for _, warning := range [...]string{LikelyMistake(p.Zone, rr.Owner, rr.Type, data, nil), MailWarning(rr.Owner, rr.Type, data)} {
+		if warning != "" {
+			p.addWarning(head, warning)
+		}
+	}
+	return nil
+}
+
+// ParseText parses records in zone file syntax, without directives, and returns the valid ones. A
+// record has a TTL only if its line states one. It stops after MaxFindings errors.
+func (p *TypedParser) ParseText(text string) (records []Typed) {
+	p.field, p.lines = "", strings.Split(text, "\n")
+	type rrsetID struct {
+		owner record.Name
+		view  string
+		t     record.Type
+	}
+	withTTL := map[rrsetID]Typed{}
+	previous := Typed{Owner: p.Zone}
+	for scanner := newTextTokenizer(text); len(p.Errors) < MaxFindings; {
+		var err *Error
+		if scanErr := scanner.next(); errors.Is(scanErr, io.EOF) {
+			break
+		} else if errors.As(scanErr, &err) {
+			p.addError(err)
+			continue
+		}
+		rr, err := p.parseLine(scanner, &previous)
+		id := rrsetID{rr.Owner.Lower(), rr.View, rr.Type}
+		first, known := withTTL[id]
+		switch {
+		case err != nil:
+			p.addError(err)
+			continue
+		case rr.HasTTL && known && first.TTL != rr.TTL:
+			p.addError(scanner.tokens[0].errorf("expected the TTL %d as in line %d, got %d; the records of an RRset share one TTL",
+				first.TTL, first.Line, rr.TTL))
+			continue
+		case rr.HasTTL && !known:
+			withTTL[id] = rr
+		}
+		records = append(records, rr)
+	}
+	return records
+}
+
+// parseLine parses the current record of a text. previous has the owner that indented lines
+// inherit.
+func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, _ *Error) {
+	first, rest := scanner.tokens[0], scanner.tokens
+	if !scanner.indented {
+		if bytes.HasPrefix(first.text, []byte("$")) {
+			return rr, first.errorf("expected a record, got the directive %s; remove the line, or import the text as a zone file", first)
+		}
+		if err := p.parseOwner(previous, first); err != nil {
+			return rr, err
+		}
+		rest = rest[1:]
+	}
+	h, hasClass := header{inView: previous.View != ""}, false
+	for done := false; !done; rest = rest[1:] {
+		if len(rest) == 0 {
+			return rr, endOf(first, scanner.tokens).errorf("expected a type, got the end of the record; for example: www 5m A 192.0.2.1")
+		}
+		var err *Error
+		if done, err = h.parseToken(rest[0], &hasClass); err != nil {
+			return rr, err
+		}
+	}
+	rr = Typed{Owner: previous.Owner, View: previous.View, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL}
+	rr.Line, rr.Explicit = first.line, h.hasTTL || hasClass
+	line, end := p.lines[h.typeToken.line-1], endOf(h.typeToken, nil)
+	text := strings.TrimSpace(line[end.column-1:])
+	isPlain := len(rest) > 0 && isPlainText(h.typ, []byte(text)) && text[0] != '(' && rest[len(rest)-1].line == first.line
+	switch {
+	case isPlain && (strings.Contains(text, " ;") || strings.Contains(text, "\t;")):
+		return rr, rest[0].errorf("a semicolon after a space may be part of the text or start a comment; put the text in quotes")
+	case isPlain:
+		rest = []token{{text: []byte(text), raw: true, line: rest[0].line, column: rest[0].column}}
+	case isTextType(h.typ) || h.typ == record.TypePool:
+		if err := cutTextError(scanner.comments, len(scanner.tokens)-len(rest)); err != nil {
+			return rr, err
+		}
+	}
+	err := p.parseData(&rr, h.typeToken, rest)
+	return rr, err
+}
+
+func (p *TypedParser) addError(err *Error) {
+	if err != nil {
+		p.Errors = append(p.Errors, p.problemAt(err.Line, err.Column, err.What))
+	}
+}
+
+func (p *TypedParser) addWarning(at token, text string) {
+	if len(p.Warnings) < MaxFindings {
+		p.Warnings = append(p.Warnings, p.problemAt(at.line, at.column, text))
+	}
+}
+
+// problemAt returns a problem of the current input. column is in bytes.
+func (p *TypedParser) problemAt(line, column int, text string) Problem {
+	if line > 0 && line <= len(p.lines) && column > 0 {
+		before := p.lines[line-1]
+		column = utf8.RuneCountInString(before[:min(column-1, len(before))]) + 1
+	}
+	return Problem{Field: p.field, Line: line, Column: column, Text: text}
+}
