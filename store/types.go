@@ -67,3 +67,6 @@ type AttributeDiff = journal.AttributeDiff
 
 // Condense merges consecutive diffs into one. See package journal.
 func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) { return journal.Condense(diffs) }
+
+// Violation is an owner or a guard that a change must override.
+type Violation = apply.Violation

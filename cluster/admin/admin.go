@@ -69,9 +69,7 @@ type Options struct {
 	RotateCookies func(ctx context.Context) (record.Result, error) // replaces the secrets of DNS Cookies
 	Reload        func() (client.Reloaded, error)                  // reloads the configuration; nil: unavailable
 
-	// CheckChange returns an error if Proposer would refuse a change before it proposes it. Previews
-	// call it. Nil: no such checks.
-	CheckChange func(*record.Change) error
+	DryRun DryRun // the steps of Proposer for previews; nil: only authorization
 
 	SandboxServer SandboxServer // nil: sandboxes serve only lines and the routes of zones and records below /v1
 
@@ -101,7 +99,7 @@ type Server struct {
 	transfers     Puller
 	catalogs      Catalogs
 	signer        Signer
-	checkChange   func(*record.Change) error
+	dryRun        DryRun
 	checks        Checks
 	aliases       Aliases
 	secondaries   SecondaryTracker
@@ -151,7 +149,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, localStatus: o.Local, nodes: o.Nodes,
 		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
-		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload, checkChange: o.CheckChange,
+		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload, dryRun: o.DryRun,
 		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 		collector:     monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
 		observer:      tail.Observer{Reader: o.Reader, Tap: o.Tap},

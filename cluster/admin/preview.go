@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
@@ -17,39 +18,20 @@ import (
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
 func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error) {
-	v := operator.Complete(view)
-	operator.SetAuthor(operator.WithCaller(s.ctx, caller), &c)
-	s.retainSigningSettings(c)
-	c, err := s.authorizeChange(caller, c)
+	p, err := s.Preview(view, caller)
 	if err != nil {
 		return record.Result{}, nil, err
 	}
-	if res, refused := s.previewCheck(&c); refused {
-		return res, nil, nil
+	res, err := p.Do(s.ctx, c)
+	if err != nil || res.Status == record.Refused {
+		return res, nil, err
 	}
-	if err := adaptToLevel(view, &c); err != nil {
-		return record.Result{}, nil, err
-	}
-	now := s.clock().UnixNano()
-	preview, err := v.PreviewChange(c, now)
-	if err != nil {
-		return record.Result{}, nil, previewError(err)
-	}
-	if preview.Result.Status == record.OK {
-		sequence, err := v.Preview(now)
-		if err != nil {
-			return record.Result{}, nil, previewError(err)
-		}
-		res, refused, err := s.previewSigning(sequence, c)
-		if refused && res.Cause == record.CauseSignatures && canApplyAsLoad(&c, preview.Result) {
-			refused = false // DoWhole can apply it
-		}
-		if err != nil || refused {
-			return res, nil, err
-		}
-	}
-	return preview.Result, history.PreviewEntries(view, preview.Zones), nil
+	return res, p.Differences(), nil
 }
+
+// DryRun passes changes through the steps that precede and follow a commit, without effects outside
+// of a preview. state returns the current state of the preview, and apply replaces the commit.
+type DryRun func(ctx context.Context, state func() *store.View, apply operator.Proposer, changes []record.Change) ([]record.Result, error)
 
 // authorizeChange is operator.Authorize for one change.
 func (s *Server) authorizeChange(caller operator.Caller, c record.Change) (record.Change, error) {
@@ -65,7 +47,11 @@ type Preview struct {
 
 	server *Server
 	view   operator.Reader
-	ctx    context.Context // contains the caller
+	caller operator.Caller
+
+	state   *store.View // after the changes so far; nil: not built yet
+	request effects.Request
+	notes   []string
 }
 
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
@@ -75,49 +61,123 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{preview, preview, s, view, operator.WithCaller(s.ctx, caller)}, nil
+	return &Preview{Preview: preview, Rehearsal: preview, server: s, view: view, caller: caller}, nil
 }
 
-// Propose evaluates changes in order, including checks of the signer.
-func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
+// Propose evaluates changes in order, as the Proposer of Server.As would apply them.
+func (p *Preview) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	changes = slices.Clone(changes) // the caller may propose its changes again
 	for i := range changes {
-		operator.SetAuthor(p.ctx, &changes[i])
-		if changes[i], err = p.server.authorizeChange(operator.CallerOf(p.ctx), changes[i]); err != nil {
-			return out, err
+		operator.SetAuthor(operator.WithCaller(ctx, p.caller), &changes[i])
+	}
+	return p.ProposeAuthored(ctx, changes)
+}
+
+// ProposeAuthored is Propose for changes that have their author, as Options.Proposer gets them.
+func (p *Preview) ProposeAuthored(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	return p.write(ctx, changes, previewApplier{Preview: p})
+}
+
+// Do evaluates a change as Server.Do would apply it, or DoWhole if it needs too many signatures.
+func (p *Preview) Do(ctx context.Context, c record.Change) (record.Result, error) {
+	operator.SetAuthor(operator.WithCaller(ctx, p.caller), &c)
+	p.server.retainSigningSettings(c)
+	results, err := p.write(ctx, []record.Change{c}, previewApplier{Preview: p, isRequest: true})
+	if err != nil {
+		return record.Result{}, err
+	}
+	return results[0], nil
+}
+
+// write passes changes through the write path, and keeps the notes of their results.
+func (p *Preview) write(ctx context.Context, changes []record.Change, apply previewApplier) (results []record.Result, err error) {
+	ctx = operator.WithCaller(ctx, p.caller)
+	if p.server.dryRun != nil {
+		results, err = p.server.dryRun(ctx, p.View, apply, changes)
+	} else if changes, err = operator.Authorize(ctx, changes); err == nil {
+		results, err = apply.Propose(ctx, changes)
+	}
+	for i := range results {
+		if results[i].Status != record.Refused && results[i].Reason != "" {
+			p.notes = append(p.notes, results[i].Reason)
 		}
-		if res, refused := p.server.previewCheck(&changes[i]); refused {
-			out = append(out, res)
-			continue
-		}
-		if err := adaptToLevel(p.view, &changes[i]); err != nil {
-			return out, err
-		}
-		res, refused, err := p.server.previewSigning(p.Preview, changes[i])
+	}
+	return results, err
+}
+
+// View returns the state after the changes so far. It need not be closed.
+func (p *Preview) View() *store.View {
+	if p.state == nil {
+		p.state = store.ViewOfPreview(p.Preview)
+	}
+	return p.state
+}
+
+// DryRun returns the input of Report.
+func (p *Preview) DryRun() effects.DryRun {
+	diffs := p.Preview.Different()
+	return effects.DryRun{
+		Before: p.view, After: p.View(), Request: p.request, Diffs: diffs, Entries: history.PreviewEntries(p.view, diffs),
+		Notes: slices.Clip(p.notes), Violations: p.Violations(),
+	}
+}
+
+// Report describes the outcome of the changes so far. Its overrides include those of the changes that
+// an owner or a guard has refused.
+func (p *Preview) Report() effects.Report {
+	run := p.DryRun()
+	return run.Report()
+}
+
+// previewApplier replaces Raft in a preview: it applies changes like the leader, including the checks
+// of the signer.
+type previewApplier struct {
+	*Preview
+	isRequest bool // see Preview.Do; the change may have a stored result
+}
+
+func (a previewApplier) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
+	for _, c := range changes {
+		res, err := a.apply(ctx, c)
 		if err != nil {
 			return out, err
 		}
-		if refused {
-			out = append(out, res)
-			continue
-		}
-		results, err := p.Preview.Propose(ctx, changes[i:i+1])
-		if out = append(out, results...); err != nil {
-			return out, err
-		}
+		out = append(out, res)
 	}
 	return out, nil
 }
 
-// previewCheck reports whether Options.CheckChange refuses a change, and the result.
-func (s *Server) previewCheck(c *record.Change) (res record.Result, refused bool) {
-	if s.checkChange == nil {
-		return res, false
+func (a previewApplier) apply(ctx context.Context, c record.Change) (record.Result, error) {
+	p := a.Preview
+	if err := adaptToLevel(p.view, &c); err != nil {
+		return record.Result{}, err
 	}
-	if err := s.checkChange(c); err != nil {
-		return record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}, true
+	refusal, refused, err := p.server.previewSigning(p.Preview, c)
+	mayLoad := a.isRequest && refusal.Cause == record.CauseSignatures
+	if err != nil || refused && !mayLoad {
+		return refusal, err
 	}
-	return res, false
+	p.state = nil
+	res, err := a.evaluate(ctx, c)
+	switch {
+	case err != nil || res.Status == record.Refused:
+	case refused && !canApplyAsLoad(&c, res):
+		res = refusal
+	default:
+		p.request.Add(&c)
+	}
+	return res, err
+}
+
+func (a previewApplier) evaluate(ctx context.Context, c record.Change) (record.Result, error) {
+	if a.isRequest { // searching the stored results is too slow for many changes
+		return a.ProposeOnce(ctx, c)
+	}
+	results, err := a.Preview.Preview.Propose(ctx, []record.Change{c})
+	if err != nil {
+		return record.Result{}, err
+	}
+	return results[0], nil
 }
 
 // previewSigning reports whether the signer would refuse a change after the preceding ones, and the

@@ -23,7 +23,6 @@ type Sandbox struct {
 	mu         sync.Mutex
 	before     operator.Reader
 	preview    *Preview
-	current    *store.View          // nil after a change
 	configured map[record.Name]bool // zones whose settings a change has named, in lower case
 }
 
@@ -42,7 +41,7 @@ func (s *Server) newSandbox(before operator.Reader, caller operator.Caller) (*Sa
 		Proposer: b, Reader: func() operator.Reader { return b.View() },
 		Wait:      func(context.Context, uint64) error { return nil },
 		ReadIndex: func(context.Context) (uint64, error) { return b.View().Index(), nil },
-		Local:     s.localStatus, Checks: s.checks, Catalogs: s.catalogs, CheckChange: s.checkChange,
+		Local:     s.localStatus, Checks: s.checks, Catalogs: s.catalogs, DryRun: s.dryRun,
 		Version: s.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, Patience: s.scaleTimeout, Clock: s.clock,
 	}
 	b.server, err = s.sandboxServer(b, o)
@@ -53,7 +52,6 @@ func (s *Server) newSandbox(before operator.Reader, caller operator.Caller) (*Sa
 func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.current = nil
 	for i := range changes {
 		for j := range changes[i].Ops {
 			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting {
@@ -61,17 +59,14 @@ func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]recor
 			}
 		}
 	}
-	return b.preview.Propose(ctx, changes)
+	return b.preview.ProposeAuthored(ctx, changes)
 }
 
 // View returns the state after the changes so far. It need not be closed.
 func (b *Sandbox) View() *store.View {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.current == nil {
-		b.current = store.ViewOfPreview(b.preview.Preview)
-	}
-	return b.current
+	return b.preview.View()
 }
 
 // effect returns the effect of the changes so far.

@@ -79,25 +79,23 @@ func (s *Server) UndoTrialWithOmissions(ctx context.Context, caller operator.Cal
 	return s.undo(ctx, caller, &t)
 }
 
-// PreviewUndoTrial returns the expected result of UndoTrialWithOmissions, and its differences.
-func (s *Server) PreviewUndoTrial(view operator.Reader, caller operator.Caller, id string,
-) (record.Result, history.Omissions, []history.ChangeEntry, error) {
-	t, err := s.findTrial(id, history.OpenTrials)
+// UndoTrial returns the expected result of Server.UndoTrialWithOmissions.
+func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, history.Omissions, error) {
+	t, err := p.server.findTrial(id, history.OpenTrials)
 	if err != nil {
-		return record.Result{}, history.Omissions{}, nil, err
+		return record.Result{}, history.Omissions{}, err
 	}
-	plan, err := s.trialPlanner(caller, &t, nil)(view)
+	plan, err := p.server.trialPlanner(p.caller, &t, nil)(p.view)
 	if err != nil {
-		return record.Result{}, history.Omissions{}, nil, err
+		return record.Result{}, history.Omissions{}, err
 	}
 	if plan.Change.Fits() == nil {
-		res, diff, err := s.PreviewChange(view, caller, plan.Change)
+		res, err := p.Do(ctx, plan.Change)
 		if err != nil || res.Cause != record.CauseSignatures {
-			return res, plan.Omissions, diff, err
+			return res, plan.Omissions, err
 		}
 	}
-	res := record.Result{Status: record.OK, Reason: "the change is too large for a preview, and is undone zone by zone"}
-	return res, plan.Omissions, []history.ChangeEntry{}, nil
+	return record.Result{Status: record.OK, Reason: "the change is too large for a preview, and is undone zone by zone"}, plan.Omissions, nil
 }
 
 // RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The

@@ -129,7 +129,7 @@ func (s *Server) postRollback(r *request) (any, error) {
 		if err != nil {
 			return plan, err
 		}
-		plan, err = s.restorer(view).Rollback(zone, serial, owner, options.Force)
+		plan, err = s.restorer(view).Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
 		return plan, withStatus(http.StatusConflict, err)
 	})
 	if err == nil && len(out.Zones) == 0 { // it keeps its serial

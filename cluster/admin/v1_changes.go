@@ -34,7 +34,7 @@ func (s *Server) postPreview(r *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return preview.Propose(ctx, changes)
+		return preview.ProposeAuthored(ctx, changes)
 	})
 }
 

@@ -192,7 +192,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	}
 	defer view.Close()
 	for i := range ops {
-		zone := endpoint.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
+		zone := operator.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
 			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
 		}
@@ -319,6 +319,10 @@ func (b *opBody) op() (op record.Op, err error) {
 	op.TTL = zoneconfig.DefaultTTL
 	if b.TTL != nil {
 		op.TTL = *b.TTL
+	}
+	isServiceName := strings.Contains(b.Name, "._tcp.") || strings.Contains(b.Name, "._udp.") // RFC 6763 section 4.1.1
+	if (b.Do == "add" || b.Do == "replace") && strings.Count(b.Name, "@") > strings.Count(b.Name, `\@`) && !isServiceName {
+		return op, endpoint.Invalidf(`%s: an @ selects no view here; use the type VIEW, or write \@ for an @ in a name`, b.Name)
 	}
 	if b.Do == "delete" {
 		op.Kind = record.OpRemoveRRset

@@ -19,7 +19,7 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 		return op, err
 	}
 	owner, t := op.Owner, op.Type
-	z := endpoint.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
+	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set := operator.ReadRRset(view, z, owner, t)
 	note := set.Note
 	visible, originals := powerdns.SplitComments(note.Comments)

@@ -5,10 +5,12 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -38,6 +40,8 @@ type importWarning struct {
 	Line   int    `json:"line"` // starts at 1; 0 for the entire file
 	Column int    `json:"column"`
 	Text   string `json:"text"`
+
+	effects.Subject // of a warning about the resulting zone
 }
 
 // importAuthor describes an import in the history.
@@ -122,36 +126,34 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, warnings []importWarning) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
-	response := importResult{Warnings: warnings}
-	var preview *admin.Preview
-	proposer := c.Backend.As(c.Caller)
+	response := importResult{Warnings: slices.Clip(warnings)}
 	if endpoint.IsPreview(c.R) {
 		var err error
-		if preview, err = c.Backend.Rehearse(view, c.Caller); err != nil {
-			return endpoint.ChangeError(err)
+		response.ChangeResult, err = c.DryRun(view, change.Pre, func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
+			if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
+				err = endpoint.ChangeError(err)
+			}
+			return res, err
+		})
+		if err != nil {
+			return err
 		}
-		proposer = preview
+		for _, w := range response.Report.Warnings {
+			if !slices.ContainsFunc(warnings, func(inFile importWarning) bool { return inFile.Text == w.Text }) {
+				response.Warnings = append(response.Warnings, importWarning{Text: w.Text, Subject: w.Subject})
+			}
+		}
+		return c.WriteJSON(http.StatusOK, response)
 	}
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return err
 	}
-	res, whole, err := change.Commit(ctx, options.WrapProposer(proposer))
-	response.Whole = whole
-	if preview == nil {
-		if err := c.CheckResult(change.Pre, res, err); err != nil {
-			return err
-		}
-		response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))
-		return c.WriteJSON(http.StatusOK, response)
-	}
-	if err != nil {
-		return endpoint.ChangeError(err)
-	}
-	if err := endpoint.RefusalWithState(view, change.Pre, res); err != nil {
+	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Backend.As(c.Caller)))
+	if err := c.CheckResult(change.Pre, res, err); err != nil {
 		return err
 	}
-	response.ChangeResult = c.PreviewResult(view, res, preview.Differences())
+	response.ChangeResult, response.Whole = c.NewChangeResult(res, c.Backend.Different(res)), whole
 	return c.WriteJSON(http.StatusOK, response)
 }
 

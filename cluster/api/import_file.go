@@ -66,7 +66,7 @@ func (f *importFile) read() error {
 			if finding.Fatal && err != nil {
 				problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
 			} else {
-				f.warnings = append(f.warnings, importWarning{finding.Line, finding.Column, finding.What})
+				f.warnings = append(f.warnings, importWarning{Line: finding.Line, Column: finding.Column, Text: finding.What})
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (f *importFile) readSorted(body io.Reader) error {
 
 func (f *importFile) addWarning(w zonefile.Warning) {
 	if len(f.warnings) < zonefile.MaxFindings {
-		f.warnings = append(f.warnings, importWarning{w.Line, w.Column, w.What})
+		f.warnings = append(f.warnings, importWarning{Line: w.Line, Column: w.Column, Text: w.What})
 	}
 }
 
@@ -140,7 +140,8 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 		flags = record.OpLenient
 	}
 	if f.firstAutomatic != 0 && !f.skipsAutomatic && draft.GeneratedIn(view, f.apex).Reverse {
-		f.skipsAutomatic, f.warnings = true, append(f.warnings, importWarning{f.firstAutomatic, 1, zonefile.AutomaticSkipped})
+		f.skipsAutomatic = true
+		f.warnings = append(f.warnings, importWarning{Line: f.firstAutomatic, Column: 1, Text: zonefile.AutomaticSkipped})
 	}
 	if f.records != nil {
 		content := f.source

@@ -84,8 +84,8 @@ func postParse(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	if err := c.Caller.Verify(); err != nil {
-		return endpoint.ChangeError(err)
+	if err := c.CatchUp(); err != nil { // the caller may have lost access
+		return err
 	}
 	zones := body.Zones
 	if body.Zone != "" || len(zones) == 0 {

@@ -81,12 +81,15 @@ func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
 		return err
 	}
 	defer view.Close()
-	res, omissions, diff, err := c.Admin.PreviewUndoTrial(endpoint.Unrestricted(view), caller, c.R.PathValue("id"))
-	if err := trialError(res, err); err != nil {
+	c.Caller = caller
+	out, err := c.DryRun(view, nil, func(p *admin.Preview, _ operator.ChangeOptions) (res record.Result, err error) {
+		res, c.Omissions, err = p.UndoTrial(c.R.Context(), c.R.PathValue("id"))
+		return res, trialError(record.Result{}, err)
+	})
+	if err != nil {
 		return err
 	}
-	c.Omissions = omissions
-	return c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff))
+	return c.WriteJSON(http.StatusOK, out)
 }
 
 // trialError returns the HTTP error for the outcome of ending a pending change, or nil.

@@ -21,7 +21,7 @@ func (b *opBody) disablingOps(view operator.Reader) ([]record.Op, error) {
 	if len(op.Data) == 0 {
 		return nil, endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
 	}
-	stored := operator.ReadRRset(view, endpoint.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
+	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
 	for _, data := range op.Data {
 		isServed, isDisabled := record.HasRData(op.Type, stored.Data, data), record.HasRData(op.Type, stored.Note.Disabled, data)
 		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
@@ -68,7 +68,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	if err != nil {
 		return nil, endpoint.Invalidf("%v", err)
 	}
-	zone := endpoint.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
 	switch {
 	case !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)):
 		return nil, endpoint.Invalidf("%v", record.NewReason(record.ReasonLeaseType, op.Owner, op.Type))

@@ -72,7 +72,7 @@ func postRollback(c *endpoint.Call) error {
 		return endpoint.Invalidf("%v", err)
 	}
 	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
-	plan, err := restorer.Rollback(z, uint32(serial), options.Owner, options.Force)
+	plan, err := restorer.Rollback(z, uint32(serial), options.Owner, options.Overrides()&record.OverrideOwners != 0)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}

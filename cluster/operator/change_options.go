@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,12 +23,45 @@ type ChangeOptions struct {
 
 	Owner   record.OwnerID // owner of the added records, whose records the change may remove (ParseOwner); empty: none
 	Expires time.Duration  // lease of the added records, in whole seconds; 0: none
+
+	ForceOnly record.Override // with Force: override only owners or only guards; 0: both
+}
+
+// Overrides returns the protections that the options override.
+func (o ChangeOptions) Overrides() record.Override {
+	if !o.Force {
+		return 0
+	}
+	return cmp.Or(o.ForceOnly, record.OverrideAll)
+}
+
+// OverrideName returns the value of the option force for only owners or only guards, and otherwise "".
+func OverrideName(kind record.Override) string {
+	return map[record.Override]string{record.OverrideOwners: "owner", record.OverrideGuards: "guard"}[kind]
+}
+
+// SetForce parses the value of the option force.
+func (o *ChangeOptions) SetForce(text string) error {
+	o.Force, o.ForceOnly = true, 0
+	switch strings.ToLower(text) {
+	case "0", "false":
+		o.Force = false
+	case "owner":
+		o.ForceOnly = record.OverrideOwners
+	case "guard":
+		o.ForceOnly = record.OverrideGuards
+	case "", "1", "true", "yes", "on", "owner,guard", "guard,owner":
+	default:
+		o.Force = false
+		return fmt.Errorf("%s: invalid value %q; use owner, guard, or 1 for both", forceKey, Truncate(text))
+	}
+	return nil
 }
 
 // Ops returns the marker ops (record.OpKind.Marker) for the options.
 func (o ChangeOptions) Ops() (ops []record.Op) {
 	if o.Force {
-		ops = append(ops, record.Overrule())
+		ops = append(ops, o.Overrides().Op())
 	}
 	if o.Confirm != 0 {
 		ops = append(ops, record.Confirm(o.Confirm))
@@ -72,7 +106,7 @@ func invalidConfirm(text string) error {
 func (o ChangeOptions) Words() string {
 	var words []string
 	if o.Force {
-		words = append(words, forceKey)
+		words = append(words, strings.TrimSuffix(forceKey+"="+OverrideName(o.ForceOnly), "="))
 	}
 	if o.Confirm != 0 {
 		words = append(words, confirmKey+"="+o.Confirm.String())
@@ -96,8 +130,10 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 		switch {
 		case word[0] == '#', word[0] == ';': // a comment
 			return o, nil
-		case strings.EqualFold(word, forceKey):
-			o.Force = true
+		case strings.EqualFold(key, forceKey):
+			if err := o.SetForce(value); err != nil {
+				return o, err
+			}
 		case hasValue && strings.EqualFold(key, confirmKey):
 			if o.Confirm, err = parseConfirm(value); err != nil {
 				return o, err
@@ -124,7 +160,7 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 // SetParams adds the options to the parameters of a request.
 func (o ChangeOptions) SetParams(q url.Values) {
 	if o.Force {
-		q.Set(forceKey, "1")
+		q.Set(forceKey, cmp.Or(OverrideName(o.ForceOnly), "1"))
 	}
 	if o.Confirm != 0 {
 		q.Set(confirmKey, o.Confirm.String())
@@ -139,8 +175,10 @@ func (o ChangeOptions) SetParams(q url.Values) {
 
 // ParseChangeOptions parses the parameters of a request.
 func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
-	o.Force = q.Has(forceKey) && q.Get(forceKey) != "0" && q.Get(forceKey) != "false"
-	if q.Has(confirmKey) {
+	if q.Has(forceKey) {
+		err = o.SetForce(q.Get(forceKey))
+	}
+	if q.Has(confirmKey) && err == nil {
 		o.Confirm, err = parseConfirm(q.Get(confirmKey))
 	}
 	if q.Has(ownerKey) && err == nil {
@@ -154,7 +192,7 @@ func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
 
 // WithoutForce returns the options for the first attempt of a change (WrapProposer).
 func (o ChangeOptions) WithoutForce() ChangeOptions {
-	o.Force = false
+	o.Force, o.ForceOnly = false, 0
 	return o
 }
 
@@ -201,7 +239,7 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 		}
 		retry := changes[i]
 		retry.ID = NewRequestID() // the result of the original ID is final
-		ChangeOptions{Force: true}.AddTo(&retry)
+		ChangeOptions{Force: true, ForceOnly: p.options.ForceOnly}.AddTo(&retry)
 		retried, err := p.Proposer.Propose(ctx, []record.Change{retry})
 		if err != nil {
 			return results[:i], err

@@ -55,6 +55,20 @@ type StoredRRset struct {
 	record.Attributes
 }
 
+// ZoneOfRRset returns the zone with that apex, or if apex is empty, the zone that contains an RRset.
+func ZoneOfRRset(view Reader, apex, owner record.Name, t record.Type) (zone record.Zone) {
+	var ok bool
+	if apex != "" {
+		zone, ok = record.ZoneAt(view, apex)
+	} else {
+		zone, ok = record.ZoneFor(view, owner, t)
+	}
+	if !ok {
+		return record.Zone{}
+	}
+	return zone
+}
+
 // ReadRRset returns an RRset of a zone as users see it: without the addresses that a POOL or an
 // ALIAS generates.
 func ReadRRset(view Reader, zone record.Zone, owner record.Name, t record.Type) StoredRRset {

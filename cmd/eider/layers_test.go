@@ -117,6 +117,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
+		"cluster/effects",
 		"cluster", "cluster/accounts", "cluster/audit", "cluster/checks", "cluster/client", "cluster/console", "cluster/diagnose",
 		"cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens",
 		"cluster/zoneconfig", "cluster/zoneload", "nameserver/access", "nameserver/alias", "nameserver/catalog", "nameserver/httppanic",
@@ -139,6 +140,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
+		"cluster/effects",
 		"cluster/inspect", "cluster/statistics",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
 		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator",
@@ -148,6 +150,7 @@ var allowedImports = map[string][]string{
 		"cluster/zonesync",
 	},
 	"cluster/api/endpoint": {
+		"cluster/effects",
 		"cluster/inspect",
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
 		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/draft", "store/record", "zonefile",
@@ -187,6 +190,7 @@ var allowedImports = map[string][]string{
 		"cluster/history", "cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/lookup", "nameserver/views", "store",
 		"store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net",
 	},
+	"cluster/effects": {"cluster/diagnose", "cluster/history", "cluster/operator", "store", "store/draft", "store/record", "zonefile"},
 	"cluster/history": {"store", "store/draft", "store/record", "zonefile"},
 	"cluster/inspect": {
 		"cluster/monitor", "cluster/operator", "cluster/statistics", "cluster/tail", "nameserver/message", "nameserver/parent",

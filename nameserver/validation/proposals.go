@@ -134,6 +134,12 @@ func storeVerdict(ctx context.Context, r *Verdict, next ProposeFunc) {
 
 // startJob returns the job of a change, which is new unless the change is repeated.
 func (v *Validator) startJob(c record.Change) *job {
+	if v.isDryRun { // no client would come back for the job
+		j := &job{done: make(chan struct{})}
+		j.err = v.runJob(j, c)
+		close(j.done)
+		return j
+	}
 	encoded, _ := c.AppendProposal(nil) // runJob handles a malformed change
 	digest := sha256.Sum256(encoded)
 	v.mu.Lock()

@@ -34,6 +34,8 @@ type Validator struct {
 	cancel  context.CancelFunc
 	parents sync.Map // parentQuery to *parentResponse
 
+	isDryRun bool // see DryRun
+
 	valid, invalid, unverifiable, signatures atomic.Uint64
 	nanoseconds                              atomic.Int64
 

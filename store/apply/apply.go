@@ -92,7 +92,10 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	}
 	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
 	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
-	ch.guardsOverridden = ch.maintenance || c.Marked(record.OpOverrule)
+	ch.overridden = c.Overrides()
+	if ch.maintenance || ch.overridden != 0 && b.level < level7 {
+		ch.overridden = record.OverrideAll
+	}
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
 		b.by.setTrial(record.TrialID(c.ID))
@@ -226,7 +229,10 @@ func (b *batchState) applyOp(op *record.Op) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
-	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || (op.TTL != 0) != (op.Kind == record.OpConfirm) || op.Flags != 0 || (len(op.Data) > 0) != (op.Kind == record.OpWriter) {
+	isPartialOverride := b.level >= level7 && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
+	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
+	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
+	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.Flags != 0 || !hasValidTTL || !hasValidData {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
 	return nil

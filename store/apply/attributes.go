@@ -160,9 +160,11 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 	}
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
-	if (z.edited || z.annotated) && !b.ch.guardsOverridden && !b.isMaintainedDS(s) { // not against the signer and the primary
-		if owner := b.otherOwnerAffected(&was, &is); owner != "" {
-			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, owner)
+	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) { // not against the signer and the primary
+		for _, owner := range b.otherOwnersAffected(&was, &is) {
+			if err := b.violateOwner(s, s.ownerName(), owner); err != nil {
+				return err
+			}
 		}
 	}
 	if len(is.Claims) != len(stored.Claims) {
@@ -176,9 +178,9 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 	return b.writeNote(id, s.ownerName(), s.name, s.t, &is.Note)
 }
 
-// otherOwnerAffected returns an owner other than the writer whose record was removed or changed, or
-// restored by an undo or a rollback. It returns "" if there is none.
-func (b *batchState) otherOwnerAffected(was, is *decodedRRset) record.OwnerID {
+// otherOwnersAffected returns the owners other than the writer whose records were removed or changed,
+// or restored by an undo or a rollback.
+func (b *batchState) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
 	writer := b.ch.writer.ID
 	for _, c := range was.Claims {
 		if !c.Excludes(writer) || !was.has(c.RData) {
@@ -187,15 +189,15 @@ func (b *batchState) otherOwnerAffected(was, is *decodedRRset) record.OwnerID {
 		now, served := is.Claims.Of(is.t, c.RData), is.serves(c.RData)
 		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
 		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || served && was.ttl != is.ttl {
-			return c.Owner
+			owners = append(owners, c.Owner)
 		}
 	}
 	for _, c := range is.Claims {
 		if b.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
-			return c.Owner
+			owners = append(owners, c.Owner)
 		}
 	}
-	return ""
+	return slices.Compact(owners)
 }
 
 // stateBefore returns the state before the change. Nothing may be written to it.

@@ -79,6 +79,7 @@ type batchState struct {
 	signing       bool               // the current change is a signing change
 	isPreview     bool               // no signing changes follow
 	signingScope  *signingScope      // records the effects on signed zones; nil: not needed
+	violations    *violationList     // collects the overridden owners and guards; nil except in previews
 
 	ch                      changeState    // of the current change; its buffers are reused
 	diff                    journal.Writer // scratch of finishZone

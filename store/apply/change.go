@@ -38,12 +38,13 @@ type changeState struct {
 	replacedName  record.Name  // of the last OpReplaceRRset
 	replacedType  record.Type
 
-	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
-	maintenance      bool // it only updates generated records or ends leases (isMaintenance)
-	guardsChecked    bool // guards and owners were checked for each op
-	unconfirmed      bool // it will be undone unless a user confirms it (record.OpConfirm)
-	restoring        bool // it is an undo or a rollback (record.OpRestoring)
-	contentLost      bool // some removed content was not stored and cannot be restored
+	overridden record.Override // protections that do not apply (record.OpOverrule)
+
+	maintenance   bool // it only updates generated records or ends leases (isMaintenance)
+	guardsChecked bool // guards and owners were checked for each op
+	unconfirmed   bool // it will be undone unless a user confirms it (record.OpConfirm)
+	restoring     bool // it is an undo or a rollback (record.OpRestoring)
+	contentLost   bool // some removed content was not stored and cannot be restored
 }
 
 // maxReusedArena is the largest arena in bytes that is reused.
@@ -58,7 +59,7 @@ func (ch *changeState) reset() {
 	ch.keys, ch.indexedWrites, ch.opStart, ch.preconditions = nil, 0, 0, nil
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
-	ch.guardsOverridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
+	ch.overridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = 0, false, false, false, false
 	ch.writer, ch.limited, ch.conflicts, ch.replacedType = record.Writer{}, nil, conflicts{}, 0
 	ch.ops, ch.restoring, ch.diffs = nil, false, 0
 }

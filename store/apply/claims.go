@@ -150,7 +150,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 		return err
 	}
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
-	mayChangeTTL := b.ch.guardsOverridden && b.level < level7
+	mayChangeTTL := b.overrides(record.OverrideOwners) && b.level < level7
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
@@ -174,8 +174,8 @@ func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Clai
 	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
 	case b.ch.unconfirmed && b.level < level7:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
-	case !b.ch.guardsOverridden && b.guardOf(s.z.apexKey) != nil:
-		return refuse(record.ReasonLeaseGuard, op.Owner, s.t, s.z.apex)
+	case b.guardOf(s.z.apexKey) != nil:
+		return b.violateLeaseGuard(s, op.Owner)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Clai
 // it did before: the end of the leases would break the guard.
 func (b *batchState) checkPermanentRecords(z *zoneState) error {
 	g := b.guardOf(z.apexKey)
-	if g == nil || b.ch.guardsOverridden {
+	if g == nil || !b.enforces(record.OverrideGuards) {
 		return nil
 	}
 	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
@@ -211,7 +211,10 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 			})
 		}
 		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
-			return refuse(record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name)
+			v := guardViolation(z, k.Text, name)
+			if err := b.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -234,17 +237,21 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == b.ch.replacedType && op.Owner.Equal(b.ch.replacedName)
 	list := slices.Clone(old)
 	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
-		!b.ch.guardsOverridden && b.ch.warning == nil && op.Kind != record.OpNote {
+		!b.overrides(record.OverrideOwners) && b.ch.warning == nil && op.Kind != record.OpNote {
 		b.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
 	}
 	for _, d := range written {
 		c := old.Of(s.t, d)
-		switch foreign := c.Excludes(w.ID); {
-		case foreign && lease == 0 && !w.Reassign:
+		foreign := c.Excludes(w.ID)
+		if foreign && lease == 0 && !w.Reassign {
 			continue
-		case foreign && !b.ch.guardsOverridden:
-			return refuse(record.ReasonOtherOwner, op.Owner, s.t, c.Owner)
-		case !foreign || w.Reassign:
+		}
+		if foreign {
+			if err := b.violateOwner(s, op.Owner, c.Owner); err != nil {
+				return err
+			}
+		}
+		if !foreign || w.Reassign {
 			c.Owner = w.ID
 		}
 		c.RData = d // its case may have changed
@@ -338,12 +345,14 @@ func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
 		data = nil // they belong to their POOL or ALIAS
 	}
 	modified := len(previous) > 0 && previous.TTL() != ttl
-	protected := s.z.edited && !b.ch.guardsOverridden && !b.isMaintainedDS(s) // not against the signer and the primary
+	protected := s.z.edited && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) // not against the signer and the primary
 	var list record.Claims
 	for _, c := range old {
 		exists := record.HasRData(s.t, data, c.RData)
 		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(b.ch.writer.ID) {
-			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
+			if err := b.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+				return err
+			}
 		}
 		if exists {
 			list = append(list, c)

@@ -86,31 +86,36 @@ func (b *batchState) checkGuard(z *zoneState, writes []undo) error {
 // checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
 // has overridden the guard, it does not refuse other changes.
 func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
-	if b.ch.guardsOverridden || !m.anyRemoved && !z.guardSet {
+	if !b.enforces(record.OverrideGuards) || !m.anyRemoved && !z.guardSet {
 		return nil
 	}
 	for i := range g.Keeps {
 		k := &g.Keeps[i]
 		name := k.Under(z.apex)
-		if name == "" {
-			return refuse(record.ReasonGuardName, k.Text, z.apex)
+		v := guardViolation(z, k.Text, name)
+		var err error
+		switch {
+		case name == "":
+			err = b.violate(v, record.ReasonGuardName, k.Text, z.apex)
+		case b.hasAny(z.id, name.Key(), k.Types):
+		case z.guardSet:
+			err = b.violate(v, record.ReasonGuardUnmet, k.Text, name)
+		case b.hadAny(z, name.Key(), k.Types, writes):
+			err = b.violate(v, record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
 		}
-		key := name.Key()
-		if b.hasAny(z.id, key, k.Types) {
-			continue
-		}
-		if z.guardSet {
-			return refuse(record.ReasonGuardUnmet, k.Text, name)
-		}
-		existed := z.replacesPrevious && b.hasAny(z.previousContent, key, k.Types) || slices.ContainsFunc(writes, func(u undo) bool {
-			_, of, t, ok := layout.SplitSet(u.key)
-			return ok && u.had && bytes.Equal(of, key) && slices.Contains(k.Types, t)
-		})
-		if existed {
-			return refuse(record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// hadAny reports whether the writes or new content have replaced an RRset of one of the types.
+func (b *batchState) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
+	return z.replacesPrevious && b.hasAny(z.previousContent, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
+		_, of, t, ok := layout.SplitSet(u.key)
+		return ok && u.had && bytes.Equal(of, name) && slices.Contains(types, t)
+	})
 }
 
 // hasAny reports whether a name has an RRset of one of the types.
@@ -125,18 +130,23 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	}
 	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
 	old, _ := b.tree.Get(key)
-	window := decodeRemovalWindow(old)
-	window.expire(minuteOf(b.time))
+	currentWindow := func() removalWindow {
+		window := decodeRemovalWindow(old)
+		window.expire(minuteOf(b.time))
+		return window
+	}
 	if b.ch.maintenance {
 		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
-	before := window.count()
-	window.update(m, minuteOf(b.time), b.ch.guardsOverridden)
-	if removed := window.count(); removed > before && removed > 1 && !b.ch.guardsOverridden { // a single removal is always allowed, for tiny zones
-		remaining := b.countRRsetsUpTo(z, m.leases, &window, removed*(100-g.Removals)/g.Removals+1)
-		if removed*100 >= g.Removals*(remaining+removed) {
-			return refuse(record.ReasonGuardRemovals, z.apex, g.RemovalsText(), guardAuthor(g.By), removed, remaining+removed)
+	window := currentWindow()
+	if b.enforces(record.OverrideGuards) {
+		if err := b.countRemovals(z, g, m, &window); err != nil {
+			return err
 		}
+	}
+	if b.overrides(record.OverrideGuards) { // the removals are not counted
+		window = currentWindow()
+		window.update(m, minuteOf(b.time), true)
 	}
 	if value := window.append(nil); len(value) > 0 {
 		b.put(key, value)
@@ -144,6 +154,22 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 		b.delete(key)
 	}
 	return nil
+}
+
+// countRemovals adds the changes of RRsets to a window, and checks the limit of the guard.
+func (b *batchState) countRemovals(z *zoneState, g *record.Guard, m *rrsetChanges, window *removalWindow) error {
+	before := window.count()
+	window.update(m, minuteOf(b.time), false)
+	removed := window.count()
+	if removed <= before || removed <= 1 { // a single removal is always allowed, for tiny zones
+		return nil
+	}
+	total := removed + b.countRRsetsUpTo(z, m.leases, window, removed*(100-g.Removals)/g.Removals+1)
+	if removed*100 < g.Removals*total {
+		return nil
+	}
+	text := g.RemovalsText()
+	return b.violate(guardViolation(z, text, ""), record.ReasonGuardRemovals, z.apex, text, guardAuthor(g.By), removed, total)
 }
 
 // countRRsetsUpTo counts the RRsets of a zone that do not count as removed. It may stop after
@@ -166,10 +192,10 @@ func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *r
 // checkDeletion refuses to delete a zone with a guard.
 func (b *batchState) checkDeletion(z *zoneState) error {
 	g := b.guardOf(z.apexKey)
-	if g == nil || z.created || b.ch.guardsOverridden {
+	if g == nil || z.created {
 		return nil
 	}
-	return refuse(record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
+	return b.violate(guardViolation(z, g.String(), ""), record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
 }
 
 // changedRRsets returns the RRsets of a zone that were removed and added.

@@ -29,6 +29,8 @@ type Preview struct {
 	at    file.Meta
 	now   int64
 	zones []string // apex keys of the zones that changes have used, in order
+
+	violations violationList
 }
 
 // NewPreview returns a preview on a root with that number of entries, at a log index and feature
@@ -70,7 +72,7 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]recor
 		if err != nil {
 			return out, fmt.Errorf("invalid change: %w", err)
 		}
-		out = append(out, r.applyEncoded(encoded))
+		out = append(out, r.applyAndList(changes[i], encoded))
 	}
 	return out, nil
 }

@@ -60,14 +60,18 @@ func (b *batchState) setClaims(s claimedSet, claims record.Claims) error {
 	for _, c := range claims {
 		previous, isServed := current.Of(s.t, c.RData), record.HasRData(s.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
-		switch {
-		case !isServed && !record.HasRData(s.t, disabled, c.RData):
+		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
 			continue
-		case b.ch.guardsOverridden:
-		case c.Owner != "" && c.Owner != b.ch.writer.ID:
-			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
-		case leasesPermanent && b.guardOf(s.z.apexKey) != nil && b.wasPermanent(s, c.RData): // see checkNewLeases
-			return refuse(record.ReasonLeaseGuard, s.ownerName(), s.t, s.z.apex)
+		}
+		if c.Owner != "" && c.Owner != b.ch.writer.ID {
+			if err := b.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+				return err
+			}
+		}
+		if leasesPermanent && b.guardOf(s.z.apexKey) != nil && b.wasPermanent(s, c.RData) { // see checkNewLeases
+			if err := b.violateLeaseGuard(s, s.ownerName()); err != nil {
+				return err
+			}
 		}
 		c.Expires = min(c.Expires, b.leaseStart()+int64(record.MaxLease/time.Second))
 		list = list.With(s.t, c.Restored(previous))

@@ -77,7 +77,8 @@ const (
 	// RRset and may be empty.
 	OpLoadSets
 	// OpOverrule is a marker (OpKind.Marker) that overrides guards (ZoneGuard) and the owners of
-	// records for the change. Only users may request it; the proposer enforces this.
+	// records for the change. Only users may request it; the proposer enforces this. From feature
+	// level 7 on, a nonzero TTL limits it to one Override.
 	OpOverrule
 	// OpConfirm is a marker that undoes the change unless it is confirmed within TTL seconds
 	// (Trial).

@@ -30,6 +30,7 @@ var features = []struct {
 	{version7, "loads that keep automatic PTR records and the DS records of child zones"},
 	{version7, "guards that count records replaced by leased ones as removed"},
 	{version7, "zones that automatic PTR records do not use (reverse=exclude)"},
+	{version7, "overriding only owners or only guards (force=owner, force=guard), and leases for single steps of a transaction"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

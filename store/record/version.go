@@ -61,6 +61,9 @@ func (c *Change) version() uint16 {
 		stated = max(stated, version7)
 	}
 	for i := range c.Ops {
+		if c.Ops[i].isPartialOverride() {
+			stated = max(stated, version7)
+		}
 		stated = max(stated, min(c.Ops[i].raisedLevel(), latestVersion)) // a release without support for it must stop here
 	}
 	if stated >= version7 {

@@ -55,7 +55,8 @@ type Call struct {
 	servingNodes, laggingNodes []string         // after a change with wait=all: nodes that serve it, and those that do not yet
 	secondaries                *SecondaryStatus // after a change with wait=secondaries
 
-	expected []expectedVersion // see ExpectVersion
+	expected          []expectedVersion // see ExpectVersion
+	wholeZoneAttempts int               // number of calls of Backend.DoWhole
 
 	// SkipsAliases makes an ALIAS that the rules of a limited caller do not allow a conflict of its
 	// name, so that the other names of the change are applied.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -22,6 +23,8 @@ type Error struct {
 	current   *currentState // with status 412
 	code      string        // empty: that of the status
 	problems  Problems
+	overrides []effects.Override
+	preview   *ChangeResult
 	NeedsCode bool // the sign-in requires a code of the second factor
 }
 
@@ -85,6 +88,9 @@ type ErrorBody struct {
 	ErrorCode string    `json:"error_code,omitempty"` // the kind of the error, which unlike its text never changes
 	Message   string    `json:"message,omitempty"`    // the text without status and commands, if that differs
 	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
+
+	Overrides []effects.Override `json:"overrides,omitempty"` // with rule: all owners and guards in the way
+	Preview   *ChangeResult      `json:"preview,omitempty"`   // with rule and dry_run: the result if they are overridden
 }
 
 // WriteError sends an error as the response. Errors other than an Error have the status 500.
@@ -95,7 +101,7 @@ func WriteError(w http.ResponseWriter, err error) {
 	}
 	b, _ := json.Marshal(ErrorBody{ // strings can always be encoded
 		Error: e.Text, Errors: e.details, Now: e.current, Rule: e.code == codeOverrideRequired, Code: e.NeedsCode,
-		ErrorCode: e.errorCode(), Message: e.message(), Problems: e.problems,
+		ErrorCode: e.errorCode(), Message: e.message(), Problems: e.problems, Overrides: e.overrides, Preview: e.preview,
 	})
 	h := w.Header()
 	h.Set("Content-Type", "application/json")

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -23,6 +24,7 @@ type ChangeResult struct {
 	Conflict bool                  `json:"conflict,omitempty"` // steps that address records of other owners were skipped; note describes them
 
 	history.Omissions // of an undo or a rollback
+	effects.Report    // of a dry run
 
 	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
 }
@@ -87,36 +89,17 @@ func IsSet(r *http.Request, name string) bool {
 // errResponseSent is returned by handlers that have sent a response already.
 var errResponseSent = errors.New("answered")
 
-// preview responds with the expected result of a change and returns errResponseSent.
-func (c *Call) preview(change record.Change) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	res, diff, err := c.Backend.Try(Unrestricted(view), c.Caller, change)
-	if err == nil && res.Cause == record.CauseGuard && IsSet(c.R, ForceParam) && !c.IsRestricted() {
-		change.Ops = append(change.Ops[:len(change.Ops):len(change.Ops)], record.Overrule())
-		res, diff, err = c.Backend.Try(Unrestricted(view), c.Caller, change)
-	}
-	if err != nil {
-		return ChangeError(err)
-	}
-	if err := c.refusal(view, change.Pre, res); err != nil {
-		return err
-	}
-	if err := c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff)); err != nil {
-		return err
-	}
-	return errResponseSent
-}
-
 // PreviewResult returns the result of a dry run on the view.
 func (c *Call) PreviewResult(view operator.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
-	if len(diff) == 1 && !diff[0].Start {
-		c.W.Header().Set("ETag", ETag(diff[0].From)) // for If-Match of the actual change
-	}
+	c.setPreviewETag(diff)
 	out := c.NewChangeResult(res, diff)
 	out.DryRun, out.Index = true, view.Index()
 	return out
+}
+
+// setPreviewETag sets the ETag for If-Match of the actual change, if that affects one zone.
+func (c *Call) setPreviewETag(diff []history.ChangeEntry) {
+	if len(diff) == 1 && !diff[0].Start {
+		c.W.Header().Set("ETag", ETag(diff[0].From))
+	}
 }

@@ -53,7 +53,7 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
-			set, zone := record.RRset{Owner: p.Owner, Type: p.Type}, ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
+			set, zone := record.RRset{Owner: p.Owner, Type: p.Type}, operator.ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
 			if zone.Apex != "" {
 				set = draft.RRsetIn(view, zone.ID, p.Owner, p.Type)
 			}

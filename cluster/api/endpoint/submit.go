@@ -30,7 +30,8 @@ var ChangeParameters = []Parameter{
 	WithinParameter,
 	DryRunParameter,
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
-	{ForceParam, "1: override the guards of a zone and the owners of records (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
+	{ForceParam, "owner or guard: override only the owners of records, or the guards of zones (users only, not tokens); " +
+		"1: override both, and delete a zone although the parent zone may have a DS record for it"},
 	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
 	{"expires", "remove the added records after this time, for example 24h or 7d"},
 }
@@ -74,12 +75,9 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 		return record.Result{}, err
 	}
 	if IsPreview(c.R) {
-		if err := c.checkPermission(&change); err != nil {
-			return record.Result{}, err
-		}
 		return record.Result{}, c.preview(change)
 	}
-	res, err := c.propose(change)
+	res, err := c.propose(change, options, c.commit)
 	if err != nil {
 		return res, err
 	}
@@ -88,7 +86,9 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	} else {
 		c.warnAboutRecords(change.Ops)
 	}
-	return res, c.CheckResult(change.Pre, res, nil)
+	err = c.CheckResult(change.Pre, res, nil)
+	c.listOverrides(err, change, options)
+	return res, err
 }
 
 // ChangeOptions returns the options of the request for its change.

@@ -15,26 +15,12 @@ type expectedVersion struct {
 	version string
 }
 
-// ZoneOfRRset returns the zone with that apex, or if apex is empty, the zone that contains an RRset.
-func ZoneOfRRset(view operator.Reader, apex, owner record.Name, t record.Type) (zone record.Zone) {
-	var ok bool
-	if apex != "" {
-		zone, ok = record.ZoneAt(view, apex)
-	} else {
-		zone, ok = record.ZoneFor(view, owner, t)
-	}
-	if !ok {
-		return record.Zone{}
-	}
-	return zone
-}
-
 // ExpectVersion returns the preconditions that an RRset has a version when the change is applied.
 // A version covers only what the caller sees, so this node compares it, and the state machine checks
 // that the RRset has not changed since. apex may be empty.
 func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t record.Type, version string) []record.Precondition {
 	c.expected = append(c.expected, expectedVersion{rrsetRef{apex, owner, t}, version})
-	zone := ZoneOfRRset(view, apex, owner, t)
+	zone := operator.ZoneOfRRset(view, apex, owner, t)
 	seen := operator.ReadRRset(view, zone, owner, t)
 	pre := record.Precondition{Zone: apex, Owner: owner, Type: t}
 	level := operator.FeatureLevel(view)
@@ -69,7 +55,7 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 func (c *Call) addChangedVersions(view operator.Reader, e *Error) {
 	var changed []currentRRset
 	for _, expected := range c.expected {
-		zone := ZoneOfRRset(view, expected.zone, expected.name, expected.t)
+		zone := operator.ZoneOfRRset(view, expected.zone, expected.name, expected.t)
 		stored := operator.ReadRRset(view, zone, expected.name, expected.t)
 		if stored.Version() == expected.version {
 			continue

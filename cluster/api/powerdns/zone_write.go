@@ -187,7 +187,14 @@ func deleteZone(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	res, err := c.SubmitOps(apex, []record.Op{endpoint.DeleteZoneOp(apex, endpoint.IsSet(c.R, endpoint.ForceParam))})
+	options, err := c.ChangeOptions()
+	if err == nil && endpoint.IsPreview(c.R) { // its result does not come back here
+		_, err = c.Zone()
+	}
+	if err != nil {
+		return err
+	}
+	res, err := c.SubmitOps(apex, []record.Op{endpoint.DeleteZoneOp(apex, options.Overrides() == record.OverrideAll)})
 	if err != nil {
 		return err
 	}

@@ -125,13 +125,10 @@ func (n *Node) start(ctx context.Context) error {
 		return err
 	}
 	n.proposer.audit = n.audit
-	n.proposer.notify = n.notifySecondaries
 	n.ownAddresses.start(n.clusterAddresses)
 	n.checkGuard = n.newCheckGuard()
 	n.clock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
-	n.proposer.startLeases = n.startLeases
-	n.proposer.check = n.checkChange
-	n.proposer.notePools = n.noteRestoredPools
+	n.proposer.commit = n.commit
 	n.proposer.validator = n.newValidator()
 	n.proposer.signatures = &soaSignatureCheck{view: func() *store.View { return n.store.View() }, log: n.log}
 	if err = n.openCertificates(); err != nil {

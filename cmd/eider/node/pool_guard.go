@@ -13,7 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -131,54 +131,6 @@ func (n *Node) clusterAddresses() (locs []string) {
 	return locs
 }
 
-// checkChange returns an error if a change has a pool that may not be checked, could not be
-// undone, or has settings that do not fit its zone.
-func (n *Node) checkChange(c *record.Change) error {
-	if err := checkChangedPools(n.checkPool, c); err != nil {
-		return err
-	}
-	if err := n.checkUndoLevel(c); err != nil {
-		return err
-	}
-	return reverse.CheckChange(n.store.View, c)
-}
-
-// proposeChecked proposes changes and refuses those for which check returns an error. All changes
-// pass here, whatever interface they come from. Results are in the order of changes.
-func proposeChecked(check func(*record.Change) error, changes []record.Change, propose func([]record.Change) ([]record.Result, error)) ([]record.Result, error) {
-	refused := map[int]record.Result{}
-	for i := range changes {
-		if err := check(&changes[i]); err != nil {
-			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}
-		}
-	}
-	if len(refused) == 0 {
-		return propose(changes)
-	}
-	rest := make([]record.Change, 0, len(changes))
-	for i := range changes {
-		if _, bad := refused[i]; !bad {
-			rest = append(rest, changes[i])
-		}
-	}
-	var results []record.Result
-	var err error
-	if len(rest) > 0 {
-		results, err = propose(rest)
-	}
-	out := make([]record.Result, 0, len(changes))
-	for i := range changes {
-		if r, bad := refused[i]; bad {
-			out = append(out, r)
-		} else if len(results) > 0 {
-			out, results = append(out, results[0]), results[1:]
-		} else {
-			break // the remaining changes have no result
-		}
-	}
-	return out, err
-}
-
 // checkChangedPools returns an error if a change contains a pool that is not allowed.
 func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 	for i := range c.Ops {
@@ -198,13 +150,13 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 
 // noteRestoredPools adds a note to the result of each change that restored a version of a zone with
 // a pool that is not allowed. A refusal would lose the zone, whose pools cannot be edited before.
-func (n *Node) noteRestoredPools(changes []record.Change, results []record.Result) []record.Result {
+func (n *Node) noteRestoredPools(state func() *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
 				continue
 			}
-			if err := n.checkZonePools(op.Owner); err != nil {
+			if err := n.checkZonePools(state(), op.Owner); err != nil {
 				results = slices.Clone(results) // other goroutines may use the results
 				results[i].Reason = strings.TrimPrefix(results[i].Reason+"; "+err.Error(), "; ")
 			}
@@ -213,9 +165,9 @@ func (n *Node) noteRestoredPools(changes []record.Change, results []record.Resul
 	return results
 }
 
-// checkZonePools returns an error for the first pool of a zone that is not allowed.
-func (n *Node) checkZonePools(apex record.Name) error {
-	view := n.store.View()
+// checkZonePools returns an error for the first pool of a zone that is not allowed. It closes the
+// view.
+func (n *Node) checkZonePools(view *store.View, apex record.Name) error {
 	defer view.Close()
 	zone, ok := view.FindZone(apex)
 	if !ok {

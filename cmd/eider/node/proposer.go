@@ -22,11 +22,7 @@ type deferredProposer struct {
 	audit      *audit.Log // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
 	validator  *validation.Validator
-	check      func(*record.Change) error                        // returns an error if a change is not allowed
-	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
-
-	startLeases func(context.Context, []record.Change) ([]record.Change, error)
-	notePools   func([]record.Change, []record.Result) []record.Result
+	commit     validation.ProposeFunc // Node.commit
 }
 
 func newDeferredProposer() *deferredProposer { return &deferredProposer{ready: make(chan struct{})} }
@@ -66,29 +62,12 @@ func (l *deferredProposer) wait(ctx context.Context) (*cluster.Node, error) {
 	}
 }
 
-// Propose checks and proposes changes, and writes them to the audit log.
+// Propose passes changes to the write path (write_path.go) once the node has started.
 func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	n, err := l.wait(ctx)
-	if err != nil {
+	if _, err := l.wait(ctx); err != nil {
 		return nil, err
 	}
-	var results []record.Result
-	changes = operator.WithDefaultAuthor(ctx, changes)
-	if changes, err = operator.Authorize(ctx, changes); err == nil {
-		changes, err = l.startLeases(ctx, changes)
-	}
-	if err == nil {
-		results, err = proposeChecked(l.check, changes, func(changes []record.Change) ([]record.Result, error) {
-			return l.validator.Propose(ctx, changes, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-				return operator.ProposeAsCaller(ctx, n, changes)
-			})
-		})
-	}
-	results = operator.CorrectedReasons(l.signatures.addNotes(results))
-	results = l.notePools(changes, results)
-	l.audit.LogChanges(ctx, changes, results, err)
-	l.notifySecondaries(ctx, changes, results)
-	return results, err
+	return l.commit(ctx, changes)
 }
 
 // withClientAddress adds the address of a DNS client to the caller of ctx, for the audit log.
@@ -96,18 +75,6 @@ func withClientAddress(ctx context.Context, from netip.AddrPort) context.Context
 	caller := operator.CallerOf(ctx)
 	caller.From = netip.AddrPortFrom(from.Addr().Unmap(), from.Port()).String()
 	return operator.WithCaller(ctx, caller)
-}
-
-// notifySecondaries notifies the secondaries of zones whose notify setting has changed: new
-// secondaries do not have the zone yet, and the zone itself has not changed.
-func (l *deferredProposer) notifySecondaries(ctx context.Context, changes []record.Change, results []record.Result) {
-	for i := range results {
-		for _, op := range changes[i].Ops {
-			if op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify && results[i].Status == record.OK {
-				_ = l.notify(ctx, op.Owner) // they are notified of the next change
-			}
-		}
-	}
 }
 
 // ReadIndex waits until a leader confirms a read.

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -13,11 +14,11 @@ var errUndoNeedsLevel = errors.New("the cluster could not undo this change, " +
 
 // checkUndoLevel returns an error if a change needs confirmation, and removes records that an older
 // release has stored but this one may not propose yet (record.IsDisputed).
-func (n *Node) checkUndoLevel(c *record.Change) error {
+func (n *Node) checkUndoLevel(state func() *store.View, c *record.Change) error {
 	if c.ConfirmWithin() == 0 {
 		return nil
 	}
-	view := n.store.View()
+	view := state()
 	defer view.Close()
 	level := operator.FeatureLevel(view)
 	adapted, required := c.AtLevel(level)

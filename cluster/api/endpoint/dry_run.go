@@ -1,0 +1,120 @@
+package endpoint
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Attempt makes the changes of a request on a preview, with the given options.
+type Attempt func(p *admin.Preview, options operator.ChangeOptions) (record.Result, error)
+
+// DryRun returns the expected result of a request on a view, or the error that the request would
+// get. pre contains the preconditions of its change.
+func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt Attempt) (ChangeResult, error) {
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return ChangeResult{}, err
+	}
+	res, out, err := c.attemptOn(view, options, attempt)
+	if err != nil {
+		return out, err
+	}
+	err = c.refusal(view, pre, res)
+	var e *Error
+	if errors.As(err, &e) && e.code == codeOverrideRequired {
+		e.overrides = out.Overrides
+		options.Force, options.ForceOnly = true, 0
+		if res, forced, err := c.attemptOn(view, options, attempt); err == nil && res.Status != record.Refused {
+			e.preview = &forced
+		}
+	}
+	if err == nil {
+		c.setPreviewETag(out.Diff)
+	}
+	return out, err
+}
+
+// attemptOn runs an attempt on a new preview, and describes its outcome.
+func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, attempt Attempt) (record.Result, ChangeResult, error) {
+	p, err := c.Backend.Rehearse(Unrestricted(view), c.Caller)
+	if err != nil {
+		return record.Result{}, ChangeResult{}, ChangeError(err)
+	}
+	res, err := attempt(p, options)
+	if err != nil {
+		return res, ChangeResult{}, err
+	}
+	run := p.DryRun()
+	out := c.NewChangeResult(res, run.Entries)
+	run.Before, run.After, run.Entries = view, restrictLike(view, run.After), out.Diff
+	if res.Status != record.Refused {
+		run.Notes = append(run.Notes, out.Note)
+	}
+	out.DryRun, out.Index, out.Report = true, view.Index(), run.Report()
+	out.Overrides = withoutCommands(out.Overrides)
+	return res, out, nil
+}
+
+// restrictLike returns another view with the restrictions of a view.
+func restrictLike(view, other operator.Reader) operator.Reader {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return other
+	}
+	out := *v
+	out.all = operator.Complete(other)
+	return &out
+}
+
+func withoutCommands(list []effects.Override) []effects.Override {
+	for i := range list {
+		list[i].Text = WithoutCommands(list[i].Text)
+	}
+	return list
+}
+
+// attemptChange returns the Attempt for one change.
+func (c *Call) attemptChange(change record.Change) Attempt {
+	return func(p *admin.Preview, options operator.ChangeOptions) (record.Result, error) {
+		return c.propose(change, options, func(change record.Change) (record.Result, error) { return p.Do(c.R.Context(), change) })
+	}
+}
+
+// preview responds with the expected result of a change and returns errResponseSent.
+func (c *Call) preview(change record.Change) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	out, err := c.DryRun(view, change.Pre, c.attemptChange(change))
+	if err != nil {
+		return err
+	}
+	if err := c.WriteJSON(http.StatusOK, out); err != nil {
+		return err
+	}
+	return errResponseSent
+}
+
+// listOverrides adds all owners and guards in the way of a change to the error about the first one.
+func (c *Call) listOverrides(err error, change record.Change, options operator.ChangeOptions) {
+	var e *Error
+	if !errors.As(err, &e) || e.code != codeOverrideRequired || c.Admin == nil {
+		return
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return
+	}
+	defer view.Close()
+	change.ID = record.RequestID{} // its result is stored
+	if _, out, err := c.attemptOn(view, options, c.attemptChange(change)); err == nil {
+		e.overrides = out.Overrides
+	}
+}

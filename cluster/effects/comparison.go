@@ -1,0 +1,133 @@
+package effects
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// comparison describes the change of one RRset.
+type comparison struct {
+	*reporter
+	subject Subject
+	request intent
+	was, is operator.StoredRRset
+}
+
+// addEffect adds a side effect on a record, or on the RRset if data is nil.
+func (c *comparison) addEffect(kind string, data []byte, format string, args ...any) {
+	effect := SideEffect{Kind: kind, Subject: c.subject}
+	subject := c.subject.Name + " " + c.subject.Type
+	if data != nil {
+		effect.Record = zonefile.FormatRData(c.is.Type, data)
+		subject += " " + operator.Truncate(effect.Record)
+	}
+	effect.Text = subject + " " + fmt.Sprintf(format, args...)
+	c.out.Effects = append(c.out.Effects, effect)
+}
+
+// compareGenerated describes the changes of the addresses that a POOL or an ALIAS generates.
+func (c *comparison) compareGenerated(was, is [][]byte) {
+	t := c.is.Type
+	for _, data := range record.WithoutRData(t, is, was) {
+		c.addEffect("generated", data, "is generated")
+	}
+	for _, data := range record.WithoutRData(t, record.WithoutRData(t, was, is), c.is.Data) {
+		c.addEffect("generated", data, "is no longer generated")
+	}
+}
+
+func (c *comparison) findSideEffects() {
+	t := c.is.Type
+	removed := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.was.Data, c.is.Data), c.is.Note.Disabled)
+	added := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.is.Data, c.was.Data), c.was.Note.Disabled)
+	for _, data := range removed {
+		if c.request&removesRecords == 0 && t != record.TypeSOA {
+			c.addEffect("replaced", data, "is removed to make room for the new records")
+		}
+	}
+	hasOthers := len(c.was.Data) > len(removed) && len(added) > 0
+	if hasOthers && c.was.TTL != c.is.TTL && c.request&setsAllRecords == 0 {
+		c.addEffect("ttl", nil, "changes its TTL from %d to %d, also for the existing records", c.was.TTL, c.is.TTL)
+	}
+	if len(c.was.Note.UserComments()) > 0 && len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsClaims) == 0 {
+		c.addEffect("comments_lost", nil, "loses its comments")
+	}
+	if c.request&setsClaims != 0 {
+		return
+	}
+	for _, claim := range c.was.Claims {
+		switch {
+		case !record.HasRData(t, removed, claim.RData):
+			if record.HasRData(t, c.is.Data, claim.RData) {
+				c.compareClaims(claim, c.is.Claims.Of(t, claim.RData))
+			}
+		case len(added) > 0: // the record is edited
+			c.compareClaims(claim, c.is.Claims.Of(t, added[0]))
+		case c.request&removesRecords == 0:
+			c.compareClaims(claim, record.Claim{})
+		}
+	}
+}
+
+// compareClaims describes what a record, or the one in its place, loses.
+func (c *comparison) compareClaims(was, is record.Claim) {
+	switch {
+	case was.Owner == record.OwnerReverse && is.Owner != was.Owner:
+		c.addEffect("owner_lost", was.RData, "is no longer maintained automatically")
+	case was.Owner != "" && is.Owner != was.Owner:
+		c.addEffect("owner_lost", was.RData, "no longer belongs to %q", was.Owner)
+	}
+	if was.Expires != 0 && is.Expires == 0 && len(c.is.Data) > 0 {
+		c.addEffect("lease_lost", was.RData, "has a lease, but the record is permanent after the change")
+	}
+}
+
+// findWarnings checks the new records, in the context of the resulting zone.
+func (c *comparison) findWarnings() {
+	name, t := c.is.Owner, c.is.Type
+	added := record.WithoutRDataFold(t, c.is.Data, c.was.Data)
+	if len(added) == 0 {
+		return
+	}
+	for _, data := range added {
+		t := t
+		if v, ok := record.SplitInView(data); ok && t == record.TypeView {
+			t, data = v.Type, v.RData
+		}
+		c.warn(c.subject, zonefile.MailWarning(name, t, data))
+		c.warn(c.subject, zonefile.TextWarning(t, data))
+		if t.IsAddressSource() { // RecordWarnings would compare it with its own addresses
+			c.warn(c.subject, diagnose.LikelyMistake(c.After, name, t, data))
+			continue
+		}
+		for _, text := range diagnose.RecordWarnings(&record.Op{Kind: record.OpReplaceRRset, Owner: name, Type: t, Data: [][]byte{data}}, c.After) {
+			c.warn(c.subject, text)
+		}
+	}
+	if len(c.is.Data) > zonefile.MaxRecordsPerType && len(c.was.Data) <= zonefile.MaxRecordsPerType {
+		c.warn(c.subject, zonefile.TooManyRecords(name, t))
+	}
+	c.findRRsetWarnings()
+}
+
+// findRRsetWarnings checks the records of the RRset together, view by view.
+func (c *comparison) findRRsetWarnings() {
+	name, t := c.is.Owner, c.is.Type
+	if t != record.TypeView {
+		if warning := zonefile.MailRRsetWarning(name, t, c.is.Data); warning != zonefile.MailRRsetWarning(name, t, c.was.Data) {
+			c.warn(c.subject, warning)
+		}
+		return
+	}
+	texts := map[string][][]byte{} // by view
+	for _, data := range c.is.Data {
+		if v, ok := record.SplitInView(data); ok && v.Type == record.TypeTXT {
+			texts[v.View] = append(texts[v.View], v.RData)
+			c.warn(c.subject, zonefile.MailRRsetWarning(name, v.Type, texts[v.View]))
+		}
+	}
+}

@@ -1,0 +1,174 @@
+// Package effects describes the outcome of a dry run to users: the resulting RRsets, what happens
+// in addition to the request, warnings, and the owners and guards that must be overridden.
+//
+// It compares two views, so it shows a caller only what these views contain.
+package effects
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Report describes the outcome of a dry run.
+type Report struct {
+	RRsets    []ResultingRRset `json:"rrsets,omitempty"`
+	Effects   []SideEffect     `json:"effects,omitempty"`
+	Warnings  []Warning        `json:"warnings,omitempty"`
+	Overrides []Override       `json:"overrides,omitempty"`
+}
+
+// ResultingRRset is a changed RRset as it will be. It has no records if it is removed.
+type ResultingRRset struct {
+	Zone string `json:"zone"`
+	operator.RRset
+}
+
+// Subject is the zone, name or RRset that a part of a Report concerns.
+type Subject struct {
+	Zone string `json:"zone,omitempty"`
+	Name string `json:"name,omitempty"`
+	Type string `json:"type,omitempty"`
+}
+
+// SideEffect is a consequence of a change that its operations do not state.
+type SideEffect struct {
+	Kind string `json:"kind"` // replaced, generated, ttl, lease_lost, owner_lost or comments_lost
+	Subject
+	Record string `json:"record,omitempty"`
+	Text   string `json:"text"`
+}
+
+// Warning is a problem that a change introduces.
+type Warning struct {
+	Subject
+	Text string `json:"text"`
+}
+
+// Override is an owner or a guard that refuses a change unless it is overridden.
+type Override struct {
+	Kind string `json:"kind"` // owner or guard, as in the parameter force
+	Subject
+	Owner record.OwnerID `json:"owner,omitempty"`
+	Guard string         `json:"guard,omitempty"`
+	Text  string         `json:"text"`
+}
+
+// DryRun is the input of a Report.
+type DryRun struct {
+	Before, After operator.Reader
+	Request       Request
+	Diffs         []store.ZoneDiff
+	Entries       []history.ChangeEntry // the Diffs as the caller sees them
+	Notes         []string              // of the results
+	Violations    []store.Violation
+}
+
+// maxRRsets is the maximum number of RRsets that a Report describes.
+const maxRRsets = 10_000
+
+// Report describes the dry run.
+func (d *DryRun) Report() Report {
+	r := reporter{DryRun: d, described: map[rrsetID]bool{}, warned: map[string]bool{}}
+	for i := range d.Diffs {
+		r.describeDiff(&d.Diffs[i])
+	}
+	for _, id := range d.Request.named { // below record.AttributesLevel, differences lack attributes
+		if zone := operator.ZoneOfRRset(d.After, id.zone, id.name, id.t); zone.Apex != "" {
+			r.describeRRset(zone, id.name, id.t)
+		}
+	}
+	for i := range d.Entries {
+		for _, text := range d.Entries[i].Warnings {
+			r.warn(Subject{Zone: d.Entries[i].Zone}, text)
+		}
+	}
+	for _, text := range d.Notes {
+		r.warn(Subject{}, text)
+	}
+	for _, v := range d.Violations {
+		override := Override{operator.OverrideName(v.Kind), subjectOf(v.Zone, v.Name, v.Type), v.Owner, v.Guard, v.Reason}
+		r.out.Overrides = append(r.out.Overrides, override)
+	}
+	return r.out
+}
+
+func subjectOf(zone, name record.Name, t record.Type) Subject {
+	s := Subject{Zone: zone.String()}
+	if name != "" {
+		s.Name = name.String()
+	}
+	if t != 0 {
+		s.Type = zonefile.TypeString(t)
+	}
+	return s
+}
+
+// reporter builds a Report.
+type reporter struct {
+	*DryRun
+	out       Report
+	described map[rrsetID]bool
+	warned    map[string]bool
+}
+
+func (r *reporter) describeDiff(d *store.ZoneDiff) {
+	zone, ok := record.ZoneAt(r.After, d.Zone)
+	if !ok {
+		return
+	}
+	generated := draft.GeneratedIn(r.Before, d.Zone)
+	signer := draft.Generated{Digest: generated.Digest, Signatures: generated.Signatures}
+	for _, sets := range [...][]record.RRset{d.Added, d.Removed} {
+		for set := range signer.Without(d.Zone, slices.Values(sets)) {
+			r.describeRRset(zone, set.Owner, set.Type)
+		}
+	}
+	for i := range d.Attributes {
+		r.describeRRset(zone, d.Attributes[i].Owner, d.Attributes[i].Type)
+	}
+}
+
+// describeRRset adds an RRset of a zone in the view After, unless it is unchanged.
+func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Type) {
+	id := rrsetID{zone.Apex.Lower(), name.Lower(), t}
+	if r.described[id] || len(r.out.RRsets) == maxRRsets || t == record.TypeNoAddress {
+		return
+	}
+	r.described[id] = true
+	previous := operator.ZoneOfRRset(r.Before, zone.Apex, name, t)
+	c := comparison{
+		reporter: r, subject: subjectOf(zone.Apex, name, t), request: r.Request.of(id),
+		was: operator.ReadRRset(r.Before, previous, name, t), is: operator.ReadRRset(r.After, zone, name, t),
+	}
+	if t.Address() {
+		c.compareGenerated(generatedAddresses(r.Before, previous, name, t), generatedAddresses(r.After, zone, name, t))
+	}
+	isRenewed := func(claim record.Claim) bool { return claim.Expires != c.was.Claims.Of(t, claim.RData).Expires }
+	if c.was.Version() == c.is.Version() && !slices.ContainsFunc(c.is.Claims, isRenewed) {
+		return
+	}
+	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails()})
+	c.findSideEffects()
+	c.findWarnings()
+}
+
+// generatedAddresses returns the addresses that a POOL or an ALIAS gives a name.
+func generatedAddresses(view operator.Reader, zone record.Zone, name record.Name, t record.Type) [][]byte {
+	if zone.Apex == "" || !operator.HasAddressSource(view, zone, name) {
+		return nil
+	}
+	return draft.RRsetIn(view, zone.ID, name, t).Data
+}
+
+func (r *reporter) warn(s Subject, text string) {
+	if text != "" && !r.warned[s.Name+text] && len(r.out.Warnings) < zonefile.MaxFindings {
+		r.warned[s.Name+text], r.warned[text] = true, true
+		r.out.Warnings = append(r.out.Warnings, Warning{s, text})
+	}
+}

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// destination is the state to which changes are applied: the cluster, or a preview.
+type destination struct {
+	view       func() *store.View
+	apply      validation.ProposeFunc // checks owners, guards and limits, and commits
+	validator  *validation.Validator
+	signatures *soaSignatureCheck
+	isDryRun   bool
+}
+
+// write is the path of all changes from an interface to Raft, and of their dry runs.
+func (n *Node) write(ctx context.Context, to destination, changes []record.Change) (results []record.Result, err error) {
+	check := func(c *record.Change) error {
+		if err := checkChangedPools(n.checkPool, c); err != nil {
+			return err
+		}
+		if err := n.checkUndoLevel(to.view, c); err != nil {
+			return err
+		}
+		return reverse.CheckChange(to.view, c)
+	}
+	validateAndApply := func(changes []record.Change) ([]record.Result, error) {
+		return to.validator.Propose(ctx, changes, to.apply)
+	}
+
+	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
+	if err == nil {
+		changes, err = n.startLeases(ctx, changes)
+	}
+	if err == nil {
+		results, err = proposeChecked(check, changes, validateAndApply)
+	}
+	results = operator.CorrectedReasons(to.signatures.addNotes(results))
+	results = n.noteRestoredPools(to.view, changes, results)
+	if !to.isDryRun {
+		n.audit.LogChanges(ctx, changes, results, err)
+		n.notifyNewSecondaries(ctx, changes, results)
+	}
+	return results, err
+}
+
+// commit writes changes to the cluster, which must have started.
+func (n *Node) commit(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	return n.write(ctx, destination{
+		view: n.proposer.signatures.view, validator: n.proposer.validator, signatures: n.proposer.signatures,
+		apply: func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+			return operator.ProposeAsCaller(ctx, n.proposer.get(), changes)
+		},
+	}, changes)
+}
+
+// dryRun implements admin.DryRun.
+func (n *Node) dryRun(ctx context.Context, state func() *store.View, apply operator.Proposer, changes []record.Change,
+) ([]record.Result, error) {
+	return n.write(ctx, destination{
+		view: state, apply: apply.Propose, validator: n.proposer.validator.DryRun(ctx, state), isDryRun: true,
+		signatures: &soaSignatureCheck{view: state, log: slog.New(slog.DiscardHandler)},
+	}, changes)
+}
+
+// proposeChecked proposes changes and refuses those for which check returns an error. Results are in
+// the order of changes.
+func proposeChecked(check func(*record.Change) error, changes []record.Change, propose func([]record.Change) ([]record.Result, error),
+) ([]record.Result, error) {
+	refused := map[int]record.Result{}
+	for i := range changes {
+		if err := check(&changes[i]); err != nil {
+			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}
+		}
+	}
+	if len(refused) == 0 {
+		return propose(changes)
+	}
+	rest := make([]record.Change, 0, len(changes))
+	for i := range changes {
+		if _, bad := refused[i]; !bad {
+			rest = append(rest, changes[i])
+		}
+	}
+	var results []record.Result
+	var err error
+	if len(rest) > 0 {
+		results, err = propose(rest)
+	}
+	out := make([]record.Result, 0, len(changes))
+	for i := range changes {
+		if r, bad := refused[i]; bad {
+			out = append(out, r)
+		} else if len(results) > 0 {
+			out, results = append(out, results[0]), results[1:]
+		} else {
+			break // the remaining changes have no result
+		}
+	}
+	return out, err
+}
+
+// notifyNewSecondaries notifies the secondaries of zones whose notify setting has changed: new
+// secondaries do not have the zone yet, and the zone itself has not changed.
+func (n *Node) notifyNewSecondaries(ctx context.Context, changes []record.Change, results []record.Result) {
+	for i := range results {
+		for _, op := range changes[i].Ops {
+			if op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify && results[i].Status == record.OK {
+				_ = n.notifySecondaries(ctx, op.Owner) // they are notified of the next change
+			}
+		}
+	}
+}

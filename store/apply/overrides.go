@@ -1,0 +1,101 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Owners and guards refuse a change unless it overrides them (record.OpOverrule). The state machine
+// stops at the first one. A preview lists them all, so it also runs the checks that are overridden.
+
+// Violation is an owner or a guard that a change must override.
+type Violation struct {
+	Kind   record.Override
+	Zone   record.Name
+	Name   record.Name // empty if the guard concerns the whole zone
+	Type   record.Type // 0 if the guard concerns several types
+	Owner  record.OwnerID
+	Guard  string // the condition, as the user wrote it
+	Reason string // of the refusal
+}
+
+// maxViolations is the maximum number of violations of each kind that a preview lists.
+const maxViolations = 500
+
+// violationList collects distinct violations.
+type violationList struct {
+	list   []Violation
+	counts [record.OverrideAll]int // by kind
+}
+
+func (l *violationList) add(v Violation) {
+	if l.counts[v.Kind] < maxViolations && !slices.Contains(l.list, v) {
+		l.counts[v.Kind]++
+		l.list = append(l.list, v)
+	}
+}
+
+// overrides reports whether the current change overrides a protection.
+func (b *batchState) overrides(kind record.Override) bool { return b.ch.overridden&kind != 0 }
+
+// enforces reports whether the checks of a protection must run.
+func (b *batchState) enforces(kind record.Override) bool {
+	return !b.overrides(kind) || b.violations != nil && !b.ch.maintenance
+}
+
+// violate returns the refusal for a violation, or nil if the change overrides it.
+func (b *batchState) violate(v Violation, n record.ReasonNumber, args ...any) error {
+	if !b.overrides(v.Kind) {
+		return refuse(n, args...)
+	}
+	if b.enforces(v.Kind) {
+		v.Reason = record.NewReason(n, args...).Error()
+		b.violations.add(v)
+	}
+	return nil
+}
+
+// violateOwner is violate for a record of another owner.
+func (b *batchState) violateOwner(s claimedSet, name record.Name, owner record.OwnerID) error {
+	v := Violation{Kind: record.OverrideOwners, Zone: s.z.apex, Name: s.ownerName(), Type: s.t, Owner: owner}
+	return b.violate(v, record.ReasonOtherOwner, name, s.t, owner)
+}
+
+// violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
+func (b *batchState) violateLeaseGuard(s claimedSet, name record.Name) error {
+	v := guardViolation(s.z, b.guardOf(s.z.apexKey).String(), s.ownerName())
+	v.Type = s.t
+	return b.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
+}
+
+func guardViolation(z *zoneState, guard string, name record.Name) Violation {
+	return Violation{Kind: record.OverrideGuards, Zone: z.apex, Name: name, Guard: guard}
+}
+
+// Violations returns the owners and guards that the changes so far have overridden, and all those
+// that the changes which one of them refused would have to override.
+func (r *Preview) Violations() []Violation { return r.violations.list }
+
+// applyAndList applies a change, and adds its violations to those of the preview.
+func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
+	var found violationList
+	r.m.scratch.violations = &found
+	res := r.applyEncoded(encoded)
+	if res.Status == record.Refused && res.Cause != record.CauseGuard {
+		return res
+	}
+	if res.Status == record.Refused {
+		root, entries, at := r.State()
+		forced := NewPreview(root, entries, at.Index, at.Level, r.now)
+		forced.m.scratch.violations = &found
+		c.ID, c.Ops = record.RequestID{}, append(slices.Clip(c.Ops), record.Overrule())
+		if encoded, err := c.AppendProposal(nil); err == nil {
+			forced.applyEncoded(encoded)
+		}
+	}
+	for _, v := range found.list {
+		r.violations.add(v)
+	}
+	return res
+}
