@@ -128,7 +128,7 @@ type lineSession struct {
 	ttlRRsets map[string]bool  // RRsets of pending TTL lines
 }
 
-// reply is the response to a line: text, the response of change, or the result of deferred, which
+// reply is the response to a line: text, the response of change, or the result of lateText, which
 // is called after the preceding changes.
 type reply struct {
 	line        int

@@ -76,8 +76,8 @@ func NewRequestID() (id record.RequestID) {
 	return id
 }
 
-// Retryable interprets an error of a Proposer: retry reports whether retrying may help, sure whether
-// the change was definitely not applied.
+// Retryable interprets an error of a Proposer: retry reports whether retrying may help, outcomeKnown
+// whether the change was definitely not applied.
 func Retryable(err error) (retry, outcomeKnown bool) {
 	o := OutcomeOf(err)
 	return o == NotDone, o != Unknown

@@ -272,7 +272,7 @@ func (v *signedVersion) without(other *signedVersion) []dns.RR {
 	return slices.DeleteFunc(v.records(), func(rr dns.RR) bool { return common[rr.String()] })
 }
 
-// versionServer is a primary that serves signedVersions, and a parent that serves DS records.
+// versionServer is a primary that serves signed versions of zones, and a parent that serves DS records.
 type versionServer struct {
 	addr string // ADDR@PORT
 

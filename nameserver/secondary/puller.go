@@ -291,7 +291,7 @@ func (p *Puller) startRefreshes(ctx context.Context) {
 	}
 	soonest := now.Add(maxTimer)
 	for _, z := range p.tasks {
-		switch { // t.lastGood is owned by the running refresh
+		switch { // z.lastGood is owned by the running refresh
 		case z.refreshing:
 			continue
 		case now.Before(z.next):

@@ -96,7 +96,7 @@ type Written struct {
 	list    [][]byte // scratch
 }
 
-// movedContent is a content that may have been retained or restored (store/retained_version.go).
+// movedContent is a content that may have been retained or restored (store/apply/retention.go).
 type movedContent struct {
 	id   uint32
 	apex []byte // key

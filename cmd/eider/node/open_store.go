@@ -61,11 +61,12 @@ func (n *Node) openFiles() (err error) {
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)
 	}
-	of, here := n.store.Cluster(), n.inspection.Cluster
-	if of == ([16]byte{}) || here == ([16]byte{}) || of == here || n.isOnlyNode() {
+	storeCluster, nodeCluster := n.store.Cluster(), n.inspection.Cluster
+	isUnknown := storeCluster == ([16]byte{}) || nodeCluster == ([16]byte{})
+	if isUnknown || storeCluster == nodeCluster || n.isOnlyNode() {
 		return nil
 	}
-	err = fmt.Errorf("the store belongs to cluster %.4x, but this node to cluster %.4x", of, here)
+	err = fmt.Errorf("the store belongs to cluster %.4x, but this node to cluster %.4x", storeCluster, nodeCluster)
 	if err := errors.Join(n.store.Close(), n.quarantineStore(err)); err != nil {
 		return err
 	}
@@ -103,9 +104,9 @@ func (n *Node) discardStore(path string) error {
 func (n *Node) storeOptions() store.Options {
 	var mu sync.Mutex // needed for the last view of a closed store
 	var last *viewAttachment
-	var rules *access.Snapshot
-	var number uint64
-	var count []byte
+	var lastRules *access.Snapshot
+	var lastCatalogs uint64
+	var lastViewsVersion []byte
 	return store.Options{LowMemory: n.settings.Node.Witness, Panicked: n.reportPanic, Attach: func(v *store.View) any {
 		mu.Lock()
 		defer mu.Unlock()
@@ -113,20 +114,20 @@ func (n *Node) storeOptions() store.Options {
 		if last != nil {
 			next = *last
 		}
-		now, made := n.access.At(v), v.Setting(record.SettingViews)
-		if last != nil && now == rules && v.Catalogs() == number && bytes.Equal(made, count) {
+		rules, viewsVersion := n.access.At(v), v.Setting(record.SettingViews)
+		if last != nil && rules == lastRules && v.Catalogs() == lastCatalogs && bytes.Equal(viewsVersion, lastViewsVersion) {
 			return last
 		}
-		if now != rules || v.Catalogs() != number || last == nil {
-			rules, number = now, v.Catalogs()
+		if rules != lastRules || v.Catalogs() != lastCatalogs || last == nil {
+			lastRules, lastCatalogs = rules, v.Catalogs()
 			var catalogs []record.Name
 			for zone := range v.ZoneSettings(record.ZoneCatalog) {
 				catalogs = append(catalogs, zone.Apex)
 			}
-			next.guards = rules.Guards(catalogs)
+			next.guards = lastRules.Guards(catalogs)
 		}
-		if !bytes.Equal(made, count) || last == nil {
-			count = bytes.Clone(made)
+		if !bytes.Equal(viewsVersion, lastViewsVersion) || last == nil {
+			lastViewsVersion = bytes.Clone(viewsVersion)
 			next.views = n.viewTable(v)
 		}
 		last = &next
