@@ -2,7 +2,8 @@
 
 GO       ?= go
 BIN      := bin
-VERSION  := $(shell git describe --tags --exact-match --dirty 2>/dev/null || sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/version.go)
+VERSION  := $(shell git describe --tags --exact-match --dirty 2>/dev/null || \
+	sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/version.go)
 COMMIT   := $(shell git describe --always --dirty --exclude '*' --abbrev=12 2>/dev/null || echo unknown)
 DATE     := $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
 LDFLAGS  := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
@@ -29,13 +30,16 @@ EXTERNAL_DNS := v0.20.0
 FUZZTIME ?= 60s
 FUZZ     := $(shell grep -rl --include='*_test.go' '^func Fuzz' . 2>/dev/null | xargs -n1 dirname 2>/dev/null | sort -u)
 
-.PHONY: apidiff quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench overload bench-go bench-compare cluster cross clean help
+.PHONY: apidiff quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance
+.PHONY: conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench
+.PHONY: overload bench-go bench-compare cluster cross clean help
 .DEFAULT_GOAL := build
 DAILY    := build|run|demo|quick|test|test-all|check|test-long|race|lint|fuzz-short|docs|help
 
 # Unlike releases, this build omits -trimpath, so that tests can reuse the compiled packages.
 build: ## build bin/eider, a static binary
-	@test -e $(BIN)/eider || echo "Building $(BIN)/eider. The first build downloads and compiles all dependencies, which takes one to three minutes."
+	@test -e $(BIN)/eider || echo "Building $(BIN)/eider." \
+		"The first build downloads and compiles all dependencies, which takes one to three minutes."
 	@mkdir -p $(BIN)
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/eider ./cmd/eider
 
@@ -48,7 +52,8 @@ FOLDERS  ?= 1000
 DAMAGESEED ?= 1
 
 damage: ## start nodes with FOLDERS (1000) damaged data directories, chosen by DAMAGESEED
-	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 -folder-seed $(DAMAGESEED)
+	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 \
+		-folder-seed $(DAMAGESEED)
 
 SECONDARIES ?= 10m
 
@@ -63,19 +68,27 @@ docs: ## regenerate the command and metric reference in docs/ from the program
 	$(GO) test -count 1 -run TestMetricsPage ./cluster/admin/metrics -update
 
 # Packages with uncommitted changes, or with changes that are not in main.
-CHANGED   = $(shell git diff --name-only --diff-filter=d $$(git merge-base HEAD main 2>/dev/null || echo HEAD) -- '*.go' | xargs -r -n1 dirname | sort -u | sed 's,^,./,')
+CHANGED   = $(shell git diff --name-only --diff-filter=d $$(git merge-base HEAD main 2>/dev/null || echo HEAD) -- '*.go' | \
+	xargs -r -n1 dirname | sort -u | sed 's,^,./,')
 
 quick: build ## vet, lint of changed packages, and unit tests
 	$(GO) vet ./...
-	@changed="$(CHANGED)"; if [ -n "$$changed" ] && $(MAKE) -s $(BIN)/golangci-lint; then $(BIN)/golangci-lint run --disable govet $$changed; fi
+	@changed="$(CHANGED)"; if [ -n "$$changed" ] && $(MAKE) -s $(BIN)/golangci-lint; then \
+	  $(BIN)/golangci-lint run --disable govet $$changed; fi
 	$(TEST) -short -timeout 5m $$($(GO) list ./... | grep -vE '$(PROCESSES)|cmd/eider$$')
+
+# Joins words to a regular expression.
+alternatives = $(subst $() ,|,$(strip $1))
 
 # The end-to-end tests of make test: start, write at any node, kill, restart, transfer, sign.
 # Unit tests run four packages at a time, since many of them mostly wait.
-CORE     := LegacyInterface|ChangeAtEveryNode|KillTwoOfThree|KillAllInTheMiddle|WipedAndLaggingNodes|HistoryIsLinearizable|TransferAfterUpdate|SecondaryFollowsPrimary|ZoneStaysSigned|BackupAndRestore|NativeAPI
+CORE     := $(call alternatives,LegacyInterface ChangeAtEveryNode KillTwoOfThree KillAllInTheMiddle WipedAndLaggingNodes \
+	HistoryIsLinearizable TransferAfterUpdate SecondaryFollowsPrimary ZoneStaysSigned BackupAndRestore \
+	NativeAPI)
 
 test: ## unit tests, golden zones and core end-to-end tests; about three minutes
-	@echo "Running the unit tests and the core end-to-end tests: about three minutes on two cores, after the build. make test-all runs the rest."
+	@echo "Running the unit tests and the core end-to-end tests: about three minutes on two cores, after the build." \
+		"make test-all runs the rest."
 	$(TEST) -short -p 4 -timeout 15m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
 	$(TEST) -timeout 15m -run '^Test($(CORE))$$' ./cmd/eidertest
 
@@ -94,7 +107,8 @@ test-signed: ## the end-to-end tests with every zone signed
 	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m ./cmd/eidertest
 
 # The fastest checks run first. SKIP omits targets.
-check: $(filter-out $(SKIP),fmt vet cross lint apidiff test test-all race fuzz-short test-long) ## everything that CI runs, and test-long; an hour
+CHECKS := fmt vet cross lint apidiff test test-all race fuzz-short test-long
+check: $(filter-out $(SKIP),$(CHECKS)) ## everything that CI runs, and test-long; an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
@@ -129,7 +143,9 @@ $(BIN)/golangci-lint:
 # End-to-end tests are several times slower with the race detector. RACED selects those that together
 # cover all components of a node.
 PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest
-RACED     := HistoryIsLinearizable|KillAllInTheMiddle|TLSKillsAndRotation|TestNsupdate|KeyAndACLCommands|CatalogConsumer|SecondaryExpires|TransferInOverTLS|RemoteOperators|RollbackOfManyChanges|BackupAndRestore|GarbageOnEveryInput|LeftBehindNodeDiscardsDivergentState|QueriesDuringReloads
+RACED     := $(call alternatives,HistoryIsLinearizable KillAllInTheMiddle TLSKillsAndRotation TestNsupdate KeyAndACLCommands \
+	CatalogConsumer SecondaryExpires TransferInOverTLS RemoteOperators RollbackOfManyChanges BackupAndRestore \
+	GarbageOnEveryInput LeftBehindNodeDiscardsDivergentState QueriesDuringReloads)
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 race: ## unit tests and some end-to-end tests with the race detector
@@ -168,7 +184,8 @@ chaos-mutants: ## inject known bugs, one at a time; every run must fail
 	$(GO) build -o $$dir/eider-chaos ./cmd/eider-chaos; \
 	for m in $$($$dir/eider-chaos -kinds | sed -n 's/^-mutant \([a-z-]*\) .*/\1/p'); do \
 	  echo "== $$m"; \
-	  $$dir/eider-chaos -dir $$dir/$$m -mutant $$m -nodes 3 -duration $(MUTANT) -seed $(or $(SEED),0) > $$dir/out || { cat $$dir/out; exit 1; }; \
+	  $$dir/eider-chaos -dir $$dir/$$m -mutant $$m -nodes 3 -duration $(MUTANT) -seed $(or $(SEED),0) > $$dir/out || \
+	    { cat $$dir/out; exit 1; }; \
 	  tail -1 $$dir/out; rm -rf $$dir/$$m; \
 	done
 
@@ -199,7 +216,8 @@ bench-compare: $(BIN)/benchstat ## compare the Go benchmarks with BASE=ref, alte
 	trap 'git worktree remove --force '$$tmp'/base; rm -rf '$$tmp EXIT; \
 	benched() { grep -rl --include='*_test.go' '^func Benchmark' store nameserver zonefile cluster | xargs -n1 dirname | sort -u; }; \
 	make_them() { (cd $$1; for p in $$(benched); do $(GO) test -c -o $$2/$$p/bench ./$$p; done); }; \
-	run_them() { (cd $$1; for p in $$(benched); do (cd $$p; $$2/$$p/bench -test.run '^$$' -test.bench . -test.skip '$(BENCHSKIP)' -test.benchmem -test.benchtime $(BENCHTIME)); done) >> $$2.txt; }; \
+	run_them() { (cd $$1; for p in $$(benched); do (cd $$p; $$2/$$p/bench -test.run '^$$' -test.bench . -test.skip '$(BENCHSKIP)' \
+		-test.benchmem -test.benchtime $(BENCHTIME)); done) >> $$2.txt; }; \
 	make_them $$tmp/base $$tmp/old; make_them . $$tmp/new; \
 	for round in $$(seq $(ROUNDS)); do run_them $$tmp/base $$tmp/old; run_them . $$tmp/new; done; \
 	$(abspath $(BIN))/benchstat -ignore pkg $$tmp/old.txt $$tmp/new.txt

@@ -29,7 +29,10 @@ groups:
       - alert: EiderHalted
         expr: eider_state_machine_halted == 1
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} halted at a log entry that it cannot apply: install the release that the other nodes run"}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} halted at a log entry that it cannot apply: install the release that the other nodes
+            run
       - alert: EiderDiverged
         expr: eider_diverged == 1 or eider_left_behind == 1
         labels: {severity: page}
@@ -47,7 +50,10 @@ groups:
         expr: eider_config_differs == 1
         for: 1d
         labels: {severity: warn}
-        annotations: {summary: "{{ $labels.instance }} is not using its current configuration file, or could not start with it; see eider cluster status"}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is not using its current configuration file, or could not start with it; see eider
+            cluster status
       - alert: EiderDropsQueries
         expr: rate(eider_dns_kernel_dropped_total[5m]) > 10
         for: 5m
@@ -70,7 +76,10 @@ groups:
         expr: eider_secondary_zones_expired > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "{{ $value }} secondary zones have expired on {{ $labels.instance }} and return SERVFAIL; check their primaries"}
+        annotations:
+          summary: >-
+            {{ $value }} secondary zones have expired on {{ $labels.instance }} and return SERVFAIL; check their
+            primaries
       - alert: EiderZonesNotPulled
         expr: eider_secondary_zones_failing > 0
         for: 15m
@@ -80,7 +89,10 @@ groups:
         expr: eider_pools{answer=~"last|none"} > 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "{{ $value }} pools have healthy addresses only in their last group, or none ({{ $labels.answer }}); see eider check"}
+        annotations:
+          summary: >-
+            {{ $value }} pools have healthy addresses only in their last group, or none ({{ $labels.answer }}); see
+            eider check
       - alert: EiderChecksDisagree
         expr: eider_checks_disputed > 0
         for: 10m
@@ -95,12 +107,18 @@ groups:
         expr: eider_pool_names_outdated > 0
         for: 2m
         labels: {severity: page}
-        annotations: {summary: "{{ $value }} names keep their previous addresses, because the update from their POOL or ALIAS is refused; see eider cluster status"}
+        annotations:
+          summary: >-
+            {{ $value }} names keep their previous addresses, because the update from their POOL or ALIAS is refused;
+            see eider cluster status
       - alert: EiderLeasesOverdue
         expr: eider_leases_overdue > 0
         for: 10m
         labels: {severity: warn}
-        annotations: {summary: "{{ $labels.instance }} serves {{ $value }} RRsets with records whose lease has ended; see the log of the leader"}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} serves {{ $value }} RRsets with records whose lease has ended; see the log of the
+            leader
       - alert: EiderCatalog
         expr: eider_catalogs_broken > 0 or eider_catalog_removals_held > 0 or eider_catalog_clashes > 0
         for: 15m
@@ -110,41 +128,66 @@ groups:
         expr: eider_dnssec_expiry_seconds < 10 * 86400
         for: 15m
         labels: {severity: page}
-        annotations: {summary: "signatures of a zone on {{ $labels.instance }} expire in {{ $value | humanizeDuration }}; renewing them requires a leader; see eider dnssec status"}
+        annotations:
+          summary: >-
+            signatures of a zone on {{ $labels.instance }} expire in {{ $value | humanizeDuration }}; renewing them
+            requires a leader; see eider dnssec status
       - alert: EiderZoneKeysClosed
         expr: eider_dnssec_zones_closed > 0
         for: 15m
         labels: {severity: warn}
-        annotations: {summary: "{{ $labels.instance }} cannot decrypt the keys of {{ $value }} signed zones: copy the cluster's secret_file to it"}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot decrypt the keys of {{ $value }} signed zones: copy the cluster's secret_file
+            to it
       - alert: EiderWrongDS
         expr: eider_dnssec_zones_wrong_ds > 0
         for: 15m
         labels: {severity: page}
-        annotations: {summary: "{{ $value }} zones have a DS in the parent zone that matches none of their keys: resolvers may reject them; see eider dnssec status"}
+        annotations:
+          summary: >-
+            {{ $value }} zones have a DS in the parent zone that matches none of their keys: resolvers may reject them;
+            see eider dnssec status
       - alert: EiderZoneFaulty
         expr: eider_dnssec_zones_faulty > 0
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} found bogus data in {{ $value }} signed zones, or refused a change that would make them bogus; see eider cluster status"}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} found bogus data in {{ $value }} signed zones, or refused a change that would make
+            them bogus; see eider cluster status
       - alert: EiderSignedZoneRefused
         expr: eider_dnssec_validation_zones{state="refused"} > 0
         for: 5m
         labels: {severity: warn}
-        annotations: {summary: "new versions of {{ $value }} zones fail DNSSEC validation and are refused{{ with query `min(eider_dnssec_validation_expiry_seconds)` }}; the served signatures expire in {{ . | first | value | humanizeDuration }}{{ end }}; see eider cluster status"}
+        annotations:
+          summary: >-
+            new versions of {{ $value }} zones fail DNSSEC validation and are
+            refused{{ with query `min(eider_dnssec_validation_expiry_seconds)` }}; the served signatures expire in
+            {{ . | first | value | humanizeDuration }}{{ end }}; see eider cluster status
       - alert: EiderLastValidZoneExpires
         expr: eider_dnssec_validation_expiry_seconds < 3 * 86400
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "new versions of a zone are refused, and its served signatures expire in {{ $value | humanizeDuration }}; see eider cluster status"}
+        annotations:
+          summary: >-
+            new versions of a zone are refused, and its served signatures expire in {{ $value | humanizeDuration }}; see
+            eider cluster status
       - alert: EiderSignedZoneInvalid
         expr: eider_dnssec_validation_zones{state="invalid"} > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "{{ $value }} zones are served although they fail DNSSEC validation: resolvers reject some or all responses; see eider cluster status"}
+        annotations:
+          summary: >-
+            {{ $value }} zones are served although they fail DNSSEC validation: resolvers reject some or all responses;
+            see eider cluster status
       - alert: EiderKeyRollHeld
         expr: eider_dnssec_move_waits_seconds{for!="caches"} > 7 * 86400
         for: 15m
         labels: {severity: warn}
-        annotations: {summary: "a key rollover has been waiting for {{ $value | humanizeDuration }} ({{ $labels.for }}); see eider dnssec status"}
+        annotations:
+          summary: >-
+            a key rollover has been waiting for {{ $value | humanizeDuration }} ({{ $labels.for }}); see eider dnssec
+            status
       - alert: EiderSecondariesSilent
         expr: increase(eider_notify_outcomes_total{outcome="failed"}[15m]) > 0
         for: 30m
@@ -156,9 +199,14 @@ groups:
         labels: {severity: warn}
         annotations: {summary: "{{ $value }} zones are outdated on a secondary ({{ $labels.cause }}); see eider cluster status"}
       - alert: EiderCertificateEnds
-        expr: eider_tls_certificate_expires_seconds{of!="query"} - time() < 14 * 86400 or eider_tls_certificate_expires_seconds{of="query"} - time() < 2 * 86400 or increase(eider_tls_reload_failures_total[1d]) > 0
+        expr: eider_tls_certificate_expires_seconds{of!="query"} - time() < 14 * 86400 or
+          eider_tls_certificate_expires_seconds{of="query"} - time() < 2 * 86400 or
+          increase(eider_tls_reload_failures_total[1d]) > 0
         labels: {severity: page}
-        annotations: {summary: "a certificate of {{ $labels.instance }} ({{ $labels.of }}) expires soon, or a new one failed to load; after it expires, other nodes or TLS clients cannot connect"}
+        annotations:
+          summary: >-
+            a certificate of {{ $labels.instance }} ({{ $labels.of }}) expires soon, or a new one failed to load; after
+            it expires, other nodes or TLS clients cannot connect
       - alert: EiderNoBackup
         expr: increase(eider_backup_failures_total[1d]) > 0
         labels: {severity: warn}
@@ -167,4 +215,7 @@ groups:
         expr: eider_alias_targets{state="missing"} > 0
         for: 15m
         labels: {severity: warn}
-        annotations: {summary: "{{ $value }} ALIAS targets have no address, so their aliases keep the previous addresses; see eider cluster status"}
+        annotations:
+          summary: >-
+            {{ $value }} ALIAS targets have no address, so their aliases keep the previous addresses; see eider cluster
+            status

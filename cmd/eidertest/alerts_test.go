@@ -25,7 +25,7 @@ type alertChecker struct {
 // waitAlert waits until an alert fires or resolves. It ignores the alert's "for" duration.
 func (a alertChecker) waitAlert(alert string, fires bool) {
 	a.Helper()
-	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: (.+)$`).FindStringSubmatch(a.rules)
+	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: ((?:.+ or\n)*.+)$`).FindStringSubmatch(a.rules)
 	if expr == nil {
 		a.Fatalf("unknown alert %s", alert)
 	}

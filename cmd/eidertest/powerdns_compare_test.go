@@ -37,13 +37,19 @@ type comparedRequest struct {
 //	METHOD PATH BODY         a request; METHOD+json also accepts only JSON
 //	~ STATUS [`TEXT`] WHY    Eider deviates on the previous request; STATUS = means the same
 //	# COMMENT
+//
+// A line that starts with a tab continues the previous one.
 func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	must(t, err)
 	rule, zone, cases := "", "", 0
-	for i, line := range strings.Split(string(text), "\n") {
-		position := fmt.Sprintf("%s:%d", path, i+1)
+	lines := strings.Split(string(text), "\n")
+	for i := 0; i < len(lines); i++ {
+		line, position := lines[i], fmt.Sprintf("%s:%d", path, i+1)
+		for ; i+1 < len(lines) && strings.HasPrefix(lines[i+1], "\t"); i++ {
+			line += lines[i+1][1:]
+		}
 		switch {
 		case strings.TrimSpace(line) == "" || line[0] == '#':
 		case strings.HasPrefix(line, "== "):

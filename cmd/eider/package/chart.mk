@@ -24,7 +24,8 @@ $(BIN)/kubecheck: $(wildcard $(KUBECHECK)/*.go)
 $(BIN)/kubecheck: TOOL := .
 $(BIN)/helm $(BIN)/kubecheck $(BIN)/kube-apiserver:
 	@mkdir -p $(BIN)
-	cd $(KUBECHECK) && GOFLAGS= CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES)' -o $(abspath $@) $(TOOL)
+	cd $(KUBECHECK) && GOFLAGS= CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false \
+		-ldflags '-s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES)' -o $(abspath $@) $(TOOL)
 
 chart-check: chart-tools ## lint and validate the chart, and run the commands of docs/kubernetes.md
 	$(GO) test -count 1 -v -run 'TestChart|TestManualKubernetes' ./cmd/eidertest

@@ -19,9 +19,12 @@ contents:
   - {src: examples/eider.service, dst: /usr/lib/systemd/system/eider.service, file_info: {mode: 0644}}
   - {expand: true, src: "${DIST}/share/man/*.1.gz", dst: /usr/share/man/man1/, file_info: {mode: 0644}}
   - {expand: true, src: "${DIST}/share/completion/eider.bash", dst: /usr/share/bash-completion/completions/eider, file_info: {mode: 0644}}
-  - {expand: true, src: "${DIST}/share/completion/eider.fish", dst: /usr/share/fish/vendor_completions.d/eider.fish, file_info: {mode: 0644}}
-  - {expand: true, src: "${DIST}/share/completion/_eider", dst: /usr/share/zsh/vendor-completions/_eider, packager: deb, file_info: {mode: 0644}}
-  - {expand: true, src: "${DIST}/share/completion/_eider", dst: /usr/share/zsh/site-functions/_eider, packager: rpm, file_info: {mode: 0644}}
+  - {expand: true, src: "${DIST}/share/completion/eider.fish", dst: /usr/share/fish/vendor_completions.d/eider.fish,
+     file_info: {mode: 0644}}
+  - {expand: true, src: "${DIST}/share/completion/_eider", dst: /usr/share/zsh/vendor-completions/_eider, packager: deb,
+     file_info: {mode: 0644}}
+  - {expand: true, src: "${DIST}/share/completion/_eider", dst: /usr/share/zsh/site-functions/_eider, packager: rpm,
+     file_info: {mode: 0644}}
   - {expand: true, src: "${DIST}/changelog.gz", dst: /usr/share/doc/eider/changelog.gz, file_info: {mode: 0644}}
   - {src: examples/alerts.yml, dst: /usr/share/doc/eider/alerts.yml, file_info: {mode: 0644}}
   - {src: examples/grafana.json, dst: /usr/share/doc/eider/grafana.json, file_info: {mode: 0644}}

@@ -16,7 +16,8 @@ export SOURCE_DATE_EPOCH := $(EPOCH)
 GO_BUILD := CGO_ENABLED=0 GOFLAGS= GOAMD64=v1 GOARM64=v8.0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 TAR      := tar --sort=name --format=gnu --mtime=@$(EPOCH) --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX
 
-.PHONY: release report ensure-report release-check packages-check release-tools release-prerequisites archives packages image sums $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
+.PHONY: release report ensure-report release-check packages-check release-tools release-prerequisites archives
+.PHONY: packages image sums $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 
 release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## install the tools for make release (the only step that needs a network)
 
@@ -29,7 +30,8 @@ $(BIN)/cyclonedx-gomod:
 release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (needs a tag or VERSION=v1.2.3; SIGNING_KEY_ID=... signs)
 	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +
 	@$(MAKE) --no-print-directory archives packages image chart VERSION=$(VERSION)
-	$(BIN)/cyclonedx-gomod bin -json -noserial -version v$(NUMBER) -output $(DIST)/eider-$(NUMBER).cdx.json $(DIST)/linux-amd64/eider 2>/dev/null
+	$(BIN)/cyclonedx-gomod bin -json -noserial -version v$(NUMBER) -output $(DIST)/eider-$(NUMBER).cdx.json \
+		$(DIST)/linux-amd64/eider 2>/dev/null
 	sed -i '/^    "timestamp"/d' $(DIST)/eider-$(NUMBER).cdx.json
 	@$(MAKE) --no-print-directory sums
 	$(if $(SIGNING_KEY_ID),gpg --batch --yes --armor --detach-sign -u $(SIGNING_KEY_ID) $(DIST)/SHA256SUMS)
@@ -54,15 +56,19 @@ sums:
 release-prerequisites:
 	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: run make release-tools first (needs a network)"; exit 2; }
 	@command -v buildah >/dev/null || { echo "release: buildah is required for the image; install the Debian or Fedora package"; exit 2; }
-	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || { echo "release: $(VERSION) is not a release version; commit all changes and tag the commit (git tag v1.2.3), or set VERSION=v1.2.3"; exit 2; }
+	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || \
+		{ echo "release: $(VERSION) is not a release version;" \
+		  "commit all changes and tag the commit (git tag v1.2.3), or set VERSION=v1.2.3"; exit 2; }
 
 release-check: ## rebuild the release in a fresh clone without a build cache and compare the checksums
 	@test -s $(DIST)/SHA256SUMS || { echo "release-check: run make release first"; exit 2; }
 	@test -z "$$(git status --porcelain)" || { echo "release-check: commit all changes first"; git status --short; exit 2; }
 	@set -e; tmp=$$(mktemp -d); trap 'chmod -R u+w $$tmp; rm -rf $$tmp' EXIT; \
 	git clone -q . $$tmp/elsewhere; mkdir $$tmp/elsewhere/$(BIN); cp $(BIN)/nfpm $(BIN)/cyclonedx-gomod $$tmp/elsewhere/$(BIN)/; \
-	GOCACHE=$$tmp/cache $(MAKE) --no-print-directory -C $$tmp/elsewhere release REPORT=0 VERSION=$(VERSION) > $$tmp/log 2>&1 || { tail -20 $$tmp/log; exit 1; }; \
-	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && echo "release-check: all $$(wc -l < $(DIST)/SHA256SUMS) files are identical"
+	GOCACHE=$$tmp/cache $(MAKE) --no-print-directory -C $$tmp/elsewhere release REPORT=0 VERSION=$(VERSION) > $$tmp/log 2>&1 || \
+		{ tail -20 $$tmp/log; exit 1; }; \
+	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && \
+		echo "release-check: all $$(wc -l < $(DIST)/SHA256SUMS) files are identical"
 
 packages-check: $(BIN)/nfpm ## check the packages with lintian and rpm, and run the commands of docs/install.md
 	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest
@@ -97,7 +103,8 @@ BUILDAH  := buildah --storage-driver vfs --root $(abspath $(IMAGE))/root --runro
 LABELS   := title=eider version=$(NUMBER) revision=$(COMMIT) licenses=Apache-2.0 source=https://github.com/eider-dns/eider
 
 image: $(LINUX:%=$(DIST)/linux-%)
-	@set -e; rm -rf $(IMAGE); mkdir -p $(IMAGE)/files/var/lib $(IMAGE)/files/data/eider $(IMAGE)/files/tmp/tmp; cp LICENSE $(PACKAGE)/container-config.json $(IMAGE)/files/; \
+	@set -e; rm -rf $(IMAGE); mkdir -p $(IMAGE)/files/var/lib $(IMAGE)/files/data/eider $(IMAGE)/files/tmp/tmp; \
+		cp LICENSE $(PACKAGE)/container-config.json $(IMAGE)/files/; \
 	$(BUILDAH) manifest create eider >/dev/null; \
 	for a in $(LINUX); do cp -r $(DIST)/linux-$$a $(IMAGE)/files/; \
 	  $(BUILDAH) bud -q --isolation chroot --platform linux/$$a --build-arg TARGETARCH=$$a --timestamp $(EPOCH) --identity-label=false \

@@ -16,7 +16,8 @@ cat > /run/tools/ssh <<'END'
 #!/bin/sh
 while case $1 in -o) shift 2 ;; -*) shift ;; *) false ;; esac; do :; done
 host=$1; shift
-exec nsenter --net=/run/netns/$host chroot /run/machines/$host/root env -i HOME=/root PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$*"
+exec nsenter --net=/run/netns/$host chroot /run/machines/$host/root \
+	env -i HOME=/root PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$*"
 END
 cat > /run/tools/sudo <<'END'
 #!/bin/sh
@@ -35,7 +36,8 @@ start() {
 	cd /etc/eider
 	rights=$(unit_value AmbientCapabilities | sed 's/CAP_/+/g; s/ /,/g' | tr A-Z a-z)
 	before=$(answers)
-	eval "exec setsid setpriv --reuid eider --regid eider --init-groups --inh-caps=-all,$rights --ambient-caps=-all,$rights --bounding-set=-all,$rights --no-new-privs $(unit_value ExecStart)" < /dev/null >> $log 2>&1 &
+	eval "exec setsid setpriv --reuid eider --regid eider --init-groups --inh-caps=-all,$rights --ambient-caps=-all,$rights" \
+		"--bounding-set=-all,$rights --no-new-privs $(unit_value ExecStart)" < /dev/null >> $log 2>&1 &
 	echo $! > $pid
 	while [ "$(answers)" = "$before" ]; do # Type=notify
 		runs || { echo "Job for eider.service failed." >&2; exit 1; }

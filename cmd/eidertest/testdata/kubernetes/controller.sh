@@ -3,18 +3,21 @@
 # readiness. While /run/down/POD exists, the node of that pod does not run.
 . "$(dirname "$0")/kubelet.sh"
 . "$(dirname "$0")/control_plane.sh"
-"$CONTROLLER" --kubeconfig="$KUBECONFIG" --controllers=statefulset,serviceaccount,garbagecollector --leader-elect=false --secure-port=0 > $etc/controller.log 2>&1 &
+"$CONTROLLER" --kubeconfig="$KUBECONFIG" --controllers=statefulset,serviceaccount,garbagecollector --leader-elect=false \
+	--secure-port=0 > $etc/controller.log 2>&1 &
 mkdir /run/down
 
 # api PATH [CURL_ARG...]: a request to the namespace, which needs less CPU time than kubectl
-api() { curl -sfk -H "Authorization: Bearer $token" -H "Content-Type: ${type:-application/json}" "https://127.0.0.1:6443/api/v1/namespaces/dns/$1" "${@:2}"; }
+api() { curl -sfk -H "Authorization: Bearer $token" -H "Content-Type: ${type:-application/json}" \
+	"https://127.0.0.1:6443/api/v1/namespaces/dns/$1" "${@:2}"; }
 
 start_pod() {
 	local dir=/run/mounts/$pod
 	mkdir -p $dir/nodes $dir/tls
 	jq -r '.spec.containers[0].args[]' <<< "$spec" > $dir/args
 	api configmaps/eider | jq -r ".data[\"$pod.json\"]" > $dir/nodes/$pod.json
-	api secrets/eider-nodes | jq -r '.data | to_entries[] | .key + " " + .value' | while read -r name data; do base64 -d <<< $data > $dir/tls/$name; done
+	api secrets/eider-nodes | jq -r '.data | to_entries[] | .key + " " + .value' |
+		while read -r name data; do base64 -d <<< $data > $dir/tls/$name; done
 	kubelet start $pod $dir
 }
 

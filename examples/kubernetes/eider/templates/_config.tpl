@@ -6,9 +6,11 @@ restarts, and adding replicas must not restart the existing pods.
 {{- $chart := index . 0 }}
 {{- $pod := printf "%s-%d" (include "eider.name" $chart) (index . 1) }}
 {{- $nodes := include "eider.nodes" $chart }}
-{{- $node := dict "raft_loc" (printf "%s.%s:4321" $pod $nodes) "raft_listen" ":4321" "query_loc" ":10053" "operator_loc" ":8053" "http_loc" ":9153" "data_dir" "/var/lib/eider" }}
+{{- $node := dict "raft_loc" (printf "%s.%s:4321" $pod $nodes) "raft_listen" ":4321" "query_loc" ":10053"
+    "operator_loc" ":8053" "http_loc" ":9153" "data_dir" "/var/lib/eider" }}
 {{- range $protocol, $port := include "eider.encrypted" $chart | fromJson }}
-  {{- $_ := merge $node (dict (printf "query_%s_loc" $protocol) (printf ":%v" (last $port)) "query_cert_file" "/etc/eider/dns/tls.crt" "query_key_file" "/etc/eider/dns/tls.key") }}
+  {{- $_ := merge $node (dict (printf "query_%s_loc" $protocol) (printf ":%v" (last $port))
+      "query_cert_file" "/etc/eider/dns/tls.crt" "query_key_file" "/etc/eider/dns/tls.key") }}
 {{- end }}
 {{- if $chart.Values.certificates.http }}
   {{- $_ := merge $node (dict "http_cert_file" "/etc/eider/http/tls.crt" "http_key_file" "/etc/eider/http/tls.key") }}
@@ -17,6 +19,7 @@ restarts, and adding replicas must not restart the existing pods.
 {{- if $chart.Values.backupVolume }}
   {{- $_ := set $config "backup" (dict "dir" "/var/backups/eider") }}
 {{- end }}
-{{- $own := dict "join" (list (printf "%s:4321" $nodes)) "tls" (dict "ca_file" "/etc/eider/tls/ca.pem") "secret_file" "/etc/eider/tls/secret.key" "nodes" (dict $pod (merge $node $chart.Values.nodeConfig)) }}
+{{- $own := dict "join" (list (printf "%s:4321" $nodes)) "tls" (dict "ca_file" "/etc/eider/tls/ca.pem")
+    "secret_file" "/etc/eider/tls/secret.key" "nodes" (dict $pod (merge $node $chart.Values.nodeConfig)) }}
 {{- mergeOverwrite $config (deepCopy $chart.Values.config) $own | toJson }}
 {{- end }}

@@ -18,7 +18,10 @@ waits for those that it has replaced, but not for the others. Without access to 
     {{- if not $ready }}
       {{- $down = append $down $podName }}
     {{- else if and $down (le (sub $replicas (add1 (len $down))) (div $replicas 2)) }}
-      {{- fail (printf "\n\nNot ready: %s. Restarting %s would leave the cluster without a quorum. Wait until all pods are ready. If this upgrade is the repair, add --set allowQuorumLoss=true.\n" (join ", " $down) $podName) }}
+      {{- fail (printf (print
+          "\n\n"
+          "Not ready: %s. Restarting %s would leave the cluster without a quorum. Wait until all pods are ready. "
+          "If this upgrade is the repair, add --set allowQuorumLoss=true.\n") (join ", " $down) $podName) }}
     {{- end }}
   {{- end }}
 {{- end }}

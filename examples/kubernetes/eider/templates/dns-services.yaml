@@ -8,15 +8,18 @@
     {{- $annotations := dict }}
     {{- if lt $i (len $service.nodeAnnotations) }}{{ $annotations = index $service.nodeAnnotations $i }}{{ end }}
     {{- $pod := printf "%s-%d" $name $i }}
-    {{- $all = append $all (merge (dict "name" $pod "pod" $pod "annotations" (merge (dict) $annotations $service.annotations)) $requested) }}
+    {{- $all = append $all (merge (dict "name" $pod "pod" $pod
+        "annotations" (merge (dict) $annotations $service.annotations)) $requested) }}
   {{- end }}
 {{- end }}
 {{- /*
 Both ports 853 exist even without a certificate, and then refuse connections. Helm 3 merges ports by number, so an upgrade
 that added both at once would lose one.
 */ -}}
-{{- $udp := list (dict "name" "dns" "protocol" "UDP" "port" 53 "targetPort" "dns") (dict "name" "dns-quic" "protocol" "UDP" "port" 853 "targetPort" "dns-quic") }}
-{{- $tcp := list (dict "name" "dns-tcp" "protocol" "TCP" "port" 53 "targetPort" "dns-tcp") (dict "name" "dns-tls" "protocol" "TCP" "port" 853 "targetPort" "dns-tls") }}
+{{- $udp := list (dict "name" "dns" "protocol" "UDP" "port" 53 "targetPort" "dns")
+    (dict "name" "dns-quic" "protocol" "UDP" "port" 853 "targetPort" "dns-quic") }}
+{{- $tcp := list (dict "name" "dns-tcp" "protocol" "TCP" "port" 53 "targetPort" "dns-tcp")
+    (dict "name" "dns-tls" "protocol" "TCP" "port" 853 "targetPort" "dns-tls") }}
 {{- if hasKey (include "eider.encrypted" . | fromJson) "https" }}
   {{- $tcp = append $tcp (dict "name" "dns-https" "protocol" "TCP" "port" 443 "targetPort" "dns-https") }}
 {{- end }}
