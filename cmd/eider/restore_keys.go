@@ -110,14 +110,7 @@ func (r *restorer) previewKeyError(ctx context.Context, ops []record.Op) (why st
 		res, err = r.node.Preview(ctx, record.Change{Ops: ops})
 		return err
 	})
-	if err != nil || res.Status != record.Refused || !strings.Contains(res.Reason, signer.UndecryptableKeyText) {
-		return "", err
-	}
-	// The caller gives its own advice, so drop that of the leader, whose wording depends on its release.
-	if i := strings.LastIndex(res.Reason, "; the "); i >= 0 && strings.Contains(res.Reason[i:], "`secret_file`") {
-		return res.Reason[:i], nil
-	}
-	return res.Reason, nil
+	return signer.UndecryptableKeyReason(res), err
 }
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected

@@ -73,10 +73,6 @@ func (r *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
 	return record.AppendZoneKey(nil, k.DNSKEY, sealed), nil
 }
 
-// UndecryptableKeyText is part of the reason if a change is refused because a key cannot be
-// decrypted, for clients that receive only the text.
-const UndecryptableKeyText = "does not open"
-
 // decrypt decrypts a key from the value of its setting.
 func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	name := string(apex.Lower()) + "\x00" + string(value)
@@ -92,7 +88,7 @@ func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	}
 	private, err := r.sealer.Open(sealContext(apex, dnskey), sealed)
 	if err != nil {
-		return nil, fmt.Errorf("key %d of %v %s: %w", dnssec.KeyTag(dnskey), apex, UndecryptableKeyText, err)
+		return nil, fmt.Errorf("key %d of %v %w: %w", dnssec.KeyTag(dnskey), apex, errUndecryptable, err)
 	}
 	parsed, err := dnssec.ParsePrivate(dnskey, private)
 	if err != nil {

@@ -12,6 +12,10 @@ import (
 // refusals, since another node may be the leader.
 func (s *Signer) Preview(entry *store.PreviewedEntry) *record.Refusal {
 	_, _, err := s.signZones(entry, true)
+	var keys unusableKeysError
+	if errors.As(err, &keys) && errors.Is(keys.cause, errUndecryptable) {
+		return &record.Refusal{Cause: record.CauseKey, Reason: keys.cause.Error()}
+	}
 	var refusal *record.Refusal
 	if errors.As(toRefusal(err), &refusal) {
 		return refusal

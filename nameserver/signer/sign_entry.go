@@ -188,7 +188,7 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 	ops = append(ops, otherOps...)
 	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
 	if err != nil && z.Was == nil { // the keys are part of this change
-		err = refusalf("%v; the leader needs the `secret_file` with which they were encrypted", err)
+		err = unusableKeysError{err}
 	}
 	if err != nil {
 		return nil, err

@@ -181,7 +181,7 @@ var causeTexts = [causes]string{
 	CauseYXDomain: "an existing name", CauseYXRRset: "an existing RRset", CauseNXDomain: "a missing name", CauseNXRRset: "a missing RRset",
 	CauseSerial: "another serial", CauseExists: "an existing zone or load", CauseFormat: "an invalid change", CauseSetting: "a changed setting",
 	CauseSigning: "missing signatures", CauseSignatures: "too many signatures", CauseGuard: "a guard of the zone",
-	CauseOwner: "records of other owners",
+	CauseOwner: "records of other owners", CauseKey: "a key that cannot be decrypted",
 }
 
 func message(cause Cause, coded string) string {

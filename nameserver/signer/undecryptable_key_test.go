@@ -1,0 +1,26 @@
+package signer
+
+import (
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestUndecryptableKeyReason(t *testing.T) {
+	const reason = "key 1 of a.test. does not open: no secret"
+	for _, tt := range []struct {
+		rule       string
+		cause      record.Cause
+		text, want string
+	}{
+		{"the cause decides", record.CauseKey, "any text", "any text"},
+		{"release ff0ed9c0", record.CauseRule, reason + "; the leader needs the `secret_file` with which they were encrypted", reason},
+		{"earlier releases", record.CauseRule, reason + "; the node that leads needs the `secret_file` they were sealed with", reason},
+		{"another refusal", record.CauseRule, "a CNAME cannot have other data", ""},
+		{"a warning", record.CauseNone, reason, ""},
+	} {
+		if got := UndecryptableKeyReason(record.Result{Cause: tt.cause, Reason: tt.text}); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
+		}
+	}
+}
