@@ -1,17 +1,17 @@
 package audit
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -19,7 +19,7 @@ import (
 func formatOps(ops []record.Op) string {
 	if len(ops) > 1 { // omit the version counters of settings
 		ops = slices.DeleteFunc(slices.Clone(ops), func(op record.Op) bool {
-			return op.Kind == record.OpSetting && (op.Type == record.SettingAccess || op.Type == record.SettingTokens || op.Type == record.SettingUsers || op.Type == record.SettingTemplates || op.Type == record.SettingViews || op.Type == record.SettingSessions)
+			return op.Kind == record.OpSetting && counterName(op.Type) != ""
 		})
 	}
 	var text strings.Builder
@@ -38,7 +38,7 @@ func formatOps(ops []record.Op) string {
 		case record.OpSetting:
 			text.WriteString(" " + formatSetting(&op))
 		case record.OpZoneSetting:
-			fmt.Fprintf(&text, " %s %s", op.Owner, zoneSettingName(op.Type))
+			fmt.Fprintf(&text, " %s %s", op.Owner, zoneconfig.SettingKey(op.Type))
 		case record.OpNote, record.OpAttributes:
 			fmt.Fprintf(&text, " %s", op.Owner)
 			if op.Type != 0 {
@@ -75,118 +75,57 @@ func formatWriter(op record.Op) (text string) {
 	return text
 }
 
-// formatSetting names a setting as in the CLI: a key or token by its name, an access rule by its
-// content. Removed settings are named by their number only, which is also in the line about their
-// creation.
+// formatSetting names a setting as in the CLI.
 func formatSetting(op *record.Op) string {
 	var value []byte
 	if len(op.Data) == 1 {
 		value = op.Data[0]
 	}
-	numbered := func(text string, first record.Setting) string {
-		text += " " + strconv.Itoa(int(op.Type-first)+1)
-		if value == nil {
-			return text + " removed"
-		}
-		var named struct{ Name string }
-		if json.Unmarshal(value, &named) != nil || named.Name == "" { // from another release
-			return text
-		}
-		return text + " " + named.Name
-	}
-	if name, ok := settingNames[op.Type]; ok {
+	if name := cmp.Or(settingNames[op.Type], counterName(op.Type)); name != "" {
 		return name
 	}
-	switch t := op.Type; {
-	case t >= record.SettingKeys && t < record.SettingKeys+record.MaxAccess:
-		return numbered("key", record.SettingKeys)
-	case t >= record.SettingRules && t < record.SettingRules+record.MaxAccess:
+	if kind := slots.KindOf(op.Type); kind != nil {
+		text := kind.Text(op.Type, value)
 		var rule access.Rule
-		if value == nil || json.Unmarshal(value, &rule) != nil {
-			return numbered("rule", record.SettingRules)
+		if kind.First == record.SettingRules && json.Unmarshal(value, &rule) == nil { // package access lacks the names of types
+			text += " " + RuleText(&rule)
 		}
-		return numbered("rule", record.SettingRules) + " " + RuleText(&rule)
+		return text
+	}
+	switch t := op.Type; {
 	case t >= record.SettingMembers && t < record.SettingMembers+record.MaxMemberParts:
 		return "members"
-	case t >= record.SettingTemplate && t < record.SettingTemplate+record.MaxTemplates:
-		return numbered("template", record.SettingTemplate)
-	case t >= record.SettingView && t < record.SettingView+record.MaxViews:
-		return numbered("view", record.SettingView)
 	case record.IsGeoIPSetting(t):
 		return "part of the GeoIP database"
-	case t >= record.SettingToken && t < record.SettingToken+record.MaxTokens:
-		return numbered("token", record.SettingToken)
 	case record.IsPartlyUndoneSetting(t) && value != nil:
 		return "remainder of an unconfirmed change"
 	case record.IsTrialSetting(t), record.IsPartlyUndoneSetting(t):
 		return "end of an unconfirmed change"
-	case t >= record.SettingUser && t < record.SettingUser+record.MaxUsers:
-		var user tokens.User
-		if json.Unmarshal(value, &user) != nil || user.Role == "" {
-			return numbered("person", record.SettingUser)
-		}
-		return numbered("person", record.SettingUser) + " with role " + string(user.Role)
-	case t >= record.SettingSession && t < record.SettingSession+record.MaxSessions:
-		return formatSession(value)
 	}
 	return fmt.Sprintf("%#x", uint16(op.Type))
 }
 
-// formatSession describes a session entry. The author of the change is the user who signed in or out.
-func formatSession(value []byte) string {
-	var s tokens.ListedSession
-	if json.Unmarshal(value, &s) != nil {
-		return "session"
+// counterName returns the name of the lists whose version counter a setting is, or "".
+func counterName(id record.Setting) string {
+	var names []string
+	for kind := range slots.Kinds() {
+		if kind.Counter.Setting == id {
+			names = append(names, kind.Plural)
+		}
 	}
-	if s.NotBefore != 0 {
-		return "older sessions ended"
-	}
-	if s.Ended {
-		return "session " + s.ID + " ended"
-	}
-	return "session " + s.ID + " started"
+	return strings.Join(names, " and ")
 }
 
-// internalZoneSettings are the names, in the audit log, of zone settings that the cluster
-// maintains. The other names are in package zoneconfig.
-var internalZoneSettings = map[record.ZoneSetting]string{
-	record.ZoneRefresh:       "transfer state",
-	record.ZoneConfirmed:     "confirmed removal of members",
-	record.ZoneLeap:          "serial jump",
-	record.ZoneNotes:         "comments",
-	record.ZoneSigning:       "signing state",
-	record.ZonePrimarySerial: "serial of the primary",
-	record.ZoneClient:        "metadata of API clients",
-	record.ZoneRemovals:      "recent removals",
-}
-
-// zoneSettingName returns the name of a zone setting: the key of `eider zone set`, or a
-// description.
-func zoneSettingName(n record.ZoneSetting) string {
-	if n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys {
-		return fmt.Sprintf("signing key %d", n-record.ZoneKey+1)
-	}
-	if name, ok := internalZoneSettings[n]; ok {
-		return name
-	}
-	return zoneconfig.SettingKey(n)
-}
-
-// settingNames are the names of the cluster settings that have a single number.
+// settingNames are the names of the settings that have a single number and belong to no list.
 var settingNames = map[record.Setting]string{
-	record.SettingCluster:   "cluster identity",
-	record.SettingCookies:   "cookie secrets",
-	record.SettingAccess:    "keys and access rules",
-	record.SettingTokens:    "tokens",
-	record.SettingLevel:     "feature level",
-	record.SettingLeap:      "serial jump",
-	record.SettingKept:      "retention of deleted zones",
-	record.SettingUsers:     "users",
-	record.SettingUpgrade:   "end of the upgrade",
-	record.SettingTemplates: "templates",
-	record.SettingViews:     "views",
-	record.SettingGrace:     "grace period for leases",
-	record.SettingMap:       "GeoIP database",
+	record.SettingCluster: "cluster identity",
+	record.SettingCookies: "cookie secrets",
+	record.SettingLevel:   "feature level",
+	record.SettingLeap:    "serial jump",
+	record.SettingKept:    "retention of deleted zones",
+	record.SettingUpgrade: "end of the upgrade",
+	record.SettingGrace:   "grace period for leases",
+	record.SettingMap:     "GeoIP database",
 }
 
 // RuleText formats an access rule as the flags that create it.

@@ -180,20 +180,13 @@ func (s *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bo
 		return ErrCodeRequired
 	}
 	var result error
-	_, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			u, ok := readUser(view, i)
-			if !ok || !matches(&u) || u.Factor == nil {
-				continue
-			}
-			var updated *secondFactor
-			if updated, result = u.Factor.verify(func() (string, error) { return s.openSecret(&u) }, code, s.store.now()); updated == nil {
-				return record.Op{}, result
-			}
-			u.Factor = updated
-			return list.setUser(i, &u)
+	hasFactor := func(u *storedUser) bool { return matches(u) && u.Factor != nil }
+	_, err := s.update(ctx, errCredentialsChanged, hasFactor, func(u *storedUser) error {
+		u.Factor, result = u.Factor.verify(func() (string, error) { return s.openSecret(u) }, code, s.store.now())
+		if u.Factor == nil { // there is nothing to store
+			return result
 		}
-		return record.Op{}, errCredentialsChanged
+		return nil
 	})
 	if err != nil {
 		return err
@@ -248,13 +241,10 @@ func (s *UserStore) SetFactor(ctx context.Context, name, password, secret, code 
 		return user, nil, err
 	}
 	codes, hashes := newRecoveryCodes()
-	return s.changeFactor(ctx, user, codes, func(u *storedUser) error {
-		if u.Factor != nil {
-			return errHasFactor
-		}
-		u.Factor = &secondFactor{Sealed: sealed, LastStep: step, RecoveryHashes: hashes}
-		return nil
-	})
+	if user, err = s.changeFactor(ctx, user, &secondFactor{Sealed: sealed, LastStep: step, RecoveryHashes: hashes}); err != nil {
+		return user, nil, err
+	}
+	return user, codes, nil
 }
 
 // DisableFactor removes the second factor of a user, who must know the password and a code.
@@ -262,46 +252,33 @@ func (s *UserStore) DisableFactor(ctx context.Context, name, password, code stri
 	if user, err = s.SignIn(ctx, name, password, code); err != nil {
 		return user, err
 	}
-	user, _, err = s.changeFactor(ctx, user, nil, func(u *storedUser) error {
-		if u.Factor == nil {
+	return s.changeFactor(ctx, user, nil)
+}
+
+// changeFactor sets the second factor of a user, or removes it if f is nil. That ends their other
+// sessions.
+func (s *UserStore) changeFactor(ctx context.Context, user User, f *secondFactor) (User, error) {
+	_, err := s.update(ctx, errCredentialsChanged, unchangedSince(user), func(u *storedUser) error {
+		switch {
+		case f != nil && u.Factor != nil:
+			return errHasFactor
+		case f == nil && u.Factor == nil:
 			return errNoFactor
 		}
-		u.Factor = nil
+		u.Factor = f
+		user = u.user()
 		return nil
 	})
 	return user, err
 }
 
-// changeFactor changes the second factor of a user, which ends their other sessions.
-func (s *UserStore) changeFactor(ctx context.Context, user User, codes []string, edit func(*storedUser) error) (User, []string, error) {
-	out := user
-	_, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			u, ok := readUser(view, i)
-			if !ok || !unchangedSince(user)(&u) {
-				continue
-			}
-			if err := edit(&u); err != nil {
-				return record.Op{}, err
-			}
-			out = u.user()
-			return list.setUser(i, &u)
-		}
-		return record.Op{}, errCredentialsChanged
-	})
-	if err != nil {
-		return out, nil, err
-	}
-	return out, codes, nil
-}
-
 // RemoveLostFactor removes the second factor of a user who has lost it.
 func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.Result, error) {
 	missing := false
-	res, err := s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+	res, err := s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
 		missing = u.Factor == nil
 		u.Factor = nil
-		return u
+		return nil
 	})
 	if err == nil && missing {
 		err = fmt.Errorf("%s: %w", name, errNoFactor)

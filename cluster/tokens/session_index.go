@@ -3,12 +3,12 @@ package tokens
 import (
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // MaxIdentitySessions is the maximum number of entries of one token, user or operator in the list of
@@ -22,15 +22,15 @@ var ErrTooManySessions = fmt.Errorf("the limit of %d sessions for each user or t
 // sessionIndex is the decoded list of sessions. It is immutable.
 type sessionIndex struct {
 	entries   []ListedSession    // by slot; zero for an empty one
-	slots     map[string]uint16  // by ID
+	slots     map[string]int     // by ID
 	notBefore map[identity]int64 // ListedSession.NotBefore
 }
 
-func readSessionIndex(view Reader, slots uint16) *sessionIndex {
-	x := &sessionIndex{entries: make([]ListedSession, slots), slots: map[string]uint16{}, notBefore: map[identity]int64{}}
-	for i := range slots {
-		var e ListedSession
-		if json.Unmarshal(view.Setting(record.SettingSession+record.Setting(i)), &e) != nil {
+func readSessionIndex(view slots.Reader) *sessionIndex {
+	x := &sessionIndex{entries: make([]ListedSession, sessionList.Used(view)), slots: map[string]int{}, notBefore: map[identity]int64{}}
+	for i := range x.entries {
+		e, ok := sessionList.Decode(view.Setting(sessionList.Setting(i)))
+		if !ok {
 			continue
 		}
 		x.entries[i] = e
@@ -52,13 +52,13 @@ func (x *sessionIndex) hasEnded(id string, s *Session) bool {
 }
 
 // slotsOf returns the slots of an identity that have not expired.
-func (x *sessionIndex) slotsOf(who identity, now time.Time) (slots []uint16) {
+func (x *sessionIndex) slotsOf(who identity, now time.Time) (own []int) {
 	for i := range x.entries {
 		if e := &x.entries[i]; e.Session != nil && e.Session.identity() == who && now.Before(e.Until) {
-			slots = append(slots, uint16(i))
+			own = append(own, i)
 		}
 	}
-	return slots
+	return own
 }
 
 // largestIdentity returns the identity with the most entries.
@@ -75,46 +75,44 @@ func (x *sessionIndex) largestIdentity() (largest identity) {
 }
 
 // mayMergeSessions reports whether all nodes observe ListedSession.NotBefore.
-func mayMergeSessions(view Reader) bool {
+func mayMergeSessions(view slots.Reader) bool {
 	level := view.Setting(record.SettingLevel)
 	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.SessionLimitLevel
 }
 
-// insert returns the ops that store an entry which is not listed. It reuses the slots of expired
+// insert stores an entry which is not listed. It reuses the slots of expired
 // entries. If the identity has reached its limit, or the list is full, it merges two other entries.
-func (x *sessionIndex) insert(view Reader, list *listState, entry *ListedSession, now time.Time) ([]record.Op, error) {
-	var own []uint16
+func (x *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.Time) error {
+	var own []int
 	if entry.Session != nil {
 		own = x.slotsOf(entry.Session.identity(), now)
 	}
 	free := slices.IndexFunc(x.entries, func(e ListedSession) bool { return !now.Before(e.Until) })
 	switch isAtLimit := len(own) >= MaxIdentitySessions; {
-	case !mayMergeSessions(view):
+	case !mayMergeSessions(edit):
 		if isAtLimit && !entry.Ended {
-			return nil, ErrTooManySessions
+			return ErrTooManySessions
 		}
 	case isAtLimit:
-		return x.mergeAndInsert(own, entry)
-	case free < 0 && list.slots == list.maxSlots:
-		if slots := x.slotsOf(x.largestIdentity(), now); len(slots) > 1 {
-			return x.mergeAndInsert(slots, entry)
+		x.mergeAndInsert(edit, own, entry)
+		return nil
+	case free < 0 && len(x.entries) == sessionList.Limit:
+		if most := x.slotsOf(x.largestIdentity(), now); len(most) > 1 {
+			x.mergeAndInsert(edit, most, entry)
+			return nil
 		}
 	}
 	if free >= 0 {
-		op, err := setSession(uint16(free), entry)
-		return []record.Op{op}, err
+		sessionList.Set(edit, free, *entry)
+	} else {
+		sessionList.Add(edit, *entry)
 	}
-	value, err := json.Marshal(entry)
-	if err != nil {
-		return nil, err
-	}
-	op, err := list.add(view, value)
-	return []record.Op{op}, err
+	return nil
 }
 
-// mergeAndInsert returns the ops that replace two of the slots of an identity with a "not before"
-// time and the new entry. It prefers an earlier such time, then ended sessions, then the oldest.
-func (x *sessionIndex) mergeAndInsert(slots []uint16, entry *ListedSession) ([]record.Op, error) {
+// mergeAndInsert replaces two of the slots of an identity with a "not before" time and the new
+// entry. It prefers an earlier such time, then ended sessions, then the oldest.
+func (x *sessionIndex) mergeAndInsert(edit *slots.Edit, own []int, entry *ListedSession) {
 	rank := func(e *ListedSession) int {
 		switch {
 		case e.ID == "":
@@ -124,21 +122,17 @@ func (x *sessionIndex) mergeAndInsert(slots []uint16, entry *ListedSession) ([]r
 		}
 		return 2
 	}
-	slices.SortStableFunc(slots, func(i, j uint16) int {
+	slices.SortStableFunc(own, func(i, j int) int {
 		a, b := &x.entries[i], &x.entries[j]
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Session.Started, b.Session.Started))
 	})
-	a, b := &x.entries[slots[0]], &x.entries[slots[1]]
+	a, b := &x.entries[own[0]], &x.entries[own[1]]
 	merged := ListedSession{
 		Ended: true, Session: &Session{Kind: a.Session.Kind, Name: a.Session.Name},
 		Until: slices.MaxFunc([]time.Time{a.Until, b.Until}, time.Time.Compare), NotBefore: max(a.endingTime(), b.endingTime()),
 	}
-	first, err := setSession(slots[0], &merged)
-	if err != nil {
-		return nil, err
-	}
-	second, err := setSession(slots[1], entry)
-	return []record.Op{first, second}, err
+	sessionList.Set(edit, own[0], merged)
+	sessionList.Set(edit, own[1], *entry)
 }
 
 // endingTime returns the lowest NotBefore that ends the sessions of an entry.
@@ -158,9 +152,4 @@ func (s *Session) summary() *Session {
 		return nil
 	}
 	return &Session{Kind: s.Kind, Name: s.Name, Until: s.Until, Started: s.Started}
-}
-
-func setSession(slot uint16, entry *ListedSession) (record.Op, error) {
-	value, err := json.Marshal(entry)
-	return sessionList.set(slot, value), err
 }

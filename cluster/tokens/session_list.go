@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // ListedSession describes a session in the replicated state. It does not grant access.
@@ -26,6 +27,25 @@ type ListedSession struct {
 	// NotBefore is set in an entry without an ID that replaces others of the identity in Session. The
 	// sessions of that identity with a lower Session.Started are ended, unless they are listed.
 	NotBefore int64 `json:"not_before,omitempty"`
+}
+
+var sessionList = slots.Declare(slots.List[ListedSession]{
+	Kind: slots.Kind{
+		Name: "session", Plural: "sessions", First: record.SettingSession, Limit: record.MaxSessions,
+		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: 1, Restore: slots.NotRestored,
+	},
+	Describe: describeSession,
+})
+
+// describeSession omits the user who signed in or out, who is the author of the change.
+func describeSession(_ string, s ListedSession) string {
+	switch {
+	case s.NotBefore != 0:
+		return "older sessions ended"
+	case s.Ended:
+		return "session " + s.ID + " ended"
+	}
+	return "session " + s.ID + " started"
 }
 
 // SessionList holds the sessions of the cluster and which of them were ended. A session is valid
@@ -51,22 +71,22 @@ var errUpToDate = errors.New("the session list is up to date")
 
 // update stores an entry. It replaces a listed one only to end the session.
 func (l *SessionList) update(ctx context.Context, entry *ListedSession) error {
-	_, err := l.store.editSlots(ctx, sessionList, func(view Reader, list *listState) ([]record.Op, error) {
-		index := l.indexOf(view)
+	_, err := sessionList.Update(ctx, l.store.cluster(), func(e *slots.Edit) error {
+		index := l.indexOf(e)
 		if index.hasEnded(entry.ID, entry.Session) {
-			return nil, errUpToDate
+			return errUpToDate
 		}
 		slot, isListed := index.slots[entry.ID]
 		switch {
 		case !isListed:
-			return index.insert(view, list, entry, l.store.now())
+			return index.insert(e, entry, l.store.now())
 		case !entry.Ended:
-			return nil, errUpToDate
+			return errUpToDate
 		}
 		ended := *entry
 		ended.Session = cmp.Or(entry.Session, index.entries[slot].Session).summary()
-		op, err := setSession(slot, &ended)
-		return []record.Op{op}, err
+		sessionList.Set(e, slot, ended)
+		return nil
 	})
 	if errors.Is(err, errUpToDate) {
 		return nil
@@ -107,10 +127,7 @@ func (l *SessionList) EndSession(ctx context.Context, id string, s *Session, unt
 func (l *SessionList) Start(s *Session) error {
 	now := l.store.now()
 	s.Started = now.UnixNano()
-	view := l.store.View()
-	if view == nil {
-		return nil
-	}
+	view, _ := slots.OrEmpty(l.store.View())
 	defer view.Close()
 	index := l.indexOf(view)
 	s.Started = max(s.Started, index.notBefore[s.identity()])
@@ -143,29 +160,29 @@ func (l *SessionList) IsEnded(id string, s *Session) bool {
 // Unchanged returns a precondition that fails once a session is ended. For a session that is not
 // listed, it fails after any change of the list.
 func (l *SessionList) Unchanged(id string) record.Precondition {
-	return l.store.unchanged(sessionList, func(view Reader) (uint16, bool) {
-		slot, ok := l.indexOf(view).slots[id]
-		return slot, ok
-	})
+	view, _ := slots.OrEmpty(l.store.View())
+	defer view.Close()
+	setting := record.SettingSessions
+	if slot, ok := l.indexOf(view).slots[id]; ok {
+		setting = sessionList.Setting(slot)
+	}
+	return slots.SettingIs(setting, view.Setting(setting))
 }
 
 // currentIndex returns the list of this node. It is empty if there is an error.
 func (l *SessionList) currentIndex() (*sessionIndex, error) {
-	view := l.store.View()
-	if view == nil {
-		return &sessionIndex{}, errNoView
-	}
+	view, err := slots.OrEmpty(l.store.View())
 	defer view.Close()
-	return l.indexOf(view), nil
+	return l.indexOf(view), err
 }
 
 // indexOf returns the list in a view. It reads the list only if it has changed.
-func (l *SessionList) indexOf(view Reader) *sessionIndex {
+func (l *SessionList) indexOf(view slots.Reader) *sessionIndex {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	current := sessionList.read(view)
-	if l.index == nil || !bytes.Equal(current.encoded, l.lastCounter) {
-		l.lastCounter, l.index = current.encoded, readSessionIndex(view, current.slots)
+	current := view.Setting(record.SettingSessions)
+	if l.index == nil || !bytes.Equal(current, l.lastCounter) {
+		l.lastCounter, l.index = bytes.Clone(current), readSessionIndex(view)
 		now := l.store.now()
 		maps.DeleteFunc(l.endedLocally, func(_ string, until time.Time) bool { return !now.Before(until) })
 	}

@@ -138,7 +138,7 @@ func TestSessionsAreLimitedPerIdentity(t *testing.T) {
 			for i := range n {
 				s.expect(fmt.Sprint(i), tt.signOut || i <= n-MaxIdentitySessions)
 			}
-			if used := sessionList.slotCount(s.settings); used != 1+MaxIdentitySessions {
+			if used := sessionList.Used(s.settings); used != 1+MaxIdentitySessions {
 				t.Errorf("%d slots are used", used)
 			}
 		})
@@ -147,8 +147,8 @@ func TestSessionsAreLimitedPerIdentity(t *testing.T) {
 
 // If the list is full, the identity with the most sessions gives up a slot.
 func TestFullSessionListAcceptsOtherIdentities(t *testing.T) {
-	defer func(slots uint16) { sessionList.maxSlots = slots }(sessionList.maxSlots)
-	sessionList.maxSlots = 4
+	defer func(limit int) { sessionList.Limit = limit }(sessionList.Limit)
+	sessionList.Limit = 4
 	s := newSessionTester(t, record.SessionLimitLevel)
 	for _, id := range []string{"a1", "b1", "b2", "b3", "c1"} {
 		*s.now = s.now.Add(time.Second)

@@ -18,11 +18,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Role determines the permissions of a token or user.
@@ -121,13 +121,26 @@ type storedToken struct {
 	Hash []byte `json:"hash"`
 }
 
+var tokenList = slots.Declare(slots.List[storedToken]{
+	Kind: slots.Kind{
+		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxTokens,
+		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, Restore: slots.NotRestored,
+	},
+	Key: func(t storedToken) string { return t.Name },
+	Decode: func(value []byte) (t storedToken, ok bool) {
+		if json.Unmarshal(value, &t) != nil || len(t.Hash) != sha256.Size {
+			return t, false
+		}
+		t.Mark = Mark(t.Hash)
+		return t, true
+	},
+})
+
 // Reader reads settings from a view of the store.
 type Reader interface {
 	Setting(id record.Setting) []byte
 	Close()
 }
-
-var errNoView = errors.New("the node has no data yet")
 
 // Store reads and changes the tokens of the cluster, on any node. It is safe for concurrent use.
 type Store struct {
@@ -145,46 +158,45 @@ func (s *Store) now() time.Time {
 	return time.Now()
 }
 
-func readToken(view Reader, slot uint16) (t storedToken, ok bool) {
-	b := view.Setting(record.SettingToken + record.Setting(slot))
-	if b == nil || json.Unmarshal(b, &t) != nil || len(t.Hash) != sha256.Size {
-		return storedToken{}, false
+func (s *Store) cluster() slots.Cluster {
+	return slots.Cluster{View: func() slots.View { return s.View() }, Propose: s.Propose, CatchUp: s.CatchUp}
+}
+
+// unchanged returns the precondition that the token or user with this name keeps its value. If there
+// is none, the whole list must stay the same, since the entry could be added to any slot.
+func (s *Store) unchanged(list *slots.Kind, name string) record.Precondition {
+	view, _ := slots.OrEmpty(s.View())
+	defer view.Close()
+	for slot, value := range list.Values(view) {
+		var entry struct{ Name string } // faster than List.Find
+		if json.Unmarshal(value, &entry) == nil && entry.Name == name {
+			return slots.SettingIs(list.Setting(slot), value)
+		}
 	}
-	t.Mark = Mark(t.Hash)
-	return t, true
+	return slots.SettingIs(list.Counter.Setting, view.Setting(list.Counter.Setting))
 }
 
 // Named returns the token with this name unless it has expired.
 func (s *Store) Named(name string) (found Token, ok bool) {
-	view := s.View()
-	if view == nil {
-		return Token{}, false
-	}
+	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
-	for i := range tokenList.slotCount(view) {
-		if t, exists := readToken(view, i); exists && t.Name == name {
-			return t.Token, !t.Expired(s.now())
-		}
-	}
-	return Token{}, false
+	t, _, ok := tokenList.Find(view, name)
+	return t.Token, ok && !t.Expired(s.now())
 }
 
 // Unchanged returns a precondition that fails once the token with this name is removed.
 func (s *Store) Unchanged(name string) record.Precondition {
-	return s.unchanged(tokenList, func(view Reader) (uint16, bool) { return tokenList.slotOf(view, name) })
+	return s.unchanged(&tokenList.Kind, name)
 }
 
 // Find returns the token with this secret unless it has expired. It compares all tokens in constant
 // time.
 func (s *Store) Find(secret Secret) (found Token, ok bool) {
-	view := s.View()
-	if view == nil {
-		return Token{}, false
-	}
+	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
 	hash := secret.hash()
-	for i := range tokenList.slotCount(view) {
-		if t, exists := readToken(view, i); exists && subtle.ConstantTimeCompare(t.Hash, hash[:]) == 1 {
+	for _, t := range tokenList.All(view) {
+		if subtle.ConstantTimeCompare(t.Hash, hash[:]) == 1 {
 			found, ok = t.Token, true
 		}
 	}
@@ -193,19 +205,13 @@ func (s *Store) Find(secret Secret) (found Token, ok bool) {
 
 // List returns all tokens, sorted by name, including expired ones.
 func (s *Store) List() ([]Token, error) {
-	view := s.View()
-	if view == nil {
-		return nil, errNoView
-	}
+	view, err := slots.OrEmpty(s.View())
 	defer view.Close()
 	out := []Token{}
-	for i := range tokenList.slotCount(view) {
-		if t, ok := readToken(view, i); ok {
-			out = append(out, t.Token)
-		}
+	for _, t := range tokenList.Sorted(view) {
+		out = append(out, t.Token)
 	}
-	slices.SortFunc(out, func(a, b Token) int { return strings.Compare(a.Name, b.Name) })
-	return out, nil
+	return out, err
 }
 
 // NotFoundError reports that a token does not exist.
@@ -233,29 +239,19 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 	if lifetime > 0 {
 		t.Expires = t.Made.Add(lifetime)
 	}
-	value, err := json.Marshal(storedToken{t, hash[:]})
-	if err != nil {
-		return Secret{}, record.Result{}, err
-	}
-	res, err := s.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			if existing, ok := readToken(view, i); ok && existing.Name == name {
-				return record.Op{}, fmt.Errorf("the token %q already exists; remove it first, or use another name", name)
-			}
+	res, err := tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
+		if tokenList.Has(e, name) {
+			return fmt.Errorf("the token %q already exists; remove it first, or use another name", name)
 		}
-		return list.add(view, value)
+		tokenList.Add(e, storedToken{t, hash[:]})
+		return nil
 	})
 	return secret, res, err
 }
 
 // Remove removes a token. Nodes reject it as soon as they have applied the change.
 func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) {
-	return s.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
-		if slot, ok := list.slotOf(view, name); ok {
-			return list.set(slot, nil), nil
-		}
-		return record.Op{}, &NotFoundError{name}
-	})
+	return tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error { return tokenList.Remove(e, name, &NotFoundError{name}) })
 }
 
 func checkName(name string) error {

@@ -3,13 +3,11 @@ package tokens
 import (
 	"context"
 	"crypto/subtle"
-	"encoding/json"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // invitationLifetime is the validity of an invitation link.
@@ -55,6 +53,15 @@ type storedUser struct {
 	Factor        *secondFactor `json:"factor,omitempty"` // requires its own feature level
 }
 
+var userList = slots.Declare(slots.List[storedUser]{
+	Kind: slots.Kind{
+		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxUsers,
+		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Level: 4, Restore: slots.NotRestored,
+	},
+	Key:      func(u storedUser) string { return u.Name },
+	Describe: func(label string, u storedUser) string { return label + " with role " + string(u.Role) },
+})
+
 func (u *storedUser) user() User {
 	out := User{Name: u.Name, Role: u.Role, Made: u.Made, Invited: u.InviteExpires, Password: u.PasswordHash != nil}
 	if out.Mark = computeMark(u); u.Factor != nil {
@@ -82,20 +89,12 @@ func NewUserStore(store *Store) *UserStore {
 	return &UserStore{store: store, attempts: newAttemptLimiter()}
 }
 
-func readUser(view Reader, slot uint16) (u storedUser, ok bool) {
-	b := view.Setting(record.SettingUser + record.Setting(slot))
-	return u, b != nil && json.Unmarshal(b, &u) == nil
-}
-
 // find returns the first user that matches.
 func (s *UserStore) find(matches func(*storedUser) bool) (found storedUser, ok bool) {
-	view := s.store.View()
-	if view == nil {
-		return found, false
-	}
+	view, _ := slots.OrEmpty(s.store.View())
 	defer view.Close()
-	for i := range userList.slotCount(view) {
-		if u, exists := readUser(view, i); exists && matches(&u) {
+	for _, u := range userList.All(view) {
+		if matches(&u) {
 			return u, true
 		}
 	}
@@ -110,24 +109,18 @@ func (s *UserStore) Named(name string) (User, bool) {
 
 // Unchanged returns a precondition that fails once the user with this name is changed or removed.
 func (s *UserStore) Unchanged(name string) record.Precondition {
-	return s.store.unchanged(userList, func(view Reader) (uint16, bool) { return userList.slotOf(view, name) })
+	return s.store.unchanged(&userList.Kind, name)
 }
 
 // List returns all users, sorted by name.
 func (s *UserStore) List() ([]User, error) {
-	view := s.store.View()
-	if view == nil {
-		return nil, errNoView
-	}
+	view, err := slots.OrEmpty(s.store.View())
 	defer view.Close()
 	out := []User{}
-	for i := range userList.slotCount(view) {
-		if u, ok := readUser(view, i); ok {
-			out = append(out, u.user())
-		}
+	for _, u := range userList.Sorted(view) {
+		out = append(out, u.user())
 	}
-	slices.SortFunc(out, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
-	return out, nil
+	return out, err
 }
 
 // NoUserError reports that a user does not exist.
@@ -146,51 +139,44 @@ func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 	now := s.store.now()
 	created := storedUser{Name: name, Role: role, Made: now.UTC().Truncate(time.Second)}
 	secret := created.renewInvitation(now)
-	value, err := json.Marshal(created)
-	if err != nil {
-		return User{}, Secret{}, record.Result{}, err
-	}
-	res, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			if u, ok := readUser(view, i); ok && u.Name == name {
-				return record.Op{}, fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
-			}
+	res, err := userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
+		if userList.Has(e, name) {
+			return fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
 		}
-		return list.add(view, value)
+		userList.Add(e, created)
+		return nil
 	})
 	return created.user(), secret, res, err
 }
 
-// update replaces the user that matches by the result of edit, or removes the user if that is nil.
-func (s *UserStore) update(ctx context.Context, missing error, matches func(*storedUser) bool, edit func(*storedUser) *storedUser) (record.Result, error) {
-	return s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			u, ok := readUser(view, i)
-			if !ok || !matches(&u) {
-				continue
+// update edits and stores the user that matches. If there is none, it returns missing.
+func (s *UserStore) update(
+	ctx context.Context, missing error, matches func(*storedUser) bool, edit func(*storedUser) error,
+) (record.Result, error) {
+	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
+		for slot, u := range userList.All(e) {
+			if matches(&u) {
+				err := edit(&u)
+				userList.Set(e, slot, u)
+				return err
 			}
-			updated := edit(&u)
-			if updated == nil {
-				return list.set(i, nil), nil
-			}
-			return list.setUser(i, updated)
 		}
-		return record.Op{}, missing
+		return missing
 	})
 }
 
 // Remove removes a user and ends their sessions.
 func (s *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
-	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(*storedUser) *storedUser { return nil })
+	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error { return userList.Remove(e, name, &NoUserError{name}) })
 }
 
 // Reset removes the password of a user, which ends their sessions. It returns the secret for
 // setting a new one.
 func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Secret, res record.Result, err error) {
-	res, err = s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+	res, err = s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
 		secret = u.renewInvitation(s.store.now())
 		out = u.user()
-		return u
+		return nil
 	})
 	return out, secret, res, err
 }
@@ -200,9 +186,9 @@ func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record
 	if err := checkUserRole(role); err != nil {
 		return record.Result{}, err
 	}
-	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
 		u.Role = role
-		return u
+		return nil
 	})
 }
 
@@ -212,12 +198,6 @@ func (s *UserStore) hasInvitation(secret Secret) func(*storedUser) bool {
 	return func(u *storedUser) bool {
 		return subtle.ConstantTimeCompare(u.Invite, hash[:]) == 1 && s.store.now().Before(u.InviteExpires)
 	}
-}
-
-// setUser returns the op that stores a user in a slot.
-func (list *listState) setUser(slot uint16, u *storedUser) (record.Op, error) {
-	value, err := json.Marshal(u)
-	return list.set(slot, value), err
 }
 
 // SetPassword sets the password of the user with this invitation, which is then invalid. For users
@@ -242,10 +222,10 @@ func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, pass
 	if err := s.verifyFactor(ctx, matches, code); err != nil {
 		return out, err
 	}
-	_, err = s.update(ctx, errInvalidInvitation, matches, func(u *storedUser) *storedUser {
+	_, err = s.update(ctx, errInvalidInvitation, matches, func(u *storedUser) error {
 		u.PasswordHash, u.Invite, u.InviteExpires = created, nil, time.Time{}
 		out = u.user()
-		return u
+		return nil
 	})
 	return out, err
 }
@@ -269,10 +249,10 @@ func (s *UserStore) ChangePasswordWithCode(ctx context.Context, name, old, passw
 	if err := s.verifyFactor(ctx, unchangedSince(user), code); err != nil {
 		return out, err
 	}
-	_, err = s.update(ctx, errCredentialsChanged, unchangedSince(user), func(u *storedUser) *storedUser {
+	_, err = s.update(ctx, errCredentialsChanged, unchangedSince(user), func(u *storedUser) error {
 		u.PasswordHash = created
 		out = u.user()
-		return u
+		return nil
 	})
 	return out, err
 }

@@ -2,7 +2,7 @@ package zoneconfig
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,28 +12,19 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
-// viewSlots returns all client views by the setting that stores them.
-func viewSlots(view operator.Reader) map[record.Setting]record.ClientView {
-	out := map[record.Setting]record.ClientView{}
-	for i := range record.Setting(record.MaxViews) {
-		if b := view.Setting(record.SettingView + i); b != nil {
-			out[record.SettingView+i], _ = record.DecodeClientView(b)
-		}
-	}
-	return out
-}
+var viewList = slots.Declare(slots.List[record.ClientView]{
+	Kind: slots.Kind{
+		Name: "view", Plural: "views", First: record.SettingView, Limit: record.MaxViews,
+		Counter: slots.Counter{Setting: record.SettingViews}, Level: 5, Restore: slots.BeforeZones,
+	},
+	Key: func(v record.ClientView) string { return v.Name }, Decode: record.DecodeClientView, Merge: mergeClientViews,
+})
 
 // ClientViews returns all client views, sorted by name.
-func ClientViews(view operator.Reader) []record.ClientView {
-	list := []record.ClientView{}
-	for _, v := range viewSlots(view) {
-		list = append(list, v)
-	}
-	slices.SortFunc(list, func(a, b record.ClientView) int { return strings.Compare(a.Name, b.Name) })
-	return list
-}
+func ClientViews(view operator.Reader) []record.ClientView { return viewList.Sorted(view) }
 
 // SetClientView returns the change that creates or replaces a client view. The change is refused if
 // any client view has changed since the view of the data (record.Edit).
@@ -45,54 +36,38 @@ func SetClientView(view operator.Reader, v record.ClientView) (record.Change, er
 }
 
 // setClientViews is like SetClientView, for several client views.
-func setClientViews(view operator.Reader, list ...record.ClientView) (change record.Change, err error) {
-	byID := viewSlots(view)
-	ids := make([]record.Setting, len(list))
+func setClientViews(view operator.Reader, list ...record.ClientView) (record.Change, error) {
+	edit := viewList.Edit(view)
 	for i := range list {
-		if ids[i], err = findViewSlot(byID, &list[i]); err != nil {
-			return change, err
+		if err := normalizePrefixes(&list[i]); err != nil {
+			return record.Change{}, err
 		}
-		byID[ids[i]] = list[i]
+		viewList.Put(edit, list[i])
 	}
-	for i, v := range list {
-		for otherID, other := range byID {
-			if otherID == ids[i] {
+	for _, other := range viewList.All(edit) {
+		for _, v := range list {
+			if v.Name == other.Name {
 				continue
 			}
 			for _, p := range v.Prefixes {
 				if slices.Contains(other.Prefixes, p) {
-					return change, fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
+					return record.Change{}, fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
 				}
 			}
 			for _, location := range v.Locations() {
 				if slices.Contains(other.Locations(), location) {
-					return change, fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
+					return record.Change{}, fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
 				}
 			}
 		}
-		value, err := json.Marshal(v)
-		if err != nil {
-			return change, err
-		}
-		update := versionedSettingChange(view, record.SettingViews, ids[i], value)
-		if i == 0 {
-			change = update
-		} else {
-			change.Ops = append(change.Ops, update.Ops[0]) // one increment of the version is sufficient
-		}
 	}
-	return change, nil
+	return edit.Change()
 }
 
-// RestoreClientViews returns the change that restores the client views of a backup, with the
-// precondition of SetClientView. Other views remain. With onlyMissing, so do those of the same
-// name. The change has no ops if there are no differences.
-//
-// If two views contain the same clients, the restored view gets them, or with onlyMissing the
-// existing one. reduced lists the views that lose clients in this way, with the remaining ones.
-func RestoreClientViews(view, saved operator.Reader, onlyMissing bool) (change record.Change, reduced []record.ClientView, err error) {
-	existing := ClientViews(view)
-	preferred, others := ClientViews(saved), ClientViews(view)
+// mergeClientViews returns the client views that a restore changes. If two views contain the same
+// clients, the restored view gets them, or with onlyMissing the existing one.
+func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (changed []record.ClientView, warnings []string) {
+	preferred, others := saved, current
 	if onlyMissing {
 		preferred, others = others, preferred
 	}
@@ -107,17 +82,25 @@ func RestoreClientViews(view, saved operator.Reader, onlyMissing bool) (change r
 			v.Continents = without(v.Continents, other.Continents)
 		}
 		if clientCount(&v) < before {
-			reduced = append(reduced, v)
+			warnings = append(warnings, fmt.Sprintf("view %s loses the clients that are in another view; its remaining clients: %s",
+				v.Name, cmp.Or(FormatViewClients(&v), "none")))
 		}
 		wanted = append(wanted, v)
 	}
-	changed := slices.DeleteFunc(wanted, func(v record.ClientView) bool {
-		return slices.ContainsFunc(existing, func(other record.ClientView) bool {
+	return slices.DeleteFunc(wanted, func(v record.ClientView) bool {
+		return slices.ContainsFunc(current, func(other record.ClientView) bool {
 			return other.Name == v.Name && slices.Equal(other.Prefixes, v.Prefixes) && slices.Equal(other.Locations(), v.Locations())
 		})
-	})
-	change, err = setClientViews(view, changed...)
-	return change, reduced, err
+	}), warnings
+}
+
+// FormatViewClients lists the prefixes, countries and continents of a view as in `eider view set`.
+func FormatViewClients(v *record.ClientView) string {
+	var words []string
+	for _, p := range v.Prefixes {
+		words = append(words, p.String())
+	}
+	return strings.Join(append(words, v.Locations()...), " ")
 }
 
 // clientCount returns the number of prefixes, countries and continents of a view.
@@ -125,42 +108,29 @@ func clientCount(v *record.ClientView) int {
 	return len(v.Prefixes) + len(v.Countries) + len(v.Continents)
 }
 
-// without removes the elements of others from list.
+// without returns a copy of list without the elements of others.
 func without[T comparable](list, others []T) []T {
-	return slices.DeleteFunc(list, func(e T) bool { return slices.Contains(others, e) })
+	return slices.DeleteFunc(slices.Clone(list), func(e T) bool { return slices.Contains(others, e) })
 }
 
-// findViewSlot returns the setting that stores a client view, or a free one. It normalizes and
-// sorts the prefixes.
-func findViewSlot(byID map[record.Setting]record.ClientView, v *record.ClientView) (id record.Setting, err error) {
+// normalizePrefixes validates the name and the prefixes of a view, and normalizes and sorts these.
+func normalizePrefixes(v *record.ClientView) error {
 	if !record.ValidViewName(v.Name) {
-		return 0, fmt.Errorf("invalid view name %q: use up to %d lower-case letters, digits, - and _, with a letter or digit at both ends", operator.Truncate(v.Name), record.MaxViewName)
+		return fmt.Errorf("invalid view name %q: use up to %d lower-case letters, digits, - and _, with a letter or digit at both ends",
+			operator.Truncate(v.Name), record.MaxViewName)
 	}
 	if len(v.Prefixes) > record.MaxViewPrefixes {
-		return 0, fmt.Errorf("%d prefixes; the maximum per view is %d", len(v.Prefixes), record.MaxViewPrefixes)
+		return fmt.Errorf("%d prefixes; the maximum per view is %d", len(v.Prefixes), record.MaxViewPrefixes)
 	}
 	for i, p := range v.Prefixes {
 		if !p.IsValid() || p.Addr().Is4In6() {
-			return 0, fmt.Errorf("invalid prefix in view %s; for example 10.0.0.0/8 or 2001:db8::/32", v.Name)
+			return fmt.Errorf("invalid prefix in view %s; for example 10.0.0.0/8 or 2001:db8::/32", v.Name)
 		}
 		v.Prefixes[i] = p.Masked()
 	}
 	slices.SortFunc(v.Prefixes, netip.Prefix.Compare)
 	v.Prefixes = slices.Compact(v.Prefixes)
-	for i := record.Setting(record.MaxViews); i > 0; i-- {
-		slotID := record.SettingView + i - 1
-		other, used := byID[slotID]
-		if other.Name == v.Name && used {
-			return slotID, nil
-		}
-		if !used {
-			id = slotID
-		}
-	}
-	if id == 0 {
-		return 0, fmt.Errorf("the maximum of %d views is reached", record.MaxViews)
-	}
-	return id, nil
+	return nil
 }
 
 // normalizeLocations converts countries and continents to sorted upper-case codes and validates
@@ -226,16 +196,15 @@ func SetPrefixView(view operator.Reader, p netip.Prefix, name string) (record.Ch
 // RemoveClientView returns the change that removes a client view, with the same precondition. It
 // fails if there are records for the view.
 func RemoveClientView(view operator.Reader, name string) (record.Change, error) {
-	for id, v := range viewSlots(view) {
-		if v.Name != name {
-			continue
-		}
-		if n := len(ListViewRecords(view, name, 2)); n > 0 {
-			return record.Change{}, fmt.Errorf("view %s still has records; `eider view list %s` lists them, `eider record remove` removes them", name, name)
-		}
-		return versionedSettingChange(view, record.SettingViews, id, nil), nil
+	edit := viewList.Edit(view)
+	if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + operator.Truncate(name)}); err != nil {
+		return record.Change{}, err
 	}
-	return record.Change{}, &access.NotFoundError{What: "view " + operator.Truncate(name)}
+	if len(ListViewRecords(view, name, 2)) > 0 {
+		return record.Change{}, fmt.Errorf("view %s still has records; `eider view list %[1]s` lists them, "+
+			"`eider record remove` removes them", name)
+	}
+	return edit.Change()
 }
 
 // SetGeoIP returns the change that replaces the description of the GeoIP database; nil removes it.
@@ -244,11 +213,15 @@ func SetGeoIP(view operator.Reader, previous, next []byte) (record.Change, error
 	if !bytes.Equal(view.Setting(record.SettingMap), previous) {
 		return record.Change{}, countries.ErrSuperseded
 	}
-	c := versionedSettingChange(view, record.SettingViews, record.SettingMap, next)
+	edit := viewList.Edit(view)
+	edit.Write(record.SettingMap, next)
+	c, err := edit.Change()
 	c.Pre = append(c.Pre, GeoIPUnchanged(previous))
-	return c, nil
+	return c, err
 }
 
 // GeoIPUnchanged returns the precondition that the description of the GeoIP database is still
 // value.
-func GeoIPUnchanged(value []byte) record.Precondition { return settingIs(record.SettingMap, value) }
+func GeoIPUnchanged(value []byte) record.Precondition {
+	return slots.SettingIs(record.SettingMap, value)
+}

@@ -13,7 +13,7 @@ import (
 
 // primariesSetting makes a zone a secondary zone.
 var primariesSetting = zoneSetting{
-	key: "primaries", number: record.ZoneSecondary, defaultText: "none",
+	key: "primaries", number: record.ZoneSecondary, level: 2, restore: restored, defaultText: "none",
 	help:  "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, with the TSIG key KEY of the cluster; tls://ADDR[@PORT][%KEY][#NAME] uses TLS and verifies the name NAME (or the key: #pin-sha256=PIN); without it the primary is not authenticated",
 	parse: parseWith(secondary.ParsePrimaries, secondary.EncodePrimaries), format: formatWith(secondary.DecodePrimaries, secondary.FormatPrimaries),
 }
@@ -21,7 +21,7 @@ var primariesSetting = zoneSetting{
 // Zone settings for catalog zones (RFC 9432).
 var (
 	catalogSetting = zoneSetting{
-		key: "catalog", number: record.ZoneCatalog, defaultText: "none",
+		key: "catalog", number: record.ZoneCatalog, level: 2, restore: restored, defaultText: "none",
 		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); consumer: create and delete the zones listed in a catalog transferred from a primary",
 		parse: func(text string) ([]byte, error) {
 			if text != record.CatalogProducer && text != record.CatalogConsumer {
@@ -32,7 +32,7 @@ var (
 		format: formatText,
 	}
 	memberSetting = zoneSetting{
-		key: "member", number: record.ZoneMember, defaultText: "none",
+		key: "member", number: record.ZoneMember, level: 2, restore: restored, defaultText: "none",
 		help: "CATALOG[,GROUP]: list the zone in this catalog of the cluster, in this group",
 		parse: func(text string) ([]byte, error) {
 			apex, group, _ := strings.Cut(text, ",")
@@ -52,12 +52,12 @@ var (
 		}),
 	}
 	templateSetting = zoneSetting{
-		key: "template", number: record.ZoneTemplate, defaultText: "the catalog's own primaries",
+		key: "template", number: record.ZoneTemplate, level: 2, restore: restored, defaultText: "the catalog's own primaries",
 		help:  "primaries of the member zones of a consumed catalog; same format as primaries",
 		parse: primariesSetting.parse, format: primariesSetting.format,
 	}
 	originSetting = zoneSetting{
-		key: "from", number: record.ZoneOrigin, defaultText: "not created by a catalog",
+		key: "from", number: record.ZoneOrigin, level: 2, restore: restored, defaultText: "not created by a catalog",
 		help: "read-only: the catalog that created the zone, its label and its group; from= detaches the zone from the catalog",
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")

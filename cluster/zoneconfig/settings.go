@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -19,14 +20,28 @@ import (
 
 // zoneSetting defines a setting of a zone.
 type zoneSetting struct {
-	key         string
+	key         string // of `eider zone set`; for an internal setting, its name in the audit log
 	number      record.ZoneSetting
+	restore     restoreMode
+	level       uint16            // feature level that a value requires; an internal setting states it only from level 7 on
+	valueLevels map[string]uint16 // for values that require a higher one
+
 	help        string                                      // description and format of the value
 	defaultText string                                      // effective value without the setting
 	emptyValue  string                                      // value of KEY=; empty: remove the setting
 	parse       func(text string) (value []byte, err error) // nil removes the setting
 	format      func(value []byte) string
 }
+
+// restoreMode is the way in which `eider restore` treats a setting. A backup contains all settings.
+type restoreMode uint8
+
+const (
+	restored    restoreMode = iota + 1 // set to the value in the backup, or removed
+	copied                             // like restored, and also for a zone that gets another name
+	withSigning                        // restored together with the keys of a signed zone
+	notRestored                        // state that the cluster derives again
+)
 
 // parseWith returns the parse function of a setting with a typed value.
 func parseWith[T any](parse func(string) (T, error), encode func(T) ([]byte, error)) func(string) ([]byte, error) {
@@ -53,10 +68,10 @@ func formatWith[T any](decode func([]byte) (T, error), format func(T) string) fu
 
 func formatText(value []byte) string { return string(value) }
 
-// zoneSettings contains all settings in display order.
+// zoneSettings contains the settings of `eider zone set` in display order.
 var zoneSettings = []zoneSetting{
 	{
-		key: "serial", number: record.ZoneSerialPolicy, defaultText: string(record.SerialIncrement),
+		key: "serial", number: record.ZoneSerialPolicy, level: 2, restore: copied, defaultText: string(record.SerialIncrement),
 		help: "how serials are incremented: increment, unixtime or dateserial (YYYYMMDDnn); they never decrease",
 		parse: func(text string) ([]byte, error) {
 			p, err := record.ParseSerialPolicy(text)
@@ -65,16 +80,16 @@ var zoneSettings = []zoneSetting{
 		format: formatText,
 	},
 	{
-		key: "journal", number: record.ZoneJournal, help: journalHelp, defaultText: defaultJournal,
+		key: "journal", number: record.ZoneJournal, level: 2, restore: copied, help: journalHelp, defaultText: defaultJournal,
 		parse: parseJournal, format: formatJournal,
 	},
 	{
-		key: "notify", number: record.ZoneNotify, defaultText: "the zone's name servers",
+		key: "notify", number: record.ZoneNotify, level: 2, restore: copied, defaultText: "the zone's name servers",
 		help:  "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; only:ADDR,... to notify only these; off to notify none",
 		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
 	},
 	{
-		key: "zonemd", number: record.ZoneZONEMD, defaultText: "off",
+		key: "zonemd", number: record.ZoneZONEMD, level: 2, restore: copied, defaultText: "off",
 		help: fmt.Sprintf("digest of the zone (RFC 8976), updated with each change: sha384, sha512 or off; for zones with up to %d records, including signatures", store.MaxZONEMDRecords),
 		parse: func(text string) ([]byte, error) {
 			if text == "off" {
@@ -87,10 +102,10 @@ var zoneSettings = []zoneSetting{
 	},
 	guardSetting,
 	{
-		key: "reverse", number: record.ZoneReverse, defaultText: "off",
+		key: "reverse", number: record.ZoneReverse, level: 6, restore: restored, defaultText: "off",
 		help: "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are; " +
 			"exclude: the addresses of this forward zone get no PTR records",
-		parse: reverse.ParseSetting, format: formatText,
+		parse: reverse.ParseSetting, format: formatText, valueLevels: map[string]uint16{reverse.Exclude: reverse.ExcludeLevel},
 	},
 	dnssecSetting,
 	validationSetting,
@@ -100,6 +115,29 @@ var zoneSettings = []zoneSetting{
 	memberSetting,
 	templateSetting,
 	originSetting,
+}
+
+// internalSettings contains the settings that the cluster maintains, except for signing keys.
+var internalSettings = []zoneSetting{
+	{key: "transfer state", number: record.ZoneRefresh, restore: restored},
+	{key: "confirmed removal of members", number: record.ZoneConfirmed, restore: notRestored},
+	{key: "serial jump", number: record.ZoneLeap, restore: notRestored},
+	{key: "comments", number: record.ZoneNotes, restore: notRestored},
+	{key: "signing state", number: record.ZoneSigning, restore: withSigning},
+	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},
+	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},
+	{key: "recent removals", number: record.ZoneRemovals, restore: notRestored},
+	{key: "validation results", number: record.ZoneValidated, restore: notRestored},
+}
+
+var allSettings = slices.Concat(zoneSettings, internalSettings)
+
+// settingOf returns the setting with a number. It is zero if there is none.
+func settingOf(n record.ZoneSetting) zoneSetting {
+	if i := slices.IndexFunc(allSettings, func(s zoneSetting) bool { return s.number == n }); i >= 0 {
+		return allSettings[i]
+	}
+	return zoneSetting{}
 }
 
 // SettingsHelp returns one line per setting.
@@ -202,12 +240,49 @@ func SettingOps(apex record.Name, in map[string]string) ([]record.Op, error) {
 	return ParseSettings(apex, args)
 }
 
-// SettingKey returns the key of a zone setting.
+// SettingKey returns the key of a zone setting, or the name of an internal one.
 func SettingKey(n record.ZoneSetting) string {
-	for i := range zoneSettings {
-		if zoneSettings[i].number == n {
-			return zoneSettings[i].key
+	if n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys {
+		return fmt.Sprintf("signing key %d", n-record.ZoneKey+1)
+	}
+	return cmp.Or(settingOf(n).key, fmt.Sprintf("setting %d", n))
+}
+
+// RestoredSettings returns the settings that a restore sets or removes, in ascending order. Those
+// for signing are not among them.
+func RestoredSettings() (numbers []record.ZoneSetting) {
+	for _, s := range allSettings {
+		if s.restore == restored || s.restore == copied {
+			numbers = append(numbers, s.number)
 		}
 	}
-	return fmt.Sprintf("setting %d", n)
+	slices.Sort(numbers)
+	return numbers
+}
+
+// IsCopied reports whether a zone that is restored under another name gets a setting.
+func IsCopied(n record.ZoneSetting) bool { return settingOf(n).restore == copied }
+
+// CheckLevel returns an error if a change sets a value that the feature level of the cluster does
+// not support. It leaves levels up to 6 to record.Change.AtLevel, which derives them from the ops.
+func CheckLevel(view func() *store.View, c *record.Change) error {
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		if op.Kind != record.OpZoneSetting || len(op.Data) == 0 {
+			continue
+		}
+		s := settingOf(op.Type)
+		required := max(s.level, s.valueLevels[string(op.Data[0])])
+		if required < record.FirstStatedLevel {
+			continue
+		}
+		v := view()
+		level := v.Level()
+		v.Close()
+		if level < required {
+			return fmt.Errorf("cannot set %s: this value needs feature level %d; upgrade all nodes, and run `eider cluster upgrade finish`",
+				s.key, required)
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestParseSettings(t *testing.T) {
@@ -92,6 +93,46 @@ func TestParseGuard(t *testing.T) {
 		}
 		if reparsed, err := ParseGuard(g.String()); err != nil || reparsed.String() != g.String() {
 			t.Errorf("%q is shown as %q, which is read as %q, %v", tt.text, &g, &reparsed, err)
+		}
+	}
+}
+
+func TestSettingsAreCompletelyDeclared(t *testing.T) {
+	for _, s := range allSettings {
+		if settingOf(s.number).key != s.key {
+			t.Errorf("%s has the number of another setting", s.key)
+		}
+		if s.restore == 0 || (s.restore == withSigning) != (s.number == record.ZoneDNSSEC || s.number == record.ZoneSigning) {
+			t.Errorf("%s: the restore mode is missing or wrong", s.key)
+		}
+	}
+	for _, s := range zoneSettings {
+		c := record.Change{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: record.Root, Type: s.number, Data: [][]byte{{1}}}}}
+		if _, required := c.AtLevel(1); s.level < record.FirstStatedLevel && s.level != required {
+			t.Errorf("%s declares feature level %d, but needs %d", s.key, s.level, required)
+		}
+	}
+}
+
+func TestCheckLevel(t *testing.T) {
+	for _, tt := range []struct {
+		rule, setting string
+		level         byte
+		want          string // part of the error
+	}{
+		{"a value above the level", "reverse=exclude", 6, "cannot set reverse: this value needs feature level 7"},
+		{"a value at the level", "reverse=exclude", 7, ""},
+		{"another value", "reverse=auto", 6, ""},
+		{"a removal", "reverse=", 6, ""},
+	} {
+		s := storetest.Open(t)
+		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, tt.level}}})
+		ops, err := ParseSettings(record.MustName("z.test"), []string{tt.setting})
+		if err == nil {
+			err = CheckLevel(s.View, &record.Change{Ops: ops})
+		}
+		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: got %v, want %q", tt.rule, err, tt.want)
 		}
 	}
 }

@@ -2,9 +2,7 @@ package zoneconfig
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -22,24 +21,16 @@ type Template struct {
 	Settings map[string]string `json:"settings,omitempty"` // as in `eider zone set`
 }
 
-// templateSlots returns all templates by the setting that stores them.
-func templateSlots(view operator.Reader) map[record.Setting]Template {
-	out := map[record.Setting]Template{}
-	for i := range record.Setting(record.MaxTemplates) {
-		var template Template
-		if b := view.Setting(record.SettingTemplate + i); b != nil {
-			_ = json.Unmarshal(b, &template) // a later release may use another format
-			out[record.SettingTemplate+i] = template
-		}
-	}
-	return out
-}
+var templateList = slots.Declare(slots.List[Template]{
+	Kind: slots.Kind{
+		Name: "template", Plural: "templates", First: record.SettingTemplate, Limit: record.MaxTemplates,
+		Counter: slots.Counter{Setting: record.SettingTemplates}, Level: 1, Restore: slots.AfterZones,
+	},
+	Key: func(t Template) string { return t.Name },
+})
 
 // Templates returns all templates, sorted by name.
-func Templates(view operator.Reader) []Template {
-	byName := func(a, b Template) int { return strings.Compare(a.Name, b.Name) }
-	return append([]Template{}, slices.SortedFunc(maps.Values(templateSlots(view)), byName)...)
-}
+func Templates(view operator.Reader) []Template { return templateList.Sorted(view) }
 
 // TemplateNamed returns a template from a list. The error lists the available names.
 func TemplateNamed(list []Template, name string) (Template, error) {
@@ -82,35 +73,18 @@ func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
 	if _, err := t.Zone(record.MustName("example.org."), nil, ""); err != nil {
 		return record.Change{}, err
 	}
-	value, err := json.Marshal(t)
-	if err != nil {
-		return record.Change{}, err
-	}
-	if len(value) > record.MaxSetting {
-		return record.Change{}, fmt.Errorf("the template has %d bytes; the maximum is %d", len(value), record.MaxSetting)
-	}
-	byID := templateSlots(view)
-	for i := range record.Setting(record.MaxTemplates) {
-		if existing, used := byID[record.SettingTemplate+i]; used && existing.Name == t.Name {
-			return versionedSettingChange(view, record.SettingTemplates, record.SettingTemplate+i, value), nil
-		}
-	}
-	for i := range record.Setting(record.MaxTemplates) {
-		if _, used := byID[record.SettingTemplate+i]; !used {
-			return versionedSettingChange(view, record.SettingTemplates, record.SettingTemplate+i, value), nil
-		}
-	}
-	return record.Change{}, fmt.Errorf("the maximum of %d templates is reached", record.MaxTemplates)
+	edit := templateList.Edit(view)
+	templateList.Put(edit, t)
+	return edit.Change()
 }
 
 // RemoveTemplate returns the change that removes a template, with the same precondition.
 func RemoveTemplate(view operator.Reader, name string) (record.Change, error) {
-	for id, t := range templateSlots(view) {
-		if t.Name == name {
-			return versionedSettingChange(view, record.SettingTemplates, id, nil), nil
-		}
+	edit := templateList.Edit(view)
+	if err := templateList.Remove(edit, name, &access.NotFoundError{What: "template " + operator.Truncate(name)}); err != nil {
+		return record.Change{}, err
 	}
-	return record.Change{}, &access.NotFoundError{What: "template " + operator.Truncate(name)}
+	return edit.Change()
 }
 
 // Zone returns the ops that create a zone from the template. servers replaces the template's name

@@ -12,14 +12,10 @@ import (
 // KeyUses returns the zone settings that refer to a TSIG key, as zone and setting. Without the key,
 // transfers or notifications of these zones would fail.
 func KeyUses(view *store.View, key record.Name) (uses []string) {
-	for _, name := range []string{"primaries", "template", "notify"} {
-		s, err := findZoneSetting(name)
-		if err != nil {
-			continue
-		}
-		for zone, value := range view.ZoneSettings(s.number) {
-			if slices.Contains(keysInSetting(s.number, value), key.Lower()) {
-				uses = append(uses, zone.Apex.String()+" "+s.key)
+	for _, n := range []record.ZoneSetting{record.ZoneSecondary, record.ZoneTemplate, record.ZoneNotify} {
+		for zone, value := range view.ZoneSettings(n) {
+			if slices.Contains(keysInSetting(n, value), key.Lower()) {
+				uses = append(uses, zone.Apex.String()+" "+SettingKey(n))
 			}
 		}
 	}

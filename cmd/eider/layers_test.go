@@ -43,6 +43,7 @@ var allowedImports = map[string][]string{
 	"store/newfile":   {},
 	"store/record":    {},
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
+	"store/slots":     {"store/record"},
 	"store/storetest": {"store", "store/dnssec", "store/record", "zonefile"},
 	"store/tree":      {}, // knows only bytes
 	"store/view": {
@@ -62,7 +63,7 @@ var allowedImports = map[string][]string{
 		"nameserver/ratelimit", "nameserver/scheduling", "nameserver/tap", "nameserver/tsig", "nameserver/views", "nameserver/xdp",
 		"store/record", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
 	},
-	"nameserver/access":  {"nameserver/tsig", "store/newfile", "store/record"},
+	"nameserver/access":  {"nameserver/tsig", "store/newfile", "store/record", "store/slots"},
 	"nameserver/alias":   {"nameserver/lookup", "nameserver/resolver", "nameserver/scheduling", "store/record"},
 	"nameserver/catalog": {"nameserver/scheduling", "nameserver/secondary", "store/record"},
 	"nameserver/compare": {"nameserver/compare/reply", "store/record", "github.com/miekg/dns", "golang.org/x/net"},
@@ -166,7 +167,7 @@ var allowedImports = map[string][]string{
 		"cluster/zoneconfig", "nameserver/access", "store/record", "github.com/boombuler/barcode",
 	},
 	"cluster/api/web": {},
-	"cluster/audit":   {"cluster/operator", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "store/record", "zonefile"},
+	"cluster/audit":   {"cluster/operator", "cluster/zoneconfig", "nameserver/access", "store/record", "store/slots", "zonefile"},
 	"cluster/batch":   {"store/record", "github.com/hashicorp/raft"},
 	"cluster/checks":  {"cluster/config", "nameserver/scheduling", "store/record"},
 	"cluster/client": {
@@ -243,10 +244,10 @@ var allowedImports = map[string][]string{
 	"cluster/takeover/servers": {
 		"cluster/takeover/bind", "cluster/takeover/knot", "cluster/takeover/nsd", "cluster/takeover/plan", "cluster/takeover/powerdns",
 	},
-	"cluster/tokens": {"store/record", "github.com/pquerna/otp"},
+	"cluster/tokens": {"store/record", "store/slots", "github.com/pquerna/otp"},
 	"cluster/zoneconfig": {
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
-		"nameserver/validation", "store", "store/record", "store/zonemd", "zonefile", "nameserver/reverse",
+		"nameserver/validation", "store", "store/record", "store/slots", "store/zonemd", "zonefile", "nameserver/reverse",
 	},
 	"cluster/zonesync": {
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",
@@ -264,7 +265,7 @@ var allowedImports = map[string][]string{
 		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent", "nameserver/secondary", "nameserver/signer",
 		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
-		"cluster/leases", "cluster/zonesync", "nameserver/reverse", "store/zonemd",
+		"cluster/leases", "cluster/zonesync", "nameserver/reverse", "store/slots", "store/zonemd",
 	},
 	"cmd/eider-bench": {
 		"cluster/pki", "cluster/raftlog/segments", "cmd/eidertest", "cmd/eidertest/mesh", "cmd/eidertest/others", "github.com/miekg/dns",

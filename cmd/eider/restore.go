@@ -16,7 +16,6 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -24,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // maxSettingsData is the maximum size of the settings in one change, in bytes. It is far below
@@ -196,17 +196,20 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	return r.inspectTSIGKeys(ctx)
 }
 
-// checkLimits returns an error if the views, keys or access rules of the backup do not fit next to
-// those that remain.
+// checkLimits returns an error if the entries that zones depend on, such as views and access rules,
+// do not fit next to those that remain.
 func (r *restorer) checkLimits(ctx context.Context) error {
-	if !r.isWhole() && len(zoneconfig.ClientViews(r.view)) == 0 {
+	lists := r.savedLists(slots.BeforeZones)
+	if !r.isWhole() && len(lists) == 0 {
 		return nil
 	}
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
 	}
-	_, _, err = zoneconfig.RestoreClientViews(current, r.view, !r.isWhole())
+	for _, kind := range lists {
+		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.view, !r.isWhole()).Errors...))
+	}
 	if err == nil && r.isWhole() {
 		err = r.checkAccessLimits(current)
 	}
@@ -267,7 +270,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.findLeaseEnds},
 		{true, r.startGracePeriod}, // before the loads, which restore some leases
 		{true, r.restrictCopy},
-		{true, r.restoreViews}, // before the access rules and records that refer to them
+		{true, func(ctx context.Context) error { return r.restoreLists(ctx, slots.BeforeZones) }},
 		{true, r.restoreGeoIP},
 		{hasEarlyZones && exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, true) }},
 		{hasEarlyZones, func(ctx context.Context) error { return r.loadZones(ctx, true) }},
@@ -280,7 +283,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{!r.maySetGuards(), r.reportGuards},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
-		{whole, r.restoreTemplates},
+		{whole, func(ctx context.Context) error { return r.restoreLists(ctx, slots.AfterZones) }},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},
 		{whole, r.finishAccess},    // last, since the replaced and deleted zones would otherwise be public for a moment
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew

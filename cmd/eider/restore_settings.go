@@ -4,26 +4,21 @@ import (
 	"context"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// restoredSettings are the zone settings that a restore includes.
-var restoredSettings = []record.ZoneSetting{
-	record.ZoneSecondary, record.ZoneRefresh, record.ZoneNotify, record.ZoneSerialPolicy, record.ZoneJournal, record.ZoneZONEMD,
-	record.ZoneCatalog, record.ZoneMember, record.ZoneTemplate, record.ZoneOrigin, record.ZoneParent, record.ZoneClient,
-	record.ZonePrimarySerial, record.ZoneGuard, record.ZoneValidation, record.ZoneReverse,
-}
-
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state
 // of secondary zones is kept if they exist. Catalog memberships follow in a second pass, after all
 // catalogs exist.
 func (r *restorer) restoreZoneSettings(ctx context.Context) error {
+	settings := zoneconfig.RestoredSettings()
 	for _, members := range [2]bool{false, true} {
 		for _, zone := range r.zones {
 			var ops []record.Op
-			for _, n := range restoredSettings {
+			for _, n := range settings {
 				if (n == record.ZoneMember) != members {
 					continue
 				}

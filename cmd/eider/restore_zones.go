@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -136,14 +137,11 @@ func (r *restorer) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	switch {
 	case n == record.ZoneReverse:
 		return r.reverseSetting(zone, value)
-	case zone.isCopy() && !slices.Contains(copiedSettings, n):
+	case zone.isCopy() && !zoneconfig.IsCopied(n):
 		return nil
 	}
 	return value
 }
-
-// copiedSettings are the settings that a copy gets from its original.
-var copiedSettings = []record.ZoneSetting{record.ZoneSerialPolicy, record.ZoneNotify, record.ZoneJournal, record.ZoneZONEMD}
 
 // renameRRsets moves the RRsets of a zone to its new name and omits the old signatures.
 func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {

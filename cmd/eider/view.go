@@ -64,15 +64,6 @@ func addClients(v *record.ClientView, word string) error {
 	return nil
 }
 
-// formatViewClients formats the clients of a view as arguments of `eider view set`.
-func formatViewClients(v *record.ClientView) string {
-	var words []string
-	for _, p := range v.Prefixes {
-		words = append(words, p.String())
-	}
-	return strings.Join(append(words, v.Locations()...), " ")
-}
-
 func parseView(c *cli.Context) (v record.ClientView, err error) {
 	if err := checkArgs(c, 2, -1, "NAME PREFIX"); err != nil {
 		return v, err
@@ -105,7 +96,7 @@ func listViews(ctx context.Context, c *cli.Context, node *client.Client, name st
 		if err != nil {
 			return err
 		}
-		return printEach(c, list, func(v *record.ClientView) string { return v.Name + "\t" + formatViewClients(v) })
+		return printEach(c, list, func(v *record.ClientView) string { return v.Name + "\t" + zoneconfig.FormatViewClients(v) })
 	}
 	v, err := client.Call[zoneconfig.ViewRecords](ctx, node, "GET", viewsRoute+"/"+url.PathEscape(name), nil)
 	if err != nil {
@@ -114,7 +105,7 @@ func listViews(ctx context.Context, c *cli.Context, node *client.Client, name st
 	if c.Bool("json") {
 		return writeJSON(c, v)
 	}
-	printLine(c, "; %s: %s", v.Name, formatViewClients(&v.ClientView))
+	printLine(c, "; %s: %s", v.Name, zoneconfig.FormatViewClients(&v.ClientView))
 	for _, r := range v.Records {
 		printLine(c, "%s", r)
 	}

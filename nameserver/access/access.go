@@ -10,7 +10,6 @@ package access
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Reader reads cluster settings from one snapshot of the store.
@@ -106,7 +106,7 @@ type Client struct {
 
 // Snapshot contains all keys and rules at one point in time. It is immutable.
 type Snapshot struct {
-	state             accessState
+	counter           []byte // value of record.SettingAccess
 	createdAt         time.Time
 	keys              map[record.Name]*tsig.Key
 	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
@@ -128,7 +128,9 @@ func (s *Snapshot) UndecryptableKeys() int { return len(s.undecryptableKeys) }
 
 // Precondition returns a precondition that is met as long as the keys and rules are those of s.
 // Otherwise the change is refused with record.CauseSetting.
-func (s *Snapshot) Precondition() record.Precondition { return s.state.precondition() }
+func (s *Snapshot) Precondition() record.Precondition {
+	return slots.SettingIs(record.SettingAccess, s.counter)
+}
 
 // Allows decides whether a client may perform op on the RRset owner/t of a zone; type 0 means all
 // types of owner. Without an owner, it reports whether any rule applies to the client in this zone.
@@ -215,19 +217,15 @@ const decryptRetryInterval = time.Second
 // At returns the Snapshot for a view. If nothing has changed, it only compares one setting.
 func (c *Cache) At(view Reader) *Snapshot {
 	current := c.current.Load()
-	if current != nil && bytes.Equal(view.Setting(record.SettingAccess), current.state.encoded) &&
+	if current != nil && bytes.Equal(view.Setting(record.SettingAccess), current.counter) &&
 		(len(current.undecryptableKeys) == 0 || time.Since(current.createdAt) < decryptRetryInterval) {
 		return current
 	}
 	s := &Snapshot{
-		state: readState(view), createdAt: time.Now(), keys: make(map[record.Name]*tsig.Key),
+		counter: bytes.Clone(view.Setting(record.SettingAccess)), createdAt: time.Now(), keys: make(map[record.Name]*tsig.Key),
 		undecryptableKeys: make(map[record.Name]struct{}), rules: make(map[record.Name][]Rule), queryRules: make(map[string][]Rule),
 	}
-	for i := range s.state.keys {
-		sealed, ok := readKey(view, i)
-		if !ok {
-			continue
-		}
+	for _, sealed := range keyList.All(view) {
 		key, err := c.secret.open(sealed)
 		if err != nil {
 			s.undecryptableKeys[sealed.name] = struct{}{}
@@ -235,10 +233,11 @@ func (c *Cache) At(view Reader) *Snapshot {
 		}
 		s.keys[key.Name] = key
 	}
-	for i := range s.state.rules {
-		r, ok := readRule(view, i)
+	for slot, value := range ruleList.Values(view) {
+		r, ok := ruleList.Decode(value)
+		r.ID = slot + 1
 		if !ok {
-			r, ok = denyQueriesRule(view, i)
+			r, ok = denyQueriesRule(value)
 		}
 		if ok {
 			zone := r.Zone.Lower()
@@ -252,46 +251,6 @@ func (c *Cache) At(view Reader) *Snapshot {
 	}
 	c.current.Store(s)
 	return s
-}
-
-// accessState is the decoded value of record.SettingAccess.
-type accessState struct {
-	encoded     []byte // the value in the view; nil if there was never a key or rule
-	version     uint64 // number of changes
-	keys, rules uint16 // number of slots, including free ones
-	fingerprint [8]byte
-}
-
-const stateSize = 8 + 2 + 2 + 8
-
-func readState(view Reader) accessState { return decodeState(view.Setting(record.SettingAccess)) }
-
-func decodeState(b []byte) (s accessState) {
-	if len(b) != stateSize {
-		return s
-	}
-	s.encoded = bytes.Clone(b)
-	s.version = binary.BigEndian.Uint64(b)
-	s.keys, s.rules = binary.BigEndian.Uint16(b[8:]), binary.BigEndian.Uint16(b[10:])
-	s.keys, s.rules = min(s.keys, record.MaxAccess), min(s.rules, record.MaxAccess)
-	copy(s.fingerprint[:], b[12:])
-	return s
-}
-
-// precondition returns a precondition that is met until keys or rules change.
-func (s accessState) precondition() record.Precondition {
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingAccess}
-	if s.encoded != nil {
-		pre.Data = [][]byte{s.encoded}
-	}
-	return pre
-}
-
-func (s accessState) encode() []byte {
-	b := binary.BigEndian.AppendUint64(nil, s.version)
-	b = binary.BigEndian.AppendUint16(b, s.keys)
-	b = binary.BigEndian.AppendUint16(b, s.rules)
-	return append(b, s.fingerprint[:]...)
 }
 
 // Match defines how the owner of a rule is compared.
@@ -558,25 +517,15 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	return r.Check()
 }
 
-func readRule(view Reader, slot uint16) (r Rule, ok bool) {
-	b := view.Setting(record.SettingRules + record.Setting(slot))
-	if b == nil || json.Unmarshal(b, &r) != nil {
-		return Rule{}, false
-	}
-	r.ID = int(slot) + 1
-	return r, true
-}
-
 // denyQueriesRule returns a replacement for a rule that cannot be parsed, for example because a
 // newer release wrote it. If that rule may concern queries, the replacement denies them for its
 // zone.
-func denyQueriesRule(view Reader, slot uint16) (Rule, bool) {
+func denyQueriesRule(value []byte) (Rule, bool) {
 	var j struct {
 		Zone  string
 		Allow []string
 	}
-	b := view.Setting(record.SettingRules + record.Setting(slot))
-	if b == nil || json.Unmarshal(b, &j) != nil {
+	if json.Unmarshal(value, &j) != nil {
 		return Rule{}, false
 	}
 	zone, err := record.ParseName(j.Zone)

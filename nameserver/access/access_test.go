@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -115,7 +116,7 @@ func TestSeal(t *testing.T) {
 	if strings.Contains(value, string(secret)) || !strings.Contains(value, "hmac-sha256-128") {
 		t.Errorf("the stored value is %s", value)
 	}
-	sealed, _ := readKey(v, 0)
+	sealed, _ := decodeKey(v.Setting(record.SettingKeys))
 	for what, spoil := range map[string]func(*sealedKey){
 		"name":      func(k *sealedKey) { k.Name = "j." },
 		"algorithm": func(k *sealedKey) { k.Algorithm = "hmac-sha256" },
@@ -475,11 +476,10 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 // A restore invalidates the previous rules of all nodes, even if the number of keys and rules is
 // the same.
 func TestRestoredInvalidatesOldState(t *testing.T) {
-	before := accessState{version: 2, keys: 1, rules: 1}
-	for name, old := range map[string][]byte{"backup with keys": before.encode(), "backup without keys": nil} {
-		now := decodeState(Restored(old, time.Now()))
-		if now.version <= 1<<32 || now.keys != decodeState(old).keys || now.rules != decodeState(old).rules {
-			t.Errorf("%s: %+v", name, now)
+	for used, old := range [][]byte{nil, counterValue(2, 1, 1)} {
+		now := Restored(old, time.Now())
+		if binary.BigEndian.Uint64(now) <= 1<<32 || string(now[8:]) != string(counterValue(0, used, used)[8:]) {
+			t.Errorf("%x is restored as %x", old, now)
 		}
 	}
 }

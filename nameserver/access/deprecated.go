@@ -1,6 +1,7 @@
 package access
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -72,8 +73,12 @@ func Restored(old []byte, now time.Time) []byte { return RestoredWithRules(old, 
 //
 // Deprecated: Use PlanRestore.
 func RestoredWithRules(old []byte, rules int, now time.Time) []byte {
-	s := decodeState(old)
-	s.rules = max(s.rules, uint16(min(rules, record.MaxAccess)))
-	s.version = uint64(now.UnixNano()) // greater than any number of changes
-	return s.encode()
+	value := make([]byte, 8+2*counter.Lists+counter.Extra)
+	if len(old) == len(value) {
+		copy(value, old)
+	}
+	binary.BigEndian.PutUint64(value, uint64(now.UnixNano())) // greater than any number of changes
+	used := value[8+2*ruleList.Position:]
+	binary.BigEndian.PutUint16(used, max(binary.BigEndian.Uint16(used), uint16(min(rules, record.MaxAccess))))
+	return value
 }

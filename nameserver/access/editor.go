@@ -1,9 +1,8 @@
 package access
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // View is a Reader that must be closed after use.
@@ -34,52 +34,14 @@ type Editor struct {
 	Uses func(key record.Name) []string
 }
 
-var (
-	errNoView = errors.New("the node has no data yet")
-	errFull   = fmt.Errorf("limit reached: at most %d are possible", record.MaxAccess)
-)
-
 // NotFoundError is returned if a key or rule does not exist.
 type NotFoundError struct{ What string }
 
 func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
-// edit proposes the change that plan returns for the current state.
-func (e *Editor) edit(ctx context.Context, plan func(view Reader, s *accessState) (record.Op, error)) (record.Result, error) {
-	return record.Edit(ctx, "keys and rules", e.Propose, e.CatchUp, func() (record.Change, error) { return e.plan(plan) })
-}
-
-func (e *Editor) plan(plan func(view Reader, s *accessState) (record.Op, error)) (record.Change, error) {
-	view := e.View()
-	if view == nil {
-		return record.Change{}, errNoView
-	}
-	defer view.Close()
-	s := readState(view)
-	pre := s.precondition()
-	op, err := plan(view, &s)
-	if err != nil {
-		return record.Change{}, err
-	}
-	s.version++
-	return record.Change{
-		Level: levelOf(op),
-		Pre:   []record.Precondition{pre},
-		Ops:   []record.Op{op, {Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}}},
-	}, nil
-}
-
-// freeSlot returns the first free slot, and the number of slots including it.
-func freeSlot(view Reader, first record.Setting, used uint16) (slot, newUsed uint16, err error) {
-	for i := range used {
-		if view.Setting(first+record.Setting(i)) == nil {
-			return i, used, nil
-		}
-	}
-	if used >= record.MaxAccess {
-		return 0, used, errFull
-	}
-	return used, used + 1, nil
+// edit proposes the writes of build to keys and rules.
+func (e *Editor) edit(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
+	return keyList.Update(ctx, slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp}, build)
 }
 
 // KeyInfo is a key without its secret.
@@ -91,6 +53,17 @@ type KeyInfo struct {
 
 // AddKey adds a key.
 func (e *Editor) AddKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
+	return e.storeKey(ctx, k, false)
+}
+
+// ReplaceKey changes the secret or algorithm of a key. Rules and settings with this key then use
+// the new one.
+func (e *Editor) ReplaceKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
+	return e.storeKey(ctx, k, true)
+}
+
+// storeKey encrypts and stores a key, which must exist if and only if replace is set.
+func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (record.Result, error) {
 	if err := k.Check(); err != nil {
 		return record.Result{}, err
 	}
@@ -98,27 +71,26 @@ func (e *Editor) AddKey(ctx context.Context, k *tsig.Key) (record.Result, error)
 	if err != nil {
 		return record.Result{}, err
 	}
-	value, err := seal(secret, k)
+	sealed, err := seal(secret, k)
 	if err != nil {
 		return record.Result{}, err
 	}
 	ownFingerprint := fingerprint(secret)
-	return e.edit(ctx, func(view Reader, s *accessState) (record.Op, error) {
-		hasKeys := false
-		for i := range s.keys {
-			existing, ok := readKey(view, i)
-			hasKeys = hasKeys || ok
-			if ok && existing.name == k.Name.Lower() {
-				return record.Op{}, &ExistsError{existing.Name}
-			}
+	return e.edit(ctx, func(edit *slots.Edit) error {
+		switch _, slot, exists := keyList.Find(edit, sealed.Name); {
+		case exists && !replace:
+			return &ExistsError{sealed.Name}
+		case [8]byte(edit.Extra()) != ownFingerprint && (replace || KeyCount(edit) > 0):
+			return fmt.Errorf("the keys of the cluster are %w; %s", errOtherSecret, e.Secret.copyHint())
+		case exists:
+			keyList.Set(edit, slot, sealed)
+		case replace:
+			return &NotFoundError{fmt.Sprintf("key %v", k.Name)}
+		default:
+			keyList.Add(edit, sealed)
 		}
-		if hasKeys && s.fingerprint != ownFingerprint {
-			return record.Op{}, fmt.Errorf("the keys of the cluster are %w; %s", errOtherSecret, e.Secret.copyHint())
-		}
-		s.fingerprint = ownFingerprint
-		slot, used, err := freeSlot(view, record.SettingKeys, s.keys)
-		s.keys = used
-		return record.Op{Kind: record.OpSetting, Type: record.SettingKeys + record.Setting(slot), Data: [][]byte{value}}, err
+		copy(edit.Extra(), ownFingerprint[:])
+		return nil
 	})
 }
 
@@ -166,60 +138,40 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 	if e.CatchUp != nil { // another node may just have added the key to a zone setting
 		e.CatchUp(ctx)
 	}
-	return e.edit(ctx, func(view Reader, s *accessState) (record.Op, error) {
-		for i := range s.rules {
-			if r, ok := readRule(view, i); ok && r.Key == name {
-				return record.Op{}, fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: eider acl remove %d", r.ID, r.Zone, name, r.ID)
+	return e.edit(ctx, func(edit *slots.Edit) error {
+		for _, r := range RulesIn(edit) {
+			if r.Key == name {
+				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: eider acl remove %[1]d",
+					r.ID, r.Zone, name)
 			}
 		}
 		if err := e.checkUnused(name); err != nil {
-			return record.Op{}, err
+			return err
 		}
-		for i := range s.keys {
-			if existing, ok := readKey(view, i); ok && existing.name == name {
-				return record.Op{Kind: record.OpSetting, Type: record.SettingKeys + record.Setting(i)}, nil
-			}
-		}
-		return record.Op{}, &NotFoundError{fmt.Sprintf("key %v", name)}
+		return keyList.Remove(edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
 	})
 }
 
 // Keys returns all keys, ordered by name.
 func (e *Editor) Keys() ([]KeyInfo, error) {
-	view := e.View()
-	if view == nil {
-		return nil, errNoView
-	}
+	view, err := slots.OrEmpty(e.View())
 	defer view.Close()
 	out := []KeyInfo{}
-	for i := range readState(view).keys {
-		if k, ok := readKey(view, i); ok {
-			_, err := e.Secret.open(k)
-			out = append(out, KeyInfo{Name: k.Name, Algorithm: k.Algorithm, Usable: err == nil})
-		}
+	for _, k := range keyList.Sorted(view) {
+		_, err := e.Secret.open(k)
+		out = append(out, KeyInfo{Name: k.Name, Algorithm: k.Algorithm, Usable: err == nil})
 	}
-	slices.SortFunc(out, func(a, b KeyInfo) int {
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
-	})
-	return out, nil
+	return out, err
 }
 
 // Key returns a key with its secret.
 func (e *Editor) Key(name record.Name) (*tsig.Key, error) {
-	view := e.View()
-	if view == nil {
-		return nil, errNoView
-	}
+	view, err := slots.OrEmpty(e.View())
 	defer view.Close()
-	for i := range readState(view).keys {
-		if k, ok := readKey(view, i); ok && k.name == name.Lower() {
-			return e.Secret.open(k)
-		}
+	if k, _, ok := keyList.Find(view, name.Lower().String()); ok {
+		return e.Secret.open(k)
 	}
-	return nil, &NotFoundError{fmt.Sprintf("key %v", name)}
+	return nil, cmp.Or[error](err, &NotFoundError{fmt.Sprintf("key %v", name)})
 }
 
 // mappedBits is the length of the prefix of IPv4-mapped IPv6 addresses (RFC 4291 section 2.5.5.2).
@@ -241,52 +193,30 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 		}
 		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
 	}
-	value, err := json.Marshal(r)
-	if err != nil {
-		return 0, res, err
-	}
-	if len(value) > record.MaxSetting {
-		return 0, res, fmt.Errorf("the rule is too long: %d bytes, at most %d are possible; split it into two", len(value), record.MaxSetting)
-	}
-	res, err = e.edit(ctx, func(view Reader, s *accessState) (record.Op, error) {
-		known := r.Key == ""
-		for i := range s.keys {
-			k, ok := readKey(view, i)
-			known = known || ok && k.name == r.Key
+	res, err = e.edit(ctx, func(edit *slots.Edit) error {
+		if r.Key != "" && !keyList.Has(edit, r.Key.String()) {
+			return &NotFoundError{fmt.Sprintf("key %v; add it first: eider key add %v", r.Key, r.Key)}
 		}
-		if !known {
-			return record.Op{}, &NotFoundError{fmt.Sprintf("key %v; add it first: eider key add %v", r.Key, r.Key)}
-		}
-		slot, used, err := freeSlot(view, record.SettingRules, s.rules)
-		s.rules, id = used, int(slot)+1
-		return record.Op{Kind: record.OpSetting, Type: record.SettingRules + record.Setting(slot), Data: [][]byte{value}}, err
+		id = ruleList.Add(edit, r) + 1
+		return nil
 	})
 	return id, res, err
 }
 
 // RemoveRule removes the rule with this ID.
 func (e *Editor) RemoveRule(ctx context.Context, id int) (record.Result, error) {
-	return e.edit(ctx, func(view Reader, s *accessState) (record.Op, error) {
-		setting := record.SettingRules + record.Setting(id-1)
-		if id < 1 || id > int(s.rules) || view.Setting(setting) == nil {
-			return record.Op{}, &NotFoundError{fmt.Sprintf("rule %d", id)}
+	return e.edit(ctx, func(edit *slots.Edit) error {
+		if id < 1 || id > ruleList.Used(edit) || edit.Setting(ruleList.Setting(id-1)) == nil {
+			return &NotFoundError{fmt.Sprintf("rule %d", id)}
 		}
-		return record.Op{Kind: record.OpSetting, Type: setting}, nil
+		edit.Write(ruleList.Setting(id-1), nil)
+		return nil
 	})
 }
 
 // Rules returns all rules in the order of their IDs.
 func (e *Editor) Rules() ([]Rule, error) {
-	view := e.View()
-	if view == nil {
-		return nil, errNoView
-	}
+	view, err := slots.OrEmpty(e.View())
 	defer view.Close()
-	out := []Rule{}
-	for i := range readState(view).rules {
-		if r, ok := readRule(view, i); ok {
-			out = append(out, r)
-		}
-	}
-	return out, nil
+	return RulesIn(view), err
 }

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -35,17 +34,4 @@ func (s *Snapshot) Grant(client Client, zone, name record.Name, t record.Type) (
 func (s *Snapshot) AllowsName(client Client, zone, name record.Name) bool {
 	allows := func(r Rule) bool { return r.allowsClient(client, Update) && r.coversName(client, name) }
 	return slices.ContainsFunc(s.rules[zone.Lower()], allows) || slices.ContainsFunc(s.rules[EveryZone], allows)
-}
-
-// levelOf returns the Change.Level of ops that write keys and rules. Earlier releases ignore a rule
-// with Shared or Expires, and thus also its limit to own records.
-func levelOf(ops ...record.Op) uint16 {
-	for _, op := range ops {
-		var r Rule
-		isRule := op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxAccess
-		if isRule && len(op.Data) == 1 && json.Unmarshal(op.Data[0], &r) == nil && (r.Shared || r.Expires != 0) {
-			return record.GrantLevel
-		}
-	}
-	return 0
 }

@@ -52,18 +52,18 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 	if err != nil {
 		return plan, err
 	}
-	if max(len(wantedKeys), len(wantedRules)) > record.MaxAccess {
+	if len(wantedKeys) > keyList.Limit || len(wantedRules) > ruleList.Limit {
 		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; "+
-			"remove some from the cluster", len(wantedKeys), len(wantedRules), record.MaxAccess)
+			"remove some from the cluster", len(wantedKeys), len(wantedRules), ruleList.Limit)
 	}
 	w := newSlotWriter(current, slices.Concat(keys, rules))
 	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
 	keepsWorkingKey := slices.ContainsFunc(wantedKeys, o.isWorkingKey)
 	if KeyCount(saved) > 0 && !keepsWorkingKey {
-		w.fingerprint = readState(saved).fingerprint
+		w.fingerprint = [8]byte(keyList.Edit(saved).Extra())
 	}
-	w.convert(record.SettingKeys, wantedKeys)
-	w.convert(record.SettingRules, wantedRules)
+	w.convert(&keyList.Kind, wantedKeys)
+	w.convert(&ruleList.Kind, wantedRules)
 	w.endChange()
 	plan.Changes = w.changes
 	return plan, nil
@@ -80,29 +80,21 @@ type slotEntry struct {
 }
 
 func readKeyEntries(view Reader) (list []*slotEntry) {
-	for i := range readState(view).keys {
-		slot := record.SettingKeys + record.Setting(i)
-		if value := view.Setting(slot); value != nil {
-			k, _ := readKey(view, i)
-			list = append(list, &slotEntry{slot: slot, value: bytes.Clone(value), name: k.name})
-		}
+	for slot, value := range keyList.Values(view) {
+		k, _ := decodeKey(value)
+		list = append(list, &slotEntry{slot: keyList.Setting(slot), value: bytes.Clone(value), name: k.name})
 	}
 	return list
 }
 
 func readRuleEntries(view Reader) (list []*slotEntry) {
-	for i := range readState(view).rules {
-		slot := record.SettingRules + record.Setting(i)
-		value := view.Setting(slot)
-		if value == nil {
-			continue
-		}
-		e := &slotEntry{slot: slot, value: bytes.Clone(value)}
-		if r, ok := readRule(view, i); ok {
+	for slot, value := range ruleList.Values(view) {
+		e := &slotEntry{slot: ruleList.Setting(slot), value: bytes.Clone(value)}
+		if r, ok := ruleList.Decode(value); ok {
 			r.ID = 0
 			e.name, e.restrictsQueries, e.rule = r.Zone.Lower(), r.Allow&Query != 0, &r
 		} else {
-			r, restricts := denyQueriesRule(view, i)
+			r, restricts := denyQueriesRule(value)
 			e.name, e.restrictsQueries = r.Zone.Lower(), restricts
 		}
 		list = append(list, e)
@@ -123,7 +115,7 @@ func (p *RestorePlan) selectKeys(current, saved []*slotEntry, o RestoreOptions) 
 			}
 		case !o.Exact:
 			wanted = append(wanted, e)
-		case o.KeysInUse && len(wanted) < record.MaxAccess:
+		case o.KeysInUse && len(wanted) < keyList.Limit:
 			wanted, p.Deferred = append(wanted, e), true
 		}
 	}

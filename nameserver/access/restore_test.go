@@ -47,12 +47,17 @@ func (m settingsMap) contents() map[string]bool {
 	return set
 }
 
+// counterValue returns a value of record.SettingAccess.
+func counterValue(version byte, keys, rules int) []byte {
+	return []byte{7: version, byte(keys >> 8), byte(keys), byte(rules >> 8), byte(rules), 19: 0}
+}
+
 // randomAccess returns n keys and n rules in random slots. Two results have some in common.
 func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 	t.Helper()
-	state := accessState{version: 1, keys: uint16(min(n+3, record.MaxAccess)), rules: uint16(min(n+3, record.MaxAccess))}
-	m := settingsMap{record.SettingAccess: state.encode()}
-	slots := r.Perm(int(state.keys))
+	used := min(n+3, record.MaxAccess)
+	m := settingsMap{record.SettingAccess: counterValue(1, used, used)}
+	slots := r.Perm(used)
 	for i, id := range r.Perm(n + n/2)[:n] {
 		key, err := json.Marshal(sealedKey{Name: fmt.Sprintf("k%d.", id), Sealed: strings.Repeat("x", 500+r.IntN(2))})
 		if err != nil {

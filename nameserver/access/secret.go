@@ -167,8 +167,7 @@ func KeysFingerprint(view Reader) string {
 	if KeyCount(view) == 0 {
 		return ""
 	}
-	f := readState(view).fingerprint
-	return hex.EncodeToString(f[:])
+	return hex.EncodeToString(keyList.Edit(view).Extra())
 }
 
 // fingerprint returns a hash that identifies a secret without revealing it.
@@ -199,16 +198,16 @@ type sealedKey struct {
 // for another key.
 func (k *sealedKey) sealContext() []byte { return []byte("eider key\n" + k.Name + "\n" + k.Algorithm) }
 
-func seal(secret []byte, k *tsig.Key) ([]byte, error) {
+func seal(secret []byte, k *tsig.Key) (sealedKey, error) {
 	gcm, err := newGCM(secret)
 	if err != nil {
-		return nil, err
+		return sealedKey{}, err
 	}
 	out := sealedKey{Name: k.Name.Lower().String(), Algorithm: k.AlgorithmText()}
 	nonce := make([]byte, gcm.NonceSize())
 	rand.Read(nonce) //nolint:errcheck // never returns an error
 	out.Sealed = base64.StdEncoding.EncodeToString(gcm.Seal(nonce, nonce, k.Secret, out.sealContext()))
-	return json.Marshal(out)
+	return out, nil
 }
 
 // errOtherSecret is returned if a key is encrypted with another secret.
@@ -253,12 +252,8 @@ func (k *sealedKey) open(secret []byte) (*tsig.Key, error) {
 	return out, out.Check()
 }
 
-func readKey(view Reader, slot uint16) (k sealedKey, ok bool) {
-	return decodeKey(view.Setting(record.SettingKeys + record.Setting(slot)))
-}
-
 func decodeKey(b []byte) (k sealedKey, ok bool) {
-	if b == nil || json.Unmarshal(b, &k) != nil {
+	if json.Unmarshal(b, &k) != nil {
 		return k, false
 	}
 	name, err := record.ParseName(k.Name)
@@ -267,11 +262,4 @@ func decodeKey(b []byte) (k sealedKey, ok bool) {
 }
 
 // KeyCount returns the number of keys, including those that cannot be decrypted.
-func KeyCount(view Reader) (n int) {
-	for i := range readState(view).keys {
-		if _, ok := readKey(view, i); ok {
-			n++
-		}
-	}
-	return n
-}
+func KeyCount(view Reader) int { return len(keyList.Sorted(view)) }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 const (
@@ -22,24 +23,19 @@ type slotWriter struct {
 	fingerprint [8]byte
 
 	changes []record.Change
-	state   accessState               // after changes
-	stored  map[record.Setting][]byte // values of the slots after changes
-	pending map[record.Setting]int    // size of the op for each slot that differs from stored
+	edit    *slots.Edit            // the state after changes
+	pending map[record.Setting]int // size of the op for each slot that differs from that state
 }
 
 // newSlotWriter returns a slotWriter for a view with these keys and rules.
 func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
-	w := &slotWriter{
-		slots: map[record.Setting]*slotEntry{}, state: readState(view),
-		stored: map[record.Setting][]byte{}, pending: map[record.Setting]int{},
-	}
-	w.fingerprint = w.state.fingerprint
+	w := &slotWriter{slots: map[record.Setting]*slotEntry{}, edit: keyList.Edit(view), pending: map[record.Setting]int{}}
+	w.fingerprint = [8]byte(w.edit.Extra())
 	// All slots are read: an interrupted restore by an earlier release leaves values beyond the
 	// used ones, which must not take effect when more slots are used.
-	for i := range record.Setting(record.MaxAccess) {
-		for _, slot := range []record.Setting{record.SettingKeys + i, record.SettingRules + i} {
-			w.stored[slot] = view.Setting(slot)
-			w.set(slot, nil)
+	for _, list := range []*slots.Kind{&keyList.Kind, &ruleList.Kind} {
+		for slot := range list.Limit {
+			w.set(list.Setting(slot), nil)
 		}
 	}
 	for _, e := range entries {
@@ -48,13 +44,12 @@ func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
 	return w
 }
 
-// convert changes the keys or the rules, whose slots start at first, to wanted. Entries that are
-// already stored are never absent, and an entry takes the place of one that it replaces in one
-// step.
-func (w *slotWriter) convert(first record.Setting, wanted []*slotEntry) {
-	obsolete := make([]*slotEntry, record.MaxAccess)
+// convert changes the keys or the rules to wanted. Entries that are already stored are never
+// absent, and an entry takes the place of one that it replaces in one step.
+func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) {
+	obsolete := make([]*slotEntry, list.Limit)
 	for i := range obsolete {
-		obsolete[i] = w.slots[first+record.Setting(i)]
+		obsolete[i] = w.slots[list.Setting(i)]
 	}
 	// replace gives entries the slots of matching obsolete ones, and returns the other entries.
 	replace := func(entries []*slotEntry, matches func(e, old *slotEntry) bool) (rest []*slotEntry) {
@@ -65,7 +60,7 @@ func (w *slotWriter) convert(first record.Setting, wanted []*slotEntry) {
 				continue
 			}
 			obsolete[i] = nil
-			w.set(first+record.Setting(i), e)
+			w.set(list.Setting(i), e)
 			w.endStep()
 		}
 		return rest
@@ -80,7 +75,7 @@ func (w *slotWriter) convert(first record.Setting, wanted []*slotEntry) {
 	for _, e := range missing {
 		slot := e.slot
 		if w.slots[slot] != nil {
-			slot = w.findSlot(first, nil)
+			slot = w.findSlot(list.First, nil)
 		}
 		w.set(slot, e)
 		w.endStep()
@@ -90,7 +85,7 @@ func (w *slotWriter) convert(first record.Setting, wanted []*slotEntry) {
 	isFinal := map[record.Setting]bool{}
 	for _, e := range wanted {
 		if !isFinal[e.slot] && w.slots[e.slot] != e {
-			w.set(w.findSlot(first, e), w.slots[e.slot])
+			w.set(w.findSlot(list.First, e), w.slots[e.slot])
 			w.set(e.slot, e)
 			w.endStep()
 		}
@@ -113,7 +108,7 @@ func (w *slotWriter) set(slot record.Setting, e *slotEntry) {
 		value = e.value
 	}
 	w.slots[slot], w.pending[slot] = e, settingOverhead+len(value)
-	if bytes.Equal(value, w.stored[slot]) {
+	if bytes.Equal(value, w.edit.Setting(slot)) {
 		delete(w.pending, slot)
 	}
 }
@@ -131,32 +126,25 @@ func (w *slotWriter) endStep() {
 
 // endChange appends a change with the pending slots, unless nothing differs.
 func (w *slotWriter) endChange() {
-	if len(w.pending) == 0 && w.fingerprint == w.state.fingerprint {
+	for _, slot := range slices.Sorted(maps.Keys(w.pending)) {
+		var value []byte
+		if e := w.slots[slot]; e != nil {
+			value = e.value
+		}
+		w.edit.Write(slot, value)
+	}
+	if len(w.pending) == 0 && w.fingerprint == [8]byte(w.edit.Extra()) {
 		return
 	}
-	c := record.Change{Pre: []record.Precondition{w.state.precondition()}}
-	for _, slot := range slices.Sorted(maps.Keys(w.pending)) {
-		op := record.Op{Kind: record.OpSetting, Type: slot}
-		w.stored[slot] = nil
-		if e := w.slots[slot]; e != nil {
-			op.Data, w.stored[slot] = [][]byte{e.value}, e.value
-		}
-		c.Ops = append(c.Ops, op)
-	}
-	c.Level = levelOf(c.Ops...)
+	copy(w.edit.Extra(), w.fingerprint[:])
 	clear(w.pending)
-	w.state.version++
-	w.state.keys, w.state.rules, w.state.fingerprint = w.usedSlots(record.SettingKeys), w.usedSlots(record.SettingRules), w.fingerprint
-	w.state.encoded = w.state.encode()
-	c.Ops = append(c.Ops, record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{w.state.encoded}})
-	w.changes = append(w.changes, c)
-}
-
-// usedSlots returns the number of slots from first up to the last one that is not free.
-func (w *slotWriter) usedSlots(first record.Setting) uint16 {
-	n := record.Setting(record.MaxAccess)
-	for n > 0 && w.slots[first+n-1] == nil {
-		n--
+	for _, list := range []*slots.Kind{&keyList.Kind, &ruleList.Kind} {
+		used := list.Limit
+		for used > 0 && w.slots[list.Setting(used-1)] == nil {
+			used--
+		}
+		w.edit.SetUsed(list, used)
 	}
-	return uint16(n)
+	c, _ := w.edit.Change() // Write cannot fail
+	w.changes = append(w.changes, c)
 }

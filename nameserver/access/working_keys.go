@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // A cluster, and so its backups, can have keys that are encrypted with different secrets. Only a
@@ -17,8 +18,7 @@ func (e *Editor) CheckWorkingKeys(c *record.Change) error {
 	var keys []KeyInfo
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		isKey := op.Kind == record.OpSetting && op.Type >= record.SettingKeys && op.Type < record.SettingKeys+record.MaxAccess
-		if !isKey || len(op.Data) != 1 {
+		if op.Kind != record.OpSetting || slots.KindOf(op.Type) != &keyList.Kind || len(op.Data) != 1 {
 			continue
 		}
 		next, ok := decodeKey(op.Data[0])

@@ -168,11 +168,7 @@ func TestExcludedZoneGetsNoRecords(t *testing.T) {
 	f := newFixture(t, "test.", testZone)
 	f.add("a.test. 60 A 192.0.2.1")
 	f.wantPTR("1."+testZone, "a.test.")
-	exclude := settingOp("test.", record.ZoneReverse, Exclude)
-	if CheckChange(f.View, &record.Change{Ops: []record.Op{exclude}}) == nil {
-		t.Errorf("the setting is accepted below feature level %d", ExcludeLevel)
-	}
-	f.Must(exclude)
+	f.Must(settingOp("test.", record.ZoneReverse, Exclude))
 	f.wantPTR("1."+testZone, "")
 	f.Must(settingOp("test.", record.ZoneReverse, ""))
 	f.wantPTR("1."+testZone, "a.test.")

@@ -38,8 +38,9 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 			continue
 		}
 		if op.Type == record.ZoneReverse && string(op.Data[0]) == Exclude {
-			if err := checkExclude(view, op.Owner); err != nil {
-				return err
+			if inReverseTree(op.Owner) {
+				return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off",
+					op.Owner)
 			}
 			continue
 		}
@@ -56,19 +57,6 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 		default:
 			return fmt.Errorf("cannot make %s a secondary zone: it has reverse=auto; also set reverse=off", op.Owner)
 		}
-	}
-	return nil
-}
-
-func checkExclude(view func() *store.View, apex record.Name) error {
-	v := view()
-	defer v.Close()
-	switch {
-	case inReverseTree(apex):
-		return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off", apex)
-	case v.Level() < ExcludeLevel:
-		return fmt.Errorf("cannot set reverse=exclude: it needs feature level %d; "+
-			"upgrade all nodes, and run `eider cluster upgrade finish`", ExcludeLevel)
 	}
 	return nil
 }

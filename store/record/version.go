@@ -16,6 +16,9 @@ const (
 	latestVersion = version7
 )
 
+// FirstStatedLevel is the lowest value of Change.Level. Lower levels follow from the content.
+const FirstStatedLevel = version7
+
 // CorrectedLevel is the feature level from which on the state machine no longer reproduces the bugs
 // of earlier releases.
 const CorrectedLevel = version6

@@ -3,6 +3,7 @@ package slots_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -20,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -125,7 +127,8 @@ func (r *recorder) editCredentials() {
 	start("merges", time.Hour)
 
 	for _, pre := range []record.Precondition{
-		s.Unchanged("c"), s.Unchanged("b"), users.Unchanged("bob"), users.Unchanged("alice"), sessions.Unchanged("0"), sessions.Unchanged("x"),
+		s.Unchanged("c"), s.Unchanged("b"), users.Unchanged("bob"), users.Unchanged("alice"),
+		sessions.Unchanged("0"), sessions.Unchanged("x"),
 	} {
 		fmt.Fprintf(r.out, "unchanged %#04x %q\n", uint16(pre.Type), pre.Data)
 	}
@@ -180,13 +183,20 @@ func (r *recorder) editTemplatesAndViews(names ...string) {
 }
 
 func (r *recorder) restore(saved *store.View) {
+	restoreList := func(first record.Setting, onlyMissing bool) {
+		plan := slots.KindOf(first).PlanRestore(r.view(), saved, onlyMissing)
+		r.must(errors.Join(plan.Errors...))
+		if len(plan.Changes) == 0 {
+			r.apply(record.Change{}, nil)
+		}
+		for _, c := range plan.Changes {
+			r.apply(c, nil)
+		}
+	}
 	for _, onlyMissing := range []bool{true, false, false} {
-		c, _, err := zoneconfig.RestoreClientViews(r.view(), saved, onlyMissing)
-		r.apply(c, err)
+		restoreList(record.SettingView, onlyMissing)
 	}
-	for _, t := range zoneconfig.Templates(saved) {
-		r.apply(zoneconfig.SetTemplate(r.view(), t))
-	}
+	restoreList(record.SettingTemplate, false)
 	for _, exact := range []bool{false, true} {
 		never := func(record.Name) bool { return false }
 		plan, err := access.PlanRestore(r.view(), saved, access.RestoreOptions{Exact: exact, InBackup: never, IsPending: never})

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
@@ -29,7 +31,7 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 		if err := n.checkUndoLevel(to.view, c); err != nil {
 			return err
 		}
-		return reverse.CheckChange(to.view, c)
+		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c))
 	}
 	validateAndApply := func(changes []record.Change) ([]record.Result, error) {
 		return to.validator.Propose(ctx, changes, to.apply)

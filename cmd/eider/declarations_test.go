@@ -1,0 +1,237 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// The tests in this file need no change for a new list or zone setting. They are in this package
+// because it links all declarations.
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// settingNumbers returns the constants of a type in package record, by name.
+func settingNumbers(t *testing.T, typeName string) map[string]record.Type {
+	paths, err := filepath.Glob("../../store/record/*.go")
+	check(t, err)
+	numbers := map[string]record.Type{}
+	for _, path := range paths {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		check(t, err)
+		for node := range ast.Preorder(file) {
+			if spec, ok := node.(*ast.ValueSpec); ok && fmt.Sprint(spec.Type) == typeName && len(spec.Values) == 1 {
+				n, err := strconv.ParseUint(spec.Values[0].(*ast.BasicLit).Value, 0, 16)
+				check(t, err)
+				numbers[spec.Names[0].Name] = record.Type(n)
+			}
+		}
+	}
+	if len(numbers) == 0 {
+		t.Fatalf("found no constants of type %s", typeName)
+	}
+	return numbers
+}
+
+func auditLine(t *testing.T, op record.Op) string {
+	var out strings.Builder
+	log, err := audit.Open("0", "", slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	check(t, err)
+	log.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{op}}}, []record.Result{{Status: record.OK}}, nil)
+	return out.String()
+}
+
+func TestEverySettingIsDeclared(t *testing.T) {
+	// restoreGeoIP restores the GeoIP database. The others describe the state of one cluster.
+	declared := []record.Setting{
+		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingLeap,
+		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingTrials,
+		record.SettingPartlyUndone,
+	}
+	for kind := range slots.Kinds() {
+		declared = append(declared, kind.First, kind.Counter.Setting)
+	}
+	for name, id := range settingNumbers(t, "Setting") {
+		if !slices.Contains(declared, id) {
+			t.Errorf("record.%s belongs to no list, so a restore omits it; use slots.Declare", name)
+		}
+		if kind := slots.KindOf(id); kind != nil && kind.First != id {
+			t.Errorf("record.%s is among the slots of %s", name, kind.Plural)
+		}
+		if line := auditLine(t, record.Op{Kind: record.OpSetting, Type: id}); strings.Contains(line, "SETTING 0x") {
+			t.Errorf("record.%s has no name in the audit log: %s", name, line)
+		}
+	}
+	for name, n := range settingNumbers(t, "ZoneSetting") {
+		line := auditLine(t, record.Op{Kind: record.OpZoneSetting, Owner: record.Root, Type: n})
+		if strings.Contains(line, fmt.Sprintf("setting %d", n)) {
+			t.Errorf("record.%s is missing from the audit log and from restores; add a row to package zoneconfig", name)
+		}
+	}
+}
+
+// addSampleEntry returns the change that adds an entry to an empty list. The state machine does not
+// interpret entries.
+func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Change {
+	edit := kind.Edit(view)
+	edit.Write(kind.First, []byte(`{"name":"sample"}`))
+	if kind.Counter.Lists > 0 {
+		edit.SetUsed(kind, 1)
+	}
+	change, err := edit.Change()
+	check(t, err)
+	return change
+}
+
+type noSettings struct{}
+
+func (noSettings) Setting(record.Setting) []byte { return nil }
+
+func TestListsAreCompletelyDeclared(t *testing.T) {
+	for kind := range slots.Kinds() {
+		if kind.Name == "" || kind.Plural == "" || kind.Restore == 0 {
+			t.Errorf("the list at %#x lacks Name, Plural or Restore", uint16(kind.First))
+		}
+		change := addSampleEntry(t, kind, noSettings{})
+		if _, required := change.AtLevel(1); required != kind.Level {
+			t.Errorf("%s declare feature level %d, but need %d", kind.Plural, kind.Level, required)
+		}
+	}
+}
+
+// sampleZone returns the ops that create a zone with one setting. server is an address of the test.
+func sampleZone(t *testing.T, n record.ZoneSetting, server string) (apex record.Name, ops []record.Op) {
+	apex = record.MustName(fmt.Sprintf("z%d.test.", n))
+	catalog := record.MustName(fmt.Sprintf("z%d.test.", record.ZoneCatalog))
+	texts := map[record.ZoneSetting]string{
+		record.ZoneSecondary: "primaries=" + server, record.ZoneRefresh: "primaries=" + server, record.ZoneTemplate: "template=" + server,
+		record.ZoneSerialPolicy: "serial=unixtime", record.ZoneJournal: "journal=count:5", record.ZoneZONEMD: "zonemd=sha384",
+		record.ZoneCatalog: "catalog=producer", record.ZoneMember: "member=" + catalog.String(), record.ZoneGuard: "guard=@ NS",
+		record.ZoneParent: "parent=off", record.ZoneValidation: "dnssec-validation=log", record.ZoneReverse: "reverse=exclude",
+	}
+	settings, err := zoneconfig.ParseSettings(apex, strings.FieldsFunc("notify=off;"+texts[n], func(c rune) bool { return c == ';' }))
+	check(t, err)
+	if texts[n] == "" && n != record.ZoneNotify {
+		value := []byte("text")
+		if n == record.ZoneOrigin {
+			value = record.Origin{Catalog: catalog, ID: "id"}.Encode()
+		}
+		settings = append(settings, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})
+	}
+	data, err := zoneconfig.DefaultZoneData(apex)
+	check(t, err)
+	return apex, zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: data}, settings)
+}
+
+// testNode is a cluster of one node in the process of the test.
+type testNode struct {
+	*inProcess
+	client *client.Client
+}
+
+func startTestNode(t *testing.T) testNode {
+	c, err := eidertest.New("", t.TempDir(), 1, map[string]any{"limits": map[string]any{"tune_threads": false, "workers": 1}})
+	check(t, err)
+	n := testNode{&inProcess{t, c.Config, map[string]func(){}}, client.New(c.Nodes[0].Socket)}
+	check(t, n.Start(c.Nodes[0]))
+	t.Cleanup(func() {
+		n.client.Close()
+		n.Stop(c.Nodes[0])
+	})
+	check(t, eidertest.Until("the cluster has a feature level", func() bool {
+		status, err := n.client.Status(t.Context())
+		return err == nil && status.ClusterLevel > 0
+	}))
+	return n
+}
+
+func (n testNode) mustRun(args ...string) {
+	n.t.Helper()
+	if out, status := n.Run(append(args, "-c", n.config)...); status != exitOK {
+		n.t.Fatalf("%v: %s", args, out)
+	}
+}
+
+func (n testNode) mustPropose(c record.Change) {
+	n.t.Helper()
+	results, err := n.client.Propose(n.t.Context(), []record.Change{c})
+	if err != nil || results[0].Status != record.OK {
+		n.t.Fatalf("%v: %v, %v", c.Ops, results, err)
+	}
+}
+
+func (n testNode) backUp() (path string, view *store.View) {
+	path = filepath.Join(n.t.TempDir(), "backup")
+	n.mustRun("backup", path)
+	file, err := backup.Open(path, n.t.TempDir())
+	check(n.t, err)
+	view = file.Store.View()
+	n.t.Cleanup(func() {
+		view.Close()
+		check(n.t, file.Close())
+	})
+	return path, view
+}
+
+func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
+	if eidertest.Signed() {
+		t.Skip("uses no secret_file")
+	}
+	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
+	check(t, err)
+	t.Cleanup(func() { silent.Close() })
+	source, target := startTestNode(t), startTestNode(t)
+	for kind := range slots.Kinds() {
+		_, view := source.backUp()
+		source.mustPropose(addSampleEntry(t, kind, view))
+	}
+	zones := map[record.ZoneSetting]record.Name{}
+	for _, n := range zoneconfig.RestoredSettings() {
+		apex, ops := sampleZone(t, n, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
+		source.mustPropose(record.Change{Ops: ops})
+		zones[n] = apex
+	}
+	path, saved := source.backUp()
+	target.mustRun("restore", path)
+	_, restored := target.backUp()
+
+	for kind := range slots.Kinds() {
+		if saved.Setting(kind.First) == nil {
+			t.Errorf("the backup lacks %s", kind.Plural)
+		}
+		got := kind.Used(restored) > 0 && restored.Setting(kind.First) != nil
+		if want := kind.Restore != slots.NotRestored; got != want {
+			t.Errorf("%s: restored is %t, want %t", kind.Plural, got, want)
+		}
+	}
+	for n, apex := range zones {
+		got, want := restored.ZoneSetting(apex, n), saved.ZoneSetting(apex, n)
+		isRewritten := n == record.ZoneRefresh || n == record.ZoneGuard // they contain times or the author
+		if want == nil || got == nil || !isRewritten && !bytes.Equal(got, want) {
+			t.Errorf("%s is %q in the backup, and %q after the restore", zoneconfig.SettingKey(n), want, got)
+		}
+	}
+}

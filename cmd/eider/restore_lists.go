@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"maps"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// savedLists returns the lists of a step that have entries in the backup.
+func (r *restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
+	for kind := range slots.Kinds() {
+		if kind.Restore == step && len(maps.Collect(kind.Values(r.view))) > 0 {
+			lists = append(lists, kind)
+		}
+	}
+	return lists
+}
+
+// restoreLists restores the lists of a step.
+func (r *restorer) restoreLists(ctx context.Context, step slots.RestoreStep) error {
+	for _, kind := range r.savedLists(step) {
+		var failures []error
+		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
+			plan := kind.PlanRestore(current, r.view, !r.isWhole())
+			for _, warning := range plan.Warnings {
+				printNotice(r.c, "restore: warning: %s", warning)
+			}
+			failures = plan.Errors
+			return plan.Changes, nil
+		})
+		if err != nil {
+			failures = append(failures, err)
+		}
+		if len(failures) > 0 && step == slots.BeforeZones {
+			return failures[0]
+		}
+		for _, err := range failures {
+			r.failures++
+			printNotice(r.c, "restore: %v", err)
+		}
+	}
+	return nil
+}
