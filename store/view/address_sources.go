@@ -237,10 +237,36 @@ func (v *View) HasAddressSource(zone record.Zone, name record.Name) bool {
 }
 
 // SameAddressSources reports whether two snapshots of one Store have the same POOL and ALIAS
-// records. It returns false while one of them reads from the file. It does not detect created and
-// deleted zones. The cost is at most that of all differences between the snapshots, and usually
-// negligible.
-func (v *View) SameAddressSources(other *View) bool { return v.sameSpace(other, layout.Maker) }
+// records. It returns false while one of them reads from the file. The cost is at most that of all
+// differences between the snapshots, and usually negligible.
+func (v *View) SameAddressSources(other *View) bool {
+	if !v.sameSpace(other, layout.Maker) {
+		return false
+	}
+	// A load, a deletion or a rollback changes which content is served, and not the keys of its records.
+	same := true
+	_ = tree.DiffFrom(other.data.Root, v.data.Root, []byte{layout.Zone}, func(key, before, after []byte, _, _ bool) error {
+		if key[0] != layout.Zone {
+			return errStop
+		}
+		was, _ := codec.DecodeZone(before)
+		is, _ := codec.DecodeZone(after)
+		if was.ID != is.ID && (other.hasLocalSets(was.ID) || v.hasLocalSets(is.ID)) {
+			same = false
+			return errStop
+		}
+		return nil
+	})
+	return same
+}
+
+// hasLocalSets reports whether the content with an ID has any POOL, ALIAS or VIEW record.
+func (v *View) hasLocalSets(id uint32) bool {
+	for range v.data.Prefix(layout.AppendID(nil, layout.Maker, id)) {
+		return true
+	}
+	return false
+}
 
 // SameObservations is SameAddressSources for observations.
 func (v *View) SameObservations(other *View) bool { return v.sameSpace(other, layout.Observation) }

@@ -38,3 +38,24 @@ func TestSameAddressSources(t *testing.T) {
 		after.Close()
 	}
 }
+
+func TestAddressSourcesDifferWhenALoadIsCommitted(t *testing.T) {
+	for line, wantSame := range map[string]bool{"ALIAS target.test.": false, "A 192.0.2.1": true} {
+		s := storetest.Open(t)
+		apex, id := record.MustName("example.org."), record.LoadID{1}
+		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
+		for _, op := range storetest.Add(t, "example.org. 60 SOA ns. h. 1 1 1 1 1", "example.org. 60 NS ns.", "www.example.org. 60 "+line) {
+			op.Kind, op.Load = record.OpLoadAdd, id
+			ops = append(ops, op)
+		}
+		s.Must(ops...)
+		before := s.View()
+		s.Must(record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})
+		after := s.View()
+		if same := after.SameAddressSources(before); same != wantSame {
+			t.Errorf("%s: the same sources: %t, want %t", line, same, wantSame)
+		}
+		before.Close()
+		after.Close()
+	}
+}
