@@ -40,3 +40,13 @@ func TestRestoredCopyGetsNoPTRRecords(t *testing.T) {
 	runLines(t, c, "zone set copy.test reverse=off")
 	waitPTR(t, c.Nodes, "198.51.100.1", "gone.copy.test.")
 }
+
+func TestRestoredCopyRefersToItsOwnNames(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "view set office 10.0.0.0/8", "record add alias.zone.test ALIAS www.zone.test",
+		"record add intra.zone.test@office CNAME www.zone.test", "backup saved", "restore --zone zone.test --as copy.test saved")
+	if dump := run(t, c, "zone", "dump", "copy.test"); strings.Contains(dump, "www.zone.test") {
+		t.Errorf("the copy refers to the original:\n%s", dump)
+	}
+}
