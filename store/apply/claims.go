@@ -220,6 +220,24 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 	return nil
 }
 
+// spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
+// letter case of their names.
+func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
+	if b.level < level7 || !b.anyClaims() || tg.transferred || b.overrides(record.OverrideOwners) {
+		return tg.data
+	}
+	s := claimedSet{tg.z, tg.name, tg.t}
+	claims := b.readClaims(s)
+	served, _ := b.recordsIn(s.z.id, s)
+	others := slices.DeleteFunc(served, func(d []byte) bool {
+		return !claims.Of(s.t, d).Excludes(b.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
+	})
+	if len(others) == 0 {
+		return tg.data
+	}
+	return record.SortRData(s.t, slices.Concat(others, record.WithoutRDataFold(s.t, tg.data, others)))
+}
+
 // claimRecords gives the records of an applied op the owner and the lease of the writer.
 func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims) error {
 	w := &b.ch.writer

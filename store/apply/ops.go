@@ -399,7 +399,7 @@ func (b *batchState) replaceRRset(op *record.Op) error {
 	if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 		return err
 	}
-	return b.writeRRset(tg, tg.data, nil, false)
+	return b.writeRRset(tg, b.spelledAsByOwners(&tg), nil, false)
 }
 
 // resolveTarget finds the zone of an op on an RRset and checks the fields of the op.
