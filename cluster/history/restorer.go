@@ -147,6 +147,21 @@ func (z *zoneRestore) returnTo(past *zoneState, names nameSet) {
 
 func (z *zoneRestore) returnsToVersion() bool { return z.start != z.current }
 
+// restoreCommentedPTR adds the automatic PTR record that a record of a user has replaced, if it has
+// comments. They would be lost if the leader added the record in a later change. The leader corrects
+// the record if it is outdated.
+func restoreCommentedPTR(wanted, past, current nameState, comments []record.Comment) {
+	id := rrsetID{t: record.TypePTR}
+	was := past[id]
+	wasAutomatic := len(was.records) == 1 && was.records[0].generated
+	isReplaced := len(current[id].records) > 0 || current.has(record.TypeCNAME)
+	isFree := len(wanted[id].records) == 0 && !wanted.has(record.TypeCNAME)
+	if wasAutomatic && isReplaced && isFree && len(comments) > 0 {
+		was.comments = comments
+		wanted[id] = was
+	}
+}
+
 // keepConsistent leaves those views of a name alone in which the wanted records could not exist
 // together, and returns their RRsets that should have changed.
 func (z *zoneRestore) keepConsistent(name record.Name, wanted, past, current nameState) (kept []rrsetID) {

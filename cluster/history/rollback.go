@@ -94,6 +94,7 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 			wanted[id] = set
 		}
 	}
+	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
 	return z.write(name, wanted, current)
 }
 

@@ -281,6 +281,13 @@ func (c *contentUndo) undoName(name record.Name) error {
 			}
 		}
 	}
+	if ptr := (rrsetID{t: record.TypePTR}); !c.limited {
+		comments := current[ptr].comments
+		if slices.Equal(comments, after[ptr].comments) {
+			comments = before[ptr].comments
+		}
+		restoreCommentedPTR(wanted, before, current, comments)
+	}
 	for _, id := range left {
 		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))
 	}
