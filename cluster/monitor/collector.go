@@ -55,7 +55,8 @@ type sample struct {
 func (c *Collector) Run(ctx context.Context, isLeader func() bool) {
 	var scanning sync.WaitGroup
 	defer scanning.Wait()
-	scanning.Go(func() { c.incompatible.run(ctx, isLeader, c.Reader) })
+	scan := func(term context.Context) { c.incompatible.run(term, c.Reader) }
+	scanning.Go(func() { scheduling.Lead(ctx, isLeader, scan) })
 	tick := scheduling.NewTicker(sampleInterval)
 	defer tick.Stop()
 	c.addSample(time.Now())

@@ -61,34 +61,27 @@ func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
 	return s.first, s.zones
 }
 
-// run scans zones until ctx is done.
-func (s *compatibilityScanner) run(ctx context.Context, isLeader func() bool, reader func() operator.Reader) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+// run scans zones for one term.
+func (s *compatibilityScanner) run(term context.Context, reader func() operator.Reader) {
+	for term.Err() == nil {
 		start := time.Now()
-		if isLeader() {
-			if view := reader(); view != nil {
-				if v, ok := view.(*store.View); ok && v.Resident() {
-					s.scan(v, func() bool { return time.Since(start) >= maxScanTime })
-				}
-				view.Close()
+		if view := reader(); view != nil {
+			if v, ok := view.(*store.View); ok && v.Resident() {
+				s.scan(v, func() bool { return time.Since(start) >= maxScanTime })
 			}
-		} else {
-			s.reset()
-			s.publish()
+			view.Close()
 		}
 		delay := scanIdleFactor * time.Since(start)
 		if s.complete || s.mark == nil {
 			delay = max(delay, scanInterval)
 		}
-		timer.Reset(delay)
+		select {
+		case <-term.Done():
+		case <-time.After(delay):
+		}
 	}
+	s.reset()
+	s.publish()
 }
 
 // reset discards all findings.

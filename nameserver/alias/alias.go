@@ -116,7 +116,6 @@ func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
 // unrelated to Raft followers. Its methods are safe for concurrent use.
 type Follower struct {
 	options    Options
-	ctx        context.Context
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
 	querySlots chan struct{} // one slot per parallel query
@@ -138,8 +137,9 @@ func Open(o Options) *Follower {
 		o.Resolvers = func() resolver.Servers { return nil }
 	}
 	f := &Follower{options: o, querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
-	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.running.Go(f.run)
+	ctx, cancel := context.WithCancel(context.Background())
+	f.cancel = cancel
+	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.run) })
 	return f
 }
 
@@ -161,37 +161,27 @@ func (f *Follower) Targets() []Target {
 	return out
 }
 
-func (f *Follower) run() {
-	tick := scheduling.NewTicker(pollInterval)
-	defer tick.Stop()
+// run keeps the addresses up to date for one term.
+func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
-	for {
-		select {
-		case <-f.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if !f.options.Leading() {
-			f.nextSweep = time.Time{}
-			f.mu.Lock()
-			clear(f.targets)
-			f.mu.Unlock()
-			continue
-		}
-		now := time.Now()
+	for now := range scheduling.Ticks(term, pollInterval) {
 		if now.Before(pausedUntil) {
 			continue
 		}
-		if err := f.propose(f.updateTargets(now)); err != nil && f.ctx.Err() == nil {
+		if err := f.propose(term, f.updateTargets(term, now)); err != nil && term.Err() == nil {
 			pausedUntil = time.Now().Add(retryDelay)
 			f.options.Log.Warn("failed to store the addresses of ALIAS targets; retrying", slog.Any("err", err))
 		}
 	}
+	f.nextSweep = time.Time{}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	clear(f.targets)
 }
 
 // updateTargets resolves the targets in zones of this cluster, starts due queries for others, and
 // returns the changes for new results.
-func (f *Follower) updateTargets(now time.Time) (changes []record.Change) {
+func (f *Follower) updateTargets(term context.Context, now time.Time) (changes []record.Change) {
 	view := f.options.View()
 	defer view.Close()
 	f.mu.Lock()
@@ -200,7 +190,7 @@ func (f *Follower) updateTargets(now time.Time) (changes []record.Change) {
 	propose := func(name record.Name, a record.Audience, l lookupResult) {
 		subject := record.SubjectOfAlias(name, a)
 		used[subject] = true
-		if change, differs := f.updateTarget(now, view, subject, name, a, l); differs {
+		if change, differs := f.updateTarget(term, now, view, subject, name, a, l); differs {
 			changes = append(changes, change)
 		}
 	}
@@ -238,7 +228,9 @@ func (f *Follower) updateTargets(now time.Time) (changes []record.Change) {
 
 // updateTarget records the result of a lookup. If the replicated observation differs, it returns
 // the change that updates it, and true.
-func (f *Follower) updateTarget(now time.Time, view View, subject record.Subject, name record.Name, a record.Audience, l lookupResult) (c record.Change, differs bool) {
+func (f *Follower) updateTarget(
+	term context.Context, now time.Time, view View, subject record.Subject, name record.Name, a record.Audience, l lookupResult,
+) (c record.Change, differs bool) {
 	previous, known := view.Observation(subject)
 	t := f.targets[subject]
 	if t == nil {
@@ -254,7 +246,7 @@ func (f *Follower) updateTarget(now time.Time, view View, subject record.Subject
 		t.setLocal(now, l.addresses)
 	case l.externalName != t.externalName, !t.querying && !now.Before(t.nextQuery):
 		t.externalName, t.querying = l.externalName, true
-		f.running.Go(func() { f.query(t, name, l.externalName) })
+		f.running.Go(func() { f.query(term, t, name, l.externalName) })
 	}
 	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
 	if t.denied {
@@ -283,9 +275,9 @@ func deleteUnused(view View, used map[record.Subject]bool) (changes []record.Cha
 }
 
 // propose proposes changes. It returns the reason of the first refusal.
-func (f *Follower) propose(changes []record.Change) error {
+func (f *Follower) propose(term context.Context, changes []record.Change) error {
 	for batch := range slices.Chunk(changes, changesPerProposal) {
-		ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
+		ctx, cancel := context.WithTimeout(term, proposeTimeout)
 		results, err := f.options.Propose(ctx, batch)
 		cancel()
 		if err != nil {

@@ -57,7 +57,7 @@ func (w *testStore) addresses(target string) string {
 }
 
 func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) *Follower {
-	f := &Follower{querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target), ctx: t.Context()}
+	f := &Follower{querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
 	f.options = Options{View: func() View { return testView{w.View(), w} }, Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
 	f.options.Resolvers = func() resolver.Servers { return slices.Concat(resolvers...) }
 	f.options.Propose = func(_ context.Context, changes []record.Change) ([]record.Result, error) {
@@ -82,7 +82,7 @@ func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) 
 func (f *Follower) step(t *testing.T, now time.Time) {
 	t.Helper()
 	for range 2 {
-		if err := f.propose(f.updateTargets(now)); err != nil {
+		if err := f.propose(context.Background(), f.updateTargets(context.Background(), now)); err != nil {
 			t.Fatal(err)
 		}
 		f.running.Wait()

@@ -2,6 +2,7 @@ package alias
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -103,11 +104,11 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
 // addresses of that type are kept.
-func (f *Follower) query(t *target, name, externalName record.Name) {
+func (f *Follower) query(term context.Context, t *target, name, externalName record.Name) {
 	select {
 	case f.querySlots <- struct{}{}:
 		defer func() { <-f.querySlots }()
-	case <-f.ctx.Done():
+	case <-term.Done():
 		return
 	}
 	var found []netip.Addr
@@ -117,7 +118,7 @@ func (f *Follower) query(t *target, name, externalName record.Name) {
 	servers := f.options.Resolvers()
 	ttl := uint32(maxQueryInterval / time.Second)
 	for _, kind := range addressTypes {
-		reply, err := servers.Ask(f.ctx, externalName.String(), uint16(kind))
+		reply, err := servers.Ask(term, externalName.String(), uint16(kind))
 		if err != nil {
 			failed, failedTypes = fmt.Errorf("%v %v: %w", externalName, kind, err), append(failedTypes, kind)
 			continue
@@ -127,7 +128,7 @@ func (f *Follower) query(t *target, name, externalName record.Name) {
 			ttl = min(ttl, rr.Header().Ttl)
 		}
 	}
-	if f.ctx.Err() != nil {
+	if term.Err() != nil {
 		return
 	}
 	now := time.Now()

@@ -46,7 +46,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 				return x.Apply(changes...), nil
 			},
 		},
-		ctx: context.Background(), loggedProblems: map[record.Name]string{},
+		loggedProblems: map[record.Name]string{},
 	}
 	x.follower.lastStats.Store(&Stats{})
 	return x
@@ -56,7 +56,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 func (x *fixture) settle() {
 	x.t.Helper()
 	for now, n := time.Unix(0, 0), 0; ; n++ {
-		x.follower.compareAll(now)
+		x.follower.compareAll(context.Background(), now)
 		if x.follower.nextComparison.After(now) {
 			return
 		}

@@ -59,7 +59,6 @@ type Options struct {
 // leader. It is unrelated to Raft followers. Its methods are safe for concurrent use.
 type Follower struct {
 	options Options
-	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -81,10 +80,11 @@ func Open(o Options) *Follower {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	f := &Follower{options: o, loggedProblems: make(map[record.Name]string), loggedRefusals: make(map[record.Name]string)}
-	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.lastStats.Store(&Stats{})
-	f.running.Go(f.run)
-	f.running.Go(f.runMoves)
+	ctx, cancel := context.WithCancel(context.Background())
+	f.cancel = cancel
+	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.run) })
+	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.runMoves) })
 	return f
 }
 
@@ -94,34 +94,24 @@ func (f *Follower) Close() {
 	f.running.Wait()
 }
 
-func (f *Follower) run() {
-	t := scheduling.NewTicker(pollInterval)
-	defer t.Stop()
+// run follows the catalogs for one term.
+func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
-	for {
-		select {
-		case <-f.ctx.Done():
-			return
-		case <-t.C:
-		}
-		start := time.Now()
-		if !f.options.Leading() {
-			f.lastState = "" // another node was the leader
-			clear(f.loggedProblems)
-			clear(f.loggedRefusals)
-			f.lastStats.Store(&Stats{})
-			continue
-		}
+	for start := range scheduling.Ticks(term, pollInterval) {
 		if start.After(pausedUntil) {
-			f.compareAll(start)
+			f.compareAll(term, start)
 			pausedUntil = start.Add(pollPauseFactor * min(time.Since(start), pollInterval))
 		}
 	}
+	f.lastState = ""
+	clear(f.loggedProblems)
+	clear(f.loggedRefusals)
+	f.lastStats.Store(&Stats{})
 }
 
 // compareAll compares all catalogs with the zones if one has changed, or after compareInterval, and
 // proposes the necessary changes.
-func (f *Follower) compareAll(now time.Time) {
+func (f *Follower) compareAll(term context.Context, now time.Time) {
 	list, state := f.listCatalogs()
 	if state == f.lastState && now.Before(f.nextComparison) {
 		return
@@ -136,8 +126,8 @@ func (f *Follower) compareAll(now time.Time) {
 		f.logProblem(p)
 		sum.add(p)
 		changes := p.changes()
-		switch err := f.propose(changes); {
-		case f.ctx.Err() != nil:
+		switch err := f.propose(term, changes); {
+		case term.Err() != nil:
 			return
 		case errors.Is(err, errConcurrentChange) || err == nil && len(changes) > 0:
 			f.nextComparison = now // compare again immediately
@@ -148,7 +138,7 @@ func (f *Follower) compareAll(now time.Time) {
 			if f.loggedRefusals[apex] = ""; errors.Is(err, errRefused) {
 				f.loggedRefusals[apex] = err.Error()
 			}
-			f.options.Log.LogAttrs(f.ctx, slog.LevelWarn, "failed to apply catalog changes", slog.String("zone", apex.String()), slog.Any("err", err))
+			f.options.Log.LogAttrs(term, slog.LevelWarn, "failed to apply catalog changes", slog.String("zone", apex.String()), slog.Any("err", err))
 			if !errors.Is(err, errRefused) && f.nextComparison.After(now.Add(retryDelay)) {
 				f.nextComparison = now.Add(retryDelay)
 			}
@@ -204,12 +194,12 @@ func (f *Follower) planFor(apex record.Name) *plan {
 
 // propose proposes changes. It continues after a refused one. If the state has changed in the
 // meantime, it returns errConcurrentChange.
-func (f *Follower) propose(changes []record.Change) (refusal error) {
+func (f *Follower) propose(term context.Context, changes []record.Change) (refusal error) {
 	for batch := range slices.Chunk(changes, changesPerProposal) {
-		if !f.options.Leading() {
+		if term.Err() != nil {
 			return refusal // the new leader continues
 		}
-		ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
+		ctx, cancel := context.WithTimeout(term, proposeTimeout)
 		results, err := f.options.Propose(ctx, batch)
 		cancel()
 		for i, res := range results {
@@ -254,7 +244,7 @@ func (f *Follower) logProblem(p *plan) {
 	}
 	text := fmt.Sprint(problem)
 	if problem != nil && f.loggedProblems[p.apex] != text {
-		f.options.Log.LogAttrs(f.ctx, slog.LevelError, "catalog needs attention", slog.String("zone", p.apex.String()), slog.Any("err", problem))
+		f.options.Log.Error("catalog needs attention", slog.String("zone", p.apex.String()), slog.Any("err", problem))
 	}
 	f.loggedProblems[p.apex] = text
 }

@@ -32,26 +32,14 @@ type zoneMove struct {
 	refused int       // number of secondaries that refused the zone before the old catalog dropped it
 }
 
-// runMoves continues moves between catalogs while this node is the leader.
-func (f *Follower) runMoves() {
-	t := scheduling.NewTicker(moveCheckInterval)
-	defer t.Stop()
-	zones := make(map[record.Name]*zoneMove)
-	for {
-		select {
-		case <-f.ctx.Done():
-			return
-		case <-t.C:
-		}
-		if !f.options.Leading() {
-			clear(zones)
-			continue
-		}
-		now := time.Now()
+// runMoves continues moves between catalogs for one term.
+func (f *Follower) runMoves(term context.Context) {
+	var zones map[record.Name]*zoneMove
+	for now := range scheduling.Ticks(term, moveCheckInterval) {
 		zones = f.findMoves(zones, now)
 		for apex, m := range zones {
-			if step := f.nextStep(apex, m, now); step != 0 {
-				f.continueMove(apex, m, step)
+			if step := f.nextStep(term, apex, m, now); step != 0 && term.Err() == nil {
+				f.continueMove(term, apex, m, step)
 			}
 		}
 	}
@@ -104,8 +92,8 @@ func soaOf(view View, apex record.Name) (soa record.SOA) {
 // nextStep returns the next step of a move, or 0 if it has to wait. Knot DNS 3 does not support
 // coo: it ignores the new catalog while the old one lists the zone, and deletes the zone when the
 // old one drops it. It adds the zone again when the new catalog lists it with another label.
-func (f *Follower) nextStep(apex record.Name, m *zoneMove, now time.Time) record.Move {
-	_, _, refused := f.options.Secondaries(f.ctx, apex, 0)
+func (f *Follower) nextStep(term context.Context, apex record.Name, m *zoneMove, now time.Time) record.Move {
+	_, _, refused := f.options.Secondaries(term, apex, 0)
 	switch m.member.Step {
 	case record.MoveAnnounced, record.MoveListed:
 		m.refused = refused
@@ -116,7 +104,7 @@ func (f *Follower) nextStep(apex record.Name, m *zoneMove, now time.Time) record
 	default: // a step of a later release
 		return 0
 	}
-	if !f.consumersReady(m, now) {
+	if !f.consumersReady(term, m, now) {
 		return 0
 	}
 	return m.member.Step + 1
@@ -126,9 +114,9 @@ func (f *Follower) nextStep(apex record.Name, m *zoneMove, now time.Time) record
 // are unknown or do not report their serial, it waits for the REFRESH interval of the catalog. If a
 // secondary is unreachable, it waits for the EXPIRE interval: the secondary then no longer serves
 // the zones of the catalog.
-func (f *Follower) consumersReady(m *zoneMove, now time.Time) bool {
+func (f *Follower) consumersReady(term context.Context, m *zoneMove, now time.Time) bool {
 	wait := uint32(0)
-	switch current, outdated, unknown := f.options.Secondaries(f.ctx, m.catalog, m.soa.Serial); {
+	switch current, outdated, unknown := f.options.Secondaries(term, m.catalog, m.soa.Serial); {
 	case outdated > 0:
 		wait = m.soa.Expire
 	case current == 0 || unknown > 0:
@@ -144,7 +132,7 @@ func (f *Follower) consumersReady(m *zoneMove, now time.Time) bool {
 }
 
 // continueMove proposes the next step of a move.
-func (f *Follower) continueMove(apex record.Name, m *zoneMove, step record.Move) {
+func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneMove, step record.Move) {
 	next := m.member
 	next.Step = step
 	c := record.Change{
@@ -153,14 +141,14 @@ func (f *Follower) continueMove(apex record.Name, m *zoneMove, step record.Move)
 		Ops: []record.Op{setting(apex, record.ZoneMember, next.Encode())},
 	}
 	_, _ = rand.Read(c.ID[:]) // never fails
-	ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
+	ctx, cancel := context.WithTimeout(term, proposeTimeout)
 	defer cancel()
 	results, err := f.options.Propose(ctx, []record.Change{c})
 	switch {
-	case f.ctx.Err() != nil:
+	case term.Err() != nil:
 	case err != nil:
-		f.options.Log.LogAttrs(f.ctx, slog.LevelWarn, "failed to move zone between catalogs", slog.String("zone", apex.String()), slog.Any("err", err))
+		f.options.Log.LogAttrs(term, slog.LevelWarn, "failed to move zone between catalogs", slog.String("zone", apex.String()), slog.Any("err", err))
 	case results[0].Status == record.Refused && results[0].Cause == record.CauseRule:
-		f.options.Log.LogAttrs(f.ctx, slog.LevelWarn, "failed to move zone between catalogs", slog.String("zone", apex.String()), slog.String("err", results[0].Reason))
+		f.options.Log.LogAttrs(term, slog.LevelWarn, "failed to move zone between catalogs", slog.String("zone", apex.String()), slog.String("err", results[0].Reason))
 	}
 }

@@ -22,15 +22,15 @@ func TestMoveWaitsForConsumers(t *testing.T) {
 		{"no known secondary: wait for a refresh", 0, 0, 0, 4200*time.Second + consumerProcessTime},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			f := &Follower{ctx: t.Context(), options: Options{Secondaries: func(context.Context, record.Name, uint32) (int, int, int) { return tt.have, tt.lack, tt.hidden }}}
+			f := &Follower{options: Options{Secondaries: func(context.Context, record.Name, uint32) (int, int, int) { return tt.have, tt.lack, tt.hidden }}}
 			start := time.Unix(1e9, 0)
 			m := &zoneMove{soa: soa, began: start}
 			for _, at := range []time.Duration{0, tt.want - time.Second} {
-				if f.consumersReady(m, start.Add(at)) {
+				if f.consumersReady(t.Context(), m, start.Add(at)) {
 					t.Errorf("not waited for longer than %v", at)
 				}
 			}
-			if !f.consumersReady(m, start.Add(tt.want)) {
+			if !f.consumersReady(t.Context(), m, start.Add(tt.want)) {
 				t.Errorf("still waiting after %v", tt.want)
 			}
 		})

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -225,7 +226,7 @@ func TestRecordsMatchModel(t *testing.T) {
 					t.Log(randomStep(f, r))
 					if r.IntN(3) == 0 {
 						t.Log("one round")
-						f.m.round(f.now)
+						f.m.round(context.Background(), f.now)
 					}
 				}
 				if r.IntN(30) == 0 {

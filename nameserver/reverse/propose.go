@@ -54,22 +54,22 @@ func newChange(apex record.Name, edits []edit) record.Change {
 
 // propose proposes edits of a batch, and stores the outcome in it. It splits a refused change, so
 // that one edit does not block the others.
-func (m *Maintainer) propose(b *batch, edits []edit) {
+func (m *Maintainer) propose(term context.Context, b *batch, edits []edit) {
 	switch {
-	case b.refusals < maxRefusals && m.proposeOnce(b, edits):
+	case b.refusals < maxRefusals && m.proposeOnce(term, b, edits):
 		b.applied = append(b.applied, edits...)
 	case b.refusals >= maxRefusals || len(edits) == 1:
 		b.failed = append(b.failed, edits...)
 	default:
-		m.propose(b, edits[:len(edits)/2])
-		m.propose(b, edits[len(edits)/2:])
+		m.propose(term, b, edits[:len(edits)/2])
+		m.propose(term, b, edits[len(edits)/2:])
 	}
 }
 
 // proposeOnce proposes edits as one change, and reports whether it had an effect. A change without
 // one counts as refused, so that it is not repeated without a delay.
-func (m *Maintainer) proposeOnce(b *batch, edits []edit) bool {
-	ctx, cancel := context.WithTimeout(m.ctx, proposeTimeout)
+func (m *Maintainer) proposeOnce(term context.Context, b *batch, edits []edit) bool {
+	ctx, cancel := context.WithTimeout(term, proposeTimeout)
 	defer cancel()
 	results, err := m.options.Propose(ctx, []record.Change{newChange(b.zone.apex, edits)})
 	if err != nil {

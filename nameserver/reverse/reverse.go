@@ -57,7 +57,6 @@ type Stats struct {
 // concurrent use.
 type Maintainer struct {
 	options Options
-	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	stats   atomic.Pointer[Stats]
@@ -70,14 +69,10 @@ type Maintainer struct {
 
 // Open starts a Maintainer. It runs until Close.
 func Open(o Options) *Maintainer {
-	m := newMaintainer(o)
-	m.running.Go(m.run)
-	return m
-}
-
-func newMaintainer(o Options) *Maintainer {
 	m := &Maintainer{options: o, failing: map[*zone]bool{}}
-	m.ctx, m.cancel = context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
+	m.cancel = cancel
+	m.running.Go(func() { scheduling.Lead(ctx, o.Leading, m.run) })
 	return m
 }
 
@@ -96,39 +91,32 @@ func (m *Maintainer) Stats() (s Stats) {
 	return s
 }
 
-func (m *Maintainer) run() {
-	tick := scheduling.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-m.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		for m.ctx.Err() == nil && m.round(time.Now()) {
+// run maintains the records for one term.
+func (m *Maintainer) run(term context.Context) {
+	for range scheduling.Ticks(term, pollInterval) {
+		for term.Err() == nil && m.round(term, time.Now()) {
 		}
 	}
+	m.tracker = tracker{}
+	clear(m.failing)
+	m.stats.Store(nil)
 }
 
 // round looks for changes and proposes a limited number of edits. It reports whether tasks remain.
-func (m *Maintainer) round(now time.Time) (more bool) {
+func (m *Maintainer) round(term context.Context, now time.Time) (more bool) {
 	t := &m.tracker
-	if m.options.Leading() {
-		v := m.options.View()
-		defer v.Close() // a resident view remains valid
-		if v.Resident() {
-			t.advance(v, m.options.Guards(v))
-		}
-	} else {
-		*t = tracker{}
+	v := m.options.View()
+	defer v.Close() // a resident view remains valid
+	if v.Resident() {
+		t.advance(v, m.options.Guards(v))
 	}
 	if t.view == nil {
 		clear(m.failing)
 		m.stats.Store(nil)
 		return false
 	}
-	m.update(m.nextTasks, now)
-	m.retry(now)
+	m.update(term, m.nextTasks, now)
+	m.retry(term, now)
 	m.publishStats()
 	return len(t.tasks) > 0
 }
@@ -146,7 +134,7 @@ func (m *Maintainer) nextTasks(yield func(task) bool) {
 
 // update plans tasks until it has editsPerRound edits, and proposes these. It reports whether all
 // of them succeeded.
-func (m *Maintainer) update(tasks iter.Seq[task], now time.Time) (ok bool) {
+func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time.Time) (ok bool) {
 	var batches []*batch
 	planned := map[task]bool{}
 	for next := range tasks {
@@ -171,7 +159,7 @@ func (m *Maintainer) update(tasks iter.Seq[task], now time.Time) (ok bool) {
 	for _, b := range batches {
 		running.Go(func() { // concurrent changes share log entries
 			for edits := range slices.Chunk(b.edits, editsPerChange) {
-				m.propose(b, edits)
+				m.propose(term, b, edits)
 			}
 		})
 	}
@@ -192,7 +180,7 @@ func (m *Maintainer) update(tasks iter.Seq[task], now time.Time) (ok bool) {
 }
 
 // retry tries the failed edits of zones again whose delay has passed.
-func (m *Maintainer) retry(now time.Time) {
+func (m *Maintainer) retry(term context.Context, now time.Time) {
 	for z := range m.failing {
 		r := &z.retry
 		if r.addresses == nil || m.tracker.zones.byApex[z.apex] != z {
@@ -202,7 +190,7 @@ func (m *Maintainer) retry(now time.Time) {
 		if !r.start(m.tracker.view.ZoneSetting(z.apex, record.ZoneGuard), now) {
 			continue
 		}
-		ok := m.update(func(yield func(task) bool) {
+		ok := m.update(term, func(yield func(task) bool) {
 			for addr := range r.addresses { // in random order, so that none is always last
 				if !yield(task{z, addr}) {
 					return
@@ -215,7 +203,7 @@ func (m *Maintainer) retry(now time.Time) {
 				m.tracker.tasks = append(m.tracker.tasks, task{z, addr})
 			}
 			*r = retryState{}
-		case !r.reported && m.ctx.Err() == nil:
+		case !r.reported && term.Err() == nil:
 			r.reported = true
 			m.options.Log.Warn("failed to update PTR records", slog.String("zone", z.apex.String()), slog.Int("addresses", len(r.addresses)), slog.Any("err", r.err))
 		}

@@ -10,10 +10,12 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -49,10 +51,10 @@ func newFixture(t *testing.T, zones ...string) *fixture {
 
 // elect replaces the Maintainer with that of a new leader.
 func (f *fixture) elect() {
-	f.m = newMaintainer(Options{
+	f.m = &Maintainer{failing: map[*zone]bool{}, options: Options{
 		View: f.View, Guards: func(*store.View) *access.Guards { return nil }, Leading: func() bool { return true },
 		Propose: f.propose, Log: slog.New(slog.NewTextHandler(&f.log, nil)),
-	})
+	}}
 }
 
 func (f *fixture) propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
@@ -71,7 +73,7 @@ func (f *fixture) settle() int {
 	f.t.Helper()
 	start := f.proposals
 	for range 1000 {
-		if n := f.proposals; !f.m.round(f.now) && f.proposals == n {
+		if n := f.proposals; !f.m.round(context.Background(), f.now) && f.proposals == n {
 			return n - start
 		}
 	}
@@ -241,7 +243,7 @@ func TestManualRecordWinsRace(t *testing.T) {
 func TestRecordReturnsIfRemovedBeforeNextRound(t *testing.T) {
 	f := newFixture(t, "test.", testZone)
 	f.add("a.test. 60 A 192.0.2.1")
-	f.m.round(f.now)
+	f.m.round(context.Background(), f.now)
 	f.remove("1." + testZone + " PTR a.test.")
 	f.wantPTR("1."+testZone, "a.test.")
 }
@@ -299,12 +301,50 @@ func TestEditsResumeAfterFailedProposals(t *testing.T) {
 	}
 }
 
+func TestNewTermRepeatsCanceledProposal(t *testing.T) {
+	f := newFixture(t, testZone, "test.")
+	f.add("www.test. 60 A 192.0.2.1")
+	var leading, hasQuorum atomic.Bool
+	waitFor := func(condition func() bool) {
+		for range scheduling.Ticks(t.Context(), time.Millisecond) {
+			if condition() {
+				return
+			}
+		}
+	}
+	o := f.m.options
+	o.Leading = leading.Load
+	o.Propose = func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+		if hasQuorum.Load() {
+			return f.propose(ctx, changes)
+		}
+		leading.Store(false)
+		<-ctx.Done()
+		if !errors.Is(ctx.Err(), context.Canceled) {
+			t.Errorf("the proposal outlasts the term: %v", ctx.Err())
+		}
+		hasQuorum.Store(true)
+		return nil, ctx.Err()
+	}
+	leading.Store(true)
+	m := Open(o)
+	defer m.Close()
+	waitFor(hasQuorum.Load)
+	leading.Store(true)
+	waitFor(func() bool { return m.Stats().Updates == 1 && m.Stats().Zones == 1 })
+	leading.Store(false)
+	waitFor(func() bool { return m.Stats().Zones == 0 })
+	if f.log.Len() > 0 {
+		t.Errorf("the end of a term is logged: %s", &f.log)
+	}
+}
+
 func TestBacklogDoesNotDelayNewChange(t *testing.T) {
 	f := newFixture(t, "10.in-addr.arpa.")
 	f.addMany(4 * editsPerRound)
-	f.m.round(f.now)
+	f.m.round(context.Background(), f.now)
 	f.add("new.test. 60 A 10.9.9.9")
-	if !f.m.round(f.now) || !strings.Contains(storetest.Dump(f.View(), "10.in-addr.arpa."), "new.test.") {
+	if !f.m.round(context.Background(), f.now) || !strings.Contains(storetest.Dump(f.View(), "10.in-addr.arpa."), "new.test.") {
 		t.Error("the new address waits for the backlog")
 	}
 }

@@ -13,6 +13,8 @@
 //     the CPU time of changes.
 //
 // All of these are optimizations: requests that the system rejects are ignored.
+//
+// The package also times background work: Ticker and Ticks on every node, Lead on the leader.
 package scheduling
 
 import "runtime"

@@ -125,7 +125,7 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 
 // pollOtherSigners queries the name servers of the other signers for their DNSKEY RRset and records
 // changes.
-func (s *Signer) pollOtherSigners(apex record.Name) error {
+func (s *Signer) pollOtherSigners(term context.Context, apex record.Name) error {
 	view := s.options.View()
 	cfg, err := readSigningConfig(view, apex)
 	view.Close()
@@ -136,7 +136,7 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
+	ctx, cancel := context.WithTimeout(term, queryTimeout)
 	defer cancel()
 	at := s.now().Unix()
 	published, ttl, err := parent.Keys(ctx, apex, servers)

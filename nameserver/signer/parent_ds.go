@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"context"
 	"errors"
 	"hash/maphash"
 	"log/slog"
@@ -102,20 +103,15 @@ type parentVersion struct {
 	signing        uint64 // hash of the signed zone's settings
 }
 
-// syncParentDS updates the DS RRsets in the parent zones of this cluster while this node is the
-// leader.
-func (s *Signer) syncParentDS() {
+// syncParentDS updates the DS RRsets in the parent zones of this cluster for one term.
+func (s *Signer) syncParentDS(term context.Context) {
 	unchanged, logged := make(map[record.Name]parentVersion), make(map[record.Name]string)
 	seed := maphash.MakeSeed()
-	ticker := scheduling.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for wait := time.Duration(0); (wait == 0 || s.sleep(wait)) && s.waitForTick(ticker); {
-		wait = 0
-		if !s.options.Leading() {
-			clear(unchanged)
+	var pausedUntil time.Time
+	for start := range scheduling.Ticks(term, pollInterval) {
+		if start.Before(pausedUntil) {
 			continue
 		}
-		start := time.Now()
 		view := s.options.View()
 		due, existing := make(map[record.Name]parentVersion), make(map[record.Name]bool)
 		for _, zone := range s.listSignedZones(view) {
@@ -134,10 +130,10 @@ func (s *Signer) syncParentDS() {
 		view.Close()
 		removeDeleted(unchanged, existing)
 		removeDeleted(logged, existing)
-		wait = max(wait, pauseFactor*time.Since(start))
+		wait := pauseFactor * time.Since(start)
 		for apex, version := range due {
-			done, err := s.updateParentDS(apex)
-			if s.ctx.Err() != nil {
+			done, err := s.updateParentDS(term, apex)
+			if term.Err() != nil {
 				return
 			}
 			if done && err == nil {
@@ -151,6 +147,7 @@ func (s *Signer) syncParentDS() {
 				wait = max(wait, minRetryDelay)
 			}
 		}
+		pausedUntil = time.Now().Add(wait)
 	}
 }
 
@@ -161,7 +158,7 @@ func removeDeleted[V any](byZone map[record.Name]V, existing map[record.Name]boo
 
 // updateParentDS updates the DS of a signed zone in its parent zone. Once all nodes serve the
 // result, it records that in the zone's state. done reports that nothing remains to be done.
-func (s *Signer) updateParentDS(apex record.Name) (done bool, err error) {
+func (s *Signer) updateParentDS(term context.Context, apex record.Name) (done bool, err error) {
 	view := s.options.View()
 	defer view.Close()
 	cfg, err := readSigningConfig(view, apex)
@@ -175,7 +172,7 @@ func (s *Signer) updateParentDS(apex record.Name) (done bool, err error) {
 			return false, err
 		}
 		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}
-		err := s.propose(s.ctx, record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(unchanged, delegated)})
+		err := s.propose(term, record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(unchanged, delegated)})
 		if errors.Is(err, errConcurrentChange) {
 			return false, nil
 		}
@@ -190,12 +187,12 @@ func (s *Signer) updateParentDS(apex record.Name) (done bool, err error) {
 	if p := cfg.state.Parent; p != nil && !p.Early && p.Keys == seen.Keys && p.Strange == seen.Strange && p.TTL == seen.TTL && p.At >= requestedAt {
 		return true, nil
 	}
-	if !s.options.Applied(s.ctx, view.Index()) {
+	if !s.options.Applied(term, view.Index()) {
 		return false, nil
 	}
 	seen.At = max(s.now().Unix(), requestedAt)
 	cfg.recordParentDS(seen)
-	err = s.propose(s.ctx, record.Change{By: stepAuthor, Pre: unchanged, Ops: []record.Op{settingOp(apex, record.ZoneSigning, cfg.state.encode())}}) // no served data changes, so the serial stays
+	err = s.propose(term, record.Change{By: stepAuthor, Pre: unchanged, Ops: []record.Op{settingOp(apex, record.ZoneSigning, cfg.state.encode())}}) // no served data changes, so the serial stays
 	if errors.Is(err, errConcurrentChange) {
 		err = nil
 	}

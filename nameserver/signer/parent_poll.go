@@ -99,19 +99,12 @@ func (schedule pollSchedule) isDue(target pollTarget, cfg *signingConfig, waitin
 }
 
 // pollServers queries the parent zones of signed zones for their DS RRset, and other signers for
-// their DNSKEY RRset, while this node is the leader.
-func (s *Signer) pollServers() {
+// their DNSKEY RRset, for one term.
+func (s *Signer) pollServers(term context.Context) {
 	schedule := make(pollSchedule)
-	ticker := scheduling.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for s.waitForTick(ticker) {
-		if !s.options.Leading() {
-			clear(schedule)
-			continue
-		}
+	for now := range scheduling.Ticks(term, pollInterval) {
 		view := s.options.View()
 		var due []pollTarget
-		now := time.Now()
 		for _, zone := range s.listSignedZones(view) {
 			text := view.ZoneSetting(zone.Apex, record.ZoneParent)
 			pollsParent := text != nil && string(text) != parentOff
@@ -142,10 +135,10 @@ func (s *Signer) pollServers() {
 			running.Go(func() {
 				defer func() { <-slots }()
 				if target.otherSigners {
-					if err := s.pollOtherSigners(target.apex); err != nil && s.ctx.Err() == nil {
+					if err := s.pollOtherSigners(term, target.apex); err != nil && term.Err() == nil {
 						s.options.Log.Info("failed to query the DNSKEY records of other signers", slog.String("zone", target.apex.String()), slog.Any("err", err))
 					}
-				} else if err := s.pollParent(target.apex); err != nil && s.ctx.Err() == nil {
+				} else if err := s.pollParent(term, target.apex); err != nil && term.Err() == nil {
 					s.options.Log.Info("failed to query the DS in the parent zone", slog.String("zone", target.apex.String()), slog.Any("err", err))
 				}
 			})
@@ -161,7 +154,7 @@ func (cfg *signingConfig) awaitsParent() bool {
 }
 
 // pollParent queries the parent zone of one zone and records changes.
-func (s *Signer) pollParent(apex record.Name) error {
+func (s *Signer) pollParent(term context.Context, apex record.Name) error {
 	view := s.options.View()
 	text := string(view.ZoneSetting(apex, record.ZoneParent))
 	view.Close()
@@ -169,7 +162,7 @@ func (s *Signer) pollParent(apex record.Name) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
+	ctx, cancel := context.WithTimeout(term, queryTimeout)
 	defer cancel()
 	at := s.now()
 	var client parent.Asker

@@ -103,8 +103,8 @@ func Open(o Options) *Signer {
 	} else {
 		s.markClocksCompared()
 	}
-	s.running.Go(s.pollServers)
-	s.running.Go(s.syncParentDS)
+	s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.pollServers) })
+	s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.syncParentDS) })
 	s.running.Go(s.revalidateZones)
 	return s
 }

@@ -93,7 +93,7 @@ type Node struct {
 	stale             *stalenessMonitor
 	answeringSince    atomic.Pointer[time.Time]      // time of the first answer; nil before
 	backups           atomic.Pointer[backupSchedule] // nil without a schedule
-	deletedZones      *deletedZonesKeeper
+	stopLeaderJobs    func()
 	ownAddresses      ownAddresses        // addresses of all nodes
 	checkGuard        *checks.Guard       // limits the targets of health checks
 	inspection        *datadir.Inspection // result of the inspection of the data directory
@@ -295,8 +295,8 @@ func (n *Node) stop(ctx context.Context) error {
 	if backups != nil {
 		backups.cancel() // cancel a running backup now and wait for it at the end
 	}
-	if n.deletedZones != nil {
-		n.deletedZones.close() // first, since it makes proposals and reads the store
+	if n.stopLeaderJobs != nil {
+		n.stopLeaderJobs() // first, since they make proposals and read the store
 	}
 	if n.secrets != nil {
 		n.secrets.Close()

@@ -90,7 +90,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	more := n.newAPI()
 	n.admin.Mount(api.EiderPrefix, more)
 	n.scheduleBackups(s.Config.Backup)
-	n.deletedZones = n.keepDeletedZones()
+	n.stopLeaderJobs = n.startLeaderJobs()
 	if s.Node.OperatorLoc != "" {
 		if _, err = n.admin.ListenRemote(s.Node.OperatorLoc, n.keys); err != nil {
 			return err

@@ -15,31 +15,23 @@ const trialInterval = 250 * time.Millisecond
 // trialRetryDelay is the delay after a failed attempt to undo a change.
 const trialRetryDelay = 5 * time.Second
 
-// undoExpiredTrials undoes unconfirmed changes after their time has expired, while this node is the
-// leader, until ctx ends.
-func (n *Node) undoExpiredTrials(ctx context.Context) {
-	tick := scheduling.NewTicker(trialInterval)
-	defer tick.Stop()
+// undoExpiredTrials undoes unconfirmed changes after their time has expired, for one term.
+func (n *Node) undoExpiredTrials(term context.Context) {
 	var rest time.Time
 	said := ""
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		if now := time.Now(); !n.isLeader() || now.Before(rest) {
+	for now := range scheduling.Ticks(term, trialInterval) {
+		if now.Before(rest) {
 			continue
 		}
-		agreed, ok := n.clock.Agreed(ctx)
+		agreed, ok := n.clock.Agreed(term)
 		if !ok {
 			continue
 		}
-		undone, err := n.admin.RevertExpiredTrials(ctx, agreed)
+		undone, err := n.admin.RevertExpiredTrials(term, agreed)
 		if len(undone) > 0 {
 			n.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}
-		if err == nil {
+		if err == nil || term.Err() != nil { // the next leader continues
 			said = ""
 			continue
 		}

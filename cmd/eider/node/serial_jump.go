@@ -21,14 +21,14 @@ type serialJump struct {
 }
 
 // run increases serials while this node is the leader and zones remain.
-func (l *serialJump) run(ctx context.Context) {
-	for l.n.isLeader() {
+func (l *serialJump) run(term context.Context) {
+	for term.Err() == nil {
 		changes, mark := l.nextChanges()
 		if len(changes) == 0 {
 			l.done = mark
 			return
 		}
-		results, err := l.n.proposer.Propose(ctx, changes)
+		results, err := l.n.proposer.Propose(term, changes)
 		if err != nil {
 			return // continued at the next tick
 		}

@@ -107,12 +107,6 @@ func (n *Node) newNotifies() *notify.Sender {
 	})
 }
 
-// isLeader reports whether this node is the leader.
-func (n *Node) isLeader() bool {
-	c := n.proposer.get()
-	return c != nil && c.IsLeader()
-}
-
 // queryAddresses returns the addresses at which nodes answer queries. For nodes that listen on all
 // addresses, it returns the host of their cluster port.
 func queryAddresses(nodes []config.Node) (out []netip.AddrPort) {

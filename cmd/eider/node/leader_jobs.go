@@ -1,0 +1,28 @@
+package node
+
+import (
+	"context"
+	"sync"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
+)
+
+// isLeader reports whether this node is the leader.
+func (n *Node) isLeader() bool {
+	c := n.proposer.get()
+	return c != nil && c.IsLeader()
+}
+
+// startLeaderJobs starts the jobs of the leader that belong to no component, and the clock that they
+// depend on. stop cancels their proposals and waits for them.
+func (n *Node) startLeaderJobs() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { n.clock.Run(ctx) })
+	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.keepDeletedZones) })
+	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.undoExpiredTrials) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}

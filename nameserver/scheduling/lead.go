@@ -1,0 +1,71 @@
+package scheduling
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// leadInterval is the interval at which Lead checks whether this node is the leader.
+const leadInterval = 250 * time.Millisecond
+
+// Lead runs job once for each term in which this node is the leader, until ctx is done. It cancels
+// term when leadership ends, and waits for the job to return. A job keeps its state in local
+// variables, or resets it before it returns. leading is called concurrently, and must not block.
+//
+// A node learns late that it is no longer the leader, and Lead may miss a short interruption. So the
+// changes of a job still need preconditions.
+func Lead(ctx context.Context, leading func() bool, job func(term context.Context)) {
+	ticker := NewTicker(leadInterval)
+	defer ticker.Stop()
+	for ticker.wait(ctx) {
+		if !leading() {
+			continue
+		}
+		term := &leaderTerm{leading: leading}
+		term.Context, term.cancel = context.WithCancel(ctx)
+		returned := make(chan struct{})
+		go func() {
+			defer close(returned)
+			job(term)
+		}()
+		for ticker.wait(term) {
+		}
+		<-returned
+	}
+}
+
+// leaderTerm is the context of a job of Lead.
+type leaderTerm struct {
+	context.Context
+	cancel  context.CancelFunc
+	leading func() bool
+}
+
+// Err checks leadership itself, so that a job starts no step between its end and the next tick.
+func (t *leaderTerm) Err() error {
+	if !t.leading() {
+		t.cancel()
+	}
+	return t.Context.Err()
+}
+
+// Ticks yields the time immediately, and then at each tick of a Ticker, until ctx is done.
+func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		ticker := NewTicker(interval)
+		defer ticker.Stop()
+		for more := ctx.Err() == nil; more && yield(time.Now()); {
+			more = ticker.wait(ctx)
+		}
+	}
+}
+
+// wait waits for the next tick. It returns false if ctx is done.
+func (t *Ticker) wait(ctx context.Context) bool {
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
