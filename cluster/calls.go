@@ -74,5 +74,5 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 	case callMember:
 		return n.onMember(ctx, from, payload)
 	}
-	return nil, fmt.Errorf("unknown call %q", byte(m)) // other releases recognize this text (replication.Transport.InstallSnapshot)
+	return nil, fmt.Errorf("%w %q", port.ErrUnknownCall, byte(m))
 }

@@ -208,7 +208,7 @@ func parseForwardResult(b []byte, sent int) (proposeResult, error) {
 	result.leader = leader{texts[0], texts[1]}
 	if code != forwardDone {
 		result.Err = port.RemoteError(texts[2])
-		if texts[2] == batch.ErrRetryTooLate.Error() { // ends the retries
+		if port.IsRemote(result.Err, batch.ErrRetryTooLate) { // ends the retries
 			result.Err = batch.ErrRetryTooLate
 		}
 	}

@@ -130,7 +130,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op MemberOp) (memberResult, 
 		case err == nil && result.Error == "":
 			return result, nil
 		case err == nil && !result.Retry:
-			if sent && op.Kind == MemberRemove && result.Error == unknownMemberError(op.ID).Error() {
+			if sent && op.Kind == MemberRemove && port.IsRemote(port.RemoteError(result.Error), unknownMemberError(op.ID)) {
 				return result, nil // completed by an earlier attempt
 			}
 			return result, errors.New(result.Error)

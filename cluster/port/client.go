@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"time"
 )
@@ -27,6 +28,16 @@ var (
 type RemoteError string
 
 func (e RemoteError) Error() string { return string(e) }
+
+// ErrUnknownCall means that a node does not implement a method, since it runs an earlier release.
+var ErrUnknownCall = errors.New("unknown call")
+
+// IsRemote reports whether err is a RemoteError that was target on the other node. Nodes send only
+// text, so the text of target is part of the protocol and must never change.
+func IsRemote(err, target error) bool {
+	var remote RemoteError
+	return errors.As(err, &remote) && strings.HasPrefix(string(remote), target.Error())
+}
 
 // client is the calling side of a connection. It is safe for concurrent use.
 type client struct {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -99,7 +98,7 @@ func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, ar
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, &remote) && strings.HasPrefix(string(remote), "unknown call"):
+		case port.IsRemote(err, port.ErrUnknownCall):
 			return errPiecesUnsupported
 		case errors.As(err, &remote):
 			return err

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -69,8 +68,7 @@ func (n *Node) requestInspection(ctx context.Context, id string, request []byte)
 // isUnknownRequest reports whether err is the response of an earlier release to an inspectionRequest.
 // Release 0.3.0 passes it to the health checks.
 func isUnknownRequest(err error) bool {
-	var remote port.RemoteError
-	return errors.As(err, &remote) && (strings.HasPrefix(string(remote), "unknown call") || strings.HasPrefix(string(remote), "a question about checks"))
+	return port.IsRemote(err, port.ErrUnknownCall) || port.IsRemote(err, errors.New("a question about checks"))
 }
 
 // startRecorders starts recording queries, if the node answers any.
