@@ -47,7 +47,7 @@ func LostRace(c *record.Change, res record.Result) bool {
 func changesOnlyContent(c *record.Change) bool {
 	for i := range c.Ops {
 		k := c.Ops[i].Kind
-		isContent := k <= record.OpReplaceRRset || k == record.OpZoneReturn || k == record.OpNote || k == record.OpAttributes
+		isContent := k.ChangesRecords() || k == record.OpZoneReturn || k == record.OpNote || k == record.OpAttributes
 		if !isContent && !k.Marker() && !history.EndsTrial(&c.Ops[i]) {
 			return false
 		}

@@ -200,7 +200,7 @@ func (s *Server) previewSigning(preview *store.Preview, c record.Change) (res re
 // isLoadStep reports whether a change is part of a load.
 func isLoadStep(c *record.Change) bool {
 	for i := range c.Ops {
-		if k := c.Ops[i].Kind; k >= record.OpLoadBegin && k <= record.OpLoadAbort {
+		if k := c.Ops[i].Kind; k.IsLoad() && k != record.OpLoadSets {
 			return true
 		}
 	}

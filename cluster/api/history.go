@@ -143,5 +143,6 @@ func postUndelete(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	return submitAndRespond(c, apex, record.Change{Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex, TTL: uint32(serial)}}})
+	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}.WithSerial(uint32(serial))
+	return submitAndRespond(c, apex, record.Change{Ops: []record.Op{undelete}})
 }

@@ -84,7 +84,7 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 // combined with others.
 func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind) {
 	op := &change.ops[0]
-	if len(change.ops) != 1 || change.setsTTL || op.Kind > record.OpReplaceRRset || needsOwnChange(op.Type) {
+	if len(change.ops) != 1 || change.setsTTL || !op.Kind.ChangesRecords() || needsOwnChange(op.Type) {
 		return 0, unbatchedZone
 	}
 	b.key = op.Owner.AppendKey(b.key[:0])

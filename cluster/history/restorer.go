@@ -278,7 +278,7 @@ func (z *zoneRestore) addToPlan(perRRset bool) {
 		ops = append(ops, record.ReturnAttributes(zone.Apex, z.start.base.Serial))
 	}
 	if z.returnsToVersion() {
-		ops = append(ops, record.Op{Kind: record.OpZoneReturn, Owner: zone.Apex, TTL: z.start.base.Serial})
+		ops = append(ops, record.Op{Kind: record.OpZoneReturn, Owner: zone.Apex}.WithSerial(z.start.base.Serial))
 	}
 	ops = slices.Concat(ops, z.removals, z.others, z.attributes)
 	pre := z.pre

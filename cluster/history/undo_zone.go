@@ -54,7 +54,7 @@ func (u *zoneUndo) run() error {
 		return u.skip("the zone %s, which was created again", apex)
 	case u.effects.Deleted:
 		pre := record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}
-		u.add(pre, record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: u.effects.From})
+		u.add(pre, record.Op{Kind: record.OpZoneUndelete, Owner: apex}.WithSerial(u.effects.From))
 		return nil
 	case !exists:
 		err := u.skip("the zone %s, which was deleted", apex)

@@ -253,6 +253,6 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 // a load.
 func hasVisibleEffect(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind != record.OpLoadSets && (op.Kind < record.OpLoadBegin || op.Kind > record.OpLoadAbort || op.Kind == record.OpLoadCommit)
+		return !op.Kind.IsLoad() || op.Kind == record.OpLoadCommit
 	})
 }

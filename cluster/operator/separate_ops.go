@@ -36,7 +36,7 @@ func separateOps(changes []record.Change) ([]record.Change, error) {
 					{Kind: record.OpLoadSets, Owner: op.Owner, Load: single.ID, Data: op.Data[1:]},
 					{Kind: record.OpLoadCommit, Owner: op.Owner, Load: single.ID},
 				}
-			case op.Kind > record.OpReplaceRRset:
+			case !op.Kind.ChangesRecords():
 				return nil, record.NewReason(record.ReasonNotIndependent, op.Kind, op.Owner)
 			}
 			out = append(out, single)

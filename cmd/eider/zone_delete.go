@@ -61,7 +61,8 @@ func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex r
 func parseUndelete(c *cli.Context) (op record.Op, err error) {
 	op.Kind = record.OpZoneUndelete
 	if op.Owner, err = zoneArg(c); err == nil && c.String("serial") != "" {
-		op.TTL, err = parseSerial(c, c.String("serial")) // OpZoneUndelete has the serial there
+		serial, err := parseSerial(c, c.String("serial"))
+		return op.WithSerial(serial), err
 	}
 	return op, err
 }

@@ -306,7 +306,8 @@ func (s *Signer) reuseSignatures(content dnssec.Content, open *store.OpenLoad, f
 		from = open.Apex.Key()
 	}
 	owner, _ := record.NameFromKey(from)
-	err = s.proposeLoadOps([]record.Op{{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, TTL: store.MaxReusedNames, Load: open.Load}})
+	reuse := record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, Load: open.Load}
+	err = s.proposeLoadOps([]record.Op{reuse.WithCount(store.MaxReusedNames)})
 	next = from
 	for n := 0; n < store.MaxReusedNames && next != nil; n++ {
 		next = content.After(dnssec.OfData, next, nil)

@@ -157,10 +157,10 @@ func (b *batchState) applyOp(op *record.Op) error {
 	if b.m.BeforeOp != nil {
 		b.m.BeforeOp(op)
 	}
-	if !op.Owner.Valid() && (op.Kind < record.OpLoadAdd || op.Kind >= record.OpZoneSetting) {
+	if !op.Owner.Valid() && op.Kind.NeedsOwner() {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
-	if op.Flags&record.OpNoted != 0 && op.Kind <= record.OpReplaceRRset {
+	if op.Flags&record.OpNoted != 0 && op.Kind.ChangesRecords() {
 		if b.removesOnlyDisabled(op) {
 			return b.updateNote(op)
 		}

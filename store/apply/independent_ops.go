@@ -111,7 +111,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	if panicked, bad := b.excluded.panicked[b.at]; bad {
 		return refuse(record.ReasonInternal, panicked)
 	}
-	if op.Kind > record.OpReplaceRRset || op.Flags&(record.OpSigner|record.OpPulled|record.OpNoted) != 0 || op.Type == record.TypeSOA {
+	if !op.Kind.ChangesRecords() || op.Flags&(record.OpSigner|record.OpPulled|record.OpNoted) != 0 || op.Type == record.TypeSOA {
 		return refuse(record.ReasonNotIndependent, op.Kind, op.Owner)
 	}
 	return nil

@@ -160,7 +160,7 @@ func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) erro
 	case op.Type == record.TypeRRSIG && len(data) > 0:
 		return b.setSignatures(z, op.Owner, record.Covered(data[0]), data)
 	case op.Type == record.TypeRRSIG:
-		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.TTL), MaxReusedNames))
+		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.Count()), MaxReusedNames))
 		return nil
 	case len(data) == 0 && !op.Type.IsSignerOutput() && !(z.isApex(b.name) && op.Type.IsKey()):
 		return b.setSignatures(z, op.Owner, op.Type, nil)
@@ -193,8 +193,8 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if exists && b.producedCatalog(load.apex) != nil {
 		return refuse(record.ReasonCatalogLoad, load.apex)
 	}
-	if n := load.loadInfo.Count; op.TTL != 0 && uint64(op.TTL) != n {
-		return refuse(record.ReasonLoadCount, load.apex, n, op.TTL)
+	if n := load.loadInfo.Count; op.Count() != 0 && uint64(op.Count()) != n {
+		return refuse(record.ReasonLoadCount, load.apex, n, op.Count())
 	}
 	switch signed, signedAtStart := b.clusterSigns(load.apexKey), load.loadInfo.Flags&record.OpSigner != 0; {
 	case signed && !signedAtStart:

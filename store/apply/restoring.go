@@ -30,7 +30,7 @@ func (b *batchState) setAttributes(op *record.Op) error {
 	}
 	s.z.annotated = true
 	if op.Type == 0 {
-		return b.returnAttributes(s.z, op.TTL)
+		return b.returnAttributes(s.z, op.Serial())
 	}
 	a, err := op.Attributes()
 	if err != nil {

@@ -167,7 +167,7 @@ func (b *batchState) keptByRemoveName(z *zoneState, name []byte, t record.Type) 
 // signsRRsets reports whether a change has ops that are only allowed in signing changes.
 func signsRRsets(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpSign || op.Kind <= record.OpReplaceRRset && op.Flags&record.OpSigner != 0
+		return op.Kind == record.OpSign || op.Kind.ChangesRecords() && op.Flags&record.OpSigner != 0
 	})
 }
 

@@ -94,9 +94,9 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 		return refuse(record.ReasonNoDeleted, op.Owner)
 	}
 	at := len(list) - 1
-	if op.TTL != 0 {
-		if at = slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.TTL }); at < 0 {
-			return refuse(record.ReasonNoDeletedSerial, op.Owner, op.TTL)
+	if op.Serial() != 0 {
+		if at = slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() }); at < 0 {
+			return refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
 		}
 	}
 	k, newest := list[at], list[len(list)-1]
@@ -185,9 +185,9 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 		return refuse(record.ReasonRollbackCatalog, op.Owner)
 	}
 	list := b.retainedOf(apexKey)
-	at := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.TTL })
+	at := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() })
 	if at < 0 {
-		return refuse(record.ReasonNoVersion, op.Owner, op.TTL)
+		return refuse(record.ReasonNoVersion, op.Owner, op.Serial())
 	}
 	k := list[at]
 	old = b.zoneAt(apexKey) // looking up a catalog may have moved it

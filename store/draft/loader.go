@@ -258,6 +258,7 @@ func (z *Zone) commitChange(load record.LoadID, records int) record.Change {
 	if c.ID == (record.RequestID{}) {
 		c.ID = newID()
 	}
-	c.Ops = append([]record.Op{{Kind: record.OpLoadCommit, Flags: z.Flags, Owner: z.Apex, Load: load, TTL: uint32(records)}}, z.More...)
+	commit := record.Op{Kind: record.OpLoadCommit, Flags: z.Flags, Owner: z.Apex, Load: load}.WithCount(uint32(records))
+	c.Ops = append([]record.Op{commit}, z.More...)
 	return c
 }

@@ -101,7 +101,7 @@ func (o *Op) Attributes() (Attributes, error) {
 // ReturnAttributes returns the op that gives the records of the retained version with that serial
 // the attributes that they had. It precedes the op that restores these records.
 func ReturnAttributes(apex Name, serial uint32) Op {
-	return Op{Kind: OpAttributes, Zone: apex, Owner: apex, TTL: serial}
+	return Op{Kind: OpAttributes, Zone: apex, Owner: apex}.WithSerial(serial)
 }
 
 // Restoring returns the marker of an undo or a rollback.

@@ -37,10 +37,10 @@ const (
 	//
 	// With OpSigner, Data replaces the RRset in the load, or its signatures if Type is RRSIG. Empty
 	// Data removes the RRset, or only its signatures if the signer did not add it. RRSIG without
-	// Data reuses the current signatures of the zone, for TTL names starting at Owner.
+	// Data reuses the current signatures of the zone, for Count names starting at Owner.
 	OpLoadAdd
 	// OpLoadCommit replaces the whole zone with the load. OpIfAbsent on the OpLoadBegin is checked
-	// again. A nonzero TTL is the number of records sent; the commit is refused if a different
+	// again. A nonzero Count is the number of records sent; the commit is refused if a different
 	// number arrived.
 	OpLoadCommit
 	// OpLoadAbort discards a load.
@@ -51,12 +51,12 @@ const (
 	// OpZoneSetting is like OpSetting for a setting of the zone with apex Owner. It does not change
 	// the serial.
 	OpZoneSetting
-	// OpZoneUndelete restores the deleted zone with apex Owner and its settings. A nonzero TTL
+	// OpZoneUndelete restores the deleted zone with apex Owner and its settings. A nonzero Serial
 	// selects the version by its last serial; the default is the one deleted last. The zone must
 	// not exist.
 	OpZoneUndelete
-	// OpZoneReturn replaces the content of the zone with apex Owner with a retained version. TTL is
-	// the last serial of that version.
+	// OpZoneReturn replaces the content of the zone with apex Owner with a retained version. Serial
+	// is the last serial of that version.
 	OpZoneReturn
 	// OpNote stores comments and disabled records for the RRset Owner/Type, which need not exist
 	// (see Note and NoteOp). It does not change the serial. Data[0], unless empty, replaces the
@@ -80,8 +80,8 @@ const (
 	// records for the change. Only users may request it; the proposer enforces this. From feature
 	// level 7 on, a nonzero TTL limits it to one Override.
 	OpOverrule
-	// OpConfirm is a marker that undoes the change unless it is confirmed within TTL seconds
-	// (Trial).
+	// OpConfirm is a marker that undoes the change unless it is confirmed in time (Confirm,
+	// Trial).
 	OpConfirm
 	// OpObserve sets the Observation of an address or an ALIAS target (see Observe). It changes no
 	// zone. Data holds the Subject, the expected value and the new value. An empty value means no
@@ -216,7 +216,7 @@ type Op struct {
 	Zone  Name // empty: the closest zone that encloses Owner
 	Owner Name
 	Type  Type
-	TTL   uint32   // seconds
+	TTL   uint32   // seconds; some kinds store Serial, Count or Change.ConfirmWithin here
 	Data  [][]byte // canonical rdata
 	Load  LoadID   // for the OpLoad kinds
 }

@@ -108,7 +108,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 		dst = appendName(appendName(dst, o.Zone), o.Owner)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(o.Type))
 		dst = binary.BigEndian.AppendUint32(dst, o.TTL)
-		if o.Kind.isLoad() {
+		if o.Kind.IsLoad() {
 			dst = append(dst, o.Load[:]...)
 		}
 		dst = appendData(dst, o.Data)
@@ -127,7 +127,7 @@ func (c *Change) Size() int {
 	for i := range c.Ops {
 		o := &c.Ops[i]
 		size += minOpSize + len(o.Zone) + len(o.Owner) - 2 + dataSize(o.Data)
-		if o.Kind.isLoad() {
+		if o.Kind.IsLoad() {
 			size += len(o.Load)
 		}
 	}
@@ -141,8 +141,6 @@ func dataSize(data [][]byte) int {
 	}
 	return size
 }
-
-func (k OpKind) isLoad() bool { return k >= OpLoadBegin && k <= OpLoadAbort || k == OpLoadSets }
 
 func appendName(dst []byte, n Name) []byte {
 	return append(append(dst, byte(len(n))), n...)
@@ -320,7 +318,7 @@ func DecodeChange(b []byte) (Change, error) {
 		if o.Kind == 0 || o.Kind >= opKinds || o.Flags&^opFlags != 0 {
 			r.fail(fmt.Sprintf("unknown %v with flags %#x", o.Kind, o.Flags))
 		}
-		if o.Kind.isLoad() {
+		if o.Kind.IsLoad() {
 			copy(o.Load[:], r.next(len(o.Load)))
 		}
 		o.Data = r.data()

@@ -45,7 +45,7 @@ func (c *Change) proposal() Change {
 
 // beginsWithNSSignature reports whether the defect affects o.
 func (o *Op) beginsWithNSSignature() bool {
-	return o.Type == TypeRRSIG && o.Kind <= OpReplaceRRset && o.Flags&OpSigner == 0 && len(o.Data) > 0 && Covered(o.Data[0]) == TypeNS
+	return o.Type == TypeRRSIG && o.Kind.ChangesRecords() && o.Flags&OpSigner == 0 && len(o.Data) > 0 && Covered(o.Data[0]) == TypeNS
 }
 
 // appendWithPlaceholder appends op with a placeholder as its first signature, and an op that removes

@@ -7,7 +7,7 @@ func HasOp(encoded []byte, match func(Op) bool) bool {
 	for ops, _ := r.skipToOps(); ops > 0 && r.err == nil; ops-- {
 		o := Op{Kind: OpKind(r.u8()), Flags: r.u8()}
 		o.Type = r.skipToData()
-		if o.Kind.isLoad() {
+		if o.Kind.IsLoad() {
 			r.next(len(o.Load))
 		}
 		r.skipData()

@@ -31,7 +31,7 @@ func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationReader) ([]record.Op, error) {
 	lastNS := -1
 	for i := range ops {
-		if ops[i].Type == record.TypeNS && ops[i].Kind <= record.OpReplaceRRset && ops[i].Owner.Equal(apex) {
+		if ops[i].Type == record.TypeNS && ops[i].Kind.ChangesRecords() && ops[i].Owner.Equal(apex) {
 			lastNS = i
 		}
 	}

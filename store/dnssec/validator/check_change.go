@@ -85,7 +85,7 @@ func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 		}
 	}
 	for i := range s.Ops {
-		if op := &s.Ops[i]; op.Kind == record.OpSign || op.Kind <= record.OpReplaceRRset { // not a setting
+		if op := &s.Ops[i]; op.Kind == record.OpSign || op.Kind.ChangesRecords() { // not a setting
 			add(op.Owner.Key(), op.Type)
 			c.checkDenialTTL(op)
 		}
