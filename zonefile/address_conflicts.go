@@ -52,7 +52,7 @@ func (s addressSources) check(path string, o Options) error {
 
 // conflictWith describes the conflict of a POOL or an ALIAS with an address at the same name.
 func (rr *RR) conflictWith(address *RR) string {
-	return fmt.Sprintf("the %s of %s in line %d generates all A and AAAA records of its name, so this %s would be lost; "+
+	return fmt.Sprintf("the %s of %s%s generates all A and AAAA records of its name, so this %s would be lost; "+
 		"remove one of the two",
-		TypeString(rr.Type), rr.Owner, rr.Line, TypeString(address.Type))
+		TypeString(rr.Type), rr.Owner, inLine(rr.Line), TypeString(address.Type))
 }

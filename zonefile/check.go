@@ -139,6 +139,14 @@ func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
 	c.addFinding(Finding{Fatal: fatal, File: rr.File, Line: rr.Line, Column: rr.Column, What: fmt.Sprintf(format, args...)})
 }
 
+// inLine refers to the line of another record in a message. It is empty if there is no file.
+func inLine(line int) string {
+	if line == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" in line %d", line)
+}
+
 // reportMissingAddress reports a name server without an address. This does not prevent loading.
 func (c *checker) reportMissingAddress(rr *RR, format string, args ...any) {
 	c.addFinding(Finding{Fatal: true, Loads: true, File: rr.File, Line: rr.Line, Column: rr.Column, What: fmt.Sprintf(format, args...)})
@@ -215,9 +223,9 @@ func (c *checker) checkRRsets(n *node) {
 			firsts[s] = rr
 		} else if f.TTL != rr.TTL && !reported[s] {
 			reported[s] = true
-			c.reportf(false, rr, "the %s records of %s have different TTLs, %d here and %d in line %d; "+
+			c.reportf(false, rr, "the %s records of %s have different TTLs, %d here and %d%s; "+
 				"an RRset must have a single TTL (RFC 2181 section 5.2)",
-				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, f.Line)
+				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, inLine(f.Line))
 		}
 		if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
 			c.reportf(false, rr, "%v", f)
@@ -231,7 +239,7 @@ func (c *checker) checkRRsets(n *node) {
 		}
 		key := string(append([]byte{byte(rr.Type >> 8), byte(rr.Type)}, record.Canonical(rr.Type, rr.Data)...))
 		if line, ok := seen[key]; ok {
-			c.reportf(false, rr, "duplicate of the record in line %d", line)
+			c.reportf(false, rr, "duplicate of the record%s", inLine(line))
 		} else {
 			seen[key] = rr.Line
 		}
@@ -254,8 +262,8 @@ func (c *checker) checkCNAME(n *node) {
 		first := n.first(t)
 		for i := range n.rrs {
 			if rr := &n.rrs[i]; rr.Type == t && !record.EqualRData(t, rr.Data, first.Data) {
-				c.reportf(!c.lenient, rr, "%s already has a %s in line %d; only one is allowed (RFC 2181 section 10.1)",
-					rr.Owner, TypeString(t), first.Line)
+				c.reportf(!c.lenient, rr, "%s already has a %s%s; only one is allowed (RFC 2181 section 10.1)",
+					rr.Owner, TypeString(t), inLine(first.Line))
 			}
 		}
 	}
@@ -267,8 +275,8 @@ func (c *checker) checkCNAME(n *node) {
 		switch rr := &n.rrs[i]; rr.Type {
 		case record.TypeCNAME, record.TypeRRSIG, record.TypeNSEC:
 		default:
-			c.reportf(!c.lenient, rr, "%s has a CNAME in line %d, so it cannot have a record of type %s (RFC 1034 section 3.6.2)",
-				rr.Owner, cname.Line, TypeString(rr.Type))
+			c.reportf(!c.lenient, rr, "%s has a CNAME%s, so it cannot have a record of type %s (RFC 1034 section 3.6.2)",
+				rr.Owner, inLine(cname.Line), TypeString(rr.Type))
 			return
 		}
 	}
@@ -294,8 +302,8 @@ func (c *checker) findAncestor(n *node, t record.Type) *RR {
 func (c *checker) checkOcclusion(n *node) {
 	rr := &n.rrs[0]
 	if dname := c.findAncestor(n, record.TypeDNAME); dname != nil {
-		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s in line %d, so it cannot have records (RFC 6672 section 2.4)",
-			rr.Owner, dname.Owner, dname.Line)
+		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s%s, so it cannot have records (RFC 6672 section 2.4)",
+			rr.Owner, dname.Owner, inLine(dname.Line))
 		return
 	}
 	atCut := n.owner != n.apex && n.first(record.TypeNS) != nil
@@ -325,8 +333,8 @@ func (c *checker) checkOcclusion(n *node) {
 			}
 		}
 		if cut != nil {
-			c.reportf(false, rr, "the %s of %s is occluded by the zone cut %s in line %d; it is never served",
-				TypeString(rr.Type), rr.Owner, cut.Owner, cut.Line)
+			c.reportf(false, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
+				TypeString(rr.Type), rr.Owner, cut.Owner, inLine(cut.Line))
 			return
 		}
 		if atCut {
@@ -374,7 +382,7 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 		c.reportMissingAddress(rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
 			rr.Owner, name)
 	case cut != nil:
-		c.reportf(false, rr, "%s is below the zone cut %s in line %d and has no A or AAAA in this zone", name, cut.Owner, cut.Line)
+		c.reportf(false, rr, "%s is below the zone cut %s%s and has no A or AAAA in this zone", name, cut.Owner, inLine(cut.Line))
 	case isNS:
 		c.reportMissingAddress(rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Owner)
 	case c.mistake(n, rr) == "": // otherwise the mistake is reported

@@ -3,7 +3,6 @@ package zonefile
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -20,8 +19,8 @@ func CheckContent(apex record.Name, sets iter.Seq[record.RRset]) (messages []str
 	}
 	c.checkZones()
 	for _, f := range c.report.Findings {
-		if message := strings.ReplaceAll(f.What, " in line 0", ""); !slices.Contains(messages, message) {
-			messages = append(messages, message)
+		if !slices.Contains(messages, f.What) {
+			messages = append(messages, f.What)
 		}
 	}
 	return messages
