@@ -16,6 +16,7 @@ type (
 	poolDetails interface {
 		KeptBy(address netip.Addr) (names []string) // names that still get a drained address
 		Outdated(most int) (first []checks.Outdated, all int)
+		UnhealthyPools(most int) (first []checks.UnhealthyPool, all int)
 	}
 	guardOverrider interface {
 		Overrule(ctx context.Context, apex record.Name) error // transfers a zone, ignoring its guard

@@ -30,6 +30,7 @@ func (s *Server) Status() monitor.NodeStatus {
 		}
 		if details, ok := s.checks.(poolDetails); ok {
 			st.Outdated, st.OutdatedNames = details.Outdated(maxListed)
+			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(maxListed)
 		}
 	}
 	if s.aliases != nil {

@@ -15,7 +15,13 @@ type memberList = admin.MemberList
 // clusterBody contains the data of `eider cluster status`.
 type clusterBody struct {
 	monitor.ClusterStatus
-	Needs []string `json:"needs"` // problems that require action
+	Needs    []string          `json:"needs"`              // problems that require action
+	Problems []monitor.Problem `json:"problems,omitempty"` // the same, each with the zone or change that it concerns
+}
+
+func newClusterBody(st monitor.ClusterStatus) clusterBody {
+	problems := monitor.Problems(st, time.Now())
+	return clusterBody{st, monitor.Texts(problems), problems}
 }
 
 // getCluster responds with the status of all nodes, as seen by this one.
@@ -24,13 +30,13 @@ func getCluster(c *endpoint.Call) error {
 	if c.IsRestricted() {
 		return c.WriteJSON(http.StatusOK, restrictedStatus(st))
 	}
-	return c.WriteJSON(http.StatusOK, clusterBody{st, monitor.Warnings(st, time.Now())})
+	return c.WriteJSON(http.StatusOK, newClusterBody(st))
 }
 
 // restrictedStatus returns the part of the status that callers of role rules may see: the nodes,
 // the leader and the replication lag, but no numbers of zones or queries.
 func restrictedStatus(st monitor.ClusterStatus) clusterBody {
-	out := clusterBody{monitor.ClusterStatus{Asked: st.Asked, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}}
+	out := clusterBody{monitor.ClusterStatus{Asked: st.Asked, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}, nil}
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		out.Nodes = append(out.Nodes, monitor.NodeStatus{ID: n.ID, Role: n.Role, Leader: n.Leader, Voter: n.Voter, Witness: n.Witness, Term: n.Term, Applied: n.Applied, Lag: n.Lag, Staleness: n.Staleness, Stale: n.Stale, Web: n.Web})

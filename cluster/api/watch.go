@@ -12,7 +12,6 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -145,7 +144,7 @@ func (hub *eventHub) pollNodes(ctx context.Context) {
 		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
 		status := hub.backend.Cluster(pollCtx)
 		cancel()
-		nodes := newEvent("nodes", 0, clusterBody{status, monitor.Warnings(status, time.Now())})
+		nodes := newEvent("nodes", 0, newClusterBody(status))
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
 		hub.publish(ctx, []event{nodes})
 		if !sleepContext(ctx, nodeInterval) {

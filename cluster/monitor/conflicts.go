@@ -68,7 +68,8 @@ func describeConflict(c *record.Conflict) Conflict {
 func (l *warningList) addConflicts(n *NodeStatus) {
 	for i, c := range n.Conflicts {
 		rrset := strings.TrimSpace(c.Name + " " + c.Type)
-		l.add("%s cannot change %s (last attempt %s) because %s; %s", c.Writer, rrset, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
+		l.addAbout(Problem{Zone: c.Zone}, "%s cannot change %s (last attempt %s) because %s; %s",
+			c.Writer, rrset, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
 		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
 		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {
 			l.add("%s has %s", c.Writer, operator.Count(omitted, "more conflict"))

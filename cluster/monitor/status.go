@@ -106,6 +106,9 @@ type NodeStatus struct {
 	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
 	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names
 
+	UnhealthyPools     []checks.UnhealthyPool `json:"unhealthy_pools,omitempty"`      // from the leader: pools without a healthy address
+	UnhealthyPoolCount int                    `json:"unhealthy_pool_count,omitempty"` // the number of all such pools
+
 	Conflicts      []Conflict             `json:"conflicts,omitempty"`       // from the leader: the first of each limited writer
 	ConflictCounts map[record.OwnerID]int `json:"conflict_counts,omitempty"` // the number of all of them, by writer
 

@@ -15,14 +15,31 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Warnings returns the problems of a cluster that need an operator, one per line. `eider
-// cluster status` and the web interface show them.
-func Warnings(st ClusterStatus, now time.Time) []string {
+// Problem is a condition of the cluster that needs an operator.
+type Problem struct {
+	Text   string `json:"text"`
+	Kind   string `json:"kind,omitempty"`   // pool, transfer, dnssec or partly_undone; empty: any other
+	Zone   string `json:"zone,omitempty"`   // the affected zone, if there is one
+	Change string `json:"change,omitempty"` // with partly_undone: the ID to confirm
+}
+
+// Values of Problem.Kind.
+const (
+	kindPool         = "pool"
+	kindTransfer     = "transfer"
+	kindDNSSEC       = "dnssec"
+	kindPartlyUndone = "partly_undone"
+)
+
+// Problems returns the problems of a cluster. `eider cluster status` and the web interface show them.
+func Problems(st ClusterStatus, now time.Time) []Problem {
 	var out warningList
 	for i := range st.Nodes {
 		out.addNode(&st.Nodes[i], now)
 	}
-	out = append(out, UpgradeWarnings(st)...)
+	for _, warning := range UpgradeWarnings(st) {
+		out.add("%s", warning)
+	}
 	out.addSecretMismatches(st)
 	for _, warning := range st.Warnings {
 		out.add("warning: %s", warning)
@@ -30,11 +47,29 @@ func Warnings(st ClusterStatus, now time.Time) []string {
 	return out
 }
 
-type warningList []string
+// Warnings returns the texts of Problems, one per line.
+func Warnings(st ClusterStatus, now time.Time) []string { return Texts(Problems(st, now)) }
 
-func (l *warningList) add(format string, args ...any) { *l = append(*l, fmt.Sprintf(format, args...)) }
+// Texts returns the text of each problem.
+func Texts(problems []Problem) (out []string) {
+	for _, p := range problems {
+		out = append(out, p.Text)
+	}
+	return out
+}
+
+type warningList []Problem
+
+func (l *warningList) add(format string, args ...any) { l.addAbout(Problem{}, format, args...) }
+
+// addAbout adds p with a formatted text.
+func (l *warningList) addAbout(p Problem, format string, args ...any) {
+	p.Text = fmt.Sprintf(format, args...)
+	*l = append(*l, p)
+}
 
 func (l *warningList) addNode(n *NodeStatus, now time.Time) {
+	l.addUnhealthyPools(n)
 	l.addExpiry(n, now)
 	if n.Role != RoleUnreachable && n.Error != "" {
 		l.add("node %s: %s", n.ID, n.Error)
@@ -49,13 +84,14 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("node %s: %s", n.ID, diskError)
 	}
 	for _, f := range n.ZoneFaults {
-		l.add("node %s: %s", n.ID, f.Text)
+		l.addAbout(Problem{Kind: kindDNSSEC, Zone: f.Zone}, "node %s: %s", n.ID, f.Text)
 	}
 	for _, a := range n.SetAside {
 		l.add("node %s: %s was renamed to %s: %s", n.ID, a.File, a.To, a.Why)
 	}
 	for _, f := range n.PullErrors {
-		l.add("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error)
+		l.addAbout(Problem{Kind: kindTransfer, Zone: f.Zone},
+			"node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error)
 	}
 	if omitted := n.NotPulled - len(n.PullErrors); omitted > 0 {
 		l.add("node %s: transfers of %d more secondary zones failed; `eider zone list` shows the secondary zones", n.ID, omitted)
@@ -72,7 +108,8 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("%d more ALIAS targets cannot be resolved", omitted)
 	}
 	for _, f := range n.ReverseErrors {
-		l.add("zone %s has %s since %s, because updates by reverse=auto fail: %s", f.Zone, operator.Count(f.Addresses, "outdated PTR record"), f.Since.Format(time.RFC3339), f.Error)
+		l.addAbout(Problem{Zone: f.Zone}, "zone %s has %s since %s, because updates by reverse=auto fail: %s",
+			f.Zone, operator.Count(f.Addresses, "outdated PTR record"), f.Since.Format(time.RFC3339), f.Error)
 	}
 	if omitted := n.ReverseFailed - len(n.ReverseErrors); omitted > 0 {
 		l.add("%d more zones have outdated PTR records", omitted)
@@ -91,21 +128,37 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 	}
 	l.addConflicts(n)
 	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
-		l.add("change %s was not confirmed and only partly undone, since others have changed %s; check these, then run `eider confirm %s`",
+		l.addAbout(Problem{Kind: kindPartlyUndone, Change: id},
+			"change %s was not confirmed and only partly undone, since others have changed %s; check these, then run `eider confirm %s`",
 			id, n.PartlyUndone[id], id)
 	}
 	for _, f := range n.FormerServers {
-		l.add("%s", f)
+		l.addAbout(Problem{Zone: f.Zone}, "%s", f)
 	}
 	for _, u := range n.Unfit {
 		if u.NoAddress {
-			l.add("zone %s: %s", u.Zone, u.Why)
+			l.addAbout(Problem{Zone: u.Zone}, "zone %s: %s", u.Zone, u.Why)
 			continue
 		}
-		l.add("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
+		l.addAbout(Problem{Zone: u.Zone}, "secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
 	}
 	if omitted := n.UnfitZones - len(n.Unfit); omitted > 0 {
 		l.add("secondaries may refuse %d more zones", omitted)
+	}
+}
+
+// addUnhealthyPools adds a warning for each pool without a healthy address.
+func (l *warningList) addUnhealthyPools(n *NodeStatus) {
+	for _, p := range n.UnhealthyPools {
+		effect := "responses still contain addresses that are down"
+		if p.Empty {
+			effect = "responses contain no address"
+		}
+		l.addAbout(Problem{Kind: kindPool, Zone: p.Zone}, "pool %s has no healthy address since %s, and %s; `eider check` shows why",
+			p.Name, p.Since.Format(time.RFC3339), effect)
+	}
+	if omitted := n.UnhealthyPoolCount - len(n.UnhealthyPools); omitted > 0 {
+		l.add("%s without a healthy address; `eider check` shows all addresses", operator.Count(omitted, "more pool"))
 	}
 }
 
@@ -205,7 +258,7 @@ func UpgradeWarnings(st ClusterStatus) []string {
 	u := st.Upgrade()
 	if u == nil {
 		if u = st.pendingUpgrade(); u == nil {
-			return l
+			return Texts(l)
 		}
 		l.add("each node can go back to %s until `eider cluster upgrade finish`", u.Back())
 	} else {
@@ -214,7 +267,7 @@ func UpgradeWarnings(st ClusterStatus) []string {
 	if len(u.Waits) > 0 {
 		l.add("unavailable until then: %s", strings.Join(u.Waits, "; "))
 	}
-	return l
+	return Texts(l)
 }
 
 // noSecretID is the SecretID of a node without a secret_file.
