@@ -27,6 +27,17 @@ func checkUserRole(role Role) error {
 	return nil
 }
 
+// emailSigns replaces the characters that the name of a user may have, unlike that of a token.
+var emailSigns = strings.NewReplacer("@", "_", "+", "_")
+
+func checkUserName(name string) error {
+	if checkName(emailSigns.Replace(name)) != nil {
+		return fmt.Errorf(`invalid user name %.80q; use 1 to %d letters, digits or ". - _ + @"; for example "alice" or "alice@example.org"`,
+			name, MaxName)
+	}
+	return nil
+}
+
 // User is an account that signs in with a name and password.
 type User struct {
 	Name string    `json:"name"`
@@ -130,8 +141,8 @@ func (e *NoUserError) Error() string { return fmt.Sprintf("user %q does not exis
 
 // Add adds a user, who sets a password with the returned secret.
 func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secret, record.Result, error) {
-	if checkName(name) != nil {
-		return User{}, Secret{}, record.Result{}, fmt.Errorf("invalid user name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"alice\"", name, MaxName)
+	if err := checkUserName(name); err != nil {
+		return User{}, Secret{}, record.Result{}, err
 	}
 	if err := checkUserRole(role); err != nil {
 		return User{}, Secret{}, record.Result{}, err
