@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/statistics"
@@ -18,7 +19,7 @@ import (
 func inspectionRoutes() []*endpoint.Route {
 	period := []endpoint.Parameter{{"period", "hour, day (the default), week or month"}}
 	lookup := []endpoint.Parameter{
-		{"name", "query name"},
+		{"name", "query name, or an address to query its PTR record"},
 		{"type", "query type, by default A"},
 		{"node", "ID of a member, by default all members"},
 		{"from", "address of the client, for views, weighted pools and access rules"},
@@ -68,11 +69,16 @@ func getTopQueries(c *endpoint.Call) error {
 func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 	params := c.R.URL.Query()
 	q.Node, q.DNSSEC = params.Get("node"), endpoint.IsSet(c.R, "dnssec")
-	if q.Name, err = zonefile.ParseName(params.Get("name")); err != nil {
+	name, typeName := params.Get("name"), cmp.Or(params.Get("type"), "A")
+	if address, err := netip.ParseAddr(name); err == nil {
+		address = address.Unmap()
+		name, typeName = diagnose.ReverseName(netip.PrefixFrom(address, address.BitLen())), cmp.Or(params.Get("type"), "PTR")
+	}
+	if q.Name, err = zonefile.ParseName(name); err != nil {
 		return q, endpoint.Invalidf("name: %v", err)
 	}
 	var ok bool
-	if q.Type, ok = zonefile.ParseType(cmp.Or(params.Get("type"), "A")); !ok {
+	if q.Type, ok = zonefile.ParseType(typeName); !ok {
 		return q, endpoint.Invalidf("type: unknown record type %.40q; for example AAAA", params.Get("type"))
 	}
 	if text := params.Get("from"); text != "" {
