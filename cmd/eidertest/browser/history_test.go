@@ -46,16 +46,16 @@ func TestLongRecordHistory(t *testing.T) {
 	p.click("Edit other A")
 	p.click("Grant access")
 	p.wait(`document.querySelector('dialog select')?.options.length > 1`)
-	eval[any](p, `(() => { const s = document.querySelector('dialog select'); s.value = 'token cert'; s.dispatchEvent(new Event('change')); })()`)
-	p.wait(`!document.querySelector('dialog [name=prefixes][required]')`) // with a token, the address is optional
-	p.screenshot("grant-access")
-	p.click("Add rule")
+	p.selectOption("dialog [name=who]", "token cert")
+	p.click("Grant access")
 	p.wait(`!document.querySelector('dialog')`)
 	if out, err := c.Run("acl", "list", "-c", c.Config); err != nil || !strings.Contains(out, "other.zone.test") {
 		t.Errorf("no rule for the name: %v\n%s", err, out)
 	}
 	p.click("Grant access")
 	p.selectOption("dialog [name=who]", "token cert")
+	p.click("More options")
+	p.waitForText("Default: all zones")
 	p.selectOption("dialog [name=scope]", "wildcard")
 	p.click("Add rule")
 	p.wait(`!document.querySelector('dialog')`)

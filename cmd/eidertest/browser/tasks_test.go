@@ -168,7 +168,7 @@ func TestLongCommonTasks(t *testing.T) {
 				o.press("Edit www A")
 				o.press("Grant access")
 				o.choose("dialog select", "token cert")
-				o.press("Add rule")
+				o.press("Grant access")
 				o.wait(`!document.querySelector('dialog')`)
 				if out := runEider(t, c, "acl", "list"); !strings.Contains(out, "www."+zone("main")) {
 					o.Errorf("no rule for the name: %s", out)

@@ -275,7 +275,7 @@ func TestLongTour(t *testing.T) {
 		{name: "disabled", action: click("Disable"), want: "1 disabled record"},
 		{name: "enable", action: click("Enable"), want: "All nodes serve this record again"},
 		{name: "enabled", action: func() { p.click("Enable"); p.wait(`!document.querySelector('.disabled, dialog')`) }, want: "2001:db8::25"},
-		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Default: all zones"},
+		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Which names"},
 		{name: "staged", hash: home, action: func() {
 			p.click("Remove shop CNAME")
 			p.click("Edit www A 192.0.2.80")

@@ -97,9 +97,8 @@ func TestLongRestrictedUser(t *testing.T) {
 	admin.click("Edit www A")
 	admin.click("Grant access")
 	admin.wait(`[...document.querySelectorAll('dialog option')].some((o) => o.value === 'person carol')`)
-	eval[any](admin, `(() => { const s = document.querySelector('dialog select'); s.value = 'person carol'; s.dispatchEvent(new Event('change')); })()`)
-	admin.wait(`!document.querySelector('dialog [name=prefixes][required]')`)
-	admin.click("Add rule")
+	admin.selectOption("dialog [name=who]", "person carol")
+	admin.click("Grant access")
 	admin.wait(`!document.querySelector('dialog')`)
 	admin.wantNoErrors()
 

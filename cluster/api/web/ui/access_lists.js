@@ -1,6 +1,8 @@
 // The tokens, users, TSIG keys and access rules of the cluster.
 import { get } from './api.js';
+import { withoutDot } from './dns.js';
 import { redraw, state } from './state.js';
+import { t } from './text.js';
 
 export const lists = {
   tokens: /** @type {import('./access.js').Token[]} */ ([]),
@@ -23,4 +25,18 @@ export async function load() {
     lists.why = /** @type {Error} */ (e).message;
   }
   redraw();
+}
+
+/** The users, groups, tokens and keys that a rule can apply to, each as "KIND NAME" and as text. */
+export const ruleSubjects = () => [
+  ...lists.people.filter((x) => x.role === 'rules').map((x) => [`person ${x.name}`, x.name]),
+  ...(state.session?.groups ?? []).map((name) => [`group ${name}`, `${t.group} ${name}`]),
+  ...lists.tokens.filter((x) => x.role === 'rules').map((x) => [`token ${x.name}`, `${t.token} ${x.name}`]),
+  ...lists.keys.map((k) => [`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`]),
+];
+
+/** The field of a rule for one of these. @param {string} subject empty: none */
+export function subjectField(subject) {
+  const [kind, ...name] = subject.split(' ');
+  return name.length ? { [kind]: name.join(' ') } : {};
 }

@@ -10,10 +10,61 @@ export class Failure extends Error {
     super(text);
     this.status = status;
     this.body = body;
+    /** The request was a change that may or may not have been applied. */
+    this.unknown = text === t.outcomeUnknown;
   }
 }
 
 const maxErrors = 10; // that are shown
+const readTimeout = 60_000; // ms
+const changeTimeout = 330_000; // ms; the node works on an import for up to five minutes
+
+/** Ends the pending requests. */
+let pending = new AbortController();
+
+/** Fails all pending requests, because the node has stopped responding. */
+export function abortRequests() {
+  pending.abort();
+  pending = new AbortController();
+}
+
+/** Whether a request can change data. @param {string} method @param {string} path */
+const isChange = (method, path) => method !== 'GET' && !/[?&]dry_run=|^\/eider\/v1\/(session|parse|export)$/.test(path);
+
+/**
+ * Sends a request and reads the whole response.
+ * @param {string} method
+ * @param {string} path
+ * @param {RequestInit} init
+ * @param {number} [timeout] in ms
+ */
+async function send(method, path, init, timeout = isChange(method, path) ? changeTimeout : readTimeout) {
+  const signal = AbortSignal.any([pending.signal, AbortSignal.timeout(timeout)]);
+  const noResponse = new Failure(0, isChange(method, path) ? t.outcomeUnknown : t.requestFailed);
+  const answer = await trackRequest(fetch(path, { ...init, method, signal, cache: 'no-store' })).catch(() => null);
+  const isJSON = answer?.headers.get('Content-Type')?.startsWith('application/json');
+  const isFromNode = answer !== null && (isJSON || answer.status < 502); // a reverse proxy responds in place of a failed node
+  setReachable(isFromNode);
+  if (!isFromNode) throw noResponse;
+  let out;
+  try {
+    out = answer.headers.get('Content-Type') === 'application/zip' ? await answer.blob() : await answer.text();
+    if (isJSON && out) out = JSON.parse(/** @type {string} */ (out));
+  } catch {
+    throw noResponse;
+  }
+  if (answer.ok) return out;
+  if (answer.status === 401 && state.session && !(method === 'POST' && path === '/eider/v1/session')) {
+    // that form shows its own error
+    Object.assign(state, { session: null, sessionEnded: true });
+    redraw();
+  }
+  const isUnknown = answer.status === 504 && isChange(method, path);
+  throw new Failure(answer.status, isUnknown ? t.outcomeUnknown : errorText(out) || answer.statusText, out);
+}
+
+/** @param {any} body of an error response */
+const errorText = (body) => shortError(body.errors?.slice(0, maxErrors).join('\n') || body.error || String(body));
 
 /**
  * Sends a request and returns the body of the response: parsed if it is JSON, else as text.
@@ -23,31 +74,9 @@ const maxErrors = 10; // that are shown
  * @param {Record<string, string>} [headers]
  * @returns {Promise<any>}
  */
-export async function requestJSON(method, path, body, headers = {}) {
+export function requestJSON(method, path, body, headers = {}) {
   const sent = body === undefined || typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body);
-  let answer;
-  try {
-    answer = await trackRequest(fetch(path, { method, headers, body: sent, cache: 'no-store' }));
-  } catch {
-    setReachable(false);
-    throw new Failure(0, t.requestFailed);
-  }
-  setReachable(true);
-  const text = await answer.text().catch(() => '');
-  const json = answer.headers.get('Content-Type')?.startsWith('application/json');
-  let out;
-  try {
-    out = json && text ? JSON.parse(text) : text;
-  } catch {
-    throw new Failure(0, t.incompleteResponse);
-  }
-  if (answer.ok) return out;
-  if (answer.status === 401 && state.session && !(method === 'POST' && path === '/eider/v1/session')) {
-    // that form shows its own error
-    state.session = null;
-    redraw();
-  }
-  throw new Failure(answer.status, shortError(out?.errors?.slice(0, maxErrors).join('\n') || out?.error || text || answer.statusText), out);
+  return send(method, path, { headers, body: sent });
 }
 
 /**
@@ -60,14 +89,15 @@ export const shortError = (text) =>
     .replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '')
     .replace(/^(ops|expect)\[\d+\]: |^([A-Z][a-z]+ ?)+: |dial \w+ \S+: (connect: )?/gm, '');
 
-/** @param {string} path */
-export const get = (path) => requestJSON('GET', path);
+/** @param {string} path @param {number} [timeout] in ms @returns {Promise<any>} */
+export const get = (path, timeout) => send('GET', path, {}, timeout);
 
-/** Saves a response as a file. @param {string} path @param {unknown} body @param {string} name */
+/** Saves a ZIP archive as a file. @param {string} path @param {unknown} body @param {string} name */
 export async function download(path, body, name) {
-  const answer = await trackRequest(fetch(path, { method: 'POST', body: JSON.stringify(body) }));
-  if (!answer.ok) throw new Failure(answer.status, (await answer.json()).error);
-  const link = Object.assign(document.createElement('a'), { href: URL.createObjectURL(await answer.blob()), download: name });
+  const link = Object.assign(document.createElement('a'), {
+    href: URL.createObjectURL(await requestJSON('POST', path, body)),
+    download: name,
+  });
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

@@ -1,9 +1,11 @@
 // The status of the nodes, updated while the page is visible.
-import { get } from './api.js';
+import { get, Failure, abortRequests } from './api.js';
 import { reloadRole } from './rights.js';
 import { redraw, state } from './state.js';
 
 const pollInterval = 2000; // ms
+const heartbeatTimeout = 5000; // ms; the node sends its status at least every two seconds
+const statusTimeout = 6000; // ms
 
 /** The ID of the leader with the highest term that any node reports; empty if unknown. */
 export function leader() {
@@ -14,6 +16,9 @@ export function leader() {
   }
   return found;
 }
+
+/** Whether a node is known to have failed. @param {import('./state.js').NodeStatus} n */
+export const isUnreachable = (n) => n.role === 'unreachable' || (state.nodeDown && n.id === state.cluster?.asked);
 
 export const unreachableNodes = () => (state.cluster?.nodes ?? []).filter((n) => n.role === 'unreachable').map((n) => n.id);
 
@@ -37,9 +42,9 @@ function addStatus(cluster) {
 
 export async function loadStatus() {
   try {
-    addStatus(await get('/eider/v1/cluster'));
-  } catch {
-    // the page shows that the node is not responding
+    addStatus(await get('/eider/v1/cluster', statusTimeout));
+  } catch (e) {
+    if (e instanceof Failure && e.status === 0) abortRequests(); // the page shows that the node is not responding
   }
 }
 
@@ -58,34 +63,56 @@ const listeners = [];
 /** @param {typeof listeners[0]} listener */
 export const onChange = (listener) => listeners.push(listener);
 
+/** The log index up to which the listeners know all changes; empty before the first event. */
+let lastIndex = '';
+/** Whether the page has had data but no event stream. */
+let wasUnsubscribed = false;
+
 /** Subscribes to changes and node statuses while the user is signed in and the page is visible. */
 export function subscribe() {
   const wanted = Boolean(state.session) && state.session?.role !== 'unready' && document.visibilityState === 'visible';
+  wasUnsubscribed ||= !wanted && Boolean(state.session);
   if (wanted === Boolean(source)) return;
-  clearTimeout(timer);
-  source?.close();
-  source = null;
+  unsubscribe();
   if (!wanted) return;
-  source = new EventSource('/eider/v1/watch');
-  source.addEventListener('nodes', (e) => {
-    clearTimeout(timer);
+  source = new EventSource(`/eider/v1/watch?after=${lastIndex || 0}`); // the node first sends the missed changes
+  /** @param {string} name @param {(data: any) => void} handle */
+  const on = (name, handle) =>
+    source?.addEventListener(name, (e) => {
+      if (!lastIndex && wasUnsubscribed) listeners.forEach((call) => call());
+      lastIndex = e.lastEventId || lastIndex;
+      expectHeartbeat();
+      handle(JSON.parse(e.data));
+    });
+  on('nodes', (cluster) => {
     state.nodeDown = false;
-    addStatus(JSON.parse(e.data));
+    addStatus(cluster);
   });
-  source.addEventListener('change', (e) => listeners.forEach((call) => call(JSON.parse(e.data))));
-  source.addEventListener('gap', () => listeners.forEach((call) => call()));
+  on('change', (change) => listeners.forEach((call) => call(change)));
+  on('gap', () => listeners.forEach((call) => call()));
   source.onopen = reloadRole; // it may have changed while the page was hidden
-  source.onerror = pollStatus;
+  source.onerror = reconnect;
+  expectHeartbeat();
 }
 document.addEventListener('visibilitychange', subscribe);
 
-/** Polls the status while there is no event stream. */
-async function pollStatus() {
+function unsubscribe() {
   clearTimeout(timer);
+  source?.close();
+  source = null;
+}
+
+/** A node that hangs does not close the stream, so silence counts as an error. */
+function expectHeartbeat() {
+  clearTimeout(timer);
+  timer = setTimeout(reconnect, heartbeatTimeout);
+}
+
+/** Requests the status in place of a failed event stream, and then opens a new stream. */
+async function reconnect() {
+  unsubscribe();
+  wasUnsubscribed = true;
   await loadStatus();
   if (!state.nodeDown) await reloadRole(); // the node ends the stream when the role changes
-  if (source?.readyState === EventSource.CLOSED) {
-    source = null;
-    if (state.session) timer = setTimeout(subscribe, pollInterval);
-  } else if (source) timer = setTimeout(pollStatus, pollInterval);
+  if (!source) timer = setTimeout(subscribe, pollInterval);
 }

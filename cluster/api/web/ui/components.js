@@ -1,8 +1,8 @@
 // Components that several pages use.
 import { h } from './dom.js';
 import { icon } from './icons.js';
-import { canCommit, leader, servingNodes, unreachableNodes } from './cluster_status.js';
-import { serialize } from './staged.js';
+import { canCommit, leader, servingNodes, unreachableNodes, isUnreachable } from './cluster_status.js';
+import { otherNodeLinks } from './other_nodes.js';
 import { redraw, showDialog, state } from './state.js';
 import { formatTime, nodeName, relativeTime, sentence, t, capitalizeNode } from './text.js';
 
@@ -109,6 +109,32 @@ export const formField = (form, name, label, how, props) =>
   );
 
 /**
+ * A list of options in a form in a dialog.
+ * @param {any} form holds the values by field name
+ * @param {string} name
+ * @param {string} label
+ * @param {string[][]} options each with its value and its text
+ */
+export const formSelect = (form, name, label, options) =>
+  h(
+    'label',
+    { key: name },
+    h('b', null, label),
+    h(
+      'select',
+      {
+        name,
+        value: form[name],
+        onchange: (/** @type {any} */ e) => {
+          form[name] = e.target.value;
+          redraw();
+        },
+      },
+      options.map(([value, text]) => h('option', { key: value, value }, text)),
+    ),
+  );
+
+/**
  * The end of a form in a dialog: its error and the submit button.
  * @param {{why: string, busy: boolean, at?: string}} form
  * @param {string} button
@@ -127,8 +153,11 @@ export const formFooter = (form, button, { danger, beside } = {}) => [
   ),
 ];
 
+/** The heading for the error of a change. @param {string} why */
+export const failureTitle = (why) => (why === t.outcomeUnknown ? t.notConfirmed : t.refused);
+
 /** Explains why a change was rejected. @param {string} why */
-export const refusal = (why) => notice('stop', t.refused, sentence(why));
+export const refusal = (why) => notice('stop', failureTitle(why), sentence(why));
 
 /** Explains why data is missing or old. @param {string} why @param {(e: Event) => unknown} [retry] default: load the page again */
 export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage'))) =>
@@ -138,39 +167,21 @@ export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage
     : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
 
 /** Explains why changes are not possible now. */
-export const offlineNotice = () => (state.nodeDown ? notice('stop', t.nodeDown) : notice('stop', t.noMajority, t.cannotCommit));
+export const offlineNotice = () =>
+  state.nodeDown ? notice('stop', t.nodeDown, ...otherNodeLinks()) : notice('stop', t.noMajority, t.cannotCommit);
 
-/** The problems of the cluster, shown at the top of every page. @returns {Kid} */
+/** The problems of the cluster, shown at the top of every page. A banner stays in view. @returns {Kid} */
 export function clusterNotices() {
-  if (state.nodeDown) return notice('stop', t.nodeDown, t.nodeDownHelp, ...otherNodeLinks());
+  if (state.nodeDown) return notice('stop banner', t.nodeDown, t.nodeDownHelp, ...otherNodeLinks());
   if (!state.cluster) return null;
   if (!leader()) return notice('stop', t.noMajority, t.noMajorityHelp(state.cluster.asked));
   const down = unreachableNodes();
   return down.length > 0 && notice('', t.nodesDown(down), t.nodesDownHelp);
 }
 
-const isLoopback = (/** @type {string} */ host) => /^(localhost|127\.|\[::1\])/.test(host);
-
-/** Links to other nodes. They carry the staged changes. @returns {Kid[]} */
-function otherNodeLinks() {
-  const others = (state.cluster?.nodes ?? []).filter(
-    (n) =>
-      n.web &&
-      n.id !== state.session?.node &&
-      n.role !== 'unreachable' &&
-      (isLoopback(location.hostname) || !isLoopback(new URL(n.web).hostname)),
-  );
-  return others.length
-    ? [
-        ` ${t.continueAt} `,
-        ...others.map((n) => h('a.button', { key: n.id, href: `${n.web}/ui/#staged=${encodeURIComponent(serialize())}` }, nodeName(n.id))),
-      ]
-    : [];
-}
-
 /** @param {string} kind @param {string} head @param {...Kid} more */
 export const notice = (kind, head, ...more) =>
-  h('p.notice', { class: kind, key: head, role: kind === 'stop' ? 'alert' : null }, h('b', null, head), ' ', ...more);
+  h('p.notice', { class: kind, key: head, role: kind.startsWith('stop') ? 'alert' : null }, h('b', null, head), ' ', ...more);
 
 /**
  * The header row of a table.
@@ -227,8 +238,9 @@ export const nodeDots = (index) =>
     'ul.nodes',
     null,
     servingNodes().map((n) => {
-      const how = n.role === 'unreachable' ? 'down' : n.applied >= index ? 'has' : 'late';
-      const said = { down: t.unreachable, has: t.serves, late: t.behind }[how];
+      const known = n.applied >= index ? 'has' : 'late';
+      const how = isUnreachable(n) ? 'down' : state.nodeDown ? 'unknown' : known;
+      const said = { unknown: t.statusUnknown, down: t.unreachable, has: t.serves, late: t.behind }[how];
       return h(
         'li',
         { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` },

@@ -1,12 +1,12 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
-import { lists, load } from './access_lists.js';
+import { load, ruleSubjects, subjectField } from './access_lists.js';
 import { requestJSON, get } from './api.js';
 import { withoutDot, splitList, parsePrefixes, parseTTL } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
-import { formField, formFooter, dialog } from './components.js';
+import { formField, formFooter, dialog, formSelect } from './components.js';
 import { switchControl } from './controls.js';
-import { redraw, announce, showDialog, state } from './state.js';
+import { redraw, announce, showDialog } from './state.js';
 import { formatTime, t } from './text.js';
 
 /** @typedef {import('./access_lists.js').Kind | 'reset'} Kind */
@@ -20,7 +20,7 @@ const created = { title: '', how: '', secret: '', copied: false };
 /** @type {Record<Kind, Record<string, string>>} */
 const defaults = {
   tokens: { name: '', role: 'rules', life: '2160h' },
-  people: { name: '', role: 'admin' },
+  people: { name: '', role: 'rules' },
   reset: { name: '' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
   rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '' },
@@ -30,27 +30,9 @@ const defaults = {
 export const openCreate = (kind, name = '') => openForm(kind, name ? { name } : {});
 
 /** @param {Kind} kind @param {Record<string, string>} known prefilled fields */
-function openForm(kind, known) {
+export function openForm(kind, known) {
   Object.assign(form, { kind, fields: { ...defaults[kind], ...known }, why: '', busy: false });
   showDialog(createDialog);
-}
-
-/**
- * Opens the form for an access rule that covers one RRset.
- * @param {string} zone
- * @param {{name: string, type: string}} set
- */
-export function openRuleForm(zone, set) {
-  const [person] = lists.people.filter((x) => x.role === 'rules');
-  const [token] = lists.tokens.filter((x) => x.role === 'rules');
-  openForm('rules', {
-    zone: withoutDot(zone),
-    scope: 'exact',
-    owner: withoutDot(set.name),
-    types: set.type,
-    who: person ? `person ${person.name}` : token ? `token ${token.name}` : '',
-  });
-  load(); // for the choice of users and keys
 }
 
 /** Whether the rule in the form is limited to a name. */
@@ -74,12 +56,11 @@ function buildRequest() {
   const f = form.fields;
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
-  const [kind, ...name] = f.who.split(' ');
   return [
     '/eider/v1/rules',
     {
       zone: f.zone.trim() || '*',
-      ...(name.length && { [kind]: name.join(' ') }),
+      ...subjectField(f.who),
       allow: [f.allow],
       owner: ruleNames(),
       ...(mayBeOwner() && f.own && { own: true }),
@@ -103,7 +84,7 @@ async function submit(event) {
     const got = await requestJSON('POST', ...buildRequest());
     load();
     if (got.token && form.kind === 'tokens') showSecret(t.newToken(got.name), t.newTokenHelp, got.token);
-    else if (got.link) showSecret(t.inviteLink(got.name), t.inviteLinkHelp(formatTime(got.until)), reachable(got.link));
+    else if (got.link) showInvitation(got);
     else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp, got.secret);
     else {
       showDialog(null);
@@ -115,6 +96,10 @@ async function submit(event) {
   form.busy = false;
   redraw();
 }
+
+/** @param {{name: string, link: string, until: string}} user */
+export const showInvitation = ({ name, link, until }) =>
+  showSecret(t.inviteLink(name), t.inviteLinkHelp(formatTime(until)), reachable(link));
 
 /** @param {string} name of the key */
 export async function showKey(name) {
@@ -159,28 +144,11 @@ const secretDialog = () =>
       ),
   );
 
-/** @param {string} name @param {string} label @param {[string, string][]} options */
-const selectField = (name, label, options) =>
-  h(
-    'label',
-    { key: name },
-    h('b', null, label),
-    h(
-      'select',
-      {
-        name,
-        value: form.fields[name],
-        onchange: (/** @type {any} */ e) => {
-          form.fields[name] = e.target.value;
-          redraw();
-        },
-      },
-      options.map(([value, text]) => h('option', { value }, text)),
-    ),
-  );
+/** @param {string} name @param {string} label @param {string[][]} options */
+const selectField = (name, label, options) => formSelect(form.fields, name, label, options);
 
 /** @param {string[]} names */
-const roleOptions = (names) => /** @type {[string, string][]} */ (names.map((r) => [r, t.roles[r]]));
+const roleOptions = (names) => names.map((r) => [r, t.roles[r]]);
 
 /** @type {Record<Kind, () => import('./dom.js').Kid[]>} */
 const fields = {
@@ -195,8 +163,9 @@ const fields = {
     ]),
   ],
   people: () => [
-    formField(form.fields, 'name', t.colName, t.personName, { required: true }),
-    selectField('role', t.role, roleOptions(['admin', 'read', 'rules'])),
+    formField(form.fields, 'name', t.nameOrEmail, t.personName, { required: true }),
+    selectField('role', t.role, roleOptions(['rules', 'read', 'admin'])),
+    h('p.muted', null, t.rolesHow[form.fields.role], form.fields.role === 'rules' && ` ${t.noAccessYet}`),
   ],
   reset: () => [h('p', null, t.resetHow(form.fields.name))],
   keys: () => [
@@ -209,15 +178,7 @@ const fields = {
     formField(form.fields, 'secret', t.secret, t.secretHow),
   ],
   rules: () => [
-    selectField('who', t.appliesTo, [
-      ['', t.anyone],
-      ...lists.people.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`person ${x.name}`, x.name])),
-      ...(state.session?.groups ?? []).map((name) => /** @type {[string, string]} */ ([`group ${name}`, `${t.group} ${name}`])),
-      ...lists.tokens
-        .filter((x) => x.role === 'rules')
-        .map((x) => /** @type {[string, string]} */ ([`token ${x.name}`, `${t.token} ${x.name}`])),
-      ...lists.keys.map((k) => /** @type {[string, string]} */ ([`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`])),
-    ]),
+    selectField('who', t.appliesTo, [['', t.anyone], ...ruleSubjects()]),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),

@@ -4,7 +4,7 @@ import { ctrlKey } from './components.js';
 import { canDisable, disableRecord } from './disabled_records.js';
 import { h } from './dom.js';
 import * as fields from './fields.js';
-import { openRuleForm } from './create_access.js';
+import { openRuleForm } from './grant_access.js';
 import { NOTHING, VIEW, rrsetOf, typeName, splitOwner, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { mailExamples } from './mail_records.js';

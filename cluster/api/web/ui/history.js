@@ -4,7 +4,7 @@ import { changeLines, significantLines } from './change_lines.js';
 import { absoluteName, displayName, types } from './dns.js';
 import { h } from './dom.js';
 import { VIEW, typeName, parseRRsetName, relativeOwner } from './view_records.js';
-import { toASCII } from './idna.js';
+import { toASCII, toUnicode, unescapeBytes } from './idna.js';
 import { badge, emptyState, loadError } from './components.js';
 import { ownerName } from './owners.js';
 import { isAdmin, mayChange } from './rights.js';
@@ -101,7 +101,7 @@ export function summarize(e) {
       e.annotated && !e.added && !e.removed && t.attributesOf,
       e.added > 0 && `+${number(e.added)}`,
       e.removed > 0 && `\u2212${number(e.removed)}`,
-      e.rrsets?.map((s) => `${relativeOwner(s.split(' ')[0], '.')} ${s.split(' ')[1]}`).join(', '),
+      e.rrsets?.map((s) => `${unescapeBytes(toUnicode(relativeOwner(s.split(' ')[0], '.')))} ${s.split(' ')[1]}`).join(', '),
       e.more && t.andMore(e.more),
     ]
       .filter(Boolean)

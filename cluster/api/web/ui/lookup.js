@@ -2,7 +2,7 @@
 import { get, shortError } from './api.js';
 import { emptyState, loadError, notice, pageHeader, row, table } from './components.js';
 import { switchControl, textControl } from './controls.js';
-import { absoluteName, displayName } from './dns.js';
+import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { unescapeBytes } from './idna.js';
 import { isRestricted } from './rights.js';
@@ -17,7 +17,7 @@ import { capitalize, capitalizeNode, nodeName, t } from './text.js';
 
 const commonTypes = 'A AAAA CAA CNAME DNSKEY DS HTTPS MX NS PTR SOA SRV SSHFP SVCB TLSA TXT ANY'.split(' ');
 
-const query = { name: '', type: 'A', node: '', from: '', dnssec: false };
+const query = { name: '', type: '', node: '', from: '', dnssec: false };
 /** at: the field that the error refers to; who: the user who may see the result */
 const view = { busy: false, at: '', why: '', who: '', result: /** @type {Result | null} */ (null) };
 
@@ -28,9 +28,9 @@ async function submit(event) {
   Object.assign(view, { busy: true, at: '', why: '', who: state.session?.who, result: null });
   redraw();
   try {
-    const name = absoluteName(query.name.trim(), '.');
+    const name = query.name.trim();
     view.result = await get(
-      `/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim() || 'A', node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`,
+      `/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim(), node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`,
     );
   } catch (e) {
     const [, at = '', why] = /^(?:(name|type|node|from): )?(.*)$/s.exec(/** @type {Error} */ (e).message) ?? [];
@@ -113,7 +113,9 @@ function resultSections({ name, type, nodes }) {
       .map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(shortError(n.error ?? ''))}.`)),
     groups.length > 1
       ? notice('', t.responsesDiffer(question), t.responsesDifferWhy)
-      : responses.length > 1 && notice('good', t.sameResponse(responses.length, question)),
+      : responses.length > 1
+        ? notice('good', t.sameResponse(responses.length, question))
+        : responses.length > 0 && h('p.muted', null, t.responseTo(question)),
     ...groups.map(responseSection),
   ];
 }
@@ -131,8 +133,8 @@ export function lookupPage() {
     h(
       'form.controls.lookup',
       { onsubmit: submit },
-      textControl(query, 'name', t.colName, { required: true, placeholder: 'www.example.org', ...invalid('name') }),
-      textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: 'A', ...invalid('type') }),
+      textControl(query, 'name', t.colName, { required: true, placeholder: t.lookupName, ...invalid('name') }),
+      textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: t.lookupType, ...invalid('type') }),
       h(
         'label.control',
         null,

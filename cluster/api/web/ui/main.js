@@ -2,6 +2,7 @@
 import { accessPage } from './access.js';
 import { load as loadAccess } from './access_lists.js';
 import { zoneLink } from './links.js';
+import { movedNotice } from './other_nodes.js';
 import * as queryCounts from './query_counts.js';
 import { accountPage } from './account.js';
 import * as delegation from './delegation.js';
@@ -18,7 +19,7 @@ import { LongTable } from './long_table.js';
 import { lookupPage } from './lookup.js';
 import * as members from './nodes.js';
 import { overviewPage } from './overview.js';
-import { nodeDots, clusterNotices, dialog, pageHeader } from './components.js';
+import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './components.js';
 import * as pools from './pools.js';
 import * as records from './records.js';
 import { clearResult } from './last_commit.js';
@@ -34,6 +35,7 @@ import { t, userName } from './text.js';
 import { loadZone, reloadRRsets, zone } from './zone.js';
 import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
+import { zoneActions } from './zone_actions.js';
 import * as zones from './zones.js';
 
 const pages = [
@@ -64,6 +66,9 @@ const tabPages = new Map([
   ['settings', settings.settingsPage],
 ]);
 
+/** The user for whom the open zone was loaded. */
+let loadedFor = '';
+
 async function loadRoute() {
   if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
   const [path, find = ''] = location.hash.replace(/^#\/?/, '').split('?');
@@ -76,6 +81,8 @@ async function loadRoute() {
   subscribe();
   if (!state.session) return;
   if (state.session.role === 'unready') return redraw();
+  if (state.session.who !== loadedFor) zone.apex = ''; // another user may see other records
+  loadedFor = state.session.who;
   if (name && (name !== before.zone || !zone.apex || zone.missing)) {
     records.reset(tab ? '' : decodeURIComponent(find));
     loadZone(name);
@@ -138,6 +145,7 @@ function zonePage() {
           zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)),
           h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)),
         ),
+      zoneActions(),
     ),
     h(
       'nav.tabs',
@@ -173,7 +181,10 @@ function currentPage() {
 }
 
 function renderFrame() {
-  if (state.session === undefined) return [h('main', { key: 'wait', id: 'page', 'aria-busy': 'true' }, h('p.sr', null, t.loading))];
+  if (state.session === undefined) {
+    const status = state.nodeDown ? notice('stop', t.nodeDown, t.nodeDownHelp) : h('p.sr', null, t.loading);
+    return [h('main.signin', { key: 'wait', id: 'page', 'aria-busy': String(!state.nodeDown) }, status)];
+  }
   if (state.session === null) return [signInPage()];
   return [
     h(
@@ -216,6 +227,7 @@ function renderFrame() {
       'main',
       { key: 'main', id: 'page' },
       clusterNotices(),
+      movedNotice(),
       state.session.role !== 'unready' && trialNotices(),
       h('div.page', { key: 'page' }, currentPage(), helpLink()),
     ),
@@ -227,10 +239,17 @@ function renderFrame() {
 
 let wasDown = false;
 
+/** Other bars stick below the banner. */
+function measureBanner() {
+  const banner = /** @type {HTMLElement | null} */ (document.querySelector('.banner'));
+  document.documentElement.style.setProperty('--banner', `${banner?.offsetHeight ?? 0}px`);
+}
+
 function paintAll() {
   if (wasDown && !state.nodeDown && state.session) loadPage();
   wasDown = state.nodeDown;
   paint(document.body, renderFrame());
+  measureBanner();
   records.measureTable();
   zones.measureTables();
 }

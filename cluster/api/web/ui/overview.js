@@ -1,19 +1,19 @@
 // The Overview page.
 import { rightsSection } from './account.js';
-import { get, shortError } from './api.js';
+import { get } from './api.js';
 import { chart } from './chart.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { firstSteps } from './first_steps.js';
 import { keyOf, latestChanges, statusBadge, summarize, historyError, splitAuthor } from './history.js';
-import { leader, statusHistory } from './cluster_status.js';
-import { timeAgo, notice, row, table, pageHeader } from './components.js';
+import { leader, statusHistory, isUnreachable } from './cluster_status.js';
+import { timeAgo, row, table, pageHeader } from './components.js';
 import { zoneLink } from './links.js';
-import { confirmTrial } from './pending_changes.js';
-import { isAdmin, isRestricted } from './rights.js';
+import { problemsSection } from './problems.js';
+import { isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
-import { nodeName, number, t, capitalizeNode, userName, withLocalTimes } from './text.js';
+import { nodeName, number, t, capitalizeNode, userName } from './text.js';
 
 /** @typedef {import('./state.js').NodeStatus} NodeStatus */
 
@@ -55,9 +55,9 @@ const signingSection = () =>
 
 /** A short status of a node. @param {NodeStatus} n */
 export function nodeStatus(n) {
-  if (n.role === 'unreachable') return t.unreachable;
-  if (n.id === leader()) return t.isLeader;
+  if (isUnreachable(n)) return t.unreachable;
   if (state.nodeDown) return t.unknown;
+  if (n.id === leader()) return t.isLeader;
   if (!leader()) return t.answersAlone;
   return n.lag > 0 ? t.entriesBehind(n.lag) : n.voter ? t.follows : t.followsOnly;
 }
@@ -113,7 +113,7 @@ const nodesTable = () =>
     [t.node, t.status, t.zones, t.address],
     (state.cluster?.nodes ?? []).map((n) =>
       row(
-        { key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
+        { key: n.id, class: isUnreachable(n) ? 'down' : '' },
         capitalizeNode(nodeName(n.id)),
         nodeStatus(n),
         n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)],
@@ -151,18 +151,6 @@ function changesSection() {
   );
 }
 
-/** A warning of the cluster. The one about a partly undone change stays until it is confirmed. @param {string} text */
-function warningNotice(text) {
-  const partlyUndone = (state.cluster?.nodes ?? []).flatMap((n) => Object.keys(n.trials_partly_undone ?? {}));
-  const id = isAdmin() && partlyUndone.find((one) => text.startsWith(`change ${one} `));
-  return notice(
-    '',
-    t.needsAttention,
-    withLocalTimes(shortError(text)),
-    id && h('button', { type: 'button', onclick: () => confirmTrial(id) }, t.confirmRemains),
-  );
-}
-
 export function overviewPage() {
   const { cluster } = state;
   if (!cluster) return h('div', { key: 'overview' }, pageHeader('', t.overview));
@@ -178,7 +166,7 @@ export function overviewPage() {
       t.overview,
       !state.nodeDown && h('p.muted', null, t.answer(up, cluster.nodes.length), first && `, ${t.leaderIs(first)}`),
     ),
-    (cluster.needs ?? []).map(warningNotice),
+    problemsSection(),
     historyError(),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()],
     changesSection(),

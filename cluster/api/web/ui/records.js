@@ -1,6 +1,7 @@
 // The records page of a zone.
-import { requestJSON, shortError } from './api.js';
+import { requestJSON } from './api.js';
 import { zoneLink } from './links.js';
+import { problemText, problemsOf } from './problems.js';
 import { openTextEditor as openText } from './text_editor.js';
 import { disabledSection } from './disabled_records.js';
 import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
@@ -19,7 +20,7 @@ import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
 import { noView, findRows, hasClaims, total, types, views } from './record_rows.js';
 import * as staged from './staged.js';
-import { redraw, redrawNow, state } from './state.js';
+import { redraw, redrawNow } from './state.js';
 import { capitalize, t } from './text.js';
 import { load } from './views.js';
 import { zone } from './zone.js';
@@ -71,10 +72,6 @@ export function reset(find) {
   applied = { ...view };
   longTable.heights = [];
 }
-
-/** The error of the last zone transfer, if it failed. */
-const transferProblem = () =>
-  shortError((state.cluster?.needs ?? []).find((need) => need.includes(`transfer of zone ${zone.apex} failed`)) ?? '');
 
 /** Requests a zone transfer from the primaries and shows the result. */
 async function refreshZone() {
@@ -415,7 +412,7 @@ export function measureTable() {
 /** The toolbar shows the name of the zone while it sticks to the top of the window. */
 function markPinned() {
   const bar = document.querySelector('.sticky');
-  bar?.toggleAttribute('data-pinned', bar.getBoundingClientRect().top < 1);
+  bar?.toggleAttribute('data-pinned', bar.getBoundingClientRect().top < parseFloat(getComputedStyle(bar).top) + 1);
 }
 
 /** @param {Row[]} rows */
@@ -445,7 +442,9 @@ export function recordsPage() {
         'div.notice',
         { key: 'pulled' },
         h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp),
-        h('p', null, transferProblem()),
+        problemsOf(zone.apex)
+          .filter((p) => p.kind === 'transfer')
+          .map((p) => h('p', null, problemText(p))),
         isAdmin() &&
           h(
             'div.acts',

@@ -1,15 +1,14 @@
 // The settings page of a zone.
-import { openClone } from './clone_zone.js';
 import { confirmAction } from './confirm_action.js';
 import { requestJSON, get, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
-import { openImport } from './import.js';
 import { canCommit } from './cluster_status.js';
 import { loadError, refusal } from './components.js';
 import { equivalentCommand } from './controls.js';
 import { zoneLink } from './links.js';
 import { isAdmin, isUser } from './rights.js';
+import { isReverse } from './search_text.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
@@ -84,7 +83,7 @@ const deleteZone = () =>
 /** Whether a setting applies to the zone. @param {Field} field */
 function isRelevant({ key, set }) {
   if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
-  if (key === 'reverse') return set || (!zone.secondary && /(^|\.)(in-addr|ip6)\.arpa\.$/i.test(view.zone));
+  if (key === 'reverse') return set || (!zone.secondary && isReverse(view.zone));
   if (key === 'dnssec-validation') return set || !view.fields.some((f) => f.key === 'dnssec' && f.set && f.value !== 'off');
   return key !== 'from' || set;
 }
@@ -145,17 +144,12 @@ export const settingsPage = () =>
     loadError(view.loadWhy),
     h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
     saveBar(),
-    view.fields.length > 0 &&
+    isAdmin() &&
+      view.fields.length > 0 &&
       h(
         'div.acts.end',
         { key: 'zone' },
-        isAdmin() && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
-        h('a.button', { key: 'export', href: `${zoneAPI()}/export`, download: `${withoutDot(view.zone)}.zone` }, t.export),
-        isAdmin() && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
-        isAdmin() &&
-          zone.done &&
-          zone.sets.length < 100 &&
-          h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
-        isAdmin() && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone('')),
+        zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
+        h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone('')),
       ),
   );

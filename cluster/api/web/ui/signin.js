@@ -1,9 +1,10 @@
 // Sign-in with a link, a password or a token. The session cookie is not accessible to scripts.
 import { Failure, requestJSON, get } from './api.js';
 import { h } from './dom.js';
+import { arrive } from './other_nodes.js';
 import { codeField } from './second_factor.js';
-import { formField, formFooter, dialog } from './components.js';
-import { all, setOwner, discard as forgetStaged, deserialize } from './staged.js';
+import { formField, formFooter, dialog, notice } from './components.js';
+import { all, setOwner, discard as forgetStaged, total } from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { capitalize, t } from './text.js';
 
@@ -40,7 +41,16 @@ function takeFromURL(key) {
 /** The localStorage key that is set after the first sign-in. Without it, no session is requested. */
 const signedInKey = 'eider.signedin';
 
-/** Restores the session, or signs in with a link. */
+const sessionTimeout = 10_000; // ms
+
+/** @param {NonNullable<typeof state.session>} session */
+function startSession(session) {
+  Object.assign(state, { session, sessionEnded: false });
+  localStorage.setItem(signedInKey, '1');
+  setOwner(session.who);
+}
+
+/** Restores the session, or signs in with a link. @returns {Promise<void>} */
 export async function loadSession() {
   const link = takeFromURL('link');
   const brought = takeFromURL('staged');
@@ -49,21 +59,23 @@ export async function loadSession() {
     localStorage.removeItem(signedInKey);
     form.why = t.openIDErrors[refused] ?? t.openIDErrors.wrong;
   }
-  if (brought) {
-    deserialize(brought);
-    history.replaceState(null, '', `#/zones/${encodeURIComponent(all()[0]?.zone ?? '')}`);
-  }
+  if (brought) arrive(brought);
   form.invite ||= takeFromURL('invite');
   if (form.invite) state.session = null;
   else if (link) await signIn({ link });
   else if (!brought && !localStorage.getItem(signedInKey)) state.session = null;
   else {
     try {
-      state.session = await get('/eider/v1/session');
-      setOwner(state.session?.who ?? '');
+      startSession(await get('/eider/v1/session', sessionTimeout));
     } catch (e) {
-      if (/** @type {Failure} */ (e).status !== 0) clearSession();
-      else setTimeout(loadSession, 1000); // retry until the node responds
+      const { status } = /** @type {Failure} */ (e);
+      if (status === 0 || status === 503) {
+        localStorage.setItem(signedInKey, '1');
+        redraw();
+        await new Promise((next) => setTimeout(next, 1000));
+        return loadSession(); // until the node responds
+      }
+      clearSession(status === 401 && !brought);
     }
   }
   redraw();
@@ -77,9 +89,7 @@ async function signIn(shown) {
   Object.assign(form, { busy: true, why: '' });
   redraw();
   try {
-    state.session = await requestJSON('POST', '/eider/v1/session', shown);
-    localStorage.setItem(signedInKey, '1');
-    setOwner(state.session?.who ?? '');
+    startSession(await requestJSON('POST', '/eider/v1/session', shown));
     Object.assign(form, { name: '', password: '', again: '', token: '', invite: '', code: '', second: false });
   } catch (e) {
     state.session = null;
@@ -163,14 +173,15 @@ const passwordDialog = () =>
 
 export async function signOut() {
   await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined); // if the node is not responding, the session ends when it expires
-  clearSession();
+  clearSession(false);
   forgetStaged(all());
   redraw();
 }
 
-function clearSession() {
+/** @param {boolean} sessionEnded the user did not sign out here */
+function clearSession(sessionEnded) {
   localStorage.removeItem(signedInKey);
-  state.session = null;
+  Object.assign(state, { session: null, sessionEnded });
 }
 
 /**
@@ -212,6 +223,11 @@ const providerButton = () =>
     h('p.or', { key: 'or' }, t.orUserName),
   ];
 
+/** Says why the user must sign in, and what becomes of staged changes. */
+const signInReason = () =>
+  (state.sessionEnded || total() > 0) &&
+  notice('', state.sessionEnded ? t.sessionEnded : t.signInToContinue, total() > 0 && t.stagedAreSafe(total()));
+
 export function signInPage() {
   const { invite } = form;
   loadProvider();
@@ -224,6 +240,7 @@ export function signInPage() {
       h('img', { src: 'icon.svg', alt: '', width: 48, height: 48 }),
       h('h1', { tabindex: -1 }, invite ? t.setPassword : t.signIn),
       h('p.muted', null, t.signInTo(location.host)),
+      !invite && signInReason(),
       !invite && !form.second && providerButton(),
       form.second
         ? codeStep()

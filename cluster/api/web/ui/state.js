@@ -8,10 +8,10 @@
  * number, applied: number, lag: number,
  *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
- *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean,
- *   trials_partly_undone?: Record<string, string>}}
+ *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
  * NodeStatus
- * @typedef {{asked: string, nodes: NodeStatus[], needs?: string[]}} Cluster
+ * @typedef {{text: string, kind?: string, zone?: string, change?: string}} Problem
+ * @typedef {{asked: string, nodes: NodeStatus[], problems?: Problem[]}} Cluster
  */
 
 export const state = {
@@ -21,6 +21,8 @@ export const state = {
    * @type {{who: string, role: string, node: string, password?: boolean, factor?: boolean, paper_codes?: number, groups?: string[], may?: import('./access.js').Rule[], views?: string[], ask?: string} | null | undefined}
    */
   session: undefined,
+  /** The session expired or was ended elsewhere. */
+  sessionEnded: false,
   /** @type {Cluster | null} */
   cluster: null,
   /** The node that served the page is not responding. */

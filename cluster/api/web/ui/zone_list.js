@@ -1,6 +1,7 @@
 // The list of all zones. It is loaded page by page.
 import { get } from './api.js';
 import { isRestricted } from './rights.js';
+import { sortedBy, zoneKey } from './search_text.js';
 import { redraw } from './state.js';
 
 /**
@@ -19,6 +20,7 @@ export const list = {
 
 /** Loads all zones. */
 export async function loadZones() {
+  /** @type {Zone[]} */
   const zones = [];
   const mine = ++reading;
   list.why = '';
@@ -36,7 +38,7 @@ export async function loadZones() {
       if (mine !== reading) return;
       zones.push(...got.zones);
       after = got.next ?? '';
-      if (!after || zones.length > list.zones.length) Object.assign(list, { zones: [...zones], done: !after });
+      if (!after || zones.length > list.zones.length) Object.assign(list, { zones: sortedBy(zones, (z) => zoneKey(z.name)), done: !after });
       redraw();
       if (!after) return;
     }

@@ -6,17 +6,19 @@ import { get, download, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
+import { problemsOf, problemsSection } from './problems.js';
 import * as everywhere from './record_search.js';
 import { firstSteps } from './first_steps.js';
 import { icon } from './icons.js';
 import { openImport } from './import.js';
-import { asciiIfDifferent, toUnicode } from './idna.js';
+import { asciiIfDifferent } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { badge, timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
 import { selectControl } from './controls.js';
 import { openNewZone, deletedZones } from './new_zone.js';
 import { afterProgress } from './progress.js';
 import { isRestricted } from './rights.js';
+import { searchable } from './search_text.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { number, t, userName } from './text.js';
@@ -225,6 +227,7 @@ const row = (z, i) =>
       asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`),
       z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''),
       z.signed && badge(t.signedMark),
+      problemsOf(z.name).length > 0 && badge(t.problemMark, 'stop'),
     ),
     h('td', { role: 'cell' }, number(z.secondary && !z.serial ? 0 : z.rrsets), h('span.unit', null, ` ${t.rrsets}`)),
     h('td', { role: 'cell' }, z.serial ? [h('span.unit', null, `${t.serial} `), h('span.mono', null, z.serial)] : t.notTransferred),
@@ -276,7 +279,7 @@ const newZone = h('button.primary', { type: 'button', id: 'add', onclick: () => 
 
 export function zonesPage() {
   const q = list.find.trim().toLowerCase().replace(/\.$/, '');
-  const some = q ? list.zones.filter((z) => z.name.toLowerCase().includes(q) || toUnicode(z.name).toLowerCase().includes(q)) : list.zones;
+  const some = q ? list.zones.filter((z) => searchable(z.name).includes(q)) : list.zones;
   const nothing = list.done && !some.length && !everywhere.results.hits.length && !(q && everywhere.results.why);
   const chosen = picked.size ? some.filter((z) => picked.has(z.name)) : [];
   return h(
@@ -284,6 +287,7 @@ export function zonesPage() {
     { key: 'zones' },
     pageHeader('', t.zones),
     loadError(list.why),
+    problemsSection(3),
     (list.zones.length > 0 || !list.done) &&
       h(
         'div.tools',

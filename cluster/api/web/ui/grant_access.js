@@ -1,0 +1,86 @@
+// The form that grants access to a record: who, which names and what. It can invite a new user.
+import { load, ruleSubjects, subjectField } from './access_lists.js';
+import { requestJSON } from './api.js';
+import { dialog, formField, formFooter, formSelect } from './components.js';
+import { openForm, showInvitation } from './create_access.js';
+import { displayName, withoutDot } from './dns.js';
+import { h } from './dom.js';
+import { announce, redraw, showDialog } from './state.js';
+import { t } from './text.js';
+import { typeName } from './view_records.js';
+
+/** The value of `who` for a user who is invited. It is the default, so that no existing one gets access by accident. */
+const newUser = '';
+
+const form = { zone: '', owner: '', type: '', who: newUser, name: '', scope: 'exact', types: '', why: '', busy: false };
+/** The invitation is shown once the rule exists. @type {Parameters<typeof showInvitation>[0] | null} */
+let invited = null;
+
+/** @param {string} zone @param {{name: string, type: string}} set */
+export function openRuleForm(zone, { name: owner, type }) {
+  Object.assign(form, { zone, owner, type, who: newUser, name: '', scope: 'exact', types: type, why: '', busy: false });
+  invited = null;
+  showDialog(grantDialog);
+  load();
+}
+
+/** @param {Event} event */
+async function submit(event) {
+  event.preventDefault();
+  Object.assign(form, { busy: true, why: '' });
+  redraw();
+  const { zone, owner, scope, types, name } = form;
+  try {
+    let { who } = form;
+    if (who === newUser) {
+      invited = await requestJSON('POST', '/eider/v1/people', { name: name.trim(), role: 'rules' });
+      await load();
+      who = form.who = `person ${name.trim()}`; // another attempt only adds the rule
+    }
+    const names = scope === 'any' ? scope : `${scope}:${owner}`;
+    await requestJSON('POST', '/eider/v1/rules', {
+      zone,
+      ...subjectField(who),
+      allow: ['update'],
+      owner: names,
+      types: types ? [types] : [],
+    });
+    announce(t.done);
+    if (invited) showInvitation(invited);
+    else showDialog(null);
+  } catch (e) {
+    form.why = /** @type {Error} */ (e).message;
+  }
+  form.busy = false;
+  redraw();
+}
+
+/** Continues in the form that has all options of an access rule. */
+const openAllOptions = () =>
+  openForm('rules', { zone: withoutDot(form.zone), owner: withoutDot(form.owner), who: form.who, scope: form.scope, types: form.types });
+
+const grantDialog = () =>
+  dialog(
+    t.grantAccess,
+    { key: 'grant', focus: 'select' },
+    h(
+      'form.form',
+      { onsubmit: submit },
+      formSelect(form, 'who', t.grantWho, [[newUser, t.inviteNewUser], ...ruleSubjects()]),
+      form.who === newUser && formField(form, 'name', t.nameOrEmail, t.inviteHow, { required: true }),
+      formSelect(form, 'scope', t.grantNames, [
+        ['exact', displayName(form.owner)],
+        ['subtree', t.andBelow(displayName(form.owner))],
+        ['any', t.allNamesIn(displayName(form.zone))],
+      ]),
+      formSelect(form, 'types', t.grantWhat, [
+        [form.type, t.changeType(typeName(form.type))],
+        ['', t.changeAllTypes],
+      ]),
+      !form.types && h('p.muted', { key: 'except' }, t.exceptTypes),
+      invited && form.why && h('p.muted', { key: 'invited' }, t.invitedWithoutRule(invited.name)),
+      formFooter(form, form.who === newUser ? t.inviteAndGrant : t.grantAccess, {
+        beside: h('button.quiet', { key: 'more', type: 'button', onclick: openAllOptions }, t.moreOptions),
+      }),
+    ),
+  );
