@@ -23,7 +23,7 @@ func TestLongRecordsTable(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	loadZone(t, c, "many.test", hostsZone(300))
+	loadZone(t, c, "many.test", hostsZone(600))
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.emulate("light", 1280, 860)
 	const home = "#/zones/zone.test."
@@ -75,18 +75,18 @@ func TestLongRecordsTable(t *testing.T) {
 		p.waitForColumn(".data", "192.0.2.80", "192.0.2.9", "192.0.2.1")
 	})
 	p.step("the header sticks and Shift selects a range", "#/zones/many.test.", func() {
-		p.waitForText("303 records")
+		p.waitForText("603 records")
 		p.clickSelector(`[aria-label^="Select host-0002"]`)
 		eval[any](p, `scrollTo(0, 1e6)`)
-		p.wait(`document.querySelector('[aria-label^="Select host-0299"]')`)
-		eval[any](p, `void document.querySelector('[aria-label^="Select host-0299"]').dispatchEvent(new MouseEvent('click', { shiftKey: true, bubbles: true }))`)
-		p.waitForText("298 selected")
+		p.wait(`document.querySelector('[aria-label^="Select host-0599"]')`)
+		eval[any](p, `void document.querySelector('[aria-label^="Select host-0599"]').dispatchEvent(new MouseEvent('click', { shiftKey: true, bubbles: true }))`)
+		p.waitForText("598 selected")
 		p.click("Clear selection")
 		for _, selector := range []string{".zone-name", ".search input", ".sort"} {
 			p.waitUncovered(selector)
 		}
-		eval[any](p, `document.querySelector('[aria-label^="Select host-0299"]').focus()`)
-		p.wait(`getComputedStyle(document.querySelector('[data-edit^="host-0299"]')).opacity === '1'`)
+		eval[any](p, `document.querySelector('[aria-label^="Select host-0599"]').focus()`)
+		p.wait(`getComputedStyle(document.querySelector('[data-edit^="host-0599"]')).opacity === '1'`)
 	})
 	p.step("a record is disabled and enabled", home, func() {
 		disable := func() {
@@ -94,7 +94,7 @@ func TestLongRecordsTable(t *testing.T) {
 			p.click("Disable")
 			p.click("Disable")
 			p.waitServed(c.Nodes, "www.zone.test.")
-			p.wait(`document.querySelector('.disabled table') && !document.querySelector('[data-edit^="www."]')`)
+			p.wait(`document.querySelector('.records tr.disabled') && !document.querySelector('[data-edit^="www."]')`)
 		}
 		disable()
 		p.click("Enable")
@@ -111,7 +111,7 @@ func TestLongRecordsTable(t *testing.T) {
 		runEider(t, c, append([]string{"record", "set"}, strings.Fields(record)...)...)
 	}
 	runEider(t, c, "zone", "set", "zone.test", "dnssec=on")
-	p.step("a zone is cloned", home+"/settings", func() {
+	p.step("a zone is cloned", home, func() {
 		p.click("Clone zone")
 		p.typeInto("dialog [name=name]", "many.test\n")
 		p.waitForText("many.test. already exists")

@@ -272,7 +272,7 @@ func TestLongTour(t *testing.T) {
 		{name: "as-text-invalid", action: func() { p.typeInto("dialog textarea", "www A"); p.click("Stage changes") }, want: "Line 1:"},
 		{name: "shortcuts", hash: home, action: func() { p.wait(`document.querySelector('.records')`); p.run(chromedp.KeyEvent("?")) }, want: "this list"},
 		{name: "disable", hash: home, action: click("Edit mail AAAA", "Disable"), want: "All nodes stop serving this record"},
-		{name: "disabled", action: click("Disable"), want: "1 disabled record"},
+		{name: "disabled", action: func() { p.click("Disable"); p.wait(`document.querySelector('tr.disabled')`) }, want: "Enable"},
 		{name: "enable", action: click("Enable"), want: "All nodes serve this record again"},
 		{name: "enabled", action: func() { p.click("Enable"); p.wait(`!document.querySelector('.disabled, dialog')`) }, want: "2001:db8::25"},
 		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Which names"},

@@ -1,42 +1,49 @@
-// Disabled records are stored but not served. Only the PowerDNS API has them, so they are changed
-// immediately instead of staged, and finding them requires reading the whole zone.
-import { get } from './api.js';
-import { iconButton, loadError, row, table } from './components.js';
+// Disabled records are stored but not served. They are changed immediately instead of staged.
+import { get, zonePath } from './api.js';
+import { iconButton, loadError } from './components.js';
 import { confirmAction } from './confirm_action.js';
-import { relativeName, shortTTL } from './dns.js';
+import { relativeName } from './dns.js';
 import { h } from './dom.js';
 import { toUnicode, unescapeBytes } from './idna.js';
-import { mayChange } from './rights.js';
 import * as staged from './staged.js';
-import { announce, redraw, state } from './state.js';
+import { announce, redraw } from './state.js';
 import { t } from './text.js';
 import { VIEW } from './view_records.js';
 import { reloadRRsets, zone } from './zone.js';
 
-/** @typedef {{name: string, type: string, ttl: number, data: string}} OneRecord */
+/**
+ * @typedef {{name: string, type: string, ttl: number, data: string}} OneRecord
+ * @typedef {import('./record_rows.js').Row} Row
+ */
 
-const maxAutomatic = 2000; // RRsets; a larger zone is only read while the list is open
-
-const list = { apex: '', version: -1, loading: false, open: false, why: '', records: /** @type {OneRecord[] | null} */ (null) };
-
-/** @param {string} apex */
-const powerDNSPath = (apex) => `/api/v1/servers/localhost/zones/${encodeURIComponent(apex)}`;
+/** The disabled records of the open zone. `read` is the version of the zone that they belong to. */
+export const disabled = { apex: '', read: -1, version: 0, loading: false, why: '', sets: /** @type {import('./state.js').RRset[]} */ ([]) };
 
 async function load() {
   const { apex, version } = zone;
-  Object.assign(list, { version, loading: true });
+  Object.assign(disabled, { read: version, loading: true });
   try {
-    /** @type {{name: string, type: string, ttl: number, records: {content: string, disabled: boolean}[]}[]} */
-    const sets = (await get(powerDNSPath(apex))).rrsets;
-    const records = sets.flatMap(({ name, type, ttl, records }) =>
-      records.filter((r) => r.disabled).map((r) => ({ name, type, ttl, data: r.content })),
-    );
-    if (list.apex === apex) Object.assign(list, { records, why: '' });
+    const sets = [];
+    for (let after = '', more = true; more; more = Boolean(after)) {
+      const got = await get(`${zonePath(apex)}/rrsets?disabled=1&limit=10000&after=${encodeURIComponent(after)}`);
+      for (const set of got.rrsets) sets.push({ ...set, isDisabled: true });
+      after = got.next ?? '';
+    }
+    const isSame = sets.length + disabled.sets.length === 0;
+    if (disabled.apex === apex) Object.assign(disabled, { sets, why: '', version: disabled.version + Number(!isSame) });
   } catch (e) {
-    if (list.apex === apex) list.why = /** @type {Error} */ (e).message;
+    if (disabled.apex === apex) disabled.why = /** @type {Error} */ (e).message;
   }
-  list.loading = false;
+  disabled.loading = false;
   redraw();
+}
+
+/** Loads the disabled records after each change of the zone. It returns the notice about a failure. */
+export function followDisabled() {
+  if (disabled.apex !== zone.apex || (!zone.sets.length && disabled.sets.length))
+    Object.assign(disabled, { apex: zone.apex, read: -1, why: '', sets: [], version: disabled.version + 1 });
+  if (zone.done && !zone.why && !disabled.loading && disabled.read !== zone.version) load();
+  return loadError(disabled.why, load);
 }
 
 /** @param {OneRecord} one */
@@ -63,10 +70,9 @@ function change(one, action, then) {
     button: t[action],
     danger: action === 'delete',
     method: 'PATCH',
-    path: powerDNSPath(apex),
+    path: `/api/v1/servers/localhost/zones/${encodeURIComponent(apex)}`,
     body: { rrsets: [rrset] },
     done: () => {
-      list.open = true;
       then?.();
       announce(t.done);
       reloadRRsets(apex, [one]).catch(() => undefined); // the event of the change reloads them, too
@@ -74,62 +80,24 @@ function change(one, action, then) {
   });
 }
 
-/** @param {import('./record_rows.js').Row} record */
+/** @param {Row} row @returns {OneRecord} */
+const recordOf = ({ set, key }) => ({ name: set.name, type: set.type, ttl: set.ttl, data: key });
+
+/** @param {Row} row */
 export const canDisable = ({ set }) => !['SOA', 'POOL', VIEW].includes(set.type) && !staged.entryOf(zone.apex, set);
 
-/** @param {import('./record_rows.js').Row} record @param {() => void} then */
-export const disableRecord = ({ set, key }, then) => change({ name: set.name, type: set.type, ttl: set.ttl, data: key }, 'disable', then);
+/** @param {Row} row @param {() => void} then */
+export const disableRecord = (row, then) => change(recordOf(row), 'disable', then);
 
-/** The disabled records of the open zone. */
-export function disabledSection() {
-  if (list.apex !== zone.apex) Object.assign(list, { apex: zone.apex, version: -1, open: false, why: '', records: null });
-  if (zone.secondary) return null;
-  const isLarge = zone.sets.length > maxAutomatic;
-  if (zone.done && (!isLarge || list.open) && !list.loading && list.version !== zone.version) load();
-  const { records } = list;
-  return (
-    (isLarge || Boolean(records?.length || (list.why && !state.nodeDown))) &&
+/** The buttons of a disabled record. @param {Row} row */
+export function disabledActions(row) {
+  const one = recordOf(row);
+  return [
     h(
-      'details.disabled',
-      {
-        key: 'disabled',
-        open: list.open,
-        ontoggle: (/** @type {any} */ e) => {
-          list.open = e.target.open;
-          redraw();
-        },
-      },
-      h('summary', null, t.disabledRecords(records?.length)),
-      loadError(list.why, load),
-      list.open && !records && !list.why && h('p.muted', { role: 'status' }, t.loading),
-      list.open &&
-        records &&
-        records.length > 0 &&
-        table(
-          '',
-          t.disabledRecords(),
-          [t.colName, t.colType, t.colTTL, t.colData, t.colActions],
-          records.map((one) =>
-            row(
-              { key: describe(one) },
-              toUnicode(relativeName(one.name, zone.apex)),
-              h('span.mono', null, one.type),
-              h('span.mono', null, shortTTL(one.ttl)),
-              h('span.mono', null, unescapeBytes(one.data)),
-              mayChange(zone.apex, one) &&
-                h(
-                  'div.acts',
-                  null,
-                  h(
-                    'button',
-                    { type: 'button', 'aria-label': `${t.enable} ${describe(one)}`, onclick: () => change(one, 'enable') },
-                    t.enable,
-                  ),
-                  iconButton('remove', `${t.delete} ${describe(one)}`, () => change(one, 'delete')),
-                ),
-            ),
-          ),
-        ),
-    )
-  );
+      'button.quiet.enable',
+      { type: 'button', 'aria-label': `${t.enable} ${describe(one)}`, onclick: () => change(one, 'enable') },
+      t.enable,
+    ),
+    iconButton('remove', `${t.delete} ${describe(one)}`, () => change(one, 'delete'), { key: 'delete' }),
+  ];
 }

@@ -16,6 +16,7 @@ export const spacer = (key, px) =>
     h('tr', { role: 'presentation', style: { height: `${px}px` } }, h('td', { role: 'presentation' })),
   );
 
+const maxSmallTable = 500; // rows; all are rendered, so that the search of the browser finds them
 const maxPrintedRows = 20_000; // rows; longer tables are not printed in full
 
 export class LongTable {
@@ -64,9 +65,9 @@ export class LongTable {
     while (first < blocks - 1 && y + this.height(first) < top - overscan) y += this.height(first++);
     let last = first;
     while (last < blocks && y < top + innerHeight + overscan) y += this.height(last++);
-    const printing = LongTable.printing && this.count <= maxPrintedRows;
-    this.first = printing ? 0 : first;
-    this.last = printing ? blocks : Math.max(last, Math.min(blocks, first + 1));
+    const showsAll = this.count <= (LongTable.printing ? maxPrintedRows : maxSmallTable);
+    this.first = showsAll ? 0 : first;
+    this.last = showsAll ? blocks : Math.max(last, Math.min(blocks, first + 1));
   }
 
   /** Renders other rows after scrolling, if necessary. */

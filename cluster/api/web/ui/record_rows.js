@@ -1,5 +1,7 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
-import { relativeName } from './dns.js';
+import { disabled } from './disabled_records.js';
+import { relativeName, displayName, withoutDot } from './dns.js';
+import { addressKey, isReverse, numericKey, searchable, sortedBy } from './search_text.js';
 import { VIEW, parseRecord, recordKey } from './view_records.js';
 import { claimOf, ownerName } from './owners.js';
 import { isRestricted, mayChange } from './rights.js';
@@ -29,13 +31,16 @@ export let types = [];
 /** The views that have records in the zone. @type {string[]} */
 export let views = [];
 /** Whether any record of the zone has an owner or a lease. */
+export let zoneHasClaims = false;
+/** Whether any of the rows has. */
 export let hasClaims = false;
 /** The filter value for records without a view. It is not a valid view name. */
 export const noView = '@';
 
 /**
- * Cached values of each RRset: its relative name, its searchable text and its rows.
- * @type {WeakMap<RRset, {name: string, text: string, rows: Row[]}>}
+ * Cached values of each RRset: its relative name, the searchable forms of its name and of the rest,
+ * and its rows.
+ * @type {WeakMap<RRset, {name: string, nameText: string, text: string, rows: Row[]}>}
  */
 const cache = new WeakMap();
 
@@ -49,14 +54,11 @@ function cachedRows(set) {
     const name = relativeName(set.name, zone.apex);
     m = {
       name,
-      text: `${name}\n${set.records.join('\n')}`.toLowerCase(),
+      nameText: searchable(name),
+      text: searchable([...set.records, ...staged.commentTexts(set), ...(set.claims ?? []).map(ownerName)].join('\n')),
       rows: set.records.map((data) => newRow(set, name, data, data, set.ttl, set.ttl, '')),
     };
-    if (set.comments) {
-      m.rows[0].says = staged.commentTexts(set);
-      m.text += `\n${m.rows[0].says.join('\n')}`.toLowerCase();
-    }
-    if (set.claims) m.text += `\n${set.claims.map(ownerName).join('\n')}`.toLowerCase();
+    if (set.comments && m.rows.length) m.rows[0].says = staged.commentTexts(set);
     cache.set(set, m);
   }
   return m;
@@ -75,7 +77,7 @@ function cachedRows(set) {
 function newRow(set, name, was, now, ttl, hadTTL, how) {
   const key = recordKey(set, was ?? now ?? '');
   const one = {
-    id: rowID(set, key),
+    id: rowID(set, set.isDisabled ? `${key} disabled` : key),
     set,
     key,
     name,
@@ -103,25 +105,24 @@ function newRow(set, name, was, now, ttl, hadTTL, how) {
  * @returns {Row[]}
  */
 export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) {
-  const wanted = JSON.stringify([zone.apex, zone.version, staged.version, find, type, view, onlyOwn, sort, descending, state.session?.may]);
+  const versions = [zone.apex, zone.version, staged.version, disabled.version];
+  const wanted = JSON.stringify([versions, find, type, view, onlyOwn, sort, descending, state.session?.may]);
   if (wanted === cacheKey) return rows;
   cacheKey = wanted;
-  const needle = find
-    .trim()
-    .toLowerCase()
-    .replace(`.${zone.apex.replace(/\.$/, '')}`, ''); // search relative names
+  const needle = find.trim().toLowerCase();
+  const nameNeedle = relativeNeedle(needle);
   const mine = staged.all(zone.apex);
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
   const [ofTypes, ofViews] = [new Set(), new Set()];
   rows = [];
-  [total, hasClaims] = [0, false];
-  for (const set of withStagedSets(mine)) {
-    hasClaims ||= Boolean(set.claims);
+  [total, zoneHasClaims] = [0, false];
+  for (const set of listedSets(mine, versions.join())) {
+    zoneHasClaims ||= Boolean(set.claims);
     total += set.records.length;
     const forViews = set.type === VIEW;
     if (!forViews) ofTypes.add(set.type);
     if (!forViews && ((type && set.type !== type) || (view && view !== noView))) continue;
-    const entry = touched.size > 0 && touched.has(`${set.name.toLowerCase()} ${set.type}`) ? staged.entryOf(zone.apex, set) : undefined;
+    const entry = touched.size > 0 && !set.isDisabled && touched.has(keyOf(set)) ? staged.entryOf(zone.apex, set) : undefined;
     const m = cachedRows(set);
     const all = entry ? stagedRows(set, entry) : m.rows;
     if (forViews) {
@@ -130,19 +131,11 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
         ofViews.add(one.view);
       }
     }
-    if (!entry && needle && !m.text.includes(needle)) continue;
-    if (needle === '@' && m.name !== '@') continue; // the apex
-    const named = !needle || m.name.toLowerCase().includes(needle);
+    const named = nameNeedle === '@' ? m.name === '@' : m.nameText.includes(nameNeedle);
+    if (!named && (needle === '@' || (!entry && !m.text.includes(needle)))) continue;
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
-      if (
-        !named &&
-        !one.how &&
-        !`${one.now ?? ''} ${one.view} ${ownerName(one.claim)}`.toLowerCase().includes(needle) &&
-        !one.says.join('\n').toLowerCase().includes(needle)
-      )
-        continue;
-      rows.push(one);
+      if (named || one.how || rowText(one).includes(needle)) rows.push(one);
     }
   }
   sortRows(sort, descending);
@@ -150,6 +143,7 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
     const own = new Set(rows.filter((one) => mayChange(zone.apex, one.set)));
     rows = [...own, ...(onlyOwn ? [] : rows.filter((one) => !own.has(one)))];
   }
+  hasClaims = zoneHasClaims && rows.some((one) => one.claim);
   rows.forEach((one, i) => {
     one.first = rows[i - 1]?.name !== one.name;
     one.last = rows[i + 1]?.name !== one.name;
@@ -159,10 +153,20 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   return rows;
 }
 
-/** A key that sorts numbers by value: 192.0.2.9 before 192.0.2.10. @param {Row} one */
-const dataKey = (one) => (one.dataKey ??= (one.now ?? one.was ?? '').toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0')));
+/** The search text as a relative name, such as www for www.example.org. @param {string} needle */
+function relativeNeedle(needle) {
+  const name = withoutDot(needle);
+  const apex = [withoutDot(zone.apex), displayName(zone.apex)].find((form) => `.${name}`.endsWith(`.${form.toLowerCase()}`));
+  return apex ? name.slice(0, -apex.length - 1) || '@' : name;
+}
 
-/** Sorts the rows, which start in the canonical order of their names. @param {Column} column @param {boolean} descending */
+/** @param {Row} one */
+const rowText = (one) => searchable([one.now, one.view, ownerName(one.claim), ...one.says].join('\n'));
+
+/** @param {Row} one */
+const dataKey = (one) => (one.dataKey ??= numericKey(one.now ?? one.was ?? ''));
+
+/** Sorts the rows, which start in the order of their names. @param {Column} column @param {boolean} descending */
 function sortRows(column, descending) {
   if (column !== 'name') {
     const keyOfRow = column === 'data' ? dataKey : (/** @type {Row} */ one) => one[column];
@@ -175,6 +179,27 @@ function sortRows(column, descending) {
 const known = { version: -1, keys: /** @type {Set<string>} */ (new Set()) };
 /** @param {{name: string, type: string}} set */
 const keyOf = (set) => `${set.name.toLowerCase()} ${set.type}`;
+
+const listed = { version: '', sets: /** @type {RRset[]} */ ([]) };
+
+/**
+ * The served, staged and disabled RRsets in canonical order; in a reverse zone, by address.
+ * @param {staged.Entry[]} mine
+ * @param {string} version of all three
+ */
+function listedSets(mine, version) {
+  if (listed.version === version) return listed.sets;
+  let sets = withStagedSets(mine);
+  if (disabled.apex === zone.apex && disabled.sets.length) {
+    sets = [...sets];
+    for (const set of disabled.sets) {
+      const { index, there } = findPosition(sets, set);
+      sets.splice(index + Number(there), 0, there ? { ...set, comments: undefined } : set); // the served records show the comments
+    }
+  }
+  if (isReverse(zone.apex)) sets = sortedBy(sets, (set) => addressKey(set.name));
+  return Object.assign(listed, { version, sets }).sets;
+}
 
 /** The zone's RRsets and those that only exist as staged changes. @param {staged.Entry[]} mine */
 function withStagedSets(mine) {

@@ -3,10 +3,12 @@ import { get } from './api.js';
 import { displayName, dataError, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
+import { longText } from './long_text.js';
+import { searchable } from './search_text.js';
 import { VIEW, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { tableHead, viewLabel, loadError } from './components.js';
+import { tableHead, viewLabel, loadError, badge } from './components.js';
 import { claimCell, claimOf } from './owners.js';
 import { afterProgress } from './progress.js';
 import { stageAndReview } from './review.js';
@@ -65,14 +67,15 @@ async function loadResults() {
   /** @type {Hit[]} */
   let hits = [];
   try {
-    for (let after = ''; loading;) {
-      const got = await get(
-        `/eider/v1/rrsets?limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`,
-      );
+    for (let after = '', isDisabled = false; loading;) {
+      const params = new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q });
+      const got = await get(`/eider/v1/rrsets?limit=2000&${params}${isDisabled ? '&disabled=1' : ''}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
-      hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
+      const sets = /** @type {FoundRRset[]} */ (got.rrsets).filter((set) => !(set.secondary && isPlaceholder(set)));
+      hits = hits.concat(sets.flatMap((set) => hitsOf(isDisabled ? { ...set, isDisabled } : set)));
       after = got.next ?? '';
-      loading = Boolean(after);
+      loading = Boolean(after) || !isDisabled;
+      isDisabled ||= !after; // these follow the served records
       if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, why: '' });
       redraw();
     }
@@ -91,17 +94,17 @@ function hitsOf(set) {
   const all = set.records.map((record, i) => ({
     set,
     i,
-    id: `${set.zone} ${set.name} ${set.type} ${record}`,
+    id: `${set.zone} ${set.name} ${set.type} ${Boolean(set.isDisabled)} ${record}`,
     one: parseRecord(set, record),
   }));
   if (results.view) return all.filter((hit) => hit.one.view === results.view);
-  return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => text.toLowerCase().includes(q))
+  return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => searchable(text).includes(q))
     ? all
-    : all.filter(({ one }) => `${one.data} ${one.view}`.toLowerCase().includes(q));
+    : all.filter(({ one }) => searchable(`${one.data} ${one.view}`).includes(q));
 }
 
 /** Whether the user can change the record here. @param {Hit} hit */
-const isEditable = (hit) => mayChange(hit.set.zone, hit.set) && !hit.set.secondary && hit.set.type !== 'SOA';
+const isEditable = (hit) => mayChange(hit.set.zone, hit.set) && !hit.set.secondary && !hit.set.isDisabled && hit.set.type !== 'SOA';
 
 /** Replaces a text unless it is part of a longer word: 192.0.2.1 does not match 192.0.2.10. @param {string} data */
 function replaceText(data) {
@@ -232,10 +235,11 @@ function hitRow(hit, at) {
     h(
       'td.mono.data',
       { role: 'cell' },
-      unescapeBytes(one.data),
+      longText(unescapeBytes(one.data), id),
+      set.isDisabled && badge(t.disabledMark, 'off'),
       viewLabel(one.view),
       h('span.claim', null, claimCell(claimOf(set, set.records[i]))),
-      staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
+      !set.isDisabled && staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
       i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text)),
     ),
   );

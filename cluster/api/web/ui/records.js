@@ -1,9 +1,11 @@
 // The records page of a zone.
 import { requestJSON } from './api.js';
 import { zoneLink } from './links.js';
+import { longText } from './long_text.js';
 import { problemText, problemsOf } from './problems.js';
+import { moveBetweenRows } from './row_keys.js';
 import { openTextEditor as openText } from './text_editor.js';
-import { disabledSection } from './disabled_records.js';
+import { disabledActions, followDisabled } from './disabled_records.js';
 import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { startEdit, editing, discardEdit, editorRow, editorPosition, describeRow, stageRemoval, setRevealRow } from './editor.js';
@@ -13,12 +15,12 @@ import { openImport } from './import.js';
 import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { emptyState, viewLabel, searchField, iconButton, loadError } from './components.js';
+import { emptyState, viewLabel, searchField, iconButton, loadError, badge } from './components.js';
 import { claimCell, reloadIfExpired } from './owners.js';
 import { afterProgress } from './progress.js';
 import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
-import { noView, findRows, hasClaims, total, types, views } from './record_rows.js';
+import { noView, findRows, hasClaims, total, types, views, zoneHasClaims } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, redrawNow } from './state.js';
 import { capitalize, t } from './text.js';
@@ -102,7 +104,7 @@ function setFilter(only) {
 const mayEdit = (set) => !zone.secondary && mayChange(zone.apex, set);
 
 /** @param {Row} row */
-const pickable = (row) => row.set.type !== 'SOA' && mayEdit(row.set);
+const pickable = (row) => row.set.type !== 'SOA' && !row.set.isDisabled && mayEdit(row.set);
 
 let last = { rows: /** @type {Row[]} */ ([]), picks: -1, picked: /** @type {Row[]} */ ([]), all: false };
 /** The selected rows, and whether all are selected. The result is cached. @param {Row[]} rows */
@@ -139,7 +141,7 @@ function toolbar(rows) {
     'div.tools.sticky',
     { key: 'tools' },
     name,
-    searchField(hasClaims ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
+    searchField(zoneHasClaims ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
     filter('type', t.typeFilter, [['', t.allTypes], ...types.map((type) => [type, type])]),
     (views.length > 0 || view.whom) &&
       filter('whom', t.viewFilter, [
@@ -161,7 +163,20 @@ function toolbar(rows) {
         t.onlyOwn,
       ),
     h('p.count', { role: 'status' }, t.recordsCount(isFiltered() ? rows.length : total, !zone.done)),
-    mayEdit() && isAdmin() && h('button.quiet.text', { type: 'button', onclick: () => openText(rows, isFiltered()) }, t.asText),
+    mayEdit() &&
+      isAdmin() &&
+      h(
+        'button.quiet.text',
+        {
+          type: 'button',
+          onclick: () =>
+            openText(
+              rows.filter((row) => !row.set.isDisabled),
+              isFiltered(),
+            ),
+        },
+        t.asText,
+      ),
     mayEdit() &&
       h('button', { type: 'button', id: 'add', class: editing ? '' : 'primary', onclick: () => startEdit(null) }, icon('add'), t.addRecord),
   );
@@ -267,20 +282,20 @@ function recordRow(row, at) {
   const what = describeRow(row);
   const entry = row.how && staged.entryOf(zone.apex, row.set);
   const fixed = row.set.type === 'SOA';
+  const { isDisabled } = row.set;
   return h(
     'tr',
     {
       key: row.id,
       role: 'row',
-      class: `${row.how} ${row.first ? 'first' : ''} ${row.last ? 'last' : ''}`,
+      class: `${row.how} ${isDisabled ? 'disabled' : ''} ${row.first ? 'first' : ''} ${row.last ? 'last' : ''}`,
       'data-row': at,
       'aria-rowindex': at + 2,
     },
     h(
       'td.pick',
       { role: 'cell' },
-      mayEdit(row.set) &&
-        !fixed &&
+      pickable(row) &&
         h('input', {
           type: 'checkbox',
           'aria-label': t.select(what),
@@ -304,8 +319,9 @@ function recordRow(row, at) {
     h(
       'td.data.mono',
       { role: 'cell' },
-      row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)),
-      row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''),
+      row.was !== null && row.was !== row.now && h('del', null, longText(unescapeBytes(row.was), `${row.id} was`)),
+      row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : longText(unescapeBytes(row.now ?? ''), row.id),
+      isDisabled && badge(t.disabledMark, 'off'),
       viewLabel(row.view),
       row.how && h('em', null, t[row.how]),
       row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
@@ -317,6 +333,7 @@ function recordRow(row, at) {
       'td.do',
       { role: 'cell' },
       row.how !== 'added' &&
+        !isDisabled &&
         iconButton(
           'history',
           t.whoChangedRecord(what),
@@ -324,11 +341,13 @@ function recordRow(row, at) {
             (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`),
           { key: 'history' },
         ),
-      mayEdit(row.set) && [
-        entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.key), { key: 'undo' }),
-        row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
-        !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
-      ],
+      mayEdit(row.set) && isDisabled && disabledActions(row),
+      mayEdit(row.set) &&
+        !isDisabled && [
+          entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.key), { key: 'undo' }),
+          row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
+          !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
+        ],
     ),
   );
 }
@@ -398,7 +417,7 @@ function table(rows) {
       ),
     ),
     spacer('above', above),
-    h('tbody', { key: 'rows', role: 'rowgroup' }, shown),
+    h('tbody', { key: 'rows', role: 'rowgroup', onkeydown: moveBetweenRows }, shown),
     spacer('below', below),
   );
 }
@@ -424,6 +443,7 @@ const list = (rows) =>
       emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter(noFilter) }, t.clearSearch));
 
 export function recordsPage() {
+  const disabledError = followDisabled();
   const rows = currentRows();
   if (zone.why && !zone.sets.length) return loadError(zone.why);
   const bareZone =
@@ -453,7 +473,7 @@ export function recordsPage() {
             h('span', { role: 'status' }, view.pulled),
           ),
       ),
-    ...(zone.done && !zone.sets.length ? [] : [disabledSection(), toolbar(rows), list(rows)]),
+    ...(zone.done && !zone.sets.length ? [] : [disabledError, toolbar(rows), list(rows)]),
     bareZone &&
       isAdmin() &&
       mayEdit() &&

@@ -34,7 +34,8 @@ let loading = Promise.resolve();
 
 /** @param {string} apex */
 async function loadPages(apex) {
-  if (zone.apex !== apex) Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false });
+  if (zone.apex !== apex)
+    Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false, version: zone.version + 1 });
   Object.assign(zone, { done: false, why: '' });
   const mine = ++reading;
   /** @type {RRset[]} */
