@@ -168,11 +168,11 @@ export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage
 
 /** Explains why changes are not possible now. */
 export const offlineNotice = () =>
-  state.nodeDown ? notice('stop', t.nodeDown, ...otherNodeLinks()) : notice('stop', t.noMajority, t.cannotCommit);
+  state.nodeDown ? notice('stop', t.nodeDown, otherNodeLinks()) : notice('stop', t.noMajority, t.cannotCommit);
 
 /** The problems of the cluster, shown at the top of every page. A banner stays in view. @returns {Kid} */
 export function clusterNotices() {
-  if (state.nodeDown) return notice('stop banner', t.nodeDown, t.nodeDownHelp, ...otherNodeLinks());
+  if (state.nodeDown) return notice('stop banner', t.nodeDown, t.nodeDownHelp, otherNodeLinks());
   if (!state.cluster) return null;
   if (!leader()) return notice('stop', t.noMajority, t.noMajorityHelp(state.cluster.asked));
   const down = unreachableNodes();

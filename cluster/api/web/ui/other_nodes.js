@@ -26,13 +26,13 @@ function moveTo(n, event) {
   });
 }
 
-/** Links to the other nodes. @returns {import('./dom.js').Kid[]} */
+/** Links to the other nodes. */
 export function otherNodeLinks() {
   const isReachable = (/** @type {string} */ web) => isLoopback(location.hostname) || !isLoopback(new URL(web).hostname);
   const links = (state.cluster?.nodes ?? [])
     .filter((n) => n.web && n.id !== state.session?.node && n.role !== 'unreachable' && isReachable(n.web))
     .map((n) => h('a.button', { key: n.id, href: linkTo(n, {}), onclick: (/** @type {MouseEvent} */ e) => moveTo(n, e) }, nodeName(n.id)));
-  return links.length ? [` ${t.continueAt(staged.total())} `, ...links] : [];
+  return links.length > 0 && h('span.elsewhere', null, t.continueAt(staged.total()), links);
 }
 
 /** Takes over what a link of another node carries, and opens its page. @param {string} text */

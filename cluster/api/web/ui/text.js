@@ -75,10 +75,10 @@ export const t = {
   outcomeUnknown: 'The node did not confirm the change. It may have been applied.',
   statusUnknown: 'status unknown',
   nodeDown: 'This node is not responding.',
-  nodeDownHelp: 'Your staged changes are kept in this tab. The page reconnects automatically.',
+  nodeDownHelp: 'The page reconnects automatically, and keeps staged changes.',
   continueAt: (/** @type {number} */ staged) => (staged ? 'Continue with your staged changes on' : 'Continue on'),
   movedTo: (/** @type {number} */ n, /** @type {string} */ id) => `You took ${countOf(n, 'staged change')} to ${nodeName(id)}.`,
-  movedHelp: 'Nothing of it is staged here any more.',
+  movedHelp: 'Each change is staged on one node only.',
   stageAgain: 'Stage here again',
   noMajority: 'No majority.',
   noMajorityHelp: (/** @type {string} */ id) =>
