@@ -41,7 +41,7 @@ func TestLongReadableText(t *testing.T) {
 		p.click("Disable")
 		p.wait(`document.querySelector('tr.disabled') && !document.querySelector('dialog')`)
 		for _, tt := range [][]string{
-			{"Café", "café", "shop"},
+			{"Café", "shop", "café"},
 			{"köln", "büro"},
 			{"shop.müller.example.", "shop"},
 			{"192.0.2.66", "off"},

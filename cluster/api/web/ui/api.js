@@ -59,12 +59,15 @@ async function send(method, path, init, timeout = isChange(method, path) ? chang
     Object.assign(state, { session: null, sessionEnded: true });
     redraw();
   }
-  const isUnknown = answer.status === 504 && isChange(method, path);
+  const isUnknown = out.error_code === 'outcome_unknown';
   throw new Failure(answer.status, isUnknown ? t.outcomeUnknown : errorText(out) || answer.statusText, out);
 }
 
 /** @param {any} body of an error response */
-const errorText = (body) => shortError(body.errors?.slice(0, maxErrors).join('\n') || body.error || String(body));
+function errorText(body) {
+  const problems = /** @type {{text: string, line?: number}[]} */ (body.problems ?? []).slice(0, maxErrors);
+  return problems.map(({ text, line }) => (line ? t.line(line, text) : text)).join('\n') || (body.message ?? body.error ?? String(body));
+}
 
 /**
  * Sends a request and returns the body of the response: parsed if it is JSON, else as text.

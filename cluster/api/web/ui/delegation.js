@@ -1,5 +1,5 @@
 // The Delegation tab of a zone: what to enter at the registrar, and the verification of the result.
-import { get, shortError, zonePath } from './api.js';
+import { get, zonePath } from './api.js';
 import { loadError, notice } from './components.js';
 import { shellWord } from './controls.js';
 import { isInZone, withoutDot } from './dns.js';
@@ -50,13 +50,11 @@ function verificationResult() {
           'li',
           { key: c.subject, class: c.status },
           h('b', null, t.delegationStatuses[c.status]),
-          h('p', null, h('strong', null, t.delegationSubjects[c.subject], ': '), shortError(c.text), '.'),
+          h('p', null, h('strong', null, t.delegationSubjects[c.subject], ': '), c.text, '.'),
         ),
       ),
     ),
-    ...report.servers
-      .filter((s) => s.error)
-      .map((s) => h('p.muted.forms', null, t.parentServerFailed(withoutDot(s.name), shortError(s.error ?? '')))),
+    ...report.servers.filter((s) => s.error).map((s) => h('p.muted.forms', null, t.parentServerFailed(withoutDot(s.name), s.error ?? ''))),
   ];
 }
 

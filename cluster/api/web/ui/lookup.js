@@ -1,5 +1,5 @@
 // The Lookup page: the response of each node to a query.
-import { get, shortError } from './api.js';
+import { get } from './api.js';
 import { emptyState, loadError, notice, pageHeader, row, table } from './components.js';
 import { switchControl, textControl } from './controls.js';
 import { displayName } from './dns.js';
@@ -108,9 +108,7 @@ function resultSections({ name, type, nodes }) {
   const groups = groupResponses(responses);
   const question = `${displayName(name)} ${type}`;
   return [
-    ...nodes
-      .filter((n) => n.error)
-      .map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(shortError(n.error ?? ''))}.`)),
+    ...nodes.filter((n) => n.error).map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(n.error ?? '')}.`)),
     groups.length > 1
       ? notice('', t.responsesDiffer(question), t.responsesDifferWhy)
       : responses.length > 1

@@ -1,5 +1,4 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
-import { disabled } from './disabled_records.js';
 import { relativeName, displayName, withoutDot } from './dns.js';
 import { addressKey, isReverse, numericKey, searchable, sortedBy } from './search_text.js';
 import { VIEW, parseRecord, recordKey } from './view_records.js';
@@ -13,7 +12,7 @@ import { findPosition, zone } from './zone.js';
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{id: string, set: RRset, key: string, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
- *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], claim?: import('./owners.js').Claim, dataKey?: string}} Row
+ *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], isDisabled?: boolean, claim?: import('./owners.js').Claim, dataKey?: string}} Row
  * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
  * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
@@ -52,12 +51,17 @@ function cachedRows(set) {
   let m = cache.get(set);
   if (!m) {
     const name = relativeName(set.name, zone.apex);
+    const disabled = set.disabled ?? [];
     m = {
       name,
       nameText: searchable(name),
-      text: searchable([...set.records, ...staged.commentTexts(set), ...(set.claims ?? []).map(ownerName)].join('\n')),
+      text: searchable([...set.records, ...disabled, ...staged.commentTexts(set), ...(set.claims ?? []).map(ownerName)].join('\n')),
       rows: set.records.map((data) => newRow(set, name, data, data, set.ttl, set.ttl, '')),
     };
+    for (const data of disabled) {
+      const row = newRow(set, name, data, data, set.ttl, set.ttl, '');
+      m.rows.push({ ...row, id: `${row.id} disabled`, isDisabled: true });
+    }
     if (set.comments && m.rows.length) m.rows[0].says = staged.commentTexts(set);
     cache.set(set, m);
   }
@@ -77,7 +81,7 @@ function cachedRows(set) {
 function newRow(set, name, was, now, ttl, hadTTL, how) {
   const key = recordKey(set, was ?? now ?? '');
   const one = {
-    id: rowID(set, set.isDisabled ? `${key} disabled` : key),
+    id: rowID(set, key),
     set,
     key,
     name,
@@ -105,7 +109,7 @@ function newRow(set, name, was, now, ttl, hadTTL, how) {
  * @returns {Row[]}
  */
 export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) {
-  const versions = [zone.apex, zone.version, staged.version, disabled.version];
+  const versions = [zone.apex, zone.version, staged.version];
   const wanted = JSON.stringify([versions, find, type, view, onlyOwn, sort, descending, state.session?.may]);
   if (wanted === cacheKey) return rows;
   cacheKey = wanted;
@@ -116,15 +120,15 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   const [ofTypes, ofViews] = [new Set(), new Set()];
   rows = [];
   [total, zoneHasClaims] = [0, false];
-  for (const set of listedSets(mine, versions.join())) {
+  for (const set of listedSets(mine)) {
     zoneHasClaims ||= Boolean(set.claims);
-    total += set.records.length;
+    total += set.records.length + (set.disabled?.length ?? 0);
     const forViews = set.type === VIEW;
     if (!forViews) ofTypes.add(set.type);
     if (!forViews && ((type && set.type !== type) || (view && view !== noView))) continue;
-    const entry = touched.size > 0 && !set.isDisabled && touched.has(keyOf(set)) ? staged.entryOf(zone.apex, set) : undefined;
+    const entry = touched.size > 0 && touched.has(keyOf(set)) ? staged.entryOf(zone.apex, set) : undefined;
     const m = cachedRows(set);
-    const all = entry ? stagedRows(set, entry) : m.rows;
+    const all = entry ? [...stagedRows(set, entry), ...m.rows.filter((one) => one.isDisabled)] : m.rows;
     if (forViews) {
       for (const one of all) {
         ofTypes.add(one.type);
@@ -180,25 +184,14 @@ const known = { version: -1, keys: /** @type {Set<string>} */ (new Set()) };
 /** @param {{name: string, type: string}} set */
 const keyOf = (set) => `${set.name.toLowerCase()} ${set.type}`;
 
-const listed = { version: '', sets: /** @type {RRset[]} */ ([]) };
+const sorted = { version: '', sets: /** @type {RRset[]} */ ([]) };
 
-/**
- * The served, staged and disabled RRsets in canonical order; in a reverse zone, by address.
- * @param {staged.Entry[]} mine
- * @param {string} version of all three
- */
-function listedSets(mine, version) {
-  if (listed.version === version) return listed.sets;
-  let sets = withStagedSets(mine);
-  if (disabled.apex === zone.apex && disabled.sets.length) {
-    sets = [...sets];
-    for (const set of disabled.sets) {
-      const { index, there } = findPosition(sets, set);
-      sets.splice(index + Number(there), 0, there ? { ...set, comments: undefined } : set); // the served records show the comments
-    }
-  }
-  if (isReverse(zone.apex)) sets = sortedBy(sets, (set) => addressKey(set.name));
-  return Object.assign(listed, { version, sets }).sets;
+/** The RRsets in canonical order; in a reverse zone, by address. @param {staged.Entry[]} mine */
+function listedSets(mine) {
+  if (!isReverse(zone.apex)) return withStagedSets(mine);
+  const version = `${zone.version} ${staged.version}`;
+  if (sorted.version !== version) Object.assign(sorted, { version, sets: sortedBy(withStagedSets(mine), (set) => addressKey(set.name)) });
+  return sorted.sets;
 }
 
 /** The zone's RRsets and those that only exist as staged changes. @param {staged.Entry[]} mine */

@@ -20,7 +20,7 @@ import { isPlaceholder } from './zone.js';
 
 /**
  * @typedef {import('./state.js').RRset & {zone: string, secondary?: boolean}} FoundRRset
- * @typedef {{set: FoundRRset, i: number, id: string, one: import('./view_records.js').DisplayRecord}} Hit
+ * @typedef {{set: FoundRRset, i: number, isDisabled: boolean, id: string, one: import('./view_records.js').DisplayRecord}} Hit
  */
 
 export const results = {
@@ -67,15 +67,14 @@ async function loadResults() {
   /** @type {Hit[]} */
   let hits = [];
   try {
-    for (let after = '', isDisabled = false; loading;) {
-      const params = new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q });
-      const got = await get(`/eider/v1/rrsets?limit=2000&${params}${isDisabled ? '&disabled=1' : ''}&after=${encodeURIComponent(after)}`);
+    for (let after = ''; loading;) {
+      const got = await get(
+        `/eider/v1/rrsets?details=1&limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`,
+      );
       if (mine !== reading) return;
-      const sets = /** @type {FoundRRset[]} */ (got.rrsets).filter((set) => !(set.secondary && isPlaceholder(set)));
-      hits = hits.concat(sets.flatMap((set) => hitsOf(isDisabled ? { ...set, isDisabled } : set)));
+      hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
-      loading = Boolean(after) || !isDisabled;
-      isDisabled ||= !after; // these follow the served records
+      loading = Boolean(after);
       if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, why: '' });
       redraw();
     }
@@ -91,10 +90,11 @@ async function loadResults() {
 /** The matching records of an RRset: all of them if its name matches. @param {FoundRRset} set @returns {Hit[]} */
 function hitsOf(set) {
   const q = results.q.toLowerCase();
-  const all = set.records.map((record, i) => ({
+  const all = [...set.records, ...(set.disabled ?? [])].map((record, i) => ({
     set,
     i,
-    id: `${set.zone} ${set.name} ${set.type} ${Boolean(set.isDisabled)} ${record}`,
+    isDisabled: i >= set.records.length,
+    id: `${set.zone} ${set.name} ${set.type} ${record}`,
     one: parseRecord(set, record),
   }));
   if (results.view) return all.filter((hit) => hit.one.view === results.view);
@@ -104,7 +104,7 @@ function hitsOf(set) {
 }
 
 /** Whether the user can change the record here. @param {Hit} hit */
-const isEditable = (hit) => mayChange(hit.set.zone, hit.set) && !hit.set.secondary && !hit.set.isDisabled && hit.set.type !== 'SOA';
+const isEditable = (hit) => mayChange(hit.set.zone, hit.set) && !hit.set.secondary && !hit.isDisabled && hit.set.type !== 'SOA';
 
 /** Replaces a text unless it is part of a longer word: 192.0.2.1 does not match 192.0.2.10. @param {string} data */
 function replaceText(data) {
@@ -236,10 +236,10 @@ function hitRow(hit, at) {
       'td.mono.data',
       { role: 'cell' },
       longText(unescapeBytes(one.data), id),
-      set.isDisabled && badge(t.disabledMark, 'off'),
+      hit.isDisabled && badge(t.disabledMark, 'off'),
       viewLabel(one.view),
-      h('span.claim', null, claimCell(claimOf(set, set.records[i]))),
-      !set.isDisabled && staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
+      h('span.claim', null, claimCell(claimOf(set, hit.isDisabled ? one.data : set.records[i]))),
+      !hit.isDisabled && staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
       i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text)),
     ),
   );

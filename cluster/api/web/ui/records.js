@@ -5,7 +5,7 @@ import { longText } from './long_text.js';
 import { problemText, problemsOf } from './problems.js';
 import { moveBetweenRows } from './row_keys.js';
 import { openTextEditor as openText } from './text_editor.js';
-import { disabledActions, followDisabled } from './disabled_records.js';
+import { disabledActions } from './disabled_records.js';
 import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { startEdit, editing, discardEdit, editorRow, editorPosition, describeRow, stageRemoval, setRevealRow } from './editor.js';
@@ -104,7 +104,7 @@ function setFilter(only) {
 const mayEdit = (set) => !zone.secondary && mayChange(zone.apex, set);
 
 /** @param {Row} row */
-const pickable = (row) => row.set.type !== 'SOA' && !row.set.isDisabled && mayEdit(row.set);
+const pickable = (row) => row.set.type !== 'SOA' && !row.isDisabled && mayEdit(row.set);
 
 let last = { rows: /** @type {Row[]} */ ([]), picks: -1, picked: /** @type {Row[]} */ ([]), all: false };
 /** The selected rows, and whether all are selected. The result is cached. @param {Row[]} rows */
@@ -171,7 +171,7 @@ function toolbar(rows) {
           type: 'button',
           onclick: () =>
             openText(
-              rows.filter((row) => !row.set.isDisabled),
+              rows.filter((row) => !row.isDisabled),
               isFiltered(),
             ),
         },
@@ -282,7 +282,7 @@ function recordRow(row, at) {
   const what = describeRow(row);
   const entry = row.how && staged.entryOf(zone.apex, row.set);
   const fixed = row.set.type === 'SOA';
-  const { isDisabled } = row.set;
+  const { isDisabled } = row;
   return h(
     'tr',
     {
@@ -443,7 +443,6 @@ const list = (rows) =>
       emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter(noFilter) }, t.clearSearch));
 
 export function recordsPage() {
-  const disabledError = followDisabled();
   const rows = currentRows();
   if (zone.why && !zone.sets.length) return loadError(zone.why);
   const bareZone =
@@ -473,7 +472,7 @@ export function recordsPage() {
             h('span', { role: 'status' }, view.pulled),
           ),
       ),
-    ...(zone.done && !zone.sets.length ? [] : [disabledError, toolbar(rows), list(rows)]),
+    ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),
     bareZone &&
       isAdmin() &&
       mayEdit() &&

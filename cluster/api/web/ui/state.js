@@ -2,8 +2,9 @@
 
 /**
  * @typedef {{name: string, type: string, ttl: number, records: string[], comments?: {text: string,
- * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Claim[], isDisabled?: boolean}} RRset
- * answered: the current addresses of a POOL or ALIAS; isDisabled: it holds the disabled records
+ * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Claim[],
+ * version?: string, readable_records?: string[], disabled?: string[]}} RRset
+ * answered: the current addresses of a POOL or ALIAS. records is empty if all are disabled.
  * @typedef {{id: string, version?: string, role: string, leader: string, voter: boolean, term:
  * number, applied: number, lag: number,
  *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:

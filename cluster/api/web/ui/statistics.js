@@ -1,5 +1,5 @@
 // The Statistics page: the queries of all nodes during the last hour, day, week or month.
-import { get, shortError } from './api.js';
+import { get } from './api.js';
 import { chart } from './chart.js';
 import { emptyState, loadError, notice, pageHeader, row, table } from './components.js';
 import { displayName } from './dns.js';
@@ -156,7 +156,7 @@ function content(all) {
   return [
     ...all.nodes
       .filter((n) => n.error)
-      .map((n) => notice('', t.missingNode(capitalizeNode(nodeName(n.node))), t.missingNodeWhy(shortError(n.error ?? '')))),
+      .map((n) => notice('', t.missingNode(capitalizeNode(nodeName(n.node))), t.missingNodeWhy(n.error ?? ''))),
     ...(all.queries
       ? [
           charts(all),

@@ -50,7 +50,7 @@ async function loadPages(apex) {
   ); // the request for the records reports the error
   try {
     for (let after = '', limit = firstPage; ; limit = pageSize) {
-      const got = await get(`${zonePath(apex)}/rrsets?limit=${limit}&after=${encodeURIComponent(after)}`);
+      const got = await get(`${zonePath(apex)}/rrsets?details=1&limit=${limit}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
       if (got.serial || !got.rrsets.every(isPlaceholder)) sets = sets.concat(got.rrsets);
       after = got.next ?? '';
@@ -74,7 +74,7 @@ let reading = 0;
  * @returns {Promise<RRset | null>}
  */
 export async function loadRRset(apex, set) {
-  return (await get(`${zonePath(apex)}/rrsets?name=${encodeURIComponent(set.name)}&type=${set.type}`)).rrsets[0] ?? null;
+  return (await get(`${zonePath(apex)}/rrsets?details=1&name=${encodeURIComponent(set.name)}&type=${set.type}`)).rrsets[0] ?? null;
 }
 
 /**
@@ -91,7 +91,9 @@ export async function reloadRRsets(apex, which) {
     return;
   }
   while (!zone.done) await loading; // its pages may be older than the change
-  const pages = await Promise.all(names.map((name) => get(`${zonePath(apex)}/rrsets?limit=${firstPage}&name=${encodeURIComponent(name)}`)));
+  const pages = await Promise.all(
+    names.map((name) => get(`${zonePath(apex)}/rrsets?details=1&limit=${firstPage}&name=${encodeURIComponent(name)}`)),
+  );
   if (apex !== zone.apex || (!pages[0].serial && pages[0].rrsets.every(isPlaceholder))) return;
   const sets = [...zone.sets];
   names.forEach((name, i) => {
