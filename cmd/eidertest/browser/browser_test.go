@@ -187,6 +187,7 @@ func (p *tab) waitForText(text string) {
 func (p *tab) click(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`(() => {
+		if (document.querySelector('form[aria-busy]')) return null;
 		const dialog = document.querySelector('dialog');
 		const control = [...(dialog ?? document).querySelectorAll('button, a, summary')].find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)));
 		control?.click();
@@ -197,7 +198,7 @@ func (p *tab) click(text string) {
 // typeInto replaces the content of a field by typing.
 func (p *tab) typeInto(selector, text string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
+	p.wait(fmt.Sprintf(`document.querySelector(%q) && !document.querySelector('form[aria-busy]')`, selector))
 	eval[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()`, selector))
 	p.run(chromedp.KeyEvent(text))
 }

@@ -1,6 +1,7 @@
 package browser_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -127,4 +128,59 @@ func TestLongInputIsKept(t *testing.T) {
 		p.wait(`!document.querySelector('dialog')`)
 	})
 	p.wantNoErrors()
+}
+
+// A change of the TTL or the comment by another user is a conflict, and no choice overwrites it unseen.
+func TestLongConflictsCoverAttributes(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	p, other := openSignedIn(t, b, c.Nodes[0], token), openSignedIn(t, b, c.Nodes[1], token)
+	const home = "#/zones/zone.test."
+	otherSets := func(field, text string) {
+		other.T = p.T
+		other.open(home)
+		other.click("Edit www A")
+		other.typeInto("[name="+field+"]", text)
+		other.save()
+	}
+
+	p.step("Keep theirs keeps their TTL and comment", home, func() {
+		p.click("Edit www A")
+		p.typeInto("[name=ttl]", "2h")
+		p.typeInto("[name=says]", "mine")
+		otherSets("ttl", "1m")
+		otherSets("says", "theirs")
+		p.click("Save")
+		p.waitForText("Someone else changed the same records")
+		p.waitForText("1m 192.0.2.80")
+		p.waitForText("2h 192.0.2.80")
+		p.inspect("conflict-attributes")
+		p.click("Keep theirs")
+		p.wait(`!document.querySelector('dialog, .tray')`)
+		p.wantShown(c, "www.zone.test", "; theirs", "60 IN A 192.0.2.80")
+	})
+	p.step("Use yours keeps a comment that only they changed", home, func() {
+		p.click("Edit www A")
+		p.typeInto("[name=data]", "192.0.2.81")
+		otherSets("says", "second")
+		p.click("Save")
+		p.click("Use yours")
+		p.waitForText("committed to")
+		p.wantShown(c, "www.zone.test", "; second", "60 IN A 192.0.2.81")
+	})
+	p.step("the text editor does not overwrite their TTL", home, func() {
+		p.waitForText("192.0.2.81")
+		p.click("Edit as text")
+		otherSets("ttl", "7m")
+		p.waitForText("7m")
+		p.typeInto("dialog textarea", strings.Replace(eval[string](p, `document.querySelector('dialog textarea').value`), ".81", ".82", 1))
+		p.click("Stage changes")
+		p.click("Review")
+		p.click("Use yours")
+		p.commit()
+		p.wantShown(c, "www.zone.test", "420 IN A 192.0.2.82")
+	})
+	p.wantNoErrors("412")
 }

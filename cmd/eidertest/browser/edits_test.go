@@ -75,8 +75,8 @@ func TestLongEdits(t *testing.T) {
 		p.waitForValue("[name=type]", "TXT")
 		p.waitForValue("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIB"`)
 		p.paste("[name=data]", "( \"v=DKIM1; k=rsa; \"\n \"p=MIIC\" )")
-		p.waitForValue("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIC"`)
 		p.click("Stage")
+		p.waitForText(`"v=DKIM1; k=rsa; " "p=MIIC"`)
 		p.waitForText("1 change staged")
 		discard()
 	})
@@ -90,10 +90,11 @@ func TestLongEdits(t *testing.T) {
 		p.screenshot("fields-wrong")
 		p.typeInto("[name=data2]", "5060 ns1")
 		p.click("Switch to text")
-		p.waitForValue("[name=data]", "10 60 5060 ns1")
+		p.waitForValue("[name=data]", "10 60 5060 ns1.zone.test.")
 		p.typeInto("[name=data]", "10 60 5061 ns1")
 		p.click("Switch to fields")
 		p.waitForValue("[name=data2]", "5061")
+		p.typeInto("[name=data3]", "ns1")
 		p.waitForText("Will be saved as 10 60 5061 ns1.zone.test.")
 		p.selectOption("[name=type]", "CAA")
 		p.paste("[name=data2]", `0 issuewild "letsencrypt.org"`)
@@ -119,7 +120,7 @@ func TestLongEdits(t *testing.T) {
 		p.typeInto("[name=says]", "requested by <b>Ann</b>\n")
 		p.waitForText("1 change staged")
 		p.click("Review")
-		p.waitForText("www A ; requested by <b>Ann</b>")
+		p.waitForText("; requested by <b>Ann</b>")
 		p.waitForText("ready to commit")
 		p.commit()
 		p.typeInto(".search input", "ANN")
@@ -133,7 +134,7 @@ func TestLongEdits(t *testing.T) {
 		p.T = t
 		p.click("Add record")
 		p.selectOption("[name=type]", "MX")
-		for data, warning := range map[string]string{"10 192.0.2.5": "This is an IP address", "10 https://www.example.org/": "This is a URL", "10 missing": "no address in this zone"} {
+		for data, warning := range map[string]string{"10 192.0.2.5": "a name, not an address", "10 https://www.example.org/": "looks like a URL", "10 missing": "no address in this zone"} {
 			p.typeInto("[name=data0]", data)
 			p.waitForText(warning)
 		}

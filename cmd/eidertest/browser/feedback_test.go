@@ -99,9 +99,10 @@ func TestLongFeedback(t *testing.T) {
 		p.click("Add record")
 		p.selectOption("[name=type]", "CNAME")
 		p.typeInto("[name=name]", "link")
-		for data, want := range map[string]string{"192.0.2.7": "This is an IP address", "2001:db8::7": "This is an IP address", "https://example.net/": "This is a URL"} {
-			p.typeInto("[name=data]", data+"\n")
-			p.wait(fmt.Sprintf(`document.querySelector('[name=data][aria-invalid]') && document.querySelector('#remark.bad').textContent.includes(%q)`, want))
+		for data, want := range map[string]string{"192.0.2.7": "not an address", "2001:db8::7": "not an address", "https://example.net/": "a URL"} {
+			p.typeInto("[name=data]", data)
+			p.waitForHint("warning", data)
+			p.waitForHint("warning", want)
 		}
 		p.typeInto("[name=data]", "7.0/25.2.0.192.in-addr.arpa.\n") // RFC 2317
 		p.waitForText("1 change staged")
@@ -109,7 +110,8 @@ func TestLongFeedback(t *testing.T) {
 		p.typeInto("dialog textarea", eval[string](p, `document.querySelector('dialog textarea').value`)+"\nx CNAME 192.0.2.7")
 		p.click("Stage changes")
 		p.click("Review")
-		p.waitForText("These records will not resolve")
+		p.waitForText("1 warning")
+		p.waitForText("not an address")
 	})
 	p.step("a record pasted into the name fills all fields", home, func() {
 		p.click("Add record")
@@ -117,7 +119,7 @@ func TestLongFeedback(t *testing.T) {
 		p.waitForValue("[name=name]", "_dmarc")
 		p.waitForValue("[name=data]", `"v=DMARC1; p=none"`)
 		p.typeInto("[name=name]", "two words\n")
-		p.waitForText("A name cannot contain spaces")
+		p.waitForText("Expected a name without spaces")
 		p.typeInto("[name=name]", "typed A 192.0.2.5\n")
 		p.click("Review")
 		p.commit()

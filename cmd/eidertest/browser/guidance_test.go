@@ -55,7 +55,7 @@ func TestLongGuidance(t *testing.T) {
 			{"@", "v=spf1 +all", "warning", "anyone"},
 			{"@", "v=spf1 mx", "warning", "end the record"},
 			{"@", "v=spf1 -all mx", "warning", "ignore the senders"},
-			{"taken", "v=spf1 mx -all", "warning", "already has an SPF record"},
+			{"taken", "v=spf1 mx -all", "warning", "already has a record for SPF"},
 			{"@", "v=DMARC1; p=reject", "warning", "must start with _dmarc"},
 			{"_dmarc", "v=DMARC1; p=rejected", "warning", "add p=none"},
 			{"_dmarc", "v=DMARC1; p=reject; rua=a@example.org", "warning", "mailto:"},
@@ -64,13 +64,10 @@ func TestLongGuidance(t *testing.T) {
 			{"s._domainkey", "v=DKIM1; k=rsa; p=" + key[:200], "warning", "incomplete"},
 			{"s._domainkey", "v=DKIM1; p=ab*c", "warning", "base64"},
 			{"s", "v=DKIM1; p=" + key, "warning", "SELECTOR._domainkey"},
-			{"s._domainkey", "-----BEGIN PRIVATE KEY-----", "warning", "Do not publish"},
+			{"s._domainkey", "-----BEGIN PRIVATE KEY-----", "warning", "do not publish"},
 		} {
 			eval[any](p, fmt.Sprintf(`for (const [name, value] of [['name', %q], ['data', %q]]) Object.assign(document.querySelector('.fields').elements[name], { value }).dispatchEvent(new Event('input', { bubbles: true })); null`, tt.name, tt.data))
-			got := eval[[]string](p, `((e) => [e.className, e.textContent])(document.querySelector('#remark'))`)
-			if got[0] != tt.class || !strings.Contains(got[1], tt.want) {
-				p.Errorf("%s %.60s: got %q, want %q and %q", tt.name, tt.data, got, tt.class, tt.want)
-			}
+			p.waitForHint(tt.class, tt.want)
 		}
 		p.inspect("mail-warning")
 	})

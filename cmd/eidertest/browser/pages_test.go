@@ -102,7 +102,7 @@ func TestLongWebInterface(t *testing.T) {
 		p.T = t
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.300\n")
-		p.waitForText("Enter a valid IPv4 address")
+		p.waitForText("Expected an IPv4 address")
 		p.typeInto("[name=data]", "192.0.2.81\n")
 		p.waitForText("1 change staged")
 		p.run(chromedp.Reload())

@@ -257,7 +257,7 @@ func TestLongTour(t *testing.T) {
 	p.tour("zone", []stop{
 		{name: "no-matches", hash: home, action: fill(".search input", "nomatch"), want: "No matching records"},
 		{name: "edit", hash: home, action: click("Edit www A"), want: "Stage edit"},
-		{name: "edit-invalid", action: fill("[name=data]", "192.0.2.300\n"), want: "Enter a valid IPv4 address"},
+		{name: "edit-invalid", action: fill("[name=data]", "192.0.2.300\n"), want: "Expected an IPv4 address"},
 		{name: "add", hash: home, action: func() { p.click("Add record"); p.selectOption("[name=type]", "SRV") }, want: "Stage record"},
 		{name: "add-caa", action: func() { p.selectOption("[name=type]", "CAA") }, want: "CA that may issue"},
 		{name: "add-in-view", hash: home, action: func() { p.click("Add record"); p.selectOption("[name=view]", "office") }, want: "Stage record"},
@@ -269,7 +269,7 @@ func TestLongTour(t *testing.T) {
 			p.clickSelector(".records tbody input")
 		}, want: "1 selected"},
 		{name: "as-text", hash: home, action: click("Edit as text"), want: "Deleted lines remove records"},
-		{name: "as-text-invalid", action: func() { p.typeInto("dialog textarea", "www A"); p.click("Stage changes") }, want: "Line 1:"},
+		{name: "as-text-invalid", action: func() { p.typeInto("dialog textarea", "www A\n"); p.click("Stage changes") }, want: "Line 1:"},
 		{name: "shortcuts", hash: home, action: func() { p.wait(`document.querySelector('.records')`); p.run(chromedp.KeyEvent("?")) }, want: "this list"},
 		{name: "disable", hash: home, action: click("Edit mail AAAA", "Disable"), want: "All nodes stop serving this record"},
 		{name: "disabled", action: func() { p.click("Disable"); p.wait(`document.querySelector('tr.disabled')`) }, want: "Enable"},
@@ -309,7 +309,7 @@ func TestLongTour(t *testing.T) {
 			p.typeInto("dialog textarea", "x CNAME 192.0.2.7")
 			p.click("Stage changes")
 			p.click("Review")
-		}, want: "These records will not resolve"},
+		}, want: "not an address"},
 	})
 	p.click("Close")
 	discard()
@@ -320,12 +320,8 @@ func TestLongTour(t *testing.T) {
 			p.click("Edit as text")
 			p.typeInto("dialog textarea", "x TLSA nonsense\ny SSHFP nonsense")
 			p.click("Stage changes")
-			p.click("Review")
-		}, want: "Not committed."},
-	})
-	p.click("Close")
-	discard()
-	p.tour("zone", []stop{
+		}, want: "Line 2:"},
+		{name: "discard-input", action: click("Close"), want: "Discard what you typed?"},
 		{name: "refused", hash: home, action: func() {
 			p.click("Add record")
 			p.selectOption("[name=type]", "CNAME")

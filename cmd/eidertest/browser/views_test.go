@@ -117,7 +117,7 @@ func TestLongViews(t *testing.T) {
 		p.waitForText("2 changes staged")
 		p.wantRows("www", "A 192.0.2.80", "A 10.0.0.10 [view office]", "A 10.0.0.11 [view office]")
 		p.click("Review")
-		p.waitForText("www@office 1m A 10.0.0.10") // both records share one TTL
+		p.waitForText("1m A 10.0.0.10 view office") // both records share one TTL
 		p.waitForText("ready to commit")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
@@ -220,7 +220,7 @@ func TestLongViews(t *testing.T) {
 		carol.selectOption("[name=view]", "home")
 		carol.typeInto("[name=data]", "10.0.0.14\n")
 		carol.click("Review")
-		carol.waitForText("www@home 1m A 10.0.0.14")
+		carol.waitForText("1m A 10.0.0.14 view home")
 		carol.waitForText("ready to commit")
 		carol.commit()
 		if got := eval[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`); len(got) != 3 || slices.ContainsFunc(got, func(s string) bool { return !strings.Contains(s, ", view ") }) {

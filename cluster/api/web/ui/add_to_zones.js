@@ -1,15 +1,14 @@
 // The form that adds one record to many zones. It is staged in each zone.
-import { absoluteName, completeData, displayName, parseTTL, defaultTTL } from './dns.js';
-import { h } from './dom.js';
-import { validateData } from './fields.js';
-import { NOTHING, rrsetOf, splitOwner, parseRecord, formatRecord } from './view_records.js';
 import { dialog } from './components.js';
+import { displayName } from './dns.js';
+import { h } from './dom.js';
 import { canSave, saveNow } from './review.js';
-import * as staged from './staged.js';
-import { redraw, announce, showDialog } from './state.js';
-import { capitalize, t } from './text.js';
+import { stageParsed } from './staged_records.js';
+import { redraw, announce, showDialog, state } from './state.js';
+import { t } from './text.js';
+import { parseText } from './typed.js';
+import { rrsetOf } from './view_records.js';
 import { loadRRset } from './zone.js';
-import { parseLine } from './zone_file.js';
 
 const batchSize = 50; // zones that are checked in one request
 const maxSaved = 20; // zones; a record for more zones is always reviewed
@@ -28,35 +27,23 @@ const offersSave = () => form.zones.length <= maxSaved && canSave();
 /** @param {Event} event @param {boolean} [save] also commit the record */
 async function stageRecord(event, save) {
   event.preventDefault();
-  const got = parseLine(form.text, '');
-  const { zones } = form;
-  if (!got) return showError(capitalize(t.lineForm));
-  const { type } = got;
-  const [name, view] = splitOwner(got.name);
-  const at = (/** @type {string} */ apex) => rrsetOf(absoluteName(name, apex), type, view);
+  const { zones, text } = form;
+  const records = [];
+  /** @type {(import('./state.js').RRset | null)[]} */
+  const had = [];
   try {
-    const bad = type === NOTHING ? null : await validateData(type, at(zones[0]).name, completeData(type, got.data, zones[0]));
-    if (bad) return showError(bad.why);
     for (form.done = 0; form.done < zones.length; form.done += batchSize) {
       redraw();
-      const some = zones.slice(form.done, form.done + batchSize);
-      const had = await Promise.all(some.map((apex) => loadRRset(apex, at(apex))));
-      if (form.zones !== zones) return; // the form was closed or reopened for other zones
-      some.forEach((apex, i) => {
-        const is = had[i];
-        const beside = is?.records.map((r) => parseRecord(is, r)).find((one) => one.type === type && one.view === view);
-        const one = formatRecord({
-          view,
-          type,
-          ttl: parseTTL(got.ttl || '') || beside?.ttl || defaultTTL(type),
-          data: completeData(type, got.data, apex),
-        });
-        staged.stage(apex, at(apex), is, null, one.record, one.ttl);
-      });
+      const some = await parseText(zones.slice(form.done, form.done + batchSize), text.trim());
+      if (!some.length) return showError(t.noRecordTyped);
+      records.push(...some);
+      had.push(...(await Promise.all(some.map((one) => loadRRset(one.zone, rrsetOf(one.name, one.type, one.view))))));
+      if (form.zones !== zones || state.dialog !== addRecordDialog) return; // the form was closed or reopened for other zones
     }
   } catch (e) {
     return showError(/** @type {Error} */ (e).message);
   }
+  records.forEach((one, i) => stageParsed(one, had[i]));
   showDialog(null);
   announce(t.stagedIn(zones.length, zones.length));
   onStaged();

@@ -2,6 +2,7 @@
 import { diffLines } from './components.js';
 import { displayName, shortTTL } from './dns.js';
 import { h } from './dom.js';
+import { toUnicode, unescapeBytes } from './idna.js';
 import { ownerName } from './owners.js';
 import { formatTime, t } from './text.js';
 import { relativeOwner } from './view_records.js';
@@ -36,7 +37,7 @@ function describeAttributes(l) {
 /** The lines of one zone by name and type, the removed ones first. @param {ZoneDiff} d */
 const zoneLines = (d) =>
   significantLines(d)
-    .map((l) => ({ line: l, name: relativeOwner(l.owner, d.zone) }))
+    .map((l) => ({ line: l, name: toUnicode(relativeOwner(l.owner, d.zone)) }))
     .sort((a, b) =>
       a.name === b.name
         ? a.line.type.localeCompare(b.line.type) || Number(b.line.sign === '-') - Number(a.line.sign === '-')
@@ -60,7 +61,7 @@ export function changeLines(list) {
           name,
           ttl: line.ttl === undefined ? '' : shortTTL(line.ttl),
           type: line.type,
-          data: line.comment ? `; ${line.comment}` : (line.rdata ?? ''),
+          data: line.comment ? `; ${line.comment}` : unescapeBytes(line.rdata ?? ''),
           mark: describeAttributes(line),
         })),
       ),

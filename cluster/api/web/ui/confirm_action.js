@@ -3,12 +3,11 @@ import { Failure, requestJSON } from './api.js';
 import { changeLines, significantLines } from './change_lines.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
-import { formFooter, dialog } from './components.js';
+import { formFooter, dialog, refusal } from './components.js';
 import { equivalentCommand } from './controls.js';
 import { clearResult } from './last_commit.js';
 import { omissionsNotice } from './omissions.js';
-import { overrideLabel } from './owners.js';
-import { isAdmin, isUser } from './rights.js';
+import { mayOverride, overridesNotice, requiredOverrides, sendForced } from './overrides.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { sentence, t } from './text.js';
 
@@ -20,14 +19,15 @@ import { sentence, t } from './text.js';
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
- * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, guarded: boolean, force: boolean, outdated: boolean, diff: ZoneDiff[],
- *   outcome: import('./omissions.js').Outcome, warnings: {line: number, column: number, text: string}[], key: string}} Confirmation
+ * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, overrides: import('./overrides.js').Override[], forced: string[], outdated: boolean, diff: ZoneDiff[],
+ *   outcome: import('./omissions.js').Outcome, warnings: {line?: number, column?: number, text: string}[], key: string}} Confirmation
  * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run
  */
 
 /** @type {Confirmation | null} */
 let current = null;
 const maxListed = 300; // zones or warnings
+const maxOpen = 5; // warnings that are shown without a click
 const maxAttempts = 5;
 
 /** @param {Action} act */
@@ -37,8 +37,8 @@ export async function confirmAction(act) {
     busy: false,
     ready: !act.preview,
     why: '',
-    guarded: false,
-    force: false,
+    overrides: [],
+    forced: [],
     outdated: false,
     diff: [],
     outcome: {},
@@ -54,42 +54,44 @@ async function preview(mine) {
   Object.assign(mine, { ready: false, key: crypto.randomUUID() });
   redraw();
   try {
-    mine.outcome = await send(mine, true);
-    const got = /** @type {{diff?: ZoneDiff[], warnings?: Confirmation['warnings']}} */ (mine.outcome);
-    mine.diff = got.diff ?? [];
-    mine.warnings = mine.act.restores
-      ? mine.diff.flatMap((d) => d.warnings ?? []).map((text) => ({ line: 0, column: 0, text }))
-      : (got.warnings ?? []);
+    showPreview(mine, await send(mine, true));
     mine.ready = true;
   } catch (e) {
-    Object.assign(mine, { diff: [], outcome: {}, warnings: [] });
+    showPreview(mine, /** @type {Failure} */ (e).body?.preview ?? {});
     showFailure(mine, e);
   }
   redraw();
 }
 
-/** @param {Confirmation} mine @param {unknown} e */
-function showFailure(mine, e) {
-  const { message, body } = /** @type {Failure} */ (e);
-  Object.assign(mine, { why: message, guarded: Boolean(body?.rule) });
+/** @param {Confirmation} mine @param {any} got the response to a dry run */
+function showPreview(mine, got) {
+  /** @type {Confirmation['warnings']} */
+  const all = got.warnings ?? [];
+  const warnings = mine.act.restores && got.note ? all.filter((w) => !got.note.startsWith(w.text)) : all; // omissions.js shows the note
+  Object.assign(mine, { outcome: got, diff: got.diff ?? [], warnings, overrides: got.overrides ?? [] });
 }
 
-/** Repeats the action and overrides guards and owners. */
-function override() {
+/** @param {Confirmation} mine @param {unknown} e */
+function showFailure(mine, e) {
+  mine.overrides = requiredOverrides(/** @type {Failure} */ (e));
+  mine.why = /** @type {Failure} */ (e).message;
+}
+
+/** Repeats the action with overrides. @param {string[]} forced their kinds @param {boolean} [isComplete] no other kind is required */
+function override(forced, isComplete = true) {
   if (!current || current.busy) return;
-  Object.assign(current, { why: '', guarded: false, force: true, key: crypto.randomUUID() });
-  if (current.act.preview) preview(current);
+  Object.assign(current, { forced, key: crypto.randomUUID(), why: isComplete ? '' : current.why });
+  if (isComplete && current.act.preview) preview(current);
   else redraw();
 }
 
 /** Sends the action. It fails if its only zone has changed since the preview. @param {Confirmation} mine @param {boolean} dry */
-function send({ act, key, force, diff: [one, more] }, dry) {
-  const query = [force && 'force=1', dry && 'dry_run=1'].filter(Boolean).join('&');
+function send({ act, key, forced, diff: [one, more] }, dry) {
   const needsSerial = Boolean(one) && !dry && !act.anySerial && !more && !one.start;
-  return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body, {
-    'Idempotency-Key': key,
-    ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}),
-    ...act.headers,
+  const headers = { 'Idempotency-Key': key, ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}), ...act.headers };
+  return sendForced(forced, (force) => {
+    const query = String(new URLSearchParams({ ...force, ...(dry && { dry_run: '1' }) }));
+    return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body, headers);
   });
 }
 
@@ -143,8 +145,9 @@ const describeDiff = (d) =>
 
 function actionDialog() {
   if (!current) return dialog('', {});
-  const { act, busy, ready, why, diff, outcome, force } = current;
-  const mayOverride = isAdmin() && isUser() && !force;
+  const { act, busy, ready, why, diff, outcome, overrides, forced } = current;
+  const includeOthers = mayOverride() && !forced.includes('owner') && (() => override([...forced, 'owner']));
+  const needsOverride = overrides.some((rule) => !forced.includes(rule.kind));
   const counts = diff.map(describeDiff).filter(Boolean).join('; ');
   const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
   const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
@@ -162,9 +165,11 @@ function actionDialog() {
     current.warnings.length > 0 &&
       h(
         'details.notice',
-        { key: 'warnings' },
+        { key: 'warnings', open: current.warnings.length <= maxOpen },
         h('summary', null, h('b', null, t.warnings(current.warnings.length))),
-        current.warnings.slice(0, maxListed).map((w) => h('p', null, w.line > 0 && h('span.mono', null, `${w.line}:${w.column} `), w.text)),
+        current.warnings
+          .slice(0, maxListed)
+          .map((w) => h('p', null, w.line ? h('span.mono', null, `${w.line}:${w.column ?? 0} `) : null, sentence(w.text))),
       ),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
@@ -174,16 +179,10 @@ function actionDialog() {
       changeLines(diff),
       act.preview && hasNoLines && h('p.muted', null, t.noDifference),
     ),
-    act.restores && ready && omissionsNotice(outcome, mayOverride && override),
-    force && !why && h('p.muted', { key: 'forced' }, t.overridden),
+    act.restores && ready && omissionsNotice(outcome, includeOthers),
+    overridesNotice(overrides, forced, override),
     current.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, t.previewOutdated),
-    why &&
-      h(
-        'div.notice.stop',
-        { role: 'alert' },
-        h('p', null, h('b', null, t.refused), ' ', sentence(why)),
-        current.guarded && mayOverride && h('button', { type: 'button', onclick: override }, overrideLabel(why)),
-      ),
+    why && !needsOverride && refusal(why),
     act.command && equivalentCommand(act.command),
     h(
       'form.commit',

@@ -59,13 +59,10 @@ function decodePunycode(label) {
   return /[\p{C}\p{Z}]/u.test(said) || toASCII(said) !== label.toLowerCase() ? label : said; // only decode labels that encode back to the same text
 }
 
-/** Escapes all bytes beyond ASCII as the server does. @param {string} data */
-export const escapeBytes = (data) =>
-  data.replace(/[^\0-\x7f]+/g, (text) => [...new TextEncoder().encode(text)].map((n) => `\\${n}`).join(''));
-
 /** Decodes escaped bytes that are valid UTF-8. @param {string} data */
 export const unescapeBytes = (data) =>
-  data.replace(/(?:\\(?:12[89]|1[3-9]\d|2[0-4]\d|25[0-5]))+/g, (run) => {
+  data.replace(/\\\\|(?:\\(?:12[89]|1[3-9]\d|2[0-4]\d|25[0-5]))+/g, (run) => {
+    if (run === '\\\\') return run;
     try {
       const text = new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(run.slice(1).split('\\'), Number));
       return /\p{C}/u.test(text) ? run : text;

@@ -1,31 +1,34 @@
 // The import of a zone file, with a preview of its changes.
 import { confirmAction } from './confirm_action.js';
 import { zonePath } from './api.js';
-import { withoutDot } from './dns.js';
+import { displayName, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { formField, dialog } from './components.js';
+import { askBeforeClosing } from './drafts.js';
 import { zoneLink } from './links.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
+import { parseZoneName } from './typed.js';
 import { loadZone as openZone, zone } from './zone.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 
 /** `file` is sent as it is, until the user edits its text. */
-const form = { name: '', text: '', file: /** @type {File | null} */ (null), mode: 'replace' };
+const form = { name: '', text: '', file: /** @type {File | null} */ (null), mode: 'replace', at: '', why: '' };
 
 /** @param {string} apex of the zone; empty if it must be detected */
 export function openImport(apex) {
-  Object.assign(form, { name: withoutDot(apex), text: '', file: null, mode: 'replace' });
+  Object.assign(form, { name: displayName(apex), text: '', file: null, mode: 'replace', at: '', why: '' });
   showDialog(importDialog);
 }
 
 /** @param {Event} event */
-function submitPreview(event) {
+async function submitPreview(event) {
   event.preventDefault();
-  const name = form.name.trim().replace(/\.?$/, '.');
+  const name = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', why: e.message }));
+  if (!name || state.dialog !== importDialog) return redraw();
   confirmAction({
-    title: t.importInto(withoutDot(name)),
+    title: t.importInto(displayName(name)),
     text: form.mode === 'merge' ? t.importMerge : t.importReplace,
     button: t.importDo,
     method: 'POST',
@@ -34,7 +37,7 @@ function submitPreview(event) {
     preview: true,
     back: () => showDialog(importDialog),
     done: (_, stayed) => {
-      announce(t.imported(withoutDot(name)));
+      announce(t.imported(displayName(name)));
       if (state.route.zone && zone.apex === name) openZone(name);
       if (stayed) location.hash = zoneLink(name);
     },
@@ -80,7 +83,7 @@ const modeOption = (mode, text) =>
 const importDialog = () =>
   dialog(
     t.importTitle,
-    { key: 'import', class: 'wide', focus: 'input' },
+    { key: 'import', class: 'wide', focus: 'input', oncancel: askBeforeClosing(() => !form.file && form.text.trim() !== '') },
     h(
       'form.form',
       { onsubmit: submitPreview },

@@ -40,9 +40,6 @@ export function claimHint(claim) {
   return [claim?.owned_by && !isOwn && t.belongsTo(ownerName(claim)), claim?.expires && t.hasLease].filter(Boolean).join(' ');
 }
 
-/** The text of the button that repeats a refused change with force. @param {string} why */
-export const overrideLabel = (why) => (why.includes(' belongs to "') ? t.overrideOwner : t.overrideGuard);
-
 const reloadInterval = 10_000; // ms
 const maxReloaded = 19; // names; more would reload the whole zone
 let lastReload = 0;

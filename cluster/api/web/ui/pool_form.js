@@ -1,18 +1,17 @@
 // The form that edits a POOL record.
-import { dialog, formFooter } from './components.js';
+import { dialog, formFooter, viewLabel } from './components.js';
 import { controlRow, equivalentCommand, listControl, numberControl, selectControl, switchControl, textControl } from './controls.js';
-import { absoluteName, defaultTTL, isInZone, parseTTL, relativeName, shortTTL } from './dns.js';
+import { defaultTTL, displayName, parseTTL, shortTTL } from './dns.js';
 import { h } from './dom.js';
-import { viewNames } from './editor.js';
-import { validateData } from './fields.js';
-import { toUnicode } from './idna.js';
+import { viewNames } from './editor_form.js';
+import { replacesAddresses } from './record_hint.js';
 import { canSave, saveNow, saving } from './review.js';
-import * as staged from './staged.js';
-import { currentRRset, siblingRecords } from './staged_records.js';
+import { currentRRset, siblingRecords, stageParsed } from './staged_records.js';
 import { redraw, showDialog, state } from './state.js';
-import { t } from './text.js';
-import { formatRecord, haveSameTTL, parseRecord, recordKey, rrsetOf } from './view_records.js';
-import { zone } from './zone.js';
+import { sentence, t } from './text.js';
+import { editableName, parseFields } from './typed.js';
+import { haveSameTTL, parseRecord, recordKey, rrsetOf } from './view_records.js';
+import { loadRRset, zone } from './zone.js';
 
 const newMember = { address: '', group: '0', weight: '' };
 
@@ -34,13 +33,18 @@ export function parsePool(data) {
   return { members, nothing, kind, port, path, host, status, word, redirects, every: every && String(parseTTL(every)), unknown };
 }
 
-/** `had` is the RRset of the edited pool when the form was opened, and null for a new pool. */
+/**
+ * `had` is the RRset of the edited pool when the form was opened, and null for a new pool. `target`
+ * is the server's reading of the name and the view.
+ */
 const form = {
   ...parsePool(''),
   name: '',
   view: '',
   ttl: '',
   had: /** @type {import('./state.js').RRset | null} */ (null),
+  target: { name: '', view: '', type: 'POOL' },
+  nameHint: '',
   why: '',
   busy: false,
 };
@@ -68,17 +72,18 @@ function dataWords() {
 }
 
 /** @param {import('./pools.js').Pool | null} pool null for a new one */
-export function openPoolForm(pool) {
-  const had =
-    pool &&
-    (pool.view
-      ? currentRRset(pool.name, rrsetOf(pool.name, 'POOL', pool.view).type)
-      : { name: pool.name, type: 'POOL', ttl: pool.ttl, records: [pool.pool] });
-  Object.assign(form, parsePool(pool?.pool ?? 'check=https:/'), {
+export async function openPoolForm(pool) {
+  const target = { name: pool?.name ?? zone.apex, view: pool?.view ?? '', type: 'POOL' };
+  const set = rrsetOf(target.name, 'POOL', target.view);
+  const had = pool && (currentRRset(set) ?? (await loadRRset(zone.apex, set).catch(() => null)));
+  const [shown = pool && { data: pool.pool, ttl: pool.ttl }] = pool ? siblingRecords(target, zone.apex, had) : [];
+  Object.assign(form, parsePool(shown?.data ?? 'check=https:/'), {
     had,
-    view: pool?.view ?? '',
-    name: pool ? toUnicode(relativeName(pool.name, zone.apex)) : '',
-    ttl: shortTTL(pool?.ttl ?? defaultTTL('POOL')),
+    target,
+    view: target.view,
+    name: pool ? editableName(pool.name, zone.apex) : '',
+    nameHint: '',
+    ttl: shortTTL(shown?.ttl ?? defaultTTL('POOL')),
     why: '',
     busy: false,
   });
@@ -86,25 +91,32 @@ export function openPoolForm(pool) {
   showDialog(poolDialog);
 }
 
-const ownerName = () => absoluteName(form.name, zone.apex);
+const typedName = () => ({ zone: zone.apex, name: form.had ? form.target.name : form.name, view: form.view });
 
-/** The error of the form; empty if it has none. @param {number} ttl @param {string} data */
-async function formError(ttl, data) {
-  if (!(ttl >= 0 && ttl < 2 ** 31)) return t.dataErrors.ttl;
-  if (!isInZone(ownerName(), zone.apex)) return t.dataErrors.outside;
-  if (!form.had && siblingRecords(ownerName(), 'POOL', form.view).length) return t.poolExists;
-  return form.members.some((m) => m.address.trim())
-    ? ((await validateData('POOL', ownerName(), data))?.why ?? '')
-    : t.isMissing(t.ipAddress);
+/** Asks the server for the full name. */
+async function resolveName() {
+  const typed = JSON.stringify(typedName());
+  const [one] = await parseFields([typedName()]).catch(() => []); // saving reports a failure
+  if (!one || typed !== JSON.stringify(typedName())) return;
+  form.nameHint = one.error?.text ?? one.warnings[0] ?? '';
+  if (one.name) form.target = { name: one.name, view: one.view, type: 'POOL' };
+  redraw();
 }
 
-/** Stages the pool. The RRset of a view also holds the other records of the name. @param {number} ttl @param {string} data */
-function stagePool(ttl, data) {
-  const { had, view } = form;
-  const set = rrsetOf(ownerName(), 'POOL', view);
-  const old = had?.records.find((record) => haveSameTTL(parseRecord(had, record), { view, type: 'POOL' }));
-  const one = formatRecord({ view, type: 'POOL', ttl, data });
-  staged.stage(zone.apex, set, had ?? currentRRset(set.name, set.type), old ? recordKey(set, old) : null, one.record, one.ttl);
+/** Has the server parse the form. It throws an error if the form is invalid. */
+async function parseForm() {
+  if (!form.members.some((m) => m.address.trim())) throw new Error(t.isMissing(t.ipAddress));
+  const [one] = await parseFields([{ ...typedName(), type: 'POOL', ttl: form.ttl, data: dataWords().join(' ') }]);
+  if (one.error) throw new Error(sentence(one.error.text));
+  if (!form.had && siblingRecords(one).length) throw new Error(t.poolExists);
+  return one;
+}
+
+/** Stages the pool. The RRset of a view also holds the other records of the name. @param {import('./typed.js').Parsed} one */
+function stagePool(one) {
+  const { had } = form;
+  const old = had?.records.find((record) => haveSameTTL(parseRecord(had, record), one));
+  stageParsed(one, had ?? currentRRset(rrsetOf(one.name, 'POOL', one.view)), had && old ? recordKey(had, old) : null);
 }
 
 function viewControl() {
@@ -116,15 +128,22 @@ function viewControl() {
 /** @param {Event} event */
 async function savePool(event) {
   event.preventDefault();
-  const [ttl, data] = [parseTTL(form.ttl), dataWords().join(' ')];
-  form.busy = true;
+  if (form.busy) return;
+  Object.assign(form, { busy: true, why: '' });
   redraw();
-  Object.assign(form, { why: await formError(ttl, data), busy: false });
-  if (form.why || state.dialog !== poolDialog) return redraw();
+  const one = await parseForm().catch((e) => void (form.why = e.message));
+  form.busy = false;
+  if (!one || state.dialog !== poolDialog) return redraw();
   const isOnlyEdit = canSave();
-  stagePool(ttl, data);
+  stagePool(one);
   showDialog(null);
-  if (isOnlyEdit) await saveNow();
+  if (isOnlyEdit) await saveNow(replacesAddresses(one));
+}
+
+/** @param {any} event */
+function onInput(event) {
+  form.why = '';
+  if (['name', 'view'].includes(event.target.name)) resolveName();
 }
 
 function checkControls() {
@@ -153,16 +172,16 @@ const poolDialog = () =>
     { key: 'pool', class: 'wide', focus: 'input:enabled' },
     h(
       'form.form',
-      { onsubmit: savePool, oninput: () => (form.why = '') },
+      { onsubmit: savePool, oninput: onInput, onchange: onInput },
       controlRow(
         'name',
         textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }),
         textControl(form, 'ttl', t.colTTL, { inputmode: 'text' }),
         viewControl(),
       ),
-      !form.had &&
-        ['A', 'AAAA'].some((type) => siblingRecords(ownerName(), type, form.view).length) &&
-        h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
+      h('p.mono.muted', { key: 'full name' }, displayName(form.target.name), viewLabel(form.target.view)),
+      form.nameHint && h('p.warning', { key: 'name', role: 'status' }, sentence(form.nameHint)),
+      !form.had && replacesAddresses(form.target) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
       h(
         'fieldset',
         { key: 'members' },
@@ -175,7 +194,14 @@ const poolDialog = () =>
         switchControl(form, 'nothing', t.poolNothing),
       ),
       h('fieldset', { key: 'check' }, h('legend', null, h('b', null, t.healthCheck), h('small', null, t.healthCheckHow)), checkControls()),
-      equivalentCommand(['record', 'set', `${ownerName()}${form.view && `@${form.view}`}`, form.ttl.trim(), 'POOL', ...dataWords()]),
+      equivalentCommand([
+        'record',
+        'set',
+        `${form.target.name}${form.target.view && `@${form.target.view}`}`,
+        form.ttl.trim(),
+        'POOL',
+        ...dataWords(),
+      ]),
       formFooter({ why: form.why, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit),
     ),
   );

@@ -1,46 +1,60 @@
-// The hint below the record form: an error, a warning, or the resulting data.
-import { completeData, dataWarning, dataError, hostError, parseTTL } from './dns.js';
-import * as fields from './fields.js';
-import { checkMailRecord } from './mail_records.js';
+// The hint below the record form: an error, a warning, or the resulting data. Warnings about other
+// records of the zone are only a forecast: the review has those of the server.
+import { isInZone } from './dns.js';
 import { claimHint } from './owners.js';
-import { NOTHING, recordKey } from './view_records.js';
-import { unescapeBytes } from './idna.js';
 import { currentRRset, siblingRecords } from './staged_records.js';
-import { t } from './text.js';
+import { sentence, t } from './text.js';
+import { recordKey } from './view_records.js';
 import { zone } from './zone.js';
 
+/** @typedef {import('./editor.js').Editing} Editing @typedef {{name: string, type: string, view: string}} Target */
+
+/** Whether a new record replaces the addresses of its name. @param {Target} target */
+export const replacesAddresses = (target) =>
+  ['POOL', 'ALIAS'].includes(target.type) && ['A', 'AAAA'].some((type) => siblingRecords({ ...target, type }).length);
+
+/** The problem of the host that an MX, NS or SRV record points to. @param {import('./typed.js').Parsed} one */
+function hostWarning({ type, view, target: name }) {
+  if (!['MX', 'NS', 'SRV'].includes(type) || !name || !isInZone(name, zone.apex)) return '';
+  const has = (/** @type {string} */ kind) => [view, ''].some((of) => siblingRecords({ name, type: kind, view: of }).length);
+  if (has('CNAME')) return t.dataWarnings.alias; // RFC 2181 section 10.3
+  return ['A', 'AAAA', 'POOL', 'ALIAS'].some(has) ? '' : t.dataWarnings.missing;
+}
+
+/** The kind of a mail policy, of which a name can have one. @param {string} data canonical */
+const policyOf = (data) => /^"v=(spf|dmarc)1[ ;"]/i.exec(data)?.[1].toUpperCase();
+
+/** @param {Editing} one @param {Target} target */
+function warningOf({ row, parsed }, target) {
+  const isGone = row && row.was !== null && !currentRRset(row.set)?.records.some((r) => recordKey(row.set, r) === row.key);
+  if (isGone) return t.recordIsGone;
+  if (parsed?.warnings.length) return parsed.warnings.map(sentence).join('\n');
+  if (target.view && row && !row.view) return t.removedForOthers;
+  if (replacesAddresses(target)) return t.replacesAddresses;
+  if (!parsed || parsed.error) return '';
+  const policy = policyOf(parsed.data);
+  const isSecond = policy && siblingRecords(target).some(({ data }) => data !== row?.now && policyOf(data) === policy);
+  return isSecond ? t.secondPolicy(policy) : hostWarning(parsed);
+}
+
 /**
- * @param {import('./editor.js').Editing} one
- * @param {string} name absolute
- * @returns {['bad' | 'warning' | '', string]} the severity and the text
+ * @param {Editing} one
+ * @param {Target} target
+ * @returns {{severity: 'bad' | 'warning' | '', text: string, at?: string}} at is the invalid field
  */
-export function recordHint(one, name) {
-  const { row, type, view, parts } = one;
-  if (one.why) return ['bad', one.why];
-  if (row && row.was !== null && !currentRRset(row.set.name, row.set.type)?.records.some((r) => recordKey(row.set, r) === row.key))
-    return ['warning', t.recordIsGone];
-  if (view && row && !row.view) return ['warning', t.removedForOthers];
-  if ((type === 'POOL' || type === 'ALIAS') && ['A', 'AAAA'].some((kind) => siblingRecords(name, kind, view).length))
-    return ['warning', t.replacesAddresses];
-  if (type === NOTHING || (parts && fields.missingPart(type, parts) >= 0)) return ['', ''];
-  const data = completeData(type, one.data, zone.apex);
-  const notHost = hostError(type, data);
-  if (notHost) return ['bad', t.dataErrors[notHost]];
-  const has = (/** @type {string} */ host, /** @type {string} */ kind) =>
-    [view, ''].some((of) => siblingRecords(host, kind, of).length > 0);
-  const odd = !dataError(type, data) && dataWarning(type, data, zone.apex, has);
-  if (odd) return ['warning', t.dataWarnings[odd]];
-  const have = siblingRecords(name, type, view);
-  const mail =
-    type === 'TXT' &&
-    checkMailRecord(
-      name,
-      data,
-      have.map((other) => other.data).filter((other) => other !== row?.now),
-    );
-  const all = have.length + (row ? 0 : 1);
-  const ttlHint = have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : '';
-  if (mail) return [mail[0], `${mail[1]} ${ttlHint}`];
-  if (data && unescapeBytes(data) !== one.data.trim()) return ['', t.becomes(unescapeBytes(data))];
-  return ['', ttlHint || claimHint(row?.claim)];
+export function recordHint(one, target) {
+  const { row, parts, parsed } = one;
+  if (one.why) return { severity: 'bad', text: one.why, at: one.at };
+  const error = parsed?.error;
+  const isFinished = error?.field === 'name' || (error?.part !== undefined && Boolean(parts?.[error.part]));
+  if (error && isFinished) return { severity: 'bad', text: sentence(error.text), at: `${error.field}${error.part ?? ''}` };
+  const warning = warningOf(one, target);
+  if (warning) return { severity: 'warning', text: warning };
+  const siblings = siblingRecords(target);
+  const all = siblings.length + (row ? 0 : 1);
+  const changesTTL = all > 1 && parsed?.ttl !== undefined && parsed.ttl !== siblings[0].ttl;
+  const data = parsed?.type === one.type && parsed.readable_data;
+  const becomes = data && data !== (parts?.join(' ') ?? one.data).trim() && parsed.data !== row?.now && t.becomes(data);
+  const texts = [parsed?.meaning ? sentence(parsed.meaning) : becomes, changesTTL && t.ttlAll(all), claimHint(row?.claim)];
+  return { severity: '', text: texts.filter(Boolean).join('\n') };
 }

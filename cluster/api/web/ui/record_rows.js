@@ -210,7 +210,8 @@ function stagedRows(set, e) {
   const rows = e.now.map((now, i) => {
     const was = e.had?.records[i] ?? null;
     const hadTTL = e.had?.ttl ?? e.ttl;
-    const how = was === null ? 'added' : now === null ? 'removed' : now !== was || hadTTL !== e.ttl ? 'edited' : '';
+    const isEdited = now !== was || hadTTL !== e.ttl || e.notes?.[recordKey(e, now ?? '')]?.expires;
+    const how = was === null ? 'added' : now === null ? 'removed' : isEdited ? 'edited' : '';
     return newRow(set, name, was, now, e.ttl, hadTTL, how);
   });
   if (rows.length) rows[0].says = e.says ?? staged.commentTexts(set);

@@ -1,6 +1,6 @@
 // The search for records in all zones, and bulk changes of its results.
 import { get } from './api.js';
-import { displayName, dataError, parseTTL, relativeName, shortTTL } from './dns.js';
+import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
 import { longText } from './long_text.js';
@@ -14,8 +14,10 @@ import { afterProgress } from './progress.js';
 import { stageAndReview } from './review.js';
 import { mayChange } from './rights.js';
 import * as staged from './staged.js';
+import { stageParsed } from './staged_records.js';
 import { redraw, announce } from './state.js';
 import { number, t } from './text.js';
+import { editableData, parseFields } from './typed.js';
 import { isPlaceholder } from './zone.js';
 
 /**
@@ -32,7 +34,7 @@ export const results = {
   done: true,
   why: '',
 };
-const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '' };
+const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '', why: '' };
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 export const measureTable = () => longTable.measureRows();
@@ -46,7 +48,7 @@ export async function searchRecords(text) {
   const q = text.trim();
   const view = /^@([\w-]+)$/.exec(q)?.[1].toLowerCase() ?? '';
   Object.assign(results, { q, view, hits: [], done: q.length < 2, why: '' });
-  Object.assign(edit, { from: view ? '' : q, to: '', ttl: '' });
+  Object.assign(edit, { from: view ? '' : q, to: '', ttl: '', why: '' });
   edit.picked.clear();
   longTable.heights = [];
   redraw();
@@ -113,34 +115,49 @@ function replaceText(data) {
   return data.replace(new RegExp(`(?<![\\w-])${literal}(?![\\w-])`, 'gi'), () => edit.to);
 }
 
-/** A record after the staged changes; null if it is removed. @param {Hit} hit */
+/** A record after the staged changes, with its data as a form shows it; null if it is removed. @param {Hit} hit */
 function stagedRecord({ set, i }) {
   const record = staged.stagedValue(set.zone, set, set.records[i]);
-  return record === null ? null : parseRecord(staged.entryOf(set.zone, set) ?? set, record);
+  return record === null ? null : { ...parseRecord(staged.entryOf(set.zone, set) ?? set, record), text: editableData(set, record) };
 }
 
-/**
- * Stages changes of records, in addition to earlier ones.
- * @param {Hit[]} hits @param {(data: string) => string | null} becomes returns the new data, or null
- * to remove the record
- * @param {number} [ttl] of the RRsets
- */
-function stageHits(hits, becomes, ttl) {
-  for (const hit of hits) {
-    const { set } = hit;
-    const one = stagedRecord(hit);
-    if (!one) continue;
-    const data = becomes(one.data);
-    const now = data === null ? null : formatRecord({ ...one, data, ttl: ttl ?? one.ttl });
-    staged.stage(set.zone, set, set, recordKey(set, set.records[hit.i]), now && now.record, now?.ttl);
-  }
+/** @param {Hit} hit */
+const keyOf = ({ set, i }) => recordKey(set, set.records[i]);
+
+/** Stages a change of each record, in addition to earlier ones. @param {Hit[]} hits @param {(hit: Hit, at: number) => void} stage */
+function stageHits(hits, stage) {
+  hits.forEach(stage);
   announce(t.stagedIn(hits.length, new Set(hits.map((hit) => hit.set.zone)).size));
   edit.picked.clear();
   redraw();
 }
 
-/** @type {typeof stageHits} */
-const changeHits = (hits, becomes, ttl) => void stageAndReview(() => afterProgress(hits.length, () => stageHits(hits, becomes, ttl)));
+/** @param {Hit[]} hits @param {number | null} ttl null removes the records */
+function changeHits(hits, ttl) {
+  const stage = (/** @type {Hit} */ hit) => {
+    const one = stagedRecord(hit);
+    const now = one && ttl !== null ? formatRecord({ ...one, ttl }) : null;
+    if (one) staged.stage(hit.set.zone, hit.set, hit.set, keyOf(hit), now && now.record, now?.ttl);
+  };
+  stageAndReview(() => afterProgress(hits.length, () => stageHits(hits, stage)));
+}
+
+/** Stages the replacement, if the server accepts all new data. @param {Hit[]} hits */
+async function replaceInHits(hits) {
+  const typed = hits.map((hit) => {
+    const { set, one } = hit;
+    return { zone: set.zone, name: set.name, view: one.view, type: one.type, data: replaceText(stagedRecord(hit)?.text ?? '') };
+  });
+  try {
+    const parsed = await parseFields(typed);
+    const bad = parsed.findIndex((one) => one.error);
+    if (bad >= 0) throw new Error(`${displayName(typed[bad].name)} ${typed[bad].type}: ${parsed[bad].error?.text}`);
+    stageHits(hits, (hit, at) => stageParsed(parsed[at], hit.set, keyOf(hit)));
+  } catch (e) {
+    edit.why = /** @type {Error} */ (e).message;
+    redraw();
+  }
+}
 
 /**
  * @param {'from' | 'to' | 'ttl'} name
@@ -159,7 +176,7 @@ const field = (name, label, props) =>
       spellcheck: 'false',
       ...props,
       oninput: (/** @type {any} */ e) => {
-        edit[name] = e.target.value;
+        Object.assign(edit, { [name]: e.target.value, why: '' });
         redraw();
       },
     }),
@@ -167,14 +184,13 @@ const field = (name, label, props) =>
 
 /** Whether the replacement changes a record. @param {Hit} hit */
 function isReplaced(hit) {
-  const data = stagedRecord(hit)?.data ?? '';
+  const data = stagedRecord(hit)?.text ?? '';
   return replaceText(data) !== data;
 }
 
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
   const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(isReplaced) : [];
-  const wrong = fits.find(({ one }) => dataError(one.type, replaceText(one.data)));
   const seconds = parseTTL(edit.ttl);
   return h(
     'form.everywhere',
@@ -182,24 +198,17 @@ function bulkForm(picked) {
       key: 'bulk',
       onsubmit: (/** @type {Event} */ e) => {
         e.preventDefault();
-        if (fits.length && !wrong) changeHits(fits, replaceText);
+        if (fits.length) stageAndReview(() => replaceInHits(fits));
       },
     },
     h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
     field('from', t.replaceFrom),
-    field('to', t.replaceTo, { 'aria-invalid': wrong ? 'true' : null }),
-    h(
-      'button.primary',
-      { key: 'do', disabled: !fits.length || Boolean(wrong) },
-      t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size),
-    ),
+    field('to', t.replaceTo, { 'aria-invalid': edit.why ? 'true' : null }),
+    h('button.primary', { key: 'do', disabled: !fits.length }, t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size)),
     field('ttl', t.colTTL, { placeholder: '5m' }),
-    h(
-      'button',
-      { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, (data) => data, seconds) },
-      t.setTTL,
-    ),
-    h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, () => null) }, t.removeButton),
+    h('button', { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, seconds) }, t.setTTL),
+    h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, null) }, t.removeButton),
+    edit.why && h('p.bad', { key: 'why', role: 'alert' }, edit.why),
   );
 }
 

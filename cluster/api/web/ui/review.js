@@ -1,25 +1,25 @@
 // The review and commit of staged changes: the tray, the dry run, the commit, and conflicts with
 // the changes of others.
-import { Failure, requestJSON, shortError } from './api.js';
-import { withoutDot, displayName, hostError, relativeName, shortTTL } from './dns.js';
-import { h } from './dom.js';
-import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
+import { Failure, requestJSON } from './api.js';
 import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
-import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
+import { ctrlKey, offlineNotice, dialog, iconButton, refusal } from './components.js';
+import { conflictSection, conflictsOf } from './conflicts.js';
+import { displayName } from './dns.js';
+import { h } from './dom.js';
 import { clearResult, lastCommit } from './last_commit.js';
-import { overrideLabel } from './owners.js';
-import { isAdmin, isUser } from './rights.js';
+import { overridesNotice, requiredOverrides, sendForced } from './overrides.js';
+import { changeList } from './review_list.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
-import { relativeTime, sentence, t, userName } from './text.js';
+import { sentence, t } from './text.js';
 import { undoCommit } from './undo.js';
+import { typeName } from './view_records.js';
 import { reloadRRsets, zone } from './zone.js';
 
 /**
  * @typedef {import('./staged.js').Entry} Entry
- * @typedef {{sign: string, owner: string, ttl: number, type: string, rdata: string}} Line
- * @typedef {{zones: {zone: string, serial: number}[], lines: Map<string, Line[]>, warnings: string[], notHosts: string[]}} Preview
- * @typedef {{entry: Entry, is: import('./state.js').RRset & {by?: string, time?: string}}} Conflict
+ * @typedef {import('./review_list.js').Preview} Preview
+ * @typedef {import('./conflicts.js').Conflict} Conflict
  */
 
 const commit = {
@@ -28,9 +28,10 @@ const commit = {
   step: '',
   ok: false,
   why: '',
-  /** A guard or the owner of a record rejected the change. The user can override it. */
-  guarded: false,
-  force: false,
+  /** The owners and guards that the change must override. @type {import('./overrides.js').Override[]} */
+  overrides: [],
+  /** The kinds of them that the user has overridden. @type {string[]} */
+  forced: [],
   /** Undo the change unless it is confirmed. */
   trial: false,
   /** The errors of each RRset, if the server returned several. @type {{what: string, why: string}[]} */
@@ -39,7 +40,7 @@ const commit = {
   parts: [],
   /** The progress of a change in several parts. */
   progress: '',
-  /** The result of the dry run, with the lines of each RRset. @type {Preview | null} */
+  /** The result of the dry run. @type {Preview | null} */
   preview: null,
   /** RRsets that others changed in the meantime. @type {Conflict[]} */
   conflicts: [],
@@ -157,11 +158,13 @@ async function reloadEntries(entries) {
  */
 export async function stageAndReview(stage) {
   const [isOnlyEdit, { route }] = [!staged.total(), state];
-  await stage();
+  await staged.waitFor(stage());
   if (isOnlyEdit && state.route === route && !state.dialog) openReview();
 }
 
-export async function openReview() {
+export const openReview = () => staged.afterPending(showReview);
+
+async function showReview() {
   if (!staged.total() || staged.batching || saving) return;
   if (isSending()) return showDialog(reviewDialog);
   resetOptions();
@@ -171,7 +174,7 @@ export async function openReview() {
 
 function resetOptions() {
   clearResult();
-  Object.assign(commit, { conflicts: [], interrupted: false, force: false, trial: false });
+  Object.assign(commit, { conflicts: [], interrupted: false, forced: [], trial: false });
 }
 
 /** Whether Save is in progress. No other edit may be staged in the meantime. */
@@ -180,8 +183,11 @@ export let saving = false;
 /** Whether a new edit would be the only one, so that Save can commit it. */
 export const canSave = () => !staged.total() && canCommit();
 
-/** Commits the staged edit without a review, unless the dry run has an error or a warning. */
-export async function saveNow() {
+/**
+ * Commits the staged edit without a review, unless the dry run has something that the user must read.
+ * @param {boolean} [hasWarning] the form has shown a warning
+ */
+export async function saveNow(hasWarning = false) {
   if (!staged.total()) return;
   resetOptions();
   commit.reason = '';
@@ -189,84 +195,88 @@ export async function saveNow() {
   const { version } = staged;
   await checkChange();
   commit.interrupted = commit.conflicts.length > 0;
-  if (version === staged.version && isClean()) await commitChange();
+  if (version === staged.version && !hasWarning && isClean()) await commitChange();
   else if (version === staged.version) showDialog(reviewDialog);
   saving = false;
   redraw();
 }
 
 /** Whether the change can be committed, and its dry run found nothing that the user must read. */
-const isClean = () => commit.ok && !commit.preview?.warnings.length && !commit.preview?.notHosts.length && canCommit();
+const isClean = () =>
+  commit.ok &&
+  canCommit() &&
+  !commit.overrides.length &&
+  !warnings().length &&
+  !commit.preview?.effects.some((e) => e.kind !== 'generated');
 const isSending = () => commit.step === 'send' || commit.step === 'retry';
 const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
-const rrsetKey = (/** @type {{name: string, type: string}} */ set) => `${set.name.toLowerCase()} ${set.type}`;
-const isTooLarge = (/** @type {Failure} */ e) => e.status === 413 || e.message.endsWith('; split it');
 let currentCheck = 0;
 
 /** Sends the change as a dry run. It halves the change until the server accepts the size of each part. */
 async function checkChange() {
   const mine = ++currentCheck;
   const all = staged.all();
-  Object.assign(commit, { step: 'check', ok: false, why: '', guarded: false, rrsetErrors: [], preview: null, parts: [], progress: '' });
+  Object.assign(commit, { step: 'check', ok: false, why: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
   if (all.length > maxRRsets) await sleep(100); // the dialog appears first
   /** @type {Preview} */
-  const preview = { zones: [], lines: new Map(), warnings: [], notHosts: [] };
+  const preview = { serials: [], rrsets: new Map(), effects: [], warnings: [], overrides: [] };
   const parts = staged.split(all, maxRRsets);
-  for (let i = 0, checked = 0; i < parts.length && mine === currentCheck;) {
-    try {
-      addToPreview(
-        preview,
-        parts[i],
-        await requestJSON('POST', `/eider/v1/changes?dry_run=1${commit.force ? '&force=1' : ''}`, staged.buildRequest(parts[i])),
-      );
-      checked += parts[i++].length;
-      if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
-      if (i === parts.length && mine === currentCheck) Object.assign(commit, { ok: true, step: '', preview, parts, progress: '' });
-    } catch (e) {
-      const halves = isTooLarge(/** @type {Failure} */ (e)) ? staged.split(parts[i], Math.ceil(parts[i].length / 2)) : [];
-      if (halves.length > 1) parts.splice(i, 1, ...halves);
-      else if (mine === currentCheck) return showFailure(/** @type {Failure} */ (e), parts[i]);
+  let isRefused = false;
+  for (let i = 0, checked = 0; i < parts.length;) {
+    const got = await postChange(parts[i], { dry_run: '1' }).catch((e) => /** @type {Failure} */ (e));
+    if (mine !== currentCheck) return;
+    const isTooLarge = got instanceof Failure && got.body?.error_code === 'too_large';
+    const halves = isTooLarge ? staged.split(parts[i], Math.ceil(parts[i].length / 2)) : [];
+    if (halves.length > 1) {
+      parts.splice(i, 1, ...halves);
+      continue;
     }
+    if (got instanceof Failure && !got.body?.preview) return showFailure(got, parts[i]);
+    isRefused ||= got instanceof Failure;
+    addToPreview(preview, got instanceof Failure ? got.body.preview : got);
+    checked += parts[i++].length;
+    if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
     redraw();
   }
+  Object.assign(commit, { ok: !isRefused, step: '', preview, overrides: preview.overrides, parts, progress: '' });
+  redraw();
 }
 
-/**
- * @param {Preview} preview
- * @param {Entry[]} part
- * @param {{zones: Preview['zones'], diff: {changes?: Line[], warnings?: string[]}[], conflict?: boolean, note?: string}} got the result of its dry run
- */
-function addToPreview(preview, part, got) {
-  if (got.conflict && got.note) preview.warnings.push(got.note); // the records of others are skipped
-  preview.zones.push(...got.zones);
-  preview.warnings.push(...got.diff.flatMap((d) => d.warnings ?? []));
-  for (const line of got.diff.flatMap((d) => d.changes ?? [])) {
-    const key = rrsetKey(rrsetOfLine(line));
-    preview.lines.set(key, [...(preview.lines.get(key) ?? []), line]);
-  }
-  for (const e of part) {
-    for (const record of staged.remainingRecords(e)) {
-      const { type, data } = parseRecord(e, record);
-      const why = !e.had?.records.includes(record) && hostError(type, data);
-      if (why) preview.notHosts.push(`${withoutDot(e.name)} ${type} ${data}: ${t.dataErrors[why]}`);
-    }
-  }
+/** @param {Preview} preview @param {any} got the result of the dry run of one part */
+function addToPreview(preview, got) {
+  for (const { serial } of got.zones) preview.serials.push(serial);
+  for (const set of got.rrsets ?? []) preview.rrsets.set(staged.keyOf(set.zone, set), set);
+  preview.effects.push(...(got.effects ?? []));
+  preview.warnings.push(...(got.warnings ?? []));
+  preview.overrides.push(...(got.overrides ?? []));
 }
+
+/** The warnings of the dry run, and those about the typed text, which the dry run does not have. */
+function warnings() {
+  const checked = [...new Set(commit.preview?.warnings.map((w) => w.text))];
+  const typed = [...new Set(staged.all().flatMap(staged.typedWarnings))];
+  return [...typed.filter((text) => !checked.some((other) => other.includes(text))), ...checked];
+}
+
+/** @param {Entry[]} part @param {Record<string, string>} query @param {Record<string, string>} [headers] */
+const postChange = (part, query, headers) =>
+  sendForced(commit.forced, (force) => {
+    const body = { ...staged.buildRequest(part), reason: commit.reason.trim() };
+    return requestJSON('POST', `/eider/v1/changes?${new URLSearchParams({ ...query, ...force })}`, body, headers);
+  });
+
+/** Whether a failed change can succeed if it is repeated. @param {Failure} e */
+const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code);
 
 /** Commits one transaction, and retries while there is no leader. @param {Entry[]} part */
 async function sendPart(part) {
-  const body = { ...staged.buildRequest(part), reason: commit.reason.trim() };
-  const query = new URLSearchParams({
-    ...(commit.force && { force: '1' }),
-    ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }),
-  });
+  const query = { ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) };
   for (let attempt = 0; ; attempt++) {
     try {
-      return await requestJSON('POST', `/eider/v1/changes?${query}`, body, { 'Idempotency-Key': staged.id });
+      return await postChange(part, query, { 'Idempotency-Key': staged.id });
     } catch (e) {
-      const again = e instanceof Failure && (e.status === 0 || e.status >= 503 || e.status === 429);
-      if (!again || attempt === 5) throw e;
+      if (!isTemporary(/** @type {Failure} */ (e)) || attempt === 5) throw e;
       commit.step = 'retry'; // the same key prevents that the change is applied twice
       redraw();
       await sleep(1000);
@@ -299,7 +309,7 @@ async function commitChange() {
     {
       n,
       index: got.index,
-      serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones),
+      serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones.map((/** @type {{serial: number}} */ z) => z.serial)),
       zones,
       entries: all,
       changes: changes.every((one) => one?.change) ? changes : [],
@@ -320,17 +330,13 @@ async function showCommitted(done, lastPart) {
   followResult(done);
 }
 
-/** Groups the errors of a change by RRset. @param {string[]} errors @param {Entry[]} part */
-function errorsByRRset(errors, part) {
+/** The errors of a change by RRset. @param {{op?: number, text: string}[]} problems @param {Entry[]} part */
+function errorsByRRset(problems, part) {
   const { ops } = staged.buildRequest(part);
-  return errors.map((text) => {
-    const [, at, why] = /^(?:ops|expect)\[(\d+)\]: (.*)$/s.exec(text) ?? ['', '', text];
-    const op = at ? ops[Number(at)] : undefined;
-    return {
-      what: op ? `${withoutDot(op.name)} ${typeName(op.type)}` : '',
-      why: shortError(op ? why.replace(`${op.name} ${op.type} `, '') : why),
-    };
-  });
+  return problems.map(({ op = -1, text }) => ({
+    what: ops[op] ? `${displayName(ops[op].name)} ${typeName(ops[op].type)}` : '',
+    why: text,
+  }));
 }
 
 /** @param {Failure} e @param {Entry[]} part the entries of the failed request */
@@ -338,28 +344,21 @@ function showFailure(e, part) {
   redraw();
   Object.assign(commit, {
     step: '',
-    ok: false,
+    ok: e.unknown, // the same key makes another attempt safe
     progress: '',
     why: e.message,
-    guarded: Boolean(e.body?.rule),
-    rrsetErrors: errorsByRRset(e.body?.errors ?? [], part),
+    overrides: requiredOverrides(e),
+    rrsetErrors: errorsByRRset(e.body?.problems ?? [], part),
+    conflicts: conflictsOf(e.body),
   });
-  commit.conflicts = [];
-  for (const is of e.body?.now?.rrsets ?? []) {
-    const entry = staged.all().find((one) => one.type === is.type && one.name.toLowerCase() === is.name.toLowerCase());
-    if (entry) commit.conflicts.push({ entry, is: { ...is, records: is.records ?? [] } });
-  }
 }
 
-/**
- * Resolves a conflict.
- * @param {Conflict} c
- * @param {string[]} records the new content of the RRset
- */
-async function resolveConflict(c, records) {
-  staged.rebase(c.entry, c.is.records.length ? c.is : null, records);
+/** @param {Conflict} c @param {import('./conflicts.js').Version | null} chosen null keeps the current RRset */
+async function resolveConflict(c, chosen) {
+  if (chosen) staged.rebase(c.entry, c.is, chosen);
+  else staged.discard([c.entry]);
   commit.conflicts = commit.conflicts.filter((other) => other !== c);
-  await reloadRRsets(c.entry.zone, [c.entry]).catch(() => undefined);
+  reloadRRsets(c.entry.zone, [c.entry]).catch(() => undefined);
   if (commit.conflicts.length) return redraw();
   if (!staged.total()) return showDialog(null);
   const { version } = staged;
@@ -367,58 +366,18 @@ async function resolveConflict(c, records) {
   if (commit.interrupted && version === staged.version && state.dialog === reviewDialog && isClean()) await commitChange();
 }
 
-/** @param {Conflict} c */
-function conflictSection(c) {
-  const mine = staged.remainingRecords(c.entry);
-  const theirs = c.is.records;
-  const had = c.entry.had?.records ?? [];
-  const both = [
-    ...theirs.filter((r) => mine.includes(r) || !had.includes(r)),
-    ...mine.filter((r) => !theirs.includes(r) && !had.includes(r)),
-  ]; // without the records that either side removed
-  const other = (/** @type {string[]} */ records) => records.length !== both.length || records.some((r) => !both.includes(r));
-  const list = (/** @type {string} */ head, /** @type {string[]} */ records) =>
-    h(
-      'div',
-      { key: head },
-      h('h4', null, head),
-      records.length
-        ? records.map((r) => h('p.mono', null, c.entry.type === VIEW ? zoneFileLine('@', c.entry, r) : r))
-        : h('p', null, t.noRecords),
-    );
-  return h(
-    'section.conflict',
-    { key: `${c.entry.name} ${c.entry.type}` },
-    h(
-      'h3',
-      null,
-      `${withoutDot(c.entry.name)} ${typeName(c.entry.type)}`,
-      c.is.by && c.is.time && `, ${t.changedBy(userName(c.is.by), relativeTime(c.is.time))}`,
-    ),
-    h('div.versions', null, list(t.theirs, theirs), list(t.mine, mine)),
-    h(
-      'div.acts',
-      null,
-      h('button', { type: 'button', onclick: () => resolveConflict(c, theirs) }, t.useTheirs),
-      h('button', { type: 'button', onclick: () => resolveConflict(c, mine) }, t.useMine),
-      other(theirs) &&
-        other(mine) &&
-        c.entry.type !== 'CNAME' &&
-        c.entry.type !== 'SOA' &&
-        h('button', { type: 'button', onclick: () => resolveConflict(c, both) }, t.useBoth),
-    ),
-  );
-}
-
-function overrideGuard() {
-  commit.force = true;
-  checkChange();
+/** @param {string[]} forced the kinds of rules @param {boolean} isComplete no other kind is required */
+function override(forced, isComplete) {
+  commit.forced = forced;
+  if (isComplete) checkChange();
+  else redraw();
 }
 
 /** The result of the dry run. */
 function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
   if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
+  if (commit.overrides.some((rule) => !commit.forced.includes(rule.kind))) return null;
   if (commit.rrsetErrors.length)
     return h(
       'div.notice.stop',
@@ -426,21 +385,8 @@ function checkStatus() {
       h('b', null, t.refused),
       commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)),
     );
-  if (commit.why)
-    return h(
-      'div.notice.stop',
-      { role: 'alert' },
-      h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)),
-      commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, overrideLabel(commit.why)),
-    );
+  if (commit.why) return refusal(commit.why);
   if (!canCommit()) return offlineNotice();
-  if (commit.preview?.notHosts.length)
-    return h(
-      'div.notice.stop',
-      { role: 'alert' },
-      h('b', null, t.wontResolve),
-      commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)),
-    );
   return (
     commit.ok &&
     h(
@@ -448,74 +394,29 @@ function checkStatus() {
       { role: 'status' },
       h('i', { 'aria-hidden': 'true' }, '\u2713'),
       t.checked(state.cluster?.asked ?? ''),
-      commit.parts.length === 1 && commit.preview?.zones.length
-        ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))]
+      commit.parts.length === 1 && commit.preview?.serials.length
+        ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.serials))]
         : null,
     )
   );
 }
 
-/** @param {{serial: number}[]} zones */
-const serials = (zones) => [...new Set(zones.map((z) => z.serial))].join(', ');
+/** @param {number[]} list */
+const serials = (list) => [...new Set(list)].join(', ');
 
-const maxShown = 300; // RRsets
-const maxUnchecked = 50; // until the dry run is complete
+const maxWarnings = 50;
 const maxRRsets = 10_000; // in one part
 
-/** The differences: from the dry run, or from the staged changes until it is complete. */
-function changeList() {
-  const all = staged.all();
-  const some = all.slice(0, commit.step === 'check' ? maxUnchecked : maxShown);
-  const more = all.length > some.length && h('p.muted', { key: 'more' }, t.andMore(all.length - some.length));
-  /** @type {import('./dom.js').Node[]} */
-  const out = [];
-  let last = '';
-  const group = (/** @type {string} */ name, /** @type {Parameters<typeof diffLines>[0]} */ lines) => {
-    if (name !== last) out.push(h('h3', { key: name }, withoutDot(name)));
-    last = name;
-    out.push(...diffLines(lines));
-  };
-  if (!commit.preview) {
-    for (const e of some) {
-      group(`${e.name}`, [...staged.entryLines(e).map((l) => ({ ...l, ttl: shortTTL(l.ttl) })), ...staged.commentLines(e)]);
-      out.push(dropButton(e));
-    }
-    return [...out, more];
-  }
-  for (const entry of some) {
-    group(entry.name, [
-      ...(commit.preview.lines.get(rrsetKey(entry)) ?? []).map((l) => ({
-        sign: l.sign,
-        name: relativeOwner(l.owner, entry.zone),
-        ttl: shortTTL(l.ttl),
-        type: l.type,
-        data: l.rdata,
-      })),
-      ...staged.commentLines(entry),
-    ]);
-    out.push(dropButton(entry));
-  }
-  return [...out, more];
-}
-
-/** Removes an RRset from the commit. @param {Entry} e */
-const dropButton = (e) =>
-  h(
-    'button.quiet.drop',
-    { type: 'button', key: `drop ${e.zone} ${e.name} ${e.type}`, disabled: Boolean(commit.step), onclick: () => dropEntry(e) },
-    t.discardChange(`${relativeName(e.name, e.zone)} ${typeName(e.type)}`),
-  );
-
-/** New warnings of `eider zone check`. */
 function warningList() {
-  const all = [...new Set(commit.preview?.warnings)];
+  const all = warnings();
   return (
     all.length > 0 &&
     h(
       'div.notice',
-      { key: 'warned' },
+      { key: 'warned', tabindex: 0, role: 'group', 'aria-label': t.warnings(all.length) },
       h('b', null, t.warnings(all.length)),
-      all.map((w) => h('p', { key: w }, sentence(w))),
+      all.slice(0, maxWarnings).map((w) => h('p', { key: w }, sentence(w))),
+      all.length > maxWarnings && h('p', null, t.andMore(all.length - maxWarnings)),
     )
   );
 }
@@ -537,14 +438,23 @@ function reviewDialog() {
         ' ',
         commit.interrupted ? t.chooseToCommit : t.chooseRecords,
       ),
-      h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.conflict }, commit.conflicts.map(conflictSection)),
+      h(
+        'div.diff',
+        { tabindex: 0, role: 'group', 'aria-label': t.conflict },
+        commit.conflicts.map((c) => conflictSection(c, (chosen) => resolveConflict(c, chosen))),
+      ),
     );
   }
   return dialog(
     t.reviewTitle(staged.total()),
     { key: 'review', class: 'review' },
-    h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.review }, changeList()),
+    h(
+      'div.diff',
+      { tabindex: 0, role: 'group', 'aria-label': t.review },
+      changeList(commit.preview, commit.step === 'check', commit.step ? null : dropEntry),
+    ),
     warningList(),
+    overridesNotice(commit.overrides, commit.forced, override),
     partialNotice(),
     checkStatus(),
     h(

@@ -1,19 +1,19 @@
 // Staged changes: edits that are not committed yet. They survive a reload of the page, but not the
 // end of the tab.
 //
-// Each entry covers one RRset, because this is the unit of conflicts. It holds the records when the
-// edit began and their new values.
-import { relativeName } from './dns.js';
-import { VIEW, haveSameTTL, typeName, parseRecord, formatRecord, joinOwner, recordKey } from './view_records.js';
+// Each entry covers one RRset, because this is the unit of conflicts. It holds the version and the
+// records that the user saw, and their new values.
+import { VIEW, haveSameTTL, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { redraw, announce } from './state.js';
 import { t } from './text.js';
 
 /**
  * @typedef {import('./state.js').RRset} RRset
- * @typedef {{zone: string, name: string, type: string, had: {ttl: number, records: string[]} |
- * null, ttl: number, now: (string | null)[], said?: string[], says?: string[]}} Entry
+ * @typedef {{expires: string, warnings: string[]}} Note the lease that a record gets, and the warnings of its parser
+ * @typedef {{zone: string, name: string, type: string, version: string, had: {ttl: number, records: string[]} | null,
+ *   ttl: number, now: (string | null)[], said?: string[], says?: string[], notes?: Record<string, Note>}} Entry
  * now[i] is the new value of had.records[i], or null if it is removed. Further elements are new
- * records. said are the old comments and says the new ones, if they change.
+ * records. said are the old comments and says the new ones, if they change. notes has the keys of new values.
  */
 
 const storageKey = 'eider.staged';
@@ -62,6 +62,20 @@ function save() {
   }
 }
 
+/** Edits that wait for the server. @type {Promise<unknown> | null} */
+let pending = null;
+
+/** Makes later actions of the user wait for an edit. @template T @param {T} edit a promise */
+export function waitFor(edit) {
+  const mine = Promise.allSettled([pending, edit]);
+  pending = mine;
+  mine.then(() => pending === mine && (pending = null));
+  return edit;
+}
+
+/** Runs a function now, or after the pending edits. @template T @param {() => T} action */
+export const afterPending = (action) => (pending ? pending.then(action) : action());
+
 /** Discards the staged changes of another user in the same tab. @param {string} who */
 export function setOwner(who) {
   const before = sessionStorage.getItem(`${storageKey}.who`);
@@ -70,7 +84,7 @@ export function setOwner(who) {
 }
 
 /** @param {string} zone @param {{name: string, type: string}} set */
-const keyOf = (zone, set) => `${zone} ${set.name.toLowerCase()} ${set.type}`;
+export const keyOf = (zone, set) => `${zone} ${set.name.toLowerCase()} ${set.type}`;
 
 /** @param {string} zone @param {{name: string, type: string}} set */
 export const entryOf = (zone, set) => entries.get(keyOf(zone, set));
@@ -109,7 +123,8 @@ function openEntry(zone, set, had, ttl) {
   const e = entryOf(zone, set);
   if (e) return e;
   const before = !had?.records.length ? null : { ttl: had.ttl, records: [...had.records] };
-  return { zone, name: set.name, type: set.type, had: before, ttl: before?.ttl ?? ttl, now: before ? [...before.records] : [] };
+  const now = [...(before?.records ?? [])];
+  return { zone, name: set.name, type: set.type, version: had?.version ?? 'none', had: before, ttl: before?.ttl ?? ttl, now };
 }
 
 /** Whether an entry leaves its records unchanged. @param {Entry} e */
@@ -121,8 +136,9 @@ const isUnchanged = (e) =>
 /** @param {Entry} e */
 function saveEntry(e) {
   const key = keyOf(e.zone, e);
-  if (isUnchanged(e) && !e.says) entries.delete(key);
+  if (isUnchanged(e) && !e.says && !leaseOps(e).length) entries.delete(key);
   else entries.set(key, e);
+  id = crypto.randomUUID();
   changed();
 }
 
@@ -187,18 +203,49 @@ function unifyTTL(e, record) {
   );
 }
 
+/**
+ * Sets the note of a record that an RRset has after the change.
+ * @param {string} zone @param {{name: string, type: string}} set @param {RRset | null} had
+ * @param {string} record
+ * @param {Note} note
+ */
+export function annotate(zone, set, had, record, note) {
+  const e = openEntry(zone, set, had, 0);
+  const key = recordKey(set, record);
+  if (note.expires || note.warnings.length) (e.notes ??= {})[key] = note;
+  else delete e.notes?.[key];
+  saveEntry(e);
+}
+
+/** The staged lease of a record; empty if there is none. @param {string} zone @param {{name: string, type: string}} set @param {string} key */
+export function leaseOf(zone, set, key) {
+  const e = entryOf(zone, set);
+  return e?.notes?.[recordKey(e, e.now[positionOf(e, key)] ?? '')]?.expires ?? '';
+}
+
+/** The warnings about what the user typed for the new records of an entry. @param {Entry} e */
+export const typedWarnings = (e) =>
+  e.notes ? remainingRecords(e).flatMap((r) => (!e.had?.records.includes(r) && e.notes?.[recordKey(e, r)]?.warnings) || []) : [];
+
+/** The ops that set the leases of an entry. @param {Entry} e */
+const leaseOps = (e) =>
+  (e.notes ? remainingRecords(e) : []).flatMap((record) => {
+    const expires = e.notes?.[recordKey(e, record)]?.expires;
+    return expires ? [{ do: 'add', records: [record], expires }] : [];
+  });
+
 /** The comments of an RRset as text. @param {RRset | null} set */
 export const commentTexts = (set) => (set?.comments ?? []).map((c) => c.text);
 
 /**
  * Stages new comments of an RRset.
  * @param {string} zone
- * @param {RRset} set
+ * @param {{name: string, type: string}} set
  * @param {RRset | null} had
  * @param {string[]} says
  */
 export function stageComments(zone, set, had, says) {
-  const e = openEntry(zone, set, had, set.ttl);
+  const e = openEntry(zone, set, had, 0);
   e.said ??= commentTexts(had);
   e.says = says.join('\n') === e.said.join('\n') ? undefined : says;
   saveEntry(e);
@@ -231,6 +278,7 @@ export function unstage(e, key) {
   const at = positionOf(e, key);
   if (at < 0) return;
   const old = e.had?.records[at] ?? null;
+  delete e.notes?.[recordKey(e, e.now[at] ?? '')];
   if (e.now[at] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, says: undefined });
   else putRecord(e, at, old);
   if (old !== null) unifyTTL(e, old);
@@ -241,14 +289,17 @@ export function unstage(e, key) {
 /**
  * Bases an entry on the current RRset.
  * @param {Entry} e
- * @param {RRset | null} had the current RRset
- * @param {string[]} records after the change
+ * @param {RRset} had the current RRset
+ * @param {import('./conflicts.js').Version} want
  */
-export function rebase(e, had, records) {
+export function rebase(e, had, { ttl, records, comments }) {
   entries.delete(keyOf(e.zone, e));
-  const want = { name: e.name, type: e.type, ttl: e.ttl, records };
-  stageSet(e.zone, want, had);
-  if (e.says && records.length) stageComments(e.zone, want, had && { ...had, comments: (e.said ?? []).map((text) => ({ text })) }, e.says);
+  stageSet(e.zone, { name: e.name, type: e.type, ttl, records }, had);
+  if (e.says && records.length) stageComments(e.zone, e, had, comments);
+  for (const record of records) {
+    const note = e.notes?.[recordKey(e, record)];
+    if (note) annotate(e.zone, e, had, record, note);
+  }
 }
 
 /** @param {Entry[]} some */
@@ -281,42 +332,17 @@ export function split(some, size) {
 export function buildRequest(some) {
   const ops = some.flatMap((e) => {
     const records = remainingRecords(e);
-    const { name, type } = e;
-    const op = records.length ? { do: 'replace', name, type, ttl: e.ttl, records } : { do: 'delete', name, type };
-    return [...(isUnchanged(e) ? [] : [op]), ...(e.says ? [{ do: 'comment', name, type, comments: e.says }] : [])];
+    const op = records.length ? { do: 'replace', ttl: e.ttl, records } : { do: 'delete' };
+    const comments = e.says && records.length ? [{ do: 'comment', comments: e.says }] : [];
+    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e), ...comments].map((one) => ({
+      ...one,
+      zone: e.zone,
+      name: e.name,
+      type: e.type,
+    }));
   });
   ops.sort((a, b) => Number(b.do === 'delete') - Number(a.do === 'delete')); // deletions first, so that a CNAME can replace other records
-  return { ops, expect: some.map((e) => ({ name: e.name, type: e.type, records: e.had?.records ?? null })) };
-}
-
-/** The diff lines of an entry: removed records, then added ones. @param {Entry} e */
-export function entryLines(e) {
-  const had = e.had?.records ?? [];
-  const now = remainingRecords(e);
-  const ttl = e.had && now.length > 0 && e.had.ttl !== e.ttl;
-  const line = (/** @type {string} */ sign, /** @type {number} */ seconds) => (/** @type {string} */ record) => {
-    const { view, ...one } = parseRecord({ type: e.type, ttl: seconds }, record);
-    return { sign, name: joinOwner(relativeName(e.name, e.zone), view), ...one };
-  };
-  return [
-    ...had.filter((r) => ttl || !now.includes(r)).map(line('-', e.had?.ttl ?? 0)),
-    ...now.filter((r) => ttl || !had.includes(r)).map(line('+', e.ttl)),
-  ];
-}
-
-/** The changes of the comments as diff lines. @param {Entry} e */
-export function commentLines(e) {
-  const line = (/** @type {string} */ sign) => (/** @type {string} */ text) => ({
-    sign,
-    name: relativeName(e.name, e.zone),
-    ttl: '',
-    type: typeName(e.type),
-    data: `; ${text}`,
-  });
-  return [
-    ...(e.says ? (e.said ?? []) : []).filter((text) => !e.says?.includes(text)).map(line('-')),
-    ...(e.says ?? []).filter((text) => !e.said?.includes(text)).map(line('+')),
-  ];
+  return { ops, expect: some.map(({ zone, name, type, version }) => ({ zone, name, type, version })) };
 }
 
 /** Serializes the staged changes for a link to another node. */
@@ -327,7 +353,8 @@ const areStrings = (list) => Array.isArray(list) && list.every((text) => typeof 
 
 /** Validates an entry from a link, which anyone can create. @param {any} e @returns {e is Entry} */
 const isValidEntry = (e) =>
-  areStrings([e?.zone, e?.name, e?.type]) &&
+  areStrings([e?.zone, e?.name, e?.type, e?.version]) &&
+  Object.values(e.notes ?? {}).every((note) => typeof note?.expires === 'string' && areStrings(note.warnings)) &&
   Number.isInteger(e.ttl) &&
   Array.isArray(e.now) &&
   areStrings(e.now.filter((/** @type {any} */ r) => r !== null)) &&

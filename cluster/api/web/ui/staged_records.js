@@ -1,23 +1,44 @@
-// The records of the open zone, as the forms see them: with the staged changes.
+// RRsets as the forms see them: with the staged changes.
+import { defaultTTL } from './dns.js';
 import * as staged from './staged.js';
-import { parseRecord, rrsetOf } from './view_records.js';
+import { formatRecord, haveSameTTL, parseRecord, recordKey, rrsetOf } from './view_records.js';
 import { findPosition, zone } from './zone.js';
 
-/** The last loaded version of an RRset. @param {string} name @param {string} type */
-export function currentRRset(name, type) {
-  const at = findPosition(zone.sets, { name, type });
-  return at.there ? zone.sets[at.index] : null;
+/** @typedef {import('./state.js').RRset} RRset */
+
+/** The last loaded version of an RRset of the open zone. @param {{name: string, type: string}} set @param {RRset[]} [sets] an earlier state */
+export function currentRRset(set, sets = zone.sets) {
+  const at = findPosition(sets, set);
+  return at.there ? sets[at.index] : null;
 }
 
 /**
  * The records of a name, type and view, including staged changes.
- * @param {string} name
- * @param {string} type
- * @param {string} view
+ * @param {{name: string, type: string, view: string}} one
+ * @param {string} [apex]
+ * @param {RRset | null} [had] the stored RRset; by default from the open zone
  */
-export function siblingRecords(name, type, view) {
-  const set = rrsetOf(name, type, view);
-  const entry = staged.entryOf(zone.apex, set);
-  const is = entry ? { ...set, ttl: entry.ttl, records: staged.remainingRecords(entry) } : currentRRset(name, set.type);
-  return is ? is.records.map((r) => parseRecord(is, r)).filter((one) => one.type === type && one.view === view) : [];
+export function siblingRecords(one, apex = zone.apex, had = currentRRset(rrsetOf(one.name, one.type, one.view))) {
+  const entry = staged.entryOf(apex, rrsetOf(one.name, one.type, one.view));
+  const is = entry ? { ...entry, records: staged.remainingRecords(entry) } : had;
+  return is ? is.records.map((r) => parseRecord(is, r)).filter((other) => haveSameTTL(other, one)) : [];
+}
+
+/** The TTL of a record for which the user has entered none. @param {Parameters<typeof siblingRecords>} of */
+export const usualTTL = (...of) => siblingRecords(...of)[0]?.ttl ?? defaultTTL(of[0].type);
+
+/**
+ * Stages a record that the server has parsed, and returns its key.
+ * @param {import('./typed.js').Parsed} one
+ * @param {RRset | null} had its RRset as the user saw it
+ * @param {string | null} [replaced] the key of the record that it replaces
+ * @param {string} [expires] its lease; by default a staged lease stays
+ */
+export function stageParsed(one, had, replaced = null, expires = undefined) {
+  const set = rrsetOf(one.name, one.type, one.view);
+  const { record, ttl } = formatRecord({ ...one, ttl: one.ttl ?? usualTTL(one, one.zone, had) });
+  const lease = expires ?? (replaced === null ? '' : staged.leaseOf(one.zone, set, replaced));
+  staged.stage(one.zone, set, had, replaced, record, ttl);
+  staged.annotate(one.zone, set, had, record, { expires: lease, warnings: one.warnings });
+  return recordKey(set, record);
 }

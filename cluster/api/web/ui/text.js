@@ -257,19 +257,13 @@ export const t = {
   answeredNow: (/** @type {string[]} */ list) => `Currently served: ${list.join(' ')}`,
   becomes: (/** @type {string} */ data) => `Will be saved as ${data}`,
   ttlAll: (/** @type {number} */ n) => `The TTL applies to all ${n} records with this name and type.`,
-  dataErrors: {
-    none: 'Data is missing',
-    v4: 'Enter a valid IPv4 address, such as 192.0.2.10',
-    v6: 'Enter a valid IPv6 address, such as 2001:db8::10',
-    mx: 'Enter a preference and a host: 10 mail.example.org.',
-    srv: 'Enter priority, weight, port and a host: 10 60 5060 sip.example.org.',
-    ttl: 'Enter a TTL in seconds or with a unit, such as 5m, 1h or 1d',
-    outside: 'This name is not in the zone',
-    there: 'This record already exists',
-    space: 'A name cannot contain spaces',
-    address: 'This is an IP address. Enter a host name, or use an A or AAAA record',
-    link: 'This is a URL. Enter only its host name, such as www.example.org',
-  },
+  recordExists: 'This record already exists',
+  secondPolicy: (/** @type {string} */ kind) =>
+    `This name already has a record for ${kind}. Receivers ignore both; change the existing one.`,
+  expiresAfter: 'Expires after',
+  expiresAfterHow: 'A lease such as 8h or 7d, or never',
+  leaseStays: 'unchanged',
+  stagedLease: (/** @type {string} */ lease) => (lease === 'never' ? 'permanent' : `expires after ${lease}`),
   dataWarnings: { alias: 'This name is a CNAME. Resolvers may not follow it', missing: 'This name has no address in this zone' },
 
   /** @type {Record<string, string>} */
@@ -277,46 +271,6 @@ export const t = {
     SPF: 'List the servers that send mail for this domain',
     DKIM: 'Publish the key that signs your mail',
     DMARC: 'Tell receivers what to do with forged mail',
-  },
-  spf: {
-    version: 'SPF: a space must follow v=spf1.',
-    second: 'SPF: this name already has an SPF record. Two records fail every check; add the senders to the existing one.',
-    invalidTerm: (/** @type {string} */ term) =>
-      `SPF: \u201c${term}\u201d is invalid. Use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, separated by spaces.`,
-    tooManyLookups: (/** @type {number} */ n) => `SPF: this needs at least ${n} DNS lookups; receivers allow 10.`,
-    noAll: 'SPF: end the record with ~all or -all. Otherwise it says nothing about other senders.',
-    afterAll: 'SPF: receivers ignore the senders after \u201call\u201d.',
-    passAll: 'SPF: this lets anyone send mail for the domain. Use ~all or -all.',
-    redirect: 'SPF: the policy of the other domain applies to all other senders.',
-    /** By the qualifier of "all". @type {Record<string, string>} */
-    others: {
-      '-': 'SPF: mail from other senders fails.',
-      '~': 'SPF: mail from other senders is marked as suspicious.',
-      '?': 'SPF: no statement about other senders.',
-    },
-  },
-  dmarc: {
-    name: 'DMARC: the name must start with _dmarc.',
-    version: 'DMARC: the record must start with \u201cv=DMARC1;\u201d.',
-    second: 'DMARC: this name already has a DMARC record. Receivers ignore both.',
-    noPolicy: 'DMARC: add p=none, p=quarantine or p=reject, separated by semicolons.',
-    percent: 'DMARC: pct must be a number from 0 to 100.',
-    address: 'DMARC: write report addresses as mailto:reports@example.org.',
-    noReports: 'To get reports, add \u201c; rua=mailto:ADDRESS\u201d.',
-    /** @type {Record<string, string>} */
-    policies: {
-      none: 'DMARC: mail that fails is delivered as usual.',
-      quarantine: 'DMARC: mail that fails is treated as spam.',
-      reject: 'DMARC: mail that fails is rejected.',
-    },
-  },
-  dkim: {
-    name: 'DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server.',
-    noKey: 'DKIM: paste the public key of your mail server after p=. An empty key revokes the selector.',
-    notBase64: 'DKIM: the key is not valid base64.',
-    incomplete: 'DKIM: the key is incomplete or does not match the type k=. Copy it again.',
-    privateKey: 'This is a private key. Do not publish it.',
-    complete: (/** @type {string} */ kind) => `DKIM: the ${kind} key is complete.`,
   },
 
   comment: 'Comment',
@@ -360,9 +314,7 @@ export const t = {
   textMany: (/** @type {number} */ most) => `Search first: at most ${number(most)} records can be edited as text.`,
   textStage: 'Stage changes',
   line: (/** @type {number} */ n, /** @type {string} */ why) => `Line ${n}: ${why}`,
-  lineForm: 'expected name, TTL, type, data; for example "www 5m A 192.0.2.10"',
-  lineType: (/** @type {string} */ word) => `${word} is not a record type`,
-  lineTTL: 'records with the same name and type must have the same TTL',
+  noRecordTyped: 'Enter a name, a type and data, such as www A 192.0.2.10',
 
   staged: (/** @type {number} */ n) => countOf(n, 'change'),
   stagedMore: 'staged, not committed',
@@ -387,14 +339,17 @@ export const t = {
   severalChanges: (/** @type {number} */ n) => `Too large for one transaction: committed in ${n} parts.`,
   partlyCommitted: (/** @type {number} */ n, /** @type {number} */ all) =>
     `${n} of ${all} parts were committed. The other changes are still staged.`,
-  wontResolve: 'These records will not resolve.',
+  willBe: (/** @type {string} */ what, /** @type {string} */ records) => `${what} will be ${records}`,
+  sideEffects: 'Side effects',
   toZones: (/** @type {string[]} */ zones) => `to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
   commitTo: (/** @type {string[]} */ zones) => `Commit to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
   committing: 'Committing',
   retrying: 'Not confirmed yet. Retrying; the change is only applied once.',
   refused: 'Not committed.',
-  overrideGuard: 'Override the guard',
-  overrideOwner: 'Override the owner',
+  /** @type {Record<string, string>} */
+  override: { guard: 'Override the guard', owner: 'Override the owner' },
+  /** @type {Record<string, string>} */
+  overridden: { guard: 'This overrides the guards of the zone.', owner: 'This overrides the owners of records.' },
   colOwner: 'Owner',
   automaticPTR: 'automatic',
   asOwner: (/** @type {string} */ owner) => ` as owner ${owner}`,
@@ -431,7 +386,6 @@ export const t = {
   endedLeases: (/** @type {number} */ n) => `${countOf(n, 'removed record')} whose lease has ended`,
   incompleteHistory: 'Some owners and comments, whose changes are no longer in the history',
   includeOtherOwners: 'Include records of other owners',
-  overridden: 'This overrides the owners of these records and the guards of the zone.',
   previewOutdated: 'The zone has changed in the meantime, and nothing was committed. Check the new preview.',
   nothingChanged: 'Nothing changed.',
   zoneWillBeDeleted: (/** @type {string} */ zone) => `The zone ${zone} will be deleted.`,

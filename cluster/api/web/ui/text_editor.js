@@ -1,127 +1,98 @@
 // The editor for records as text. It stages the differences.
-import { absoluteName, completeData, dataError, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
-import { h } from './dom.js';
-import { NOTHING, rrsetOf, splitOwner, formatRecord, joinOwner } from './view_records.js';
 import { dialog } from './components.js';
+import { displayName, shortTTL } from './dns.js';
+import { h } from './dom.js';
 import { askBeforeClosing } from './drafts.js';
 import * as staged from './staged.js';
-import { redraw, showDialog } from './state.js';
+import { currentRRset, usualTTL } from './staged_records.js';
+import { redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
-import { findPosition, zone } from './zone.js';
+import { editableData, editableName, parseText } from './typed.js';
+import { formatRecord, haveSameTTL, joinOwner, recordKey, rrsetOf } from './view_records.js';
+import { zone } from './zone.js';
 
-/** @typedef {import('./state.js').RRset} RRset @typedef {import('./record_rows.js').Row} Row */
+/** @typedef {import('./state.js').RRset} RRset @typedef {import('./record_rows.js').Row} Row @typedef {import('./typed.js').Parsed} Parsed */
 
 const maxRows = 5000;
-const editor = { value: '', initial: '', why: '', part: false, many: false, sets: /** @type {Set<string>} */ (new Set()) };
+/** `rows` are the records in the text; a filter may hide other records of their RRsets. `seen` is the zone at that time. */
+const editor = {
+  value: '',
+  initial: '',
+  why: '',
+  busy: false,
+  part: false,
+  many: false,
+  rows: /** @type {Row[]} */ ([]),
+  seen: /** @type {RRset[]} */ ([]),
+};
 
-/** @param {{name: string, type: string}} set */
-const keyOf = (set) => `${set.name.toLowerCase()} ${set.type}`;
+/** @param {Row} row */
+const recordOf = (row) => formatRecord({ ...row, data: row.now ?? '' }).record;
 
-/** Opens the editor. @param {Row[]} rows @param {boolean} part whether the rows are filtered */
-export function openTextEditor(rows, part) {
-  const many = rows.length > maxRows;
-  const lines = many ? [] : rows.filter((r) => r.now !== null && r.set.type !== 'SOA');
-  const names = lines.map((r) => joinOwner(r.name, r.view));
+/** Opens the editor. @param {Row[]} shown @param {boolean} part whether the rows are filtered */
+export function openTextEditor(shown, part) {
+  const many = shown.length > maxRows;
+  const rows = many ? [] : shown.filter((r) => r.now !== null && r.set.type !== 'SOA');
+  const names = rows.map((r) => joinOwner(editableName(r.set.name, zone.apex), r.view));
   const width = Math.min(32, Math.max(4, ...names.map((name) => name.length)));
-  Object.assign(editor, {
-    value: lines.map((r, i) => `${names[i].padEnd(width)} ${shortTTL(r.ttl).padEnd(3)} ${r.type.padEnd(5)} ${r.now}\n`).join(''),
-    why: '',
-    part,
-    many,
-    sets: new Set(lines.map((r) => keyOf(r.set))),
-  });
-  editor.initial = editor.value;
-  shownRecords = new Map();
-  for (const r of lines)
-    shownRecords.set(keyOf(r.set), [
-      ...(shownRecords.get(keyOf(r.set)) ?? []),
-      formatRecord({ ...r, data: /** @type {string} */ (r.now) }).record,
-    ]);
+  const value = rows
+    .map((r, i) => `${names[i].padEnd(width)} ${shortTTL(r.ttl).padEnd(3)} ${r.type.padEnd(5)} ${editableData(r.set, recordOf(r))}\n`)
+    .join('');
+  Object.assign(editor, { value, initial: value, why: '', busy: false, part, many, rows, seen: zone.sets });
   showDialog(textDialog);
 }
-/** The records of each RRset in the text. A filter may hide some records of an RRset. @type {Map<string, string[]>} */
-let shownRecords = new Map();
 
-/** Removes a comment, but not a semicolon inside quotes. @param {string} line */
-function stripComment(line) {
-  let quoted = false;
-  for (let i = 0; i < line.length; i++) {
-    if (line[i] === '\\') i++;
-    else if (line[i] === '"') quoted = !quoted;
-    else if (line[i] === ';' && !quoted) return line.slice(0, i);
-  }
-  return line;
+/**
+ * Stages one RRset of the text, if it differs.
+ * @param {{name: string, type: string}} set
+ * @param {Row[]} rows its records when the editor was opened
+ * @param {Parsed[]} lines its records now
+ */
+function stageRRset(set, rows, lines) {
+  const { apex } = zone;
+  const had = currentRRset(set, editor.seen);
+  const entry = staged.entryOf(apex, set);
+  const now = entry ? staged.remainingRecords(entry) : (had?.records ?? []);
+  const ttlOf = (/** @type {Parsed} */ one) =>
+    one.ttl ?? lines.find((other) => haveSameTTL(one, other) && other.ttl !== undefined)?.ttl ?? usualTTL(one, apex, had);
+  const typed = lines.map((one) => formatRecord({ ...one, ttl: ttlOf(one) }));
+  const inText = new Set([...rows.map(recordOf), ...typed.map((one) => one.record)].map((record) => recordKey(set, record)));
+  const records = [...new Set(typed.map((one) => one.record)), ...now.filter((record) => !inText.has(recordKey(set, record)))];
+  const oldTTL = entry?.ttl ?? had?.ttl ?? 0;
+  const ttl = typed[0]?.ttl ?? oldTTL;
+  if (ttl === oldTTL && records.length === now.length && records.every((record) => now.includes(record))) return;
+  staged.stageSet(apex, { name: set.name, type: set.type, ttl, records }, had);
+  typed.forEach(
+    ({ record }, i) => now.includes(record) || staged.annotate(apex, set, had, record, { expires: '', warnings: lines[i].warnings }),
+  );
 }
 
-/** @param {string} value @returns {Map<string, RRset>} */
-function parseLines(value) {
-  const sets = /** @type {Map<string, RRset>} */ (new Map());
-  const ttls = /** @type {Map<string, number>} */ (new Map());
-  let [owner, view] = [zone.apex, ''];
-  value.split('\n').forEach((raw, i) => {
-    const fail = (/** @type {string} */ why) => new Error(t.line(i + 1, why));
-    const line = stripComment(raw.replace(/\r$/, ''));
-    if (!line.trim()) return;
-    const words = [...line.matchAll(/\S+/g)];
-    if (!/^\s/.test(line)) {
-      [owner, view] = splitOwner(words.shift()?.[0] ?? '@');
-      owner = absoluteName(owner, zone.apex);
-    }
-    let ttl = -1;
-    for (let word = words[0]?.[0] ?? ''; word.toUpperCase() === 'IN' || !Number.isNaN(parseTTL(word)); word = words[0]?.[0] ?? '') {
-      if (word.toUpperCase() !== 'IN') ttl = parseTTL(word);
-      words.shift();
-    }
-    const type = (words.shift()?.[0] ?? '').toUpperCase();
-    const nothing = type === NOTHING && view !== '';
-    if (!type || !words.length !== nothing) throw fail(t.lineForm);
-    if (!types.includes(type) && !/^[A-Z][A-Z0-9-]*$/.test(type)) throw fail(t.lineType(type));
-    const data = completeData(type, words.length ? line.slice(words[0].index) : '', zone.apex);
-    const why = dataError(type, data);
-    if (why) throw fail(t.dataErrors[why]);
-    if (!`.${owner.toLowerCase()}`.endsWith(`.${zone.apex === '.' ? '' : zone.apex.toLowerCase()}`)) throw fail(t.dataErrors.outside);
-    const all = `${owner.toLowerCase()} ${view} ${type}`;
-    const common = ttls.get(all) ?? (ttl < 0 ? defaultTTL(type) : ttl);
-    if (ttl >= 0 && ttl !== common) throw fail(t.lineTTL);
-    ttls.set(all, common);
-    const one = formatRecord({ view, type, ttl: common, data });
-    const at = rrsetOf(owner, type, view);
-    const set = sets.get(keyOf(at)) ?? { ...at, ttl: one.ttl, records: [] };
-    sets.set(keyOf(at), set);
-    if (!set.records.includes(one.record)) set.records.push(one.record);
-  });
-  return sets;
-}
-
-function stageText() {
-  let want;
+async function stageText() {
+  const { value } = editor;
+  editor.busy = true;
+  redraw();
   try {
-    want = parseLines(editor.value);
+    const records = await parseText([zone.apex], value);
+    if (state.dialog !== textDialog || editor.value !== value) return;
+    const setOf = (/** @type {Parsed} */ one) => rrsetOf(one.name, one.type, one.view);
+    const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
+    const after = Map.groupBy(records, (one) => staged.keyOf('', setOf(one)));
+    for (const key of new Set([...before.keys(), ...after.keys()])) {
+      const [rows, lines] = [before.get(key) ?? [], after.get(key) ?? []];
+      stageRRset(rows[0]?.set ?? setOf(lines[0]), rows, lines);
+    }
+    showDialog(null);
   } catch (e) {
     editor.why = /** @type {Error} */ (e).message;
+  } finally {
+    editor.busy = false;
     redraw();
-    return;
   }
-  for (const key of new Set([...editor.sets, ...want.keys()])) {
-    const line = want.get(key);
-    const [name, type] = key.split(' ');
-    const at = findPosition(zone.sets, { name, type });
-    const had = at.there ? zone.sets[at.index] : null;
-    const entry = staged.entryOf(zone.apex, { name, type });
-    const now = entry ? staged.remainingRecords(entry) : (had?.records ?? []);
-    const hidden = now.filter((r) => !shownRecords.get(key)?.includes(r));
-    const records = [...(line?.records ?? []), ...hidden.filter((r) => !line?.records.includes(r))];
-    const ttl = line?.ttl ?? entry?.ttl ?? had?.ttl ?? defaultTTL(type);
-    const set = had ?? line ?? { name, type };
-    if (ttl !== (entry?.ttl ?? had?.ttl) || records.length !== now.length || records.some((r) => !now.includes(r)))
-      staged.stageSet(zone.apex, { name: set.name, type, ttl, records }, had);
-  }
-  showDialog(null);
 }
 
 const textDialog = () =>
   dialog(
-    t.textTitle(relativeName(zone.apex, '.')),
+    t.textTitle(displayName(zone.apex)),
     { key: 'text', class: 'wide', focus: 'textarea', oncancel: askBeforeClosing(() => editor.value !== editor.initial) },
     h('p.checked', null, editor.many ? t.textMany(maxRows) : editor.part ? `${t.textHow} ${t.textFiltered}` : t.textHow),
     !editor.many &&
@@ -142,6 +113,6 @@ const textDialog = () =>
       'footer',
       null,
       h('p.bad', { id: 'text-why', role: 'alert' }, editor.why),
-      !editor.many && h('button.primary', { type: 'button', onclick: stageText }, t.textStage),
+      !editor.many && h('button.primary', { type: 'button', disabled: editor.busy, onclick: stageText }, t.textStage),
     ),
   );

@@ -1,0 +1,64 @@
+// The owners and guards that refuse a change, and their override by an administrator.
+import { h } from './dom.js';
+import { isAdmin, isUser } from './rights.js';
+import { sentence, t } from './text.js';
+
+/** @typedef {{kind: string, text: string}} Override */
+
+const maxListed = 20; // of each kind
+
+/** The rules that refused a request; empty if it failed for another reason. @param {import('./api.js').Failure} e @returns {Override[]} */
+export const requiredOverrides = (e) => (e.body?.error_code === 'override_required' && e.body.overrides) || [];
+
+/** Whether the signed-in user can override owners and guards. */
+export const mayOverride = () => isAdmin() && isUser();
+
+/**
+ * Sends a request that overrides some kinds of rules. During an upgrade, the cluster can only override
+ * all kinds; the user has then seen all rules.
+ * @template T
+ * @param {string[]} kinds
+ * @param {(query: {force?: string}) => Promise<T>} send
+ */
+export async function sendForced(kinds, send) {
+  try {
+    return await send(kinds.length ? { force: kinds.join(',') } : {});
+  } catch (e) {
+    if (kinds.length !== 1 || /** @type {import('./api.js').Failure} */ (e).body?.error_code !== 'feature_level') throw e;
+    return send({ force: '1' });
+  }
+}
+
+/**
+ * Names each rule, with a button for each kind that is not overridden yet.
+ * @param {Override[]} rules
+ * @param {string[]} forced the kinds that the user has overridden
+ * @param {(kinds: string[], isComplete: boolean) => void} override is called with the new kinds
+ */
+export function overridesNotice(rules, forced, override) {
+  const kinds = [...new Set(rules.map((rule) => rule.kind))];
+  const missing = kinds.filter((kind) => !forced.includes(kind));
+  const section = (/** @type {string} */ kind) => {
+    const texts = [...new Set(rules.filter((rule) => rule.kind === kind).map((rule) => sentence(rule.text)))];
+    const isMissing = missing.includes(kind);
+    return h(
+      'div.rules',
+      { key: kind },
+      !isMissing && h('b', null, t.overridden[kind]),
+      texts.slice(0, maxListed).map((text) => h('p', null, text)),
+      texts.length > maxListed && h('p', null, t.andMore(texts.length - maxListed)),
+      isMissing &&
+        mayOverride() &&
+        h('button.danger', { type: 'button', onclick: () => override([...forced, kind], missing.length === 1) }, t.override[kind]),
+    );
+  };
+  return (
+    kinds.length > 0 &&
+    h(
+      'div.notice',
+      { key: 'overrides', tabindex: 0, class: missing.length ? 'stop' : '', role: missing.length ? 'alert' : 'status' },
+      missing.length > 0 && h('b', null, t.refused),
+      kinds.map(section),
+    )
+  );
+}

@@ -1,0 +1,72 @@
+// Records as the user typed them. The server converts them to the form in which they are staged.
+import { requestJSON } from './api.js';
+import { isInZone, relativeName } from './dns.js';
+import { toUnicode, unescapeBytes } from './idna.js';
+import { sentence, t } from './text.js';
+import { parseRecord } from './view_records.js';
+
+/**
+ * A record in a form. `parts` replaces `data`.
+ * @typedef {{zone: string, name: string, view?: string, type?: string, ttl?: string, data?: string, parts?: string[]}} Fields
+ * @typedef {{record?: number, field?: string, part?: number, line?: number, text: string}} Problem
+ * A record in canonical form. `ttl` is missing if none was typed; `explicit` is set if its line has a TTL or a class.
+ * @typedef {{zone: string, name: string, readable_name: string, view: string, type: string, ttl?: number, data: string,
+ *   readable_data: string, parts?: string[], target?: string, meaning?: string, line?: number, explicit?: boolean,
+ *   error?: Problem, warnings: string[]}} Parsed
+ */
+
+const batchSize = 2000; // records in one request
+
+/**
+ * @param {{records: Fields[]} | {zones: string[], text: string}} body
+ * @returns {Promise<{records: Parsed[], errors: Problem[], warnings: Problem[]}>}
+ */
+async function parse(body) {
+  const got = await requestJSON('POST', '/eider/v1/parse', body);
+  return { ...got, records: got.records.map((/** @type {object} */ one) => ({ view: '', warnings: [], ...one })) };
+}
+
+/** Parses the records of forms. An invalid record has an `error`, and its valid members. @param {Fields[]} list */
+export async function parseFields(list) {
+  const all = [];
+  for (let i = 0; i < list.length; i += batchSize) {
+    const { records, errors, warnings } = await parse({ records: list.slice(i, i + batchSize) });
+    for (const p of errors) records[p.record ?? 0].error ??= p;
+    for (const p of warnings) records[p.record ?? 0].warnings.push(p.text);
+    all.push(...records);
+  }
+  return all;
+}
+
+/**
+ * Parses zone file lines, once for each zone. It throws an error that names the invalid lines.
+ * @param {string[]} zones
+ * @param {string} text
+ */
+export async function parseText(zones, text) {
+  const { records, errors, warnings } = await parse({ zones, text });
+  const describe = (/** @type {Problem} */ p) => (p.line && text.includes('\n') ? t.line(p.line, p.text) : sentence(p.text));
+  if (errors.length) throw new Error([...new Set(errors.map(describe))].slice(0, 3).join('\n'));
+  const inOneZone = records.filter((one) => one.zone === records[0].zone);
+  for (const p of warnings) inOneZone.findLast((one) => (one.line ?? 0) <= (p.line ?? 0))?.warnings.push(p.text);
+  return records;
+}
+
+/** The canonical name of a zone. It throws an error if the name is invalid. @param {string} text */
+export async function parseZoneName(text) {
+  const [{ zone, error }] = await parseFields([{ zone: text, name: '' }]);
+  if (error) throw new Error(sentence(error.text));
+  return zone;
+}
+
+/** A name as a form shows it: relative, unless that would be read as another name. @param {string} name @param {string} apex */
+export function editableName(name, apex) {
+  const relative = relativeName(name, apex);
+  return toUnicode(apex !== '.' && isInZone(`${relative}.`, apex) ? name : relative);
+}
+
+/** The data of a record as a form shows it. @param {import('./state.js').RRset} set @param {string} record stored or staged */
+export function editableData(set, record) {
+  if (!record.includes('\\') && !set.readable_records) return parseRecord(set, record).data;
+  return parseRecord(set, (set.readable_records ?? set.records)[set.records.indexOf(record)] ?? unescapeBytes(record)).data;
+}
