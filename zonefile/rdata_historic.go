@@ -110,7 +110,8 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 		if len(tokens) == consumed {
 			return 0, missingToken(tokens, "the name of the prefix")
 		}
-		if r.wire, parseErr = appendName(r.wire, tokens[consumed], r.origin, r.isAbsolute(tokens[consumed]), "the name of the prefix"); parseErr != nil {
+		name := tokens[consumed]
+		if r.wire, parseErr = appendName(r.wire, name, r.origin, r.isAbsolute(name), "the name of the prefix"); parseErr != nil {
 			return 0, parseErr
 		}
 		consumed++

@@ -27,6 +27,7 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -70,6 +71,8 @@ type Options struct {
 	Reload        func() (client.Reloaded, error)                  // reloads the configuration; nil: unavailable
 
 	DryRun DryRun // the steps of Proposer for previews; nil: only authorization
+	// AutomaticPTRs returns the ops that the leader would apply after a previewed change; may be nil.
+	AutomaticPTRs func(before, after *store.View) []record.Op
 
 	SandboxServer SandboxServer // nil: sandboxes serve only lines and the routes of zones and records below /v1
 
@@ -100,6 +103,7 @@ type Server struct {
 	catalogs      Catalogs
 	signer        Signer
 	dryRun        DryRun
+	automaticPTRs func(before, after *store.View) []record.Op
 	checks        Checks
 	aliases       Aliases
 	secondaries   SecondaryTracker
@@ -149,7 +153,8 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, localStatus: o.Local, nodes: o.Nodes,
 		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
-		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload, dryRun: o.DryRun,
+		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,
+		dryRun: o.DryRun, automaticPTRs: o.AutomaticPTRs,
 		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 		collector:     monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
 		observer:      tail.Observer{Reader: o.Reader, Tap: o.Tap},

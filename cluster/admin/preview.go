@@ -118,8 +118,23 @@ func (p *Preview) DryRun() effects.DryRun {
 	diffs := p.Preview.Different()
 	return effects.DryRun{
 		Before: p.view, After: p.View(), Request: p.request, Diffs: diffs, Entries: history.PreviewEntries(p.view, diffs),
-		Notes: slices.Clip(p.notes), Violations: p.Violations(),
+		Notes: slices.Clip(p.notes), Violations: p.Violations(), AutomaticPTRs: p.automaticPTRs(),
 	}
+}
+
+// maxEntriesForPTRs is the size of the store, in RRsets and other entries, up to which a preview shows
+// automatic PTR records. Finding them requires reading all addresses.
+const maxEntriesForPTRs = 200_000
+
+func (p *Preview) automaticPTRs() []record.Op {
+	if _, entries, _ := p.State(); p.server.automaticPTRs == nil || entries > maxEntriesForPTRs {
+		return nil
+	}
+	unchanged, err := p.server.Preview(p.view, p.caller)
+	if err != nil {
+		return nil
+	}
+	return p.server.automaticPTRs(unchanged.View(), p.View())
 }
 
 // Report describes the outcome of the changes so far. Its overrides include those of the changes that

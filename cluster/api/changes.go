@@ -388,7 +388,8 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
 		return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}}, err
 	case hasSerial || !hasRRset:
-		return nil, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, cmp.Or(b.Zone, b.Name))
+		return nil, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`,
+			cmp.Or(b.Zone, b.Name))
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {

@@ -128,14 +128,14 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	defer cancel()
 	response := importResult{Warnings: slices.Clip(warnings)}
 	if endpoint.IsPreview(c.R) {
-		var err error
-		response.ChangeResult, err = c.DryRun(view, change.Pre, func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
+		attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
 			if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
 				err = endpoint.ChangeError(err)
 			}
 			return res, err
-		})
-		if err != nil {
+		}
+		var err error
+		if response.ChangeResult, err = c.DryRun(view, change.Pre, attempt); err != nil {
 			return err
 		}
 		for _, w := range response.Report.Warnings {

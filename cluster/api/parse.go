@@ -94,8 +94,8 @@ func postParse(c *endpoint.Call) error {
 	switch {
 	case body.Text != "" && len(body.Records) > 0:
 		return endpoint.Invalidf("send either records or text")
-	case len(zones) > maxParsedZones || len(zones) > 1 && len(zones)*body.size() > maxParsedBytes:
-		return endpoint.Errorf(http.StatusRequestEntityTooLarge, "too many zones for this input; send fewer at a time")
+	case len(zones) > maxParsedZones || len(zones)*body.size() > maxParsedBytes:
+		return endpoint.Errorf(http.StatusRequestEntityTooLarge, "too many records or zones; send fewer at a time")
 	}
 	out := parseResult{[]parsedZone{}, []parsedRecord{}, []inputProblem{}, []inputProblem{}}
 	for _, zone := range zones {

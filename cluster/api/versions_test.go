@@ -147,7 +147,8 @@ func TestStepsNameTheirZone(t *testing.T) {
 	a.expect(a.send("GET", "/zones/a.test/rrsets", ""), "!192.0.2.53")
 	a.expect(a.send("GET", "/zones/sub.a.test/rrsets", ""), "192.0.2.53")
 	a.expect(a.send("POST", "/changes", request), "412 {", `"records":[]`)
-	a.expect(a.send("POST", "/changes", `{"ops":[`+www("delete", `"zone":"sub.a.test."`)+`]}`), `"problems":[{"op":0,"text":"www.a.test. is not in`)
+	a.expect(a.send("POST", "/changes", `{"ops":[`+www("delete", `"zone":"sub.a.test."`)+`]}`),
+		`"problems":[{"op":0,"text":"www.a.test. is not in`)
 }
 
 func TestStepsChangeAttributes(t *testing.T) {

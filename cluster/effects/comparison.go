@@ -104,7 +104,8 @@ func (c *comparison) findWarnings() {
 			c.warn(c.subject, diagnose.LikelyMistake(c.After, name, t, data))
 			continue
 		}
-		for _, text := range diagnose.RecordWarnings(&record.Op{Kind: record.OpReplaceRRset, Owner: name, Type: t, Data: [][]byte{data}}, c.After) {
+		op := record.Op{Kind: record.OpReplaceRRset, Owner: name, Type: t, Data: [][]byte{data}}
+		for _, text := range diagnose.RecordWarnings(&op, c.After) {
 			c.warn(c.subject, text)
 		}
 	}

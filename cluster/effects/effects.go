@@ -67,6 +67,7 @@ type DryRun struct {
 	Entries       []history.ChangeEntry // the Diffs as the caller sees them
 	Notes         []string              // of the results
 	Violations    []store.Violation
+	AutomaticPTRs []record.Op // that follow the commit
 }
 
 // maxRRsets is the maximum number of RRsets that a Report describes.
@@ -82,6 +83,9 @@ func (d *DryRun) Report() Report {
 		if zone := operator.ZoneOfRRset(d.After, id.zone, id.name, id.t); zone.Apex != "" {
 			r.describeRRset(zone, id.name, id.t)
 		}
+	}
+	for i := range d.AutomaticPTRs[:min(len(d.AutomaticPTRs), maxRRsets)] {
+		r.describeAutomaticPTR(&d.AutomaticPTRs[i])
 	}
 	for i := range d.Entries {
 		for _, text := range d.Entries[i].Warnings {
@@ -156,6 +160,29 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails()})
 	c.findSideEffects()
 	c.findWarnings()
+}
+
+// describeAutomaticPTR adds the effect of an op, if the views contain its zone and its hosts.
+func (r *reporter) describeAutomaticPTR(op *record.Op) {
+	if _, ok := record.ZoneAt(r.After, op.Zone); !ok {
+		return
+	}
+	c := comparison{reporter: r, subject: subjectOf(op.Zone, op.Owner, op.Type)}
+	c.is.Type = op.Type
+	for _, data := range op.Data {
+		switch host := record.Name(data); {
+		case op.Kind != record.OpRemove && hasAddress(r.After, host):
+			c.addEffect("generated", data, "is generated")
+		case op.Kind == record.OpRemove && hasAddress(r.Before, host):
+			c.addEffect("generated", data, "is no longer generated")
+		}
+	}
+}
+
+func hasAddress(view operator.Reader, name record.Name) bool {
+	v4, _, _ := operator.LookupRRset(view, name, record.TypeA)
+	v6, _, _ := operator.LookupRRset(view, name, record.TypeAAAA)
+	return len(v4.Data)+len(v6.Data) > 0
 }
 
 // generatedAddresses returns the addresses that a POOL or an ALIAS gives a name.

@@ -130,7 +130,7 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 		switch {
 		case word[0] == '#', word[0] == ';': // a comment
 			return o, nil
-		case strings.EqualFold(key, forceKey):
+		case strings.EqualFold(word, forceKey), strings.EqualFold(word, forceKey+"=owner"), strings.EqualFold(word, forceKey+"=guard"):
 			if err := o.SetForce(value); err != nil {
 				return o, err
 			}

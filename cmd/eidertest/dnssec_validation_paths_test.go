@@ -27,6 +27,7 @@ func TestEnforceValidatesRestoredVersions(t *testing.T) {
 	run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "parent="+parent.addr, "notify=off")
 	run(t, c, "zone", "load", writeFile(t, path, s.sign(10).text()))
 	run(t, c, "zone", "load", writeFile(t, path, s.sign(11, manyHosts("h", 50)...).text()))
+	requireValidationFailure(t, c, "zone", "rollback", s.apex, "10", "--dry-run")
 	requireValidationFailure(t, c, "zone", "rollback", s.apex, "10")
 
 	signatures := metricValue(t, node, "eider_dnssec_validation_signatures_total")

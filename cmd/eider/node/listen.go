@@ -77,7 +77,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 			Now: n.clock.Time,
 		},
 		Sessions: tokens.NewSigner(n.secret.Derive), Keys: n.keys, WebURL: n.webURL(), NeedsFactor: n.requiresFactor, Elsewhere: n.openIDRole, Cluster: s.Config.Cluster,
-		Tap: n.tap(), Clock: n.clock.Time, DryRun: n.dryRun,
+		Tap: n.tap(), Clock: n.clock.Time, DryRun: n.dryRun, AutomaticPTRs: n.previewPTRs,
 		Access: &access.Editor{
 			Secret: n.secret, View: func() access.View { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Uses: n.keyUses,
 		},

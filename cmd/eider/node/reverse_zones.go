@@ -4,6 +4,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // maxReverseErrors is the maximum number of zones with outdated PTR records in a status.
@@ -16,4 +17,11 @@ func (n *Node) newReverseMaintainer() *reverse.Maintainer {
 		View: n.store.View, Guards: func(v *store.View) *access.Guards { return accessGuards(v) },
 		Propose: n.proposer.Propose, Leading: n.isLeader, Log: n.log,
 	})
+}
+
+// previewPTRs implements admin.Options.AutomaticPTRs.
+func (n *Node) previewPTRs(before, after *store.View) []record.Op {
+	current := n.store.View()
+	defer current.Close()
+	return reverse.Preview(before, after, accessGuards(current))
 }

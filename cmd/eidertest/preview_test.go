@@ -1,0 +1,26 @@
+package eidertest_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// A preview shows the automatic PTR records that follow a change.
+func TestPreviewShowsAutomaticPTRRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	run(t, c, "zone", "create", "a.test")
+	run(t, c, "record", "add", "www.a.test", "A", "198.51.100.1")
+	run(t, c, "zone", "create", "100.51.198.in-addr.arpa")
+	const enable = `{"do":"set-zone","name":"100.51.198.in-addr.arpa.","settings":{"reverse":"auto"}}`
+	expect := func(step, want string) {
+		t.Helper()
+		if got := run(t, c, "api", "POST", "/eider/v1/changes?dry_run=1", `{"ops":[`+step+`]}`); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", step, got, want)
+		}
+	}
+	expect(enable, "1.100.51.198.in-addr.arpa. PTR www.a.test. is generated")
+	run(t, c, "zone", "set", "100.51.198.in-addr.arpa", "reverse=auto")
+	expect(`{"do":"add","name":"new.a.test.","type":"A","records":["198.51.100.2"]}`,
+		"2.100.51.198.in-addr.arpa. PTR new.a.test. is generated")
+}

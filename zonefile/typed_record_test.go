@@ -1,0 +1,42 @@
+package zonefile
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// No input causes a panic, and the readable form of a record is parsed as the same record.
+func TestTypedRecordsRoundTrip(t *testing.T) {
+	words := []string{
+		"www", "@", "x@lab", "é", "Köln", `\195\188`, "xn--caf-dma.", " ", " ", " ", "\n", "\r\n", "\t", "(", ")", `"`, `"a b"`, ";", ";$ ",
+		`\`, `\#`, "#", " TXT ", " MX 1 ", " CAA 0 issue ", " HTTPS 1 ", " IN ", "5m", "0", "v=spf1", "p=x", ".", " NOTHING", "alpn=h2",
+	}
+	random, zone := rand.New(rand.NewPCG(1, 2)), record.MustName("a.test.")
+	for range 30_000 {
+		var text strings.Builder
+		for range random.IntN(7) {
+			text.WriteString(words[random.IntN(len(words))])
+		}
+		p := TypedParser{Zone: zone}
+		records := p.ParseText("x" + text.String())
+		for _, typ := range []string{"TXT", "MX", "CAA"} {
+			records = append(records, p.ParseFields(Fields{Type: typ, Data: text.String()}))
+		}
+		records = append(records, p.ParseFields(Fields{Name: text.String(), Type: "CAA", Parts: []string{"0", "issue", text.String()}}))
+		for _, rr := range records {
+			if !rr.HasData || rr.Owner == "" || rr.Type == record.Nothing {
+				continue
+			}
+			fields := Fields{Name: ReadableName(rr.Owner), Type: TypeString(rr.Type), Data: ReadableRData(rr.Type, rr.Data)}
+			for _, fields.Parts = range [][]string{nil, SplitParts(rr.Type, fields.Data)} {
+				if again := p.ParseFields(fields); !again.Owner.Equal(rr.Owner) || !bytes.Equal(again.Data, rr.Data) {
+					t.Fatalf("%q: %+v becomes %+v through %q", &text, rr, again, fields)
+				}
+			}
+		}
+	}
+}
