@@ -127,13 +127,13 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: slices.Clip(warnings)}
-	if endpoint.IsPreview(c.R) {
-		attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
-			if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
-				err = endpoint.ChangeError(err)
-			}
-			return res, err
+	attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
+		if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
+			err = endpoint.ChangeError(err)
 		}
+		return res, err
+	}
+	if endpoint.IsPreview(c.R) {
 		var err error
 		if response.ChangeResult, err = c.DryRun(view, change.Pre, attempt); err != nil {
 			return err
@@ -151,6 +151,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	}
 	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Backend.As(c.Caller)))
 	if err := c.CheckResult(change.Pre, res, err); err != nil {
+		c.ListOverrides(err, attempt, options)
 		return err
 	}
 	response.ChangeResult, response.Whole = c.NewChangeResult(res, c.Backend.Different(res)), whole

@@ -106,3 +106,13 @@ func TestImportOfTypedText(t *testing.T) {
 		})
 	}
 }
+
+func TestImportListsOverrides(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("owner=git", www("add", firstAddress))
+	a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A"}}`)
+	const file = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
+	for _, query := range []string{"dry_run=1", ""} {
+		a.expect(a.send("POST", "/zones/a.test/import?"+query, file), "409 {", `"owner":"git"`, `"guard":"www A"`)
+	}
+}

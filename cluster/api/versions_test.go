@@ -182,3 +182,19 @@ func TestSearchMatchesReadableForms(t *testing.T) {
 	a.expect(a.send("GET", "/rrsets?q=caf%C3%A9", ""), "xn--caf-dma", "!readable")
 	a.expect(a.send("GET", "/rrsets?details=1&q=k%C3%B6ln", ""), `"readable_name":"café.a.test."`, `"readable_records":["\"Köln\""]`)
 }
+
+// An edit between the comparison of the version and the commit is a conflict, too.
+func TestStateMachineComparesDigests(t *testing.T) {
+	s, name := loadTestZones(t, 7), record.MustName("www.a.test.")
+	view := s.View()
+	defer view.Close()
+	zone, _ := view.ZoneOf(name)
+	seen := operator.ReadRRset(view, zone, name, record.TypeA)
+	comment, _ := record.NoteOp("", name, record.TypeA, 0, []record.Comment{{Text: "x"}}, nil)
+	pre := record.Precondition{Kind: record.PreRRsetDigest, Owner: name, Type: record.TypeA, Data: [][]byte{seen.Digest()}}
+	for _, want := range []record.Status{record.OK, record.Refused} {
+		if res := s.Apply(record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{comment}})[0]; res.Status != want {
+			t.Errorf("got %+v, want %v", res, want)
+		}
+	}
+}

@@ -24,3 +24,20 @@ func TestPreviewShowsAutomaticPTRRecords(t *testing.T) {
 	expect(`{"do":"add","name":"new.a.test.","type":"A","records":["198.51.100.2"]}`,
 		"2.100.51.198.in-addr.arpa. PTR new.a.test. is generated")
 }
+
+// The preview of a token that is limited to its own records shows no others.
+func TestPreviewOfLimitedToken(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	run(t, c, "zone", "create", "a.test")
+	run(t, c, "record", "add", "www.a.test", "TXT", secretWord)
+	out := run(t, c, "token", "add", "robot", "--role", "rules")
+	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
+	run(t, c, "acl", "add", "--zone", "a.test", "--token", "robot", "--allow", "update", "--owner", "any", "--own", "--shared")
+	const body = `{"ops":[{"do":"add","name":"www.a.test.","type":"TXT","records":["\"mine\""]}],
+		"expect":[{"name":"www.a.test.","type":"TXT","version":"none"}]}`
+	status, got, _ := apiClient{t, c.Nodes[0], token}.do("POST", "/eider/v1/changes?dry_run=1", body)
+	if !strings.Contains(got, `"records":["\"mine\""]`) || strings.Contains(got, secretWord) {
+		t.Errorf("%d %s", status, got)
+	}
+}

@@ -102,8 +102,8 @@ func (c *Call) preview(change record.Change) error {
 	return errResponseSent
 }
 
-// listOverrides adds all owners and guards in the way of a change to the error about the first one.
-func (c *Call) listOverrides(err error, change record.Change, options operator.ChangeOptions) {
+// ListOverrides adds all owners and guards in the way of a request to the error about the first one.
+func (c *Call) ListOverrides(err error, attempt Attempt, options operator.ChangeOptions) {
 	var e *Error
 	if !errors.As(err, &e) || e.code != codeOverrideRequired || c.Admin == nil {
 		return
@@ -113,8 +113,7 @@ func (c *Call) listOverrides(err error, change record.Change, options operator.C
 		return
 	}
 	defer view.Close()
-	change.ID = record.RequestID{} // its result is stored
-	if _, out, err := c.attemptOn(view, options, c.attemptChange(change)); err == nil {
+	if _, out, err := c.attemptOn(view, options, attempt); err == nil {
 		e.overrides = out.Overrides
 	}
 }

@@ -87,7 +87,8 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 		c.warnAboutRecords(change.Ops)
 	}
 	err = c.CheckResult(change.Pre, res, nil)
-	c.listOverrides(err, change, options)
+	change.ID = record.RequestID{} // its result is stored
+	c.ListOverrides(err, c.attemptChange(change), options)
 	return res, err
 }
 
