@@ -49,7 +49,12 @@ type Preview struct {
 	view   operator.Reader
 	caller operator.Caller
 
-	state   *store.View // after the changes so far; nil: not built yet
+	*previewProgress // a pointer, since Preview is released as a comparable type
+}
+
+// previewProgress is what a Preview knows about its changes so far.
+type previewProgress struct {
+	state   *store.View // nil: not built yet
 	request effects.Request
 	notes   []string
 }
@@ -61,7 +66,7 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{Preview: preview, Rehearsal: preview, server: s, view: view, caller: caller}, nil
+	return &Preview{Preview: preview, Rehearsal: preview, server: s, view: view, caller: caller, previewProgress: new(previewProgress)}, nil
 }
 
 // Propose evaluates changes in order, as the Proposer of Server.As would apply them.
