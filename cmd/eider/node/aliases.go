@@ -38,6 +38,8 @@ type aliasView struct {
 	known *targets
 }
 
+var _ alias.Audiences = aliasView{}
+
 // levelAudiences is the first feature level at which the addresses of an ALIAS can differ by client
 // view and by the access rules of a zone.
 const levelAudiences = 6

@@ -153,6 +153,13 @@ func (n *Node) viewTable(v *store.View) *views.Table {
 	return views.New(list, places)
 }
 
+// The query path looks for these methods at run time, and would ignore a renamed one.
+var _ interface {
+	views.Source
+	views.PoolSource
+	Damaged() bool
+} = (*store.View)(nil)
+
 // viewAttachment is attached to each state of the store. It is immutable.
 type viewAttachment struct {
 	guards *access.Guards // nil if everything is public
