@@ -47,12 +47,7 @@ func (n *Node) retryWrites() {
 	tick := scheduling.NewTicker(retryInterval)
 	defer tick.Stop()
 	hadErrors := false
-	for {
-		select {
-		case <-tick.C:
-		case <-n.ctx.Done():
-			return
-		}
+	for tick.Wait(n.ctx) {
 		diskErrs := n.diskErrors()
 		switch {
 		case len(diskErrs) > 0 && !hadErrors:

@@ -33,11 +33,9 @@ func LastContact(dir string) time.Time {
 
 // saveContactTimes updates the file until r is closed.
 func (r *raftInstance) saveContactTimes() {
-	tick := scheduling.NewTicker(contactCheckInterval)
-	defer tick.Stop()
 	failed := false
 	var saved time.Time
-	for {
+	for range scheduling.Ticks(r.ctx, contactCheckInterval) {
 		s := r.node.stalenessMS(r, r.raft.State())
 		if s >= 0 && time.Duration(s)*time.Millisecond < contactInterval && time.Since(saved) >= contactInterval {
 			saved = time.Now()
@@ -47,11 +45,6 @@ func (r *raftInstance) saveContactTimes() {
 					slog.Any("err", err))
 			}
 			failed = err != nil
-		}
-		select {
-		case <-tick.C:
-		case <-r.ctx.Done():
-			return
 		}
 	}
 }

@@ -60,12 +60,7 @@ func (r *raftInstance) runSnapshots() {
 	disputed := r.lastDisputedEntry()
 	tick := scheduling.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
 	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-r.ctx.Done():
-			return
-		}
+	for tick.Wait(r.ctx) {
 		// The state machine does not see the entries of reads.
 		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex())
 		r.trimLog(durable)

@@ -147,13 +147,8 @@ func (c *Checker) runProbes() {
 func (c *Checker) runEvery(d time.Duration, fn func()) {
 	t := scheduling.NewTicker(d)
 	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			fn()
-		case <-c.ctx.Done():
-			return
-		}
+	for t.Wait(c.ctx) {
+		fn()
 	}
 }
 

@@ -151,12 +151,7 @@ func (c *Clock) choose(low, high time.Time, lastEntry func() time.Time) time.Tim
 func (c *Clock) Run(ctx context.Context) {
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for tick.Wait(ctx) {
 		if !c.last.Load().isCurrent() {
 			c.compare(ctx)
 		}

@@ -57,16 +57,8 @@ func (c *Collector) Run(ctx context.Context, isLeader func() bool) {
 	defer scanning.Wait()
 	scan := func(term context.Context) { c.incompatible.run(term, c.Reader) }
 	scanning.Go(func() { scheduling.Lead(ctx, isLeader, scan) })
-	tick := scheduling.NewTicker(sampleInterval)
-	defer tick.Stop()
-	c.addSample(time.Now())
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case at := <-tick.C:
-			c.addSample(at)
-		}
+	for now := range scheduling.Ticks(ctx, sampleInterval) {
+		c.addSample(now)
 	}
 }
 

@@ -125,13 +125,8 @@ func (k *Keeper) run() {
 	defer close(k.done)
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			k.rotateIfDue()
-		case <-k.ctx.Done():
-			return
-		}
+	for t.Wait(k.ctx) {
+		k.rotateIfDue()
 	}
 }
 

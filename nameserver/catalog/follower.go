@@ -138,7 +138,7 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 			if f.loggedRefusals[apex] = ""; errors.Is(err, errRefused) {
 				f.loggedRefusals[apex] = err.Error()
 			}
-			f.options.Log.LogAttrs(term, slog.LevelWarn, "failed to apply catalog changes", slog.String("zone", apex.String()), slog.Any("err", err))
+			f.options.Log.Warn("failed to apply catalog changes", slog.String("zone", apex.String()), slog.Any("err", err))
 			if !errors.Is(err, errRefused) && f.nextComparison.After(now.Add(retryDelay)) {
 				f.nextComparison = now.Add(retryDelay)
 			}

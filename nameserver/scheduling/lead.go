@@ -2,7 +2,6 @@ package scheduling
 
 import (
 	"context"
-	"iter"
 	"time"
 )
 
@@ -18,7 +17,7 @@ const leadInterval = 250 * time.Millisecond
 func Lead(ctx context.Context, leading func() bool, job func(term context.Context)) {
 	ticker := NewTicker(leadInterval)
 	defer ticker.Stop()
-	for ticker.wait(ctx) {
+	for ticker.Wait(ctx) {
 		if !leading() {
 			continue
 		}
@@ -29,7 +28,7 @@ func Lead(ctx context.Context, leading func() bool, job func(term context.Contex
 			defer close(returned)
 			job(term)
 		}()
-		for ticker.wait(term) {
+		for ticker.Wait(term) {
 		}
 		<-returned
 	}
@@ -48,24 +47,4 @@ func (t *leaderTerm) Err() error {
 		t.cancel()
 	}
 	return t.Context.Err()
-}
-
-// Ticks yields the time immediately, and then at each tick of a Ticker, until ctx is done.
-func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
-	return func(yield func(time.Time) bool) {
-		ticker := NewTicker(interval)
-		defer ticker.Stop()
-		for more := ctx.Err() == nil; more && yield(time.Now()); {
-			more = ticker.wait(ctx)
-		}
-	}
-}
-
-// wait waits for the next tick. It returns false if ctx is done.
-func (t *Ticker) wait(ctx context.Context) bool {
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

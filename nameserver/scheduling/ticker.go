@@ -1,6 +1,8 @@
 package scheduling
 
 import (
+	"context"
+	"iter"
 	"sync/atomic"
 	"time"
 )
@@ -60,4 +62,24 @@ func (t *Ticker) Stop() {
 	t.stopped.Store(true)
 	t.timer.Stop()
 	activity.remove(t)
+}
+
+// Ticks yields the time immediately, and then at each tick of a Ticker, until ctx is done.
+func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		ticker := NewTicker(interval)
+		defer ticker.Stop()
+		for more := ctx.Err() == nil; more && yield(time.Now()); {
+			more = ticker.Wait(ctx)
+		}
+	}
+}
+
+// Wait waits for the next tick. It returns false if ctx is done.
+func (t *Ticker) Wait(ctx context.Context) bool {
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }

@@ -64,7 +64,7 @@ func (s *Signer) maintainZones() {
 	var nextHandOver time.Time
 	ticker := scheduling.NewTicker(pollInterval)
 	defer ticker.Stop()
-	for busy := false; busy || s.waitForTick(ticker); {
+	for busy := false; busy || ticker.Wait(s.ctx); {
 		busy = false
 		if s.ctx.Err() != nil {
 			return

@@ -169,16 +169,6 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 	return cfg, err
 }
 
-// waitForTick returns false if the Signer was closed.
-func (s *Signer) waitForTick(ticker *scheduling.Ticker) bool {
-	select {
-	case <-ticker.C:
-		return true
-	case <-s.ctx.Done():
-		return false
-	}
-}
-
 // sleep returns false if the Signer was closed.
 func (s *Signer) sleep(d time.Duration) bool {
 	t := time.NewTimer(d)

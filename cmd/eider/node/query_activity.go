@@ -52,12 +52,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
 	var w queryActivity
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for tick.Wait(ctx) {
 		var answers uint64
 		for _, r := range stats().Replies {
 			if r.Transport == nameserver.UDP {
