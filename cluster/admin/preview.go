@@ -47,13 +47,13 @@ type Preview struct {
 
 	server *Server
 	view   operator.Reader
-	caller operator.Caller
 
 	*previewProgress // a pointer, since Preview is released as a comparable type
 }
 
-// previewProgress is what a Preview knows about its changes so far.
+// previewProgress contains the caller of a Preview and the results of its changes so far.
 type previewProgress struct {
+	caller  operator.Caller
 	state   *store.View // nil: not built yet
 	request effects.Request
 	notes   []string
@@ -66,7 +66,7 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{Preview: preview, Rehearsal: preview, server: s, view: view, caller: caller, previewProgress: new(previewProgress)}, nil
+	return &Preview{Preview: preview, Rehearsal: preview, server: s, view: view, previewProgress: &previewProgress{caller: caller}}, nil
 }
 
 // Propose evaluates changes in order, as the Proposer of Server.As would apply them.
