@@ -191,6 +191,9 @@ func (b *batchState) rollback() {
 // revertWrites reverts writes, the last one first.
 func (b *batchState) revertWrites(undos []undo) {
 	b.noClaims = false
+	if b.level >= level7 { // the writes may have removed the last source
+		b.sources = sourcesUnknown
+	}
 	for i := len(undos) - 1; i >= 0; i-- {
 		switch u := &undos[i]; {
 		case u.root != nil:
