@@ -23,7 +23,7 @@ type Sandbox struct {
 	mu         sync.Mutex
 	before     operator.Reader
 	preview    *Preview
-	configured map[record.Name]bool // zones whose settings a change has named, in lower case
+	configured map[record.Name]bool // zones whose settings may have changed, in lower case
 }
 
 // SandboxServer returns a Server with the options o, to which it may add components that change
@@ -54,7 +54,7 @@ func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]recor
 	defer b.mu.Unlock()
 	for i := range changes {
 		for j := range changes[i].Ops {
-			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting {
+			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting || op.Kind == record.OpZoneUndelete {
 				b.configured[op.Owner.Lower()] = true
 			}
 		}
@@ -74,7 +74,8 @@ func (b *Sandbox) effect() client.Effect {
 	after := b.View()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	out := client.Effect{Diff: b.preview.Differences()}
+	run := b.preview.DryRun()
+	out := client.Effect{Diff: run.Entries, Report: run.Report()}
 	for _, apex := range slices.Sorted(maps.Keys(b.configured)) {
 		out.Settings = append(out.Settings, changedSettings(b.before, after, apex)...)
 	}

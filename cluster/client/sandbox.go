@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
@@ -37,6 +38,8 @@ type SandboxInfo struct {
 type Effect struct {
 	Diff     []history.ChangeEntry `json:"diff"` // differences in each zone
 	Settings []SettingChange       `json:"settings,omitempty"`
+
+	effects.Report
 }
 
 // SettingChange is a changed setting of a zone. From and To are empty for the default.
@@ -98,5 +101,8 @@ func (s *Sandbox) Effect(ctx context.Context) (Effect, error) {
 	return v1SandboxEffect.call(ctx, s.node, url.Values{"id": {s.Client.sandbox}}, noBody{})
 }
 
-// Close discards the sandbox.
-func (s *Sandbox) Close() { s.close() }
+// Close discards the sandbox, and closes idle connections.
+func (s *Sandbox) Close() {
+	s.close()
+	s.node.Close()
+}

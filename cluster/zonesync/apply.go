@@ -118,7 +118,7 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 // applyUpdates proposes verified updates, again after concurrent changes, and returns their results.
 func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	trials := &trialTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
-	proposer := operator.ChangeOptions{Force: s.Options.Force}.WrapProposer(trials)
+	proposer := operator.ChangeOptions{Force: s.Options.Force, ForceOnly: s.Options.ForceOnly}.WrapProposer(trials)
 	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
 	pending := slices.Clone(updates)
 	for attempt := 1; len(pending) > 0; attempt++ {

@@ -84,7 +84,7 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 	}
 	err := run(updates, operator.ChangeOptions{})
 	if err == nil {
-		err = run(guarded, operator.ChangeOptions{Force: true}) // tokens may not override guards
+		err = run(guarded, operator.ChangeOptions{Force: true, ForceOnly: s.Options.ForceOnly}) // tokens may not override guards
 	}
 	return cmp.Or(err, refusalError(refusals))
 }

@@ -11,7 +11,7 @@ import (
 // changeFlags adds the flags for the options of a zone change. Commands with a broader --force
 // define it themselves and use confirmFlag and waitFlag.
 func changeFlags(more ...cli.Flag) []cli.Flag {
-	return append(more, confirmFlag(), waitFlag(), boolFlag("force", "override the guards of the zone and the owners of records"))
+	return append(more, confirmFlag(), waitFlag(), overrideFlag("override the guards of the zone and the owners of records"))
 }
 
 // recordFlags is changeFlags for commands that change records.
@@ -19,7 +19,8 @@ func recordFlags(more ...cli.Flag) []cli.Flag { return changeFlags(append(more, 
 
 // changeOptions returns the options set by changeFlags, ownerFlag and expiresFlag.
 func changeOptions(c *cli.Context) operator.ChangeOptions {
-	o := operator.ChangeOptions{Force: c.Bool("force"), Confirm: c.Duration("confirm")}
+	o, _ := c.Value("force").(operator.ChangeOptions) // set by overrideFlag
+	o.Force, o.Confirm = o.Force || c.Bool("force"), c.Duration("confirm")
 	o.Owner, _ = operator.ParseOwner(c.String("owner")) // the flags have checked their values
 	o.Expires, _ = operator.ParseExpires(c.String("expires"))
 	return o

@@ -93,9 +93,11 @@ func (d *dryRun) finish(c *cli.Context) error {
 	return nil
 }
 
-// markLine returns a line of the output, in a dry run with dryRunStatus in place of the status OK.
+// markLine returns a line of the output, in a dry run with dryRunStatus in place of the status OK of
+// a change.
 func markLine(c *cli.Context, line string) string {
-	if rest, ok := strings.CutPrefix(line, record.OK.String()+" "); ok && dryRunOf(c) != nil {
+	rest, ok := strings.CutPrefix(line, record.OK.String()+" ")
+	if ok && dryRunOf(c) != nil && strings.Contains(rest, "=") { // not the answer to BEGIN or ABORT
 		return dryRunStatus + " " + rest
 	}
 	return line
@@ -173,12 +175,16 @@ func printDifferences(c *cli.Context, effect *client.Effect) {
 	}
 }
 
-// printConsequences prints the warnings to standard error.
+// printConsequences prints the side effects, warnings and overrides to standard error.
 func printConsequences(c *cli.Context, effect *client.Effect) {
-	for i := range effect.Diff {
-		for _, text := range effect.Diff[i].Warnings {
-			printWarning(c, "%s", text)
-		}
+	for _, e := range effect.Effects {
+		printNotice(c, "side effect: %s", e.Text)
+	}
+	for _, w := range effect.Warnings {
+		printWarning(c, "%s", w.Text)
+	}
+	for _, o := range effect.Overrides {
+		printNotice(c, "%s to override: %s", o.Kind, o.Text)
 	}
 }
 

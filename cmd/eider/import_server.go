@@ -117,14 +117,15 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	} else {
 		t.Show(c.App.Writer)
 	}
+	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster
 	switch {
+	case isConnected && t.CheckPrerequisites() != nil:
+		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
+	case isConnected && t.IsEmpty() && t.InvalidZones() > 0:
+		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do", operator.Count(t.InvalidZones(), "zone"))
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil
-	case t.CheckPrerequisites() != nil:
-		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
-	case t.IsEmpty() && t.InvalidZones() > 0:
-		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do", operator.Count(t.InvalidZones(), "zone"))
 	case t.IsEmpty():
 		printText(c, "\nNothing to import.")
 		return nil

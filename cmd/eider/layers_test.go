@@ -171,7 +171,7 @@ var allowedImports = map[string][]string{
 	"cluster/batch":   {"store/record", "github.com/hashicorp/raft"},
 	"cluster/checks":  {"cluster/config", "nameserver/scheduling", "store/record"},
 	"cluster/client": {
-		"cluster", "cluster/accounts", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route",
+		"cluster", "cluster/accounts", "cluster/effects", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route",
 		"cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/catalog", "nameserver/secondary",
 		"nameserver/signer", "store/draft", "store/record", "zonefile",
 	},

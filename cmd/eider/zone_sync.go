@@ -38,7 +38,7 @@ func zoneSyncCommand() *cli.Command {
 			boolFlag("strict", "with --check: also count records without an owner in RRsets of the files, and zones without a file"),
 			stringFlag("out", "save the plan to `FILE` without applying it"),
 			stringFlag("plan", "use the plan saved in `FILE` instead of zone files"),
-			boolFlag("force", "override the guards of the zones"),
+			overrideFlag("override the guards of the zones"),
 			confirmFlag(), waitFlag(), lenientFlag(), retryFlag(30*time.Second), jsonFlag()),
 		parseSyncInput, syncZones)
 }
