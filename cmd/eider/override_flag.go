@@ -12,7 +12,8 @@ import (
 // overrideFlag returns the flag --force of a change, which can also name what it overrides. Context.Bool
 // reports whether it overrides everything.
 func overrideFlag(usage string) cli.Flag {
-	return boolOrNameFlag{&cli.BoolFlag{DisableDefaultText: true, Name: "force", Usage: usage + "; --force=owner, --force=guard: only those"}}
+	usage += "; --force=owner, --force=guard: only those"
+	return boolOrNameFlag{&cli.BoolFlag{DisableDefaultText: true, Name: "force", Usage: usage}}
 }
 
 // boolOrNameFlag is a Boolean flag with further values.

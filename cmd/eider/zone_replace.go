@@ -147,9 +147,9 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 }
 
 // commitReplacement commits a difference. A refusal is an error.
-func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) (res record.Result, whole bool, err error) {
+func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) (record.Result, bool, error) {
 	d.Signing = signingProgress(c)
-	res, whole, err = d.Commit(ctx, changeOptions(c).WrapProposer(node))
+	res, whole, err := d.Commit(ctx, changeOptions(c).WrapProposer(node))
 	switch {
 	case err != nil || res.Status != record.Refused:
 	case res.Cause == record.CauseSerial:

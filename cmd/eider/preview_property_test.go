@@ -1,0 +1,311 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+var (
+	previewSteps = flag.Int("preview.steps", 300, "number of requests of the preview test")
+	previewSeed  = flag.Uint64("preview.seed", 1, "seed of the preview test")
+)
+
+// previewTest sends random requests to a node, each first as a dry run.
+type previewTest struct {
+	t             *testing.T
+	random        *rand.Rand
+	dir, httpAddr string
+	node          *client.Client
+	tokens        map[string]string // by name
+	versions      map[fact]string   // of the RRsets, as of the last readFacts
+	forbiddenPool string            // the node may not check its address
+}
+
+// outcome is the response to a request, or to its dry run.
+type outcome struct {
+	status int           // exit status or HTTP status
+	text   string        // the whole response
+	result string        // the part of it that a dry run must predict
+	effect client.Effect // of a dry run
+}
+
+// A dry run changes nothing. It has the result of the request, and lists exactly its differences.
+func TestPreviewEqualsEffect(t *testing.T) {
+	if eidertest.Signed() {
+		t.Skip("decides itself which zones are signed")
+	}
+	p := newPreviewTest(t)
+	counts := map[string]int{}
+	before, serials := p.readFacts()
+	for step := range *previewSteps {
+		r, kind := p.nextRequest()
+		preview := p.send(r, true)
+		fail := func(format string, a ...any) {
+			t.Helper()
+			problem := fmt.Sprintf(format, a...)
+			t.Fatalf("-preview.seed %d, step %d: %v\ndry run: %d %s\n%s", *previewSeed, step, r, preview.status, preview.text, problem)
+		}
+		if now, nowSerials := p.readFacts(); !maps.Equal(now, before) || !maps.Equal(nowSerials, serials) {
+			fail("it has changed the data: serials %v, then %v\n%s", serials, nowSerials, before.differences(now))
+		}
+		if missing := p.unlistedOverrides(r, preview); len(missing) > 0 {
+			fail("with the overrides that it lists, it also needs: %v", missing)
+		}
+		done := p.send(r, false)
+		after, afterSerials := p.readFacts()
+		if !predicts(r, preview, done) {
+			fail("request: %d %s\npredicted result: %s\nactual result:    %s", done.status, done.text, preview.result, done.result)
+		}
+		predicted, actual := before.after(&preview.effect).withoutHiddenComments(before, after), after.withoutHiddenComments(before, after)
+		if r.isLimited() { // its differences have no attributes
+			predicted, actual = predicted.served(), actual.served()
+		}
+		if !maps.Equal(predicted, actual) {
+			fail("request: %d %s\npredicted (-) and actual (+) state:\n%s", done.status, done.text, predicted.differences(actual))
+		}
+		for _, set := range preview.effect.RRsets {
+			actual := cmp.Or(p.versions[fact{zone: set.Zone, name: set.Name, rrtype: set.Type}], "none")
+			isListed := len(set.Records) > 0 || len(set.Comments) == 0 // not the comments of generated addresses
+			if set.Version != actual && isListed && !r.isLimited() && set.Type != "SOA" {
+				fail("%s %s has the version %s", set.Name, set.Type, actual)
+			}
+		}
+		switch {
+		case !maps.Equal(before, after):
+			counts[kind+" changed"]++
+		case done.status == exitFailed || done.status >= http.StatusBadRequest:
+			counts[kind+" refused"]++
+		}
+		before, serials = after, afterSerials
+	}
+	t.Log(counts)
+	if want := 14; len(counts) < want && *previewSteps >= 300 {
+		t.Errorf("not every kind of request has both changed something and been refused: %v", counts)
+	}
+}
+
+// unlistedOverrides repeats a refused dry run of a command with the overrides that it lists, and
+// returns those that only the second one lists.
+func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Override {
+	listed, kinds := first.effect.Overrides, map[string]bool{}
+	if first.status != exitFailed || len(listed) == 0 || !slices.Contains([]string{"add", "set", "remove", "ttl", "replace"}, r.args[1]) {
+		return nil
+	}
+	for _, o := range listed {
+		kinds[o.Kind] = true
+	}
+	if r.args[0] != "owner" {
+		r.args = append(slices.Clone(r.args), "--force="+strings.Join(slices.Sorted(maps.Keys(kinds)), ","))
+	}
+	return slices.DeleteFunc(p.send(r, true).effect.Overrides, func(o effects.Override) bool { return slices.Contains(listed, o) })
+}
+
+// predicts reports whether a dry run has the status and the result of its request.
+func predicts(r request, preview, done outcome) bool {
+	if done.status == http.StatusNoContent { // the PowerDNS API has no result, and hides conflicts of limited writers
+		return preview.status == http.StatusOK || preview.status == http.StatusConflict && r.isLimited()
+	}
+	return preview.status == done.status && preview.result == done.result
+}
+
+func newPreviewTest(t *testing.T) *previewTest {
+	if _, err := os.Stat("/dev/shm"); err == nil {
+		t.Setenv("TMPDIR", "/dev/shm") // saves the disk syncs
+	}
+	p := &previewTest{t: t, random: rand.New(rand.NewPCG(*previewSeed, 0)), dir: t.TempDir(), tokens: map[string]string{}}
+	c, err := eidertest.New("", p.dir, 1, object{
+		"secret_file": filepath.Join(p.dir, "secret.key"), "limits": object{"tune_threads": false, "workers": 1},
+		"timeouts": object{"propose": "1m"},
+	})
+	p.must(err)
+	unused, err := net.Listen("tcp", "127.0.0.1:0")
+	p.must(err)
+	t.Cleanup(func() { unused.Close() })
+	p.forbiddenPool = fmt.Sprintf("127.0.0.1 check=tcp:%d", unused.Addr().(*net.TCPAddr).Port)
+	driver, n := &inProcess{t, c.Config, map[string]func(){}}, c.Nodes[0]
+	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exitOK {
+		t.Fatal(out)
+	}
+	p.must(driver.Start(n))
+	t.Cleanup(func() { driver.Stop(n) })
+	p.node, p.httpAddr = client.New(n.Socket), n.HTTP
+	t.Cleanup(p.node.Close)
+	p.must(eidertest.Until("the node is the leader", func() bool {
+		st, err := p.node.Status(t.Context())
+		return err == nil && st.Leader != "" && st.ClusterLevel == st.Level && !st.AnsweringSince.IsZero()
+	}))
+	for _, zone := range previewZones {
+		p.mustRun("zone load " + p.writeZoneFile(zone, previewFileHeader))
+		p.mustRun("zone set " + zone + " notify=off")
+	}
+	p.mustRun("zone set " + signedZone + " dnssec=on")
+	p.mustRun("view set office 10.0.0.0/8")
+	for name, role := range map[string]string{"admin": "admin", "k8s": "rules", "acme": "rules"} {
+		p.tokens[name] = regexp.MustCompile(`(?m)^\S+$`).FindString(p.mustRun("token add " + name + " --role " + role))
+	}
+	p.mustRun("acl add --zone * --allow update --token k8s --own")
+	p.mustRun("acl add --zone * --allow update --token acme --own --shared")
+	for range 6 { // recentChange never returns a change of the settings above
+		p.mustRun(fmt.Sprintf("record add mail.%s TXT %d", guardedZone, p.random.Int()))
+	}
+	return p
+}
+
+func (p *previewTest) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *previewTest) run(ctx context.Context, stdin string, args ...string) (stdout, stderr string, status int) {
+	var out, errs strings.Builder
+	args = slices.Concat([]string{"eider"}, args, []string{"--socket", p.node.Addr()})
+	status = runApp(ctx, newApp(strings.NewReader(stdin), &out, &errs), args)
+	return out.String(), errs.String(), status
+}
+
+func (p *previewTest) mustRun(line string) string {
+	stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields(line)...)
+	if status != exitOK {
+		p.t.Fatalf("%s: status %d: %s", line, status, stderr)
+	}
+	return stdout
+}
+
+func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
+	if r.args == nil {
+		return p.sendHTTP(r, isDryRun)
+	}
+	args, isSync := slices.Clone(r.args), r.args[1] == "sync"
+	if isDryRun {
+		args = append(args, "--dry-run")
+	} else if isSync {
+		args = append(args, "--yes")
+	}
+	stdout, stderr, status := p.run(p.t.Context(), r.stdin, args...)
+	if status == exitUsage {
+		p.t.Fatalf("%v: %s", r, stderr)
+	}
+	out = outcome{status: status, text: stdout + stderr}
+	if isDryRun && (isSync || r.stdin != "") { // their output has no effect in JSON
+		defer func() { out.effect = p.effectOf(r, isSync) }()
+	}
+	if r.stdin != "" {
+		out.result = withoutVolatile(strings.Join(answerPattern.FindAllString(stdout, -1), "\n"))
+		return out
+	}
+	for decoder := json.NewDecoder(strings.NewReader(stdout)); decoder.More(); {
+		var value json.RawMessage
+		p.must(decoder.Decode(&value))
+		var with struct{ Preview client.Effect }
+		p.must(json.Unmarshal(value, &with))
+		out.effect = with.Preview
+		if !isSync && r.args[1] != "replace" { // their dry runs have other formats
+			out.result += p.resultOf(value)
+		}
+	}
+	if status == exitFailed && !isSync {
+		out.result += withoutVolatile(strings.Join(errorPattern.FindAllString(stderr, -1), "\n"))
+	}
+	return out
+}
+
+// effectOf runs a command in a sandbox, and returns its effect.
+func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
+	d, args := new(dryRun), r.args
+	if isSync {
+		args = append(slices.Clone(args), "--yes")
+	}
+	_, stderr, _ := p.run(context.WithValue(p.t.Context(), dryRunKey{}, d), r.stdin, args...)
+	if d.sandbox == nil {
+		p.t.Fatalf("%v: %s", r, stderr)
+	}
+	defer d.sandbox.Close()
+	effect, err := d.sandbox.Effect(p.t.Context())
+	p.must(err)
+	return effect
+}
+
+func (p *previewTest) sendHTTP(r request, isDryRun bool) outcome {
+	body, isText := r.body.(string)
+	if !isText && r.body != nil {
+		encoded, err := json.Marshal(r.body)
+		p.must(err)
+		body = string(encoded)
+	}
+	q := maps.Clone(r.query)
+	if isDryRun {
+		q.Set("dry_run", "1")
+	}
+	host, transport := client.Host, http.RoundTripper(p.node)
+	if r.token != "" {
+		host, transport = p.httpAddr, http.DefaultTransport
+	}
+	req, err := http.NewRequestWithContext(p.t.Context(), r.method, "http://"+host+r.path+"?"+q.Encode(), strings.NewReader(body))
+	p.must(err)
+	req.Header.Set("X-Api-Key", p.tokens[r.token])
+	resp, err := transport.RoundTrip(req)
+	p.must(err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	p.must(err)
+	out := outcome{status: resp.StatusCode, text: string(text)}
+	if len(text) > 0 {
+		out.result = p.resultOf(text)
+	}
+	if isDryRun && resp.StatusCode == http.StatusOK {
+		p.must(json.Unmarshal(text, &out.effect))
+	}
+	return out
+}
+
+// resultOf returns the members of a JSON object that a dry run must predict.
+func (p *previewTest) resultOf(text []byte) string {
+	var members object
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	p.must(decoder.Decode(&members))
+	for _, name := range []string{"index", "seconds", "dry_run", "preview", "diff", "rrsets", "effects", "warnings", "overrides"} {
+		delete(members, name)
+	}
+	if len(members) == 0 {
+		return ""
+	}
+	if members["zone"] == signedZone {
+		delete(members, "serial")
+	}
+	return withoutVolatile(fmt.Sprint(members))
+}
+
+var (
+	answerPattern = regexp.MustCompile(`(?m)^[A-Z].*$`)
+	errorPattern  = regexp.MustCompile(`(?m)^eider: (record|zone|owner|check|undo|confirm)\b[a-z ]*: .*$`)
+	// unpredictable matches indexes, times, IDs of pending changes, and serials that the signer may
+	// have raised.
+	unpredictable = regexp.MustCompile(`index=\d+|\d{4}-\d\d-\d\d[T ][\d:]+|\b[0-9a-f]{8}\b|b\.test\. serial=\d+|serial:\d+ zone:b\.test`)
+)
+
+// withoutVolatile returns a result without the parts in which a dry run differs.
+func withoutVolatile(result string) string {
+	return unpredictable.ReplaceAllString(strings.ReplaceAll(result, dryRunStatus, "OK"), "*")
+}
