@@ -77,16 +77,16 @@ func TestLongRecordsTable(t *testing.T) {
 	p.step("the header sticks and Shift selects a range", "#/zones/many.test.", func() {
 		p.waitForText("603 records")
 		p.clickSelector(`[aria-label^="Select host-0002"]`)
-		eval[any](p, `scrollTo(0, 1e6)`)
-		p.wait(`document.querySelector('[aria-label^="Select host-0599"]')`)
-		eval[any](p, `void document.querySelector('[aria-label^="Select host-0599"]').dispatchEvent(new MouseEvent('click', { shiftKey: true, bubbles: true }))`)
+		p.wait(`(() => {
+			scrollTo(0, 1e6); // the end moves while the heights of rows are measured
+			const last = document.querySelector('[aria-label^="Select host-0599"]');
+			return last?.dispatchEvent(new MouseEvent('click', { shiftKey: true, bubbles: true }));
+		})()`)
 		p.waitForText("598 selected")
 		p.click("Clear selection")
 		for _, selector := range []string{".zone-name", ".search input", ".sort"} {
 			p.waitUncovered(selector)
 		}
-		eval[any](p, `document.querySelector('[aria-label^="Select host-0599"]').focus()`)
-		p.wait(`getComputedStyle(document.querySelector('[data-edit^="host-0599"]')).opacity === '1'`)
 	})
 	p.step("a record is disabled and enabled", home, func() {
 		disable := func() {

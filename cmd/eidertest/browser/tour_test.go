@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/profiler"
 	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
@@ -82,8 +83,8 @@ type coverage struct {
 var componentRegexp = regexp.MustCompile(`\b(dialog|confirmAction|pageHeader|table|notice|loadError|emptyState)\(|'(div|p|details)\.notice`)
 
 // inspectedElsewhere lists the modules whose states need special nodes or a parent zone. The tests in
-// inspection_test.go and undo_test.go inspect them.
-var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js", "undo.js", "omissions.js"}
+// inspection_test.go, undo_test.go and connection_test.go inspect them.
+var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js", "undo.js", "omissions.js", "other_nodes.js"}
 
 // add adds the coverage of a tab since the previous call.
 func (c *coverage) add(p *tab) {
@@ -187,7 +188,20 @@ func TestLongTour(t *testing.T) {
 	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
 	reader.acceptInvite()
 	reader.tour("read-only-empty", []stop{{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"}})
+	run("user", "remove", "erin")
+	reader.tour("session", []stop{{name: "ended", want: "Your session has ended"}})
 	covered.add(reader)
+	_, err := chromedp.Call(reader.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
+		Source: `{
+			const realFetch = window.fetch;
+			window.fetch = (path, init) => (path === '/eider/v1/session' ? Promise.reject(new Error()) : realFetch(path, init));
+		}`,
+	})
+	must(t, err)
+	reader.run(chromedp.Reload())
+	reader.tour("session", []stop{{name: "no-response", want: "This node is not responding"}})
+	covered.add(reader)
+	reader.run(chromedp.Navigate("about:blank"))
 
 	loadZone(t, c, "zone.test", zone+strings.Join([]string{
 		`@ MX 10 mail`, `@ TXT "v=spf1 mx -all"`, `@ CAA 0 issue "letsencrypt.org"`, `mail A 192.0.2.25`, `mail AAAA 2001:db8::25`, `www AAAA 2001:db8::80`,
