@@ -110,6 +110,25 @@ func TestLongHangingNode(t *testing.T) {
 			p.Errorf("the change is in the history %d times", n)
 		}
 	})
+	p.step("a commit whose responses are all lost has an unknown outcome", "#/zones/zone.test.", func() {
+		p.stageAddress("lost", "192.0.2.93")
+		p.click("Review")
+		p.waitForText("ready to commit")
+		eval[any](p, `{
+			window.realFetch = window.fetch;
+			window.fetch = async (path, init) => {
+				const response = await realFetch(path, init);
+				return init.headers?.['Idempotency-Key'] ? new Response('Bad Gateway', { status: 502 }) : response;
+			};
+		} null`)
+		p.click("Commit to")
+		p.waitForText("Outcome unknown")
+		eval[any](p, `void (window.fetch = realFetch)`)
+		p.commit()
+		if n := timesChanged(p.T, c.Nodes[0], token, "lost.zone.test. A"); n != 1 {
+			p.Errorf("the change is in the history %d times", n)
+		}
+	})
 	p.step("a form says that its outcome is unknown", "#/access", func() {
 		p.click("Add token")
 		p.wait(`document.querySelector('.access table')`)

@@ -82,16 +82,6 @@ export function requestJSON(method, path, body, headers = {}) {
   return send(method, path, { headers, body: sent });
 }
 
-/**
- * Shortens an error message of a node: removes request positions, HTTP status names and hints to
- * use a command.
- * @param {string} text
- */
-export const shortError = (text) =>
-  text
-    .replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '')
-    .replace(/^(ops|expect)\[\d+\]: |^([A-Z][a-z]+ ?)+: |dial \w+ \S+: (connect: )?/gm, '');
-
 /** @param {string} path @param {number} [timeout] in ms @returns {Promise<any>} */
 export const get = (path, timeout) => send('GET', path, {}, timeout);
 

@@ -1,5 +1,4 @@
 // The parts of a change that an undo or a rollback leaves alone.
-import { shortError } from './api.js';
 import { dialog } from './components.js';
 import { h } from './dom.js';
 import { announce, showDialog, state } from './state.js';
@@ -14,6 +13,9 @@ const maxNamed = 20; // RRsets
 
 /** @param {Outcome} got */
 const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.ended_leases || got.incomplete);
+
+/** Removes the hints at commands from the end of a note. @param {string} text */
+const withoutCommands = (text) => text.replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '');
 
 /**
  * Lists the omissions. The note of the server repeats them with options of commands, so it is only
@@ -35,7 +37,7 @@ function omissionLines(got) {
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),
-    got.note && (got.conflict || !hasOmissions(got)) && h('p', { key: 'note' }, sentence(shortError(got.note))),
+    got.note && (got.conflict || !hasOmissions(got)) && h('p', { key: 'note' }, sentence(withoutCommands(got.note))),
   ];
 }
 

@@ -272,11 +272,15 @@ const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_
 /** Commits one transaction, and retries while there is no leader. @param {Entry[]} part */
 async function sendPart(part) {
   const query = { ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) };
+  let unknown = null; // an attempt that may have been applied, whatever later ones report
   for (let attempt = 0; ; attempt++) {
     try {
       return await postChange(part, query, { 'Idempotency-Key': staged.id });
     } catch (e) {
-      if (!isTemporary(/** @type {Failure} */ (e)) || attempt === 5) throw e;
+      const failure = /** @type {Failure} */ (e);
+      if (failure.unknown) unknown = failure;
+      if (!isTemporary(failure)) throw e;
+      if (attempt === 5) throw unknown ?? e;
       commit.step = 'retry'; // the same key prevents that the change is applied twice
       redraw();
       await sleep(1000);
@@ -385,7 +389,7 @@ function checkStatus() {
       h('b', null, t.refused),
       commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)),
     );
-  if (commit.why) return refusal(commit.why);
+  if (commit.why) return [refusal(commit.why), state.nodeDown && offlineNotice()];
   if (!canCommit()) return offlineNotice();
   return (
     commit.ok &&
