@@ -394,7 +394,7 @@ func TestLongTour(t *testing.T) {
 		{name: "selected", action: func() { p.typeInto(".search input", "\b"); p.waitForText("6 zones"); pickZones() }, want: "6 selected"},
 		{name: "sign", action: func() { p.clickSelector(".chosen button") }, want: "Eider creates keys"},
 		{name: "add-record", action: func() { p.click("Cancel"); p.click("Add record") }, want: "Zone file format"},
-		{name: "add-record-invalid", action: fill("[name=record]", "www\n"), want: "Expected name, TTL"},
+		{name: "add-record-invalid", action: fill("[name=record]", "www\n"), want: "Expected a type"},
 		{name: "set", action: func() {
 			p.click("Close")
 			p.wait(`!document.querySelector('dialog')`)

@@ -183,7 +183,14 @@ function currentPage() {
 function renderFrame() {
   if (state.session === undefined) {
     const status = state.nodeDown ? notice('stop', t.nodeDown, t.nodeDownHelp) : h('p.sr', null, t.loading);
-    return [h('main.signin', { key: 'wait', id: 'page', 'aria-busy': String(!state.nodeDown) }, status)];
+    return [
+      h(
+        'main.signin',
+        { key: 'wait', id: 'page', 'aria-busy': String(!state.nodeDown) },
+        state.nodeDown && h('h1.sr', null, t.name),
+        status,
+      ),
+    ];
   }
   if (state.session === null) return [signInPage()];
   return [
