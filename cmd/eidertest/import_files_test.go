@@ -232,7 +232,7 @@ func TestImportWithoutSecret(t *testing.T) {
 		fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\n"+
 			"key k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n",
 			dir, updateSecret))
-	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to create: 1",
-		"The import cannot run yet: the node has no secret", "Nothing was changed.")
+	wantTexts(t, runImport(t, c, true, conf, "--dry-run"), "Zones to create: 1",
+		"The import cannot run yet: the node has no secret", "nothing was imported")
 	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was imported: the node has no secret")
 }

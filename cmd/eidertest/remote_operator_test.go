@@ -96,6 +96,12 @@ func TestRemoteOperators(t *testing.T) {
 		}
 		return true
 	}))
+	for _, credentials := range [][]string{alice, ci} {
+		args := with(credentials, "record", "add", "by-ci.zone.test", "A", "192.0.2.3", "--dry-run", "--socket", addrs[0])
+		if out := runEider(t, remote, args...); !strings.Contains(out, "DRY-RUN") {
+			t.Errorf("dry run with %v: %s", credentials, out)
+		}
+	}
 	runEider(t, remote, with(ci, "record", "add", "by-ci.zone.test", "A", "192.0.2.2", "--socket", addrs[0])...)
 	waitData(t, c.Nodes[2], "by-ci.zone.test.", dns.TypeA, "192.0.2.2")
 	out = runEider(t, remote, with(alice, "changes", "--since", "1h", "--by", "OPERATOR alice", "--socket", addrs[1])...)
