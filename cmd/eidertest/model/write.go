@@ -149,7 +149,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
 		return r.Set == poolOf(op.Set) && w.isForeign(v)
 	})
-	onlyDisabled := op.Kind == Remove && op.WithDisabled &&
+	onlyDisabled := (op.Kind == Remove || op.Kind == Disable) && op.WithDisabled &&
 		!slices.ContainsFunc(op.Data, func(data string) bool { return !z.Records[Record{op.Set, data}].Disabled })
 	if isExcluded && op.Kind != Comment && !onlyDisabled && !(isHidden && (op.Kind == Remove || op.Kind == Delete)) {
 		return isHidden
