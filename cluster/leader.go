@@ -48,13 +48,15 @@ var errNoLeaderKnown = errors.New("no leader is known")
 // current leader and a channel that is closed when it changes. The error is errNoLeaderKnown, or
 // explains why Raft is not running on this node.
 func (n *Node) findLeader() (r *raftInstance, l leader, changed <-chan struct{}, err error) {
-	if r = n.running.Load(); r == nil {
+	r = n.running.Load()
+	if r == nil {
 		return nil, l, nil, n.notRunningError()
 	}
 	if r.raft.State() == raft.Leader {
 		return r, l, nil, nil
 	}
-	if l, changed = n.knownLeader(); l.id == "" || l.id == n.id {
+	l, changed = n.knownLeader()
+	if l.id == "" || l.id == n.id {
 		err = errNoLeaderKnown
 	}
 	return nil, l, changed, err

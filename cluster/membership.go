@@ -184,7 +184,8 @@ func (n *Node) onMember(ctx context.Context, from port.Hello, payload []byte) ([
 		return json.Marshal(memberResult{Retry: true, Error: fmt.Sprintf("node %s is not the leader", n.id)})
 	}
 	if op.Kind != memberList {
-		n.log.Info("received a membership change", slog.String("by", from.ID), slog.String("kind", string(op.Kind)), slog.String("peer", op.ID))
+		n.log.Info("received a membership change",
+			slog.String("by", from.ID), slog.String("kind", string(op.Kind)), slog.String("peer", op.ID))
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -199,7 +200,8 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op MemberOp
 	}
 	index, err := m.execute(ctx, r, op)
 	if err != nil {
-		retry := errors.Is(err, errRetry) || errors.Is(err, ErrNoLeader) || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost)
+		retry := errors.Is(err, errRetry) || errors.Is(err, ErrNoLeader) || errors.Is(err, raft.ErrNotLeader) ||
+			errors.Is(err, raft.ErrLeadershipLost)
 		return memberResult{Error: err.Error(), Retry: retry}
 	}
 	return memberResult{Index: index}

@@ -90,17 +90,35 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, errors.New("cluster: Config, StateMachine and Snapshots are required")
 	}
 	if o.Config.TLS() != (o.Keys != nil) {
-		return nil, errors.New("cluster: Keys must be set if and only if the configuration has \"tls\"") // never fall back to plaintext by mistake
+		// Never fall back to plaintext by mistake.
+		return nil, errors.New("cluster: Keys must be set if and only if the configuration has \"tls\"")
 	}
 	self, err := o.Config.Node(o.ID)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
-		id: o.ID, self: self, config: o.Config, dir: o.Dir, tuning: o.Tuning.withDefaults(o.Config, self), log: o.Log, report: o.Report, mayLead: o.MayLead, onMessage: o.Told, onAppRequest: o.Asked,
-		state: stateStarting, leaderChanged: make(chan struct{}), stopped: make(chan struct{}), done: make(chan struct{}),
-		haltRequests: make(chan error, 1), removed: make(chan struct{}), restartRequired: make(chan struct{}), recoveryRequests: make(chan recoveryRequest), process: datadir.NewToken(),
-		measureRequests: make(chan struct{}, 1), agreedTime: o.AgreedTime,
+		id:               o.ID,
+		self:             self,
+		config:           o.Config,
+		dir:              o.Dir,
+		tuning:           o.Tuning.withDefaults(o.Config, self),
+		log:              o.Log,
+		report:           o.Report,
+		mayLead:          o.MayLead,
+		onMessage:        o.Told,
+		onAppRequest:     o.Asked,
+		state:            stateStarting,
+		leaderChanged:    make(chan struct{}),
+		stopped:          make(chan struct{}),
+		done:             make(chan struct{}),
+		haltRequests:     make(chan error, 1),
+		removed:          make(chan struct{}),
+		restartRequired:  make(chan struct{}),
+		recoveryRequests: make(chan recoveryRequest),
+		process:          datadir.NewToken(),
+		measureRequests:  make(chan struct{}, 1),
+		agreedTime:       o.AgreedTime,
 	}
 	if n.agreedTime == nil {
 		n.agreedTime = func(context.Context) (time.Time, bool) { return time.Now(), true }
@@ -147,8 +165,19 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, r.close(), n.fsm.hint.Close())
 	}
 	n.port = port.New(port.Options{
-		Listener: listener, Advertise: self.RaftLoc, Plaintext: n.config.Plaintext, Keys: o.Keys, Handle: n.handleCall, Log: n.log, Dial: o.Dial,
-		Gate: &peerAdmission{identity: n.identity, log: n.log, isFenced: func(t datadir.Token) bool { table := n.table(); return table != nil && table.table.fenced(t) }, onConnect: n.requestMeasurement},
+		Listener:  listener,
+		Advertise: self.RaftLoc,
+		Plaintext: n.config.Plaintext,
+		Keys:      o.Keys,
+		Handle:    n.handleCall,
+		Log:       n.log,
+		Dial:      o.Dial,
+		Gate: &peerAdmission{
+			identity:  n.identity,
+			log:       n.log,
+			isFenced:  func(t datadir.Token) bool { table := n.table(); return table != nil && table.table.fenced(t) },
+			onConnect: n.requestMeasurement,
+		},
 	})
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)
@@ -194,7 +223,9 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		return nil, err
 	}
 	if id, stateCluster := n.identity.Get(), clusterOf(sm); id.Admitted && stateCluster != (datadir.Token{}) && stateCluster != id.Cluster {
-		err := fmt.Errorf("%w: the state in %s belongs to cluster %.8s, but this node to cluster %.8s; move it away to rebuild it from the log or from other nodes", ErrForeign, n.dir, stateCluster, id.Cluster)
+		err := fmt.Errorf("%w: the state in %s belongs to cluster %.8s, but this node to cluster %.8s; "+
+			"move it away to rebuild it from the log or from other nodes",
+			ErrForeign, n.dir, stateCluster, id.Cluster)
 		return nil, errors.Join(err, r.close())
 	}
 	logID, err := n.claimLog(r.logs, sm)
@@ -215,12 +246,14 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		}
 	}
 	n.fsm.loadConfigIndex()
-	if r, err = n.ensureLogUsable(r); r == nil {
+	r, err = n.ensureLogUsable(r)
+	if r == nil {
 		return nil, errors.Join(err, n.fsm.hint.Close())
 	}
 	if err != nil {
 		n.setState(stateFailed, err.Error())
-		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend) // acknowledged changes, which the next checkpoint then includes
+		// Acknowledged changes, which the next checkpoint then includes.
+		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend)
 		n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))
 		n.fsm.waiters.publish(sm.Applied())
 		return r, nil
@@ -232,7 +265,8 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	}
 	entries := n.fsm.replay(r.logs, last, raftMaxAppend)
 	n.fsm.waiters.publish(sm.Applied())
-	n.log.Info("state restored", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries), slog.Duration("took", time.Since(start)))
+	n.log.Info("state restored",
+		slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries), slog.Duration("took", time.Since(start)))
 	return r, nil
 }
 

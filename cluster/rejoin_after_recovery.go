@@ -130,7 +130,10 @@ func (n *Node) tryRejoin() *raftInstance {
 			<-n.ctx.Done()
 			return nil
 		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
-			n.setState(stateFailed, fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; decide which one to keep, and stop the other", errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
+			n.setState(stateFailed,
+				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
+					"decide which one to keep, and stop the other",
+					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
 			return nil
 		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (datadir.Token{}):
 			leader = peer
@@ -162,7 +165,10 @@ func (n *Node) tryRejoin() *raftInstance {
 		n.discardState(leader, peer.Reason)
 		return nil
 	}
-	if err := n.quarantineLog(datadir.QuarantineLeftBehind, fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept", errSuperseded, leader.Epoch, info.Applied)); err != nil {
+	err = n.quarantineLog(datadir.QuarantineLeftBehind,
+		fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
+			errSuperseded, leader.Epoch, info.Applied))
+	if err != nil {
 		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
@@ -177,7 +183,8 @@ func (n *Node) tryRejoin() *raftInstance {
 		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
-	n.log.Info("rejoining the recovered cluster with the existing checkpoint", slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", info.Applied))
+	n.log.Info("rejoining the recovered cluster with the existing checkpoint",
+		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", info.Applied))
 	return r
 }
 
@@ -194,7 +201,8 @@ func (n *Node) discardState(leader peerInfo, reason string) {
 		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return
 	}
-	n.log.Error("restarting with an empty disk to rejoin the recovered cluster; the log and checkpoint are moved to quarantine", slog.String("leader", leader.ID), slog.String("err", text))
+	n.log.Error("restarting with an empty disk to rejoin the recovered cluster; the log and checkpoint are moved to quarantine",
+		slog.String("leader", leader.ID), slog.String("err", text))
 	n.setState(stateFailed, text)
 	close(n.restartRequired)
 	<-n.ctx.Done()

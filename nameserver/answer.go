@@ -85,7 +85,8 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 			s.tapQuery(w, packet, reply, t)
 		}
 	}()
-	switch w.kind = s.classify(w, packet, t); w.kind {
+	w.kind = s.classify(w, packet, t)
+	switch w.kind {
 	case msgNone:
 		if w.drop == dropProxy {
 			s.dropProxyError(w.counts, w.from, unexpectedHeader(w.proxied))

@@ -47,7 +47,8 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	c, reader := &w.clientView, lookup.Reader(v)
 	if name != "" || alternatives != nil {
 		source, ok := v.(views.Source)
-		if c.records.Reset(source, name); ok {
+		c.records.Reset(source, name)
+		if ok {
 			c.records.CompareWith(alternatives)
 			reader = &c.records
 		}

@@ -70,7 +70,13 @@ type TCPStats struct {
 }
 
 func newConnLimiter(total, perClient int) connLimiter {
-	return connLimiter{maxConns: total, maxPerClient: perClient, conns: make(map[*clientConn]struct{}), prefixes: make(map[netip.Prefix]int), groups: make(map[uint64]int)}
+	return connLimiter{
+		maxConns:     total,
+		maxPerClient: perClient,
+		conns:        make(map[*clientConn]struct{}),
+		prefixes:     make(map[netip.Prefix]int),
+		groups:       make(map[uint64]int),
+	}
 }
 
 func (l *connLimiter) stats() TCPStats {
@@ -99,10 +105,7 @@ func (l *connLimiter) admit(c *clientConn) bool {
 	c.limiter = l
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	sameClient, anyClient := func(o *clientConn) bool { return o.prefix == c.prefix }, func(*clientConn) bool { return true }
-	if l.draining ||
-		l.prefixes[c.prefix] >= l.maxPerClient && !l.evictIdle(sameClient) && !l.evictStuck(sameClient) ||
-		l.count >= l.maxConns && !l.evictIdle(l.hasFairShare) && !l.evictIdle(anyClient) && !l.evictStuck(l.hasFairShare) && !l.evictStuck(anyClient) {
+	if l.draining || !l.makeRoomForClient(c.prefix) || !l.makeRoom() {
 		l.counts.Refused++
 		return false
 	}
@@ -113,6 +116,22 @@ func (l *connLimiter) admit(c *clientConn) bool {
 	l.conns[c] = struct{}{}
 	l.link(c) // idle from the start: its goroutine may start late, and must not block other clients until then
 	return true
+}
+
+// makeRoomForClient reports whether a client may open a connection. At its limit, it evicts one of
+// the client's connections. The caller holds l.mu.
+func (l *connLimiter) makeRoomForClient(prefix netip.Prefix) bool {
+	sameClient := func(o *clientConn) bool { return o.prefix == prefix }
+	return l.prefixes[prefix] < l.maxPerClient || l.evictIdle(sameClient) || l.evictStuck(sameClient)
+}
+
+// makeRoom is like makeRoomForClient for the limit of all connections.
+func (l *connLimiter) makeRoom() bool {
+	if l.count < l.maxConns {
+		return true
+	}
+	anyClient := func(*clientConn) bool { return true }
+	return l.evictIdle(l.hasFairShare) || l.evictIdle(anyClient) || l.evictStuck(l.hasFairShare) || l.evictStuck(anyClient)
 }
 
 // peerOf returns the address of a client in the form used by access rules and limits, or the zero
@@ -181,10 +200,12 @@ func (l *connLimiter) remove(c *clientConn) {
 	c.removed = true
 	l.pending -= c.pending
 	l.count--
-	if l.prefixes[c.prefix]--; l.prefixes[c.prefix] == 0 {
+	l.prefixes[c.prefix]--
+	if l.prefixes[c.prefix] == 0 {
 		delete(l.prefixes, c.prefix)
 	}
-	if l.groups[c.group]--; l.groups[c.group] == 0 {
+	l.groups[c.group]--
+	if l.groups[c.group] == 0 {
 		delete(l.groups, c.group)
 	}
 }

@@ -75,7 +75,9 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	if r.zone.apex == "" {
 		err := &Error{
 			File: o.Name, Line: max(1, src.scanner.lines.line), Column: 1,
-			What: fmt.Sprintf("expected an SOA record before the end of the file, got none; for example: @ IN %s; to add records to an existing zone, run: eider record add -f %s", example(record.TypeSOA), cmp.Or(o.Name, "FILE")),
+			What: fmt.Sprintf("expected an SOA record before the end of the file, got none; "+
+				"for example: @ IN %s; to add records to an existing zone, run: eider record add -f %s",
+				example(record.TypeSOA), cmp.Or(o.Name, "FILE")),
 		}
 		if o.onError == nil || !o.onError(err) {
 			return r.sum, err
@@ -163,7 +165,9 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		}
 	}
 	if src.scanner.local && !h.typ.Local() && r.view == "" {
-		return h.typeToken.errorf("expected POOL, ALIAS or a record of a view in a line that starts with ;$, got %s; for a comment, insert a space after the semicolon", h.typeToken)
+		return h.typeToken.errorf("expected POOL, ALIAS or a record of a view in a line that starts with ;$, got %s; "+
+			"for a comment, insert a space after the semicolon",
+			h.typeToken)
 	}
 	data, parseErr := r.rdata.parseAt(h.typ, h.typeToken, rest[i:], r.origin)
 	if parseErr != nil {
@@ -187,7 +191,8 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 	rr := RR{Owner: r.owner, Type: h.typ, HasTTL: h.hasTTL, File: src.name, Line: first.line, Column: first.column}
 	rr.TTL = r.ttlOf(h, data)
 	if r.view != "" {
-		if rr.Type, data, parseErr = wrapInView(r.view, &h, rr.TTL, data); parseErr != nil {
+		rr.Type, data, parseErr = wrapInView(r.view, &h, rr.TTL, data)
+		if parseErr != nil {
 			return parseErr
 		}
 	}
@@ -216,7 +221,9 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		r.origin = r.owner
 	}
 	if ttl := r.ttls.ttl(&rr); ttl != rr.TTL {
-		r.warn(src, first, "the %s records of %s have different TTLs, %d here and %d before; the first TTL applies to the whole RRset (RFC 2181 section 5.2)", TypeString(rr.Type), rr.Owner, rr.TTL, ttl)
+		r.warn(src, first, "the %s records of %s have different TTLs, %d here and %d before; "+
+			"the first TTL applies to the whole RRset (RFC 2181 section 5.2)",
+			TypeString(rr.Type), rr.Owner, rr.TTL, ttl)
 		rr.TTL = ttl
 	}
 	rr.Data = r.cloneRData(data)
@@ -245,7 +252,8 @@ func (r *masterReader) readOwner(t token) *Error {
 	original := t
 	t, view := splitView(t)
 	name, converted, err := scanName(r.name[:0], t, r.origin, false, "an owner name")
-	if r.name = name; err != nil {
+	r.name = name
+	if err != nil {
 		return err
 	}
 	if converted {

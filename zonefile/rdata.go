@@ -283,7 +283,8 @@ func parseIPv6(s []byte) (ip [16]byte, ok bool) {
 // parseGeneric parses \# LENGTH HEX (RFC 3597 section 5), which is valid for all types.
 func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	if len(tokens) < 2 {
-		return endOf(tokens[0], nil).errorf(`expected the length of the rdata in bytes, got the end of the record; for example: %s \# 4 0a000001`, TypeString(t))
+		return endOf(tokens[0], nil).
+			errorf(`expected the length of the rdata in bytes, got the end of the record; for example: %s \# 4 0a000001`, TypeString(t))
 	}
 	length, ok := parseNumber(tokens[1].text, record.MaxRData)
 	if !ok {

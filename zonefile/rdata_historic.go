@@ -26,7 +26,8 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 	protocol, ok := protocols[name]
 	if !ok {
 		v, isNumber := parseNumber(tokens[0].text, math.MaxUint8)
-		if protocol = byte(v); !isNumber {
+		protocol = byte(v)
+		if !isNumber {
 			return 0, tokens[0].expected(what)
 		}
 	}
@@ -40,7 +41,8 @@ func readServices(r *rdataParser, what string, tokens []token) (int, *Error) {
 				network = "udp"
 			}
 			v, err := net.DefaultResolver.LookupPort(context.Background(), network, strings.ToLower(string(at.text)))
-			if port = uint64(v); err != nil {
+			port = uint64(v)
+			if err != nil {
 				return 0, at.expected("a service such as smtp, or a port number")
 			}
 		}
@@ -111,7 +113,8 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 			return 0, missingToken(tokens, "the name of the prefix")
 		}
 		name := tokens[consumed]
-		if r.wire, parseErr = appendName(r.wire, name, r.origin, r.isAbsolute(name), "the name of the prefix"); parseErr != nil {
+		r.wire, parseErr = appendName(r.wire, name, r.origin, r.isAbsolute(name), "the name of the prefix")
+		if parseErr != nil {
 			return 0, parseErr
 		}
 		consumed++

@@ -106,7 +106,9 @@ func algorithms() map[string]uint8 {
 }
 
 // certTypes are the certificate types of RFC 4398 section 2.1.
-var certTypes = map[string]uint16{"PKIX": 1, "SPKI": 2, "PGP": 3, "IPKIX": 4, "ISPKI": 5, "IPGP": 6, "ACPKIX": 7, "IACPKIX": 8, "URI": 253, "OID": 254}
+var certTypes = map[string]uint16{
+	"PKIX": 1, "SPKI": 2, "PGP": 3, "IPKIX": 4, "ISPKI": 5, "IPGP": 6, "ACPKIX": 7, "IACPKIX": 8, "URI": 253, "OID": 254,
+}
 
 func readCertType(r *rdataParser, what string, tokens []token) (int, *Error) {
 	if v, ok := certTypes[strings.ToUpper(string(tokens[0].text))]; ok {
@@ -118,7 +120,8 @@ func readCertType(r *rdataParser, what string, tokens []token) (int, *Error) {
 
 // keyFlags are the named flags of RFC 2535 section 3.1.2, which may be combined with |.
 var keyFlags = map[string]uint16{
-	"NOCONF": 0x4000, "NOAUTH": 0x8000, "NOKEY": 0xc000, "EXTEND": 0x1000, "USER": 0, "ZONE": 0x100, "HOST": 0x200, "NTYP3": 0x300, "KSK": 1, "REVOKE": 0x80,
+	"NOCONF": 0x4000, "NOAUTH": 0x8000, "NOKEY": 0xc000, "EXTEND": 0x1000, "USER": 0, "ZONE": 0x100, "HOST": 0x200,
+	"NTYP3": 0x300, "KSK": 1, "REVOKE": 0x80,
 }
 
 func readKeyFlags(r *rdataParser, what string, tokens []token) (int, *Error) {
@@ -212,7 +215,8 @@ func encodingError(tokens []token, what, digits string) *Error {
 	if len(tokens) == 1 {
 		return tokens[0].errorf("expected %s, got %s, which has an invalid length or padding", what, tokens[0])
 	}
-	return tokens[0].errorf("expected %s, got %d words starting with %s, which together have an invalid length or padding", what, len(tokens), tokens[0])
+	return tokens[0].errorf("expected %s, got %d words starting with %s, which together have an invalid length or padding",
+		what, len(tokens), tokens[0])
 }
 
 const (

@@ -35,7 +35,8 @@ func newComment(line []byte, i, number int, before token, index int) lineComment
 // form tag=value; tag=value.
 func isTextType(t record.Type) bool {
 	switch uint16(t) {
-	case dns.TypeTXT, dns.TypeSPF, dns.TypeCAA, dns.TypeNAPTR, dns.TypeURI, dns.TypeHINFO, dns.TypeNINFO, dns.TypeAVC, dns.TypeRESINFO, typeWALLET:
+	case dns.TypeTXT, dns.TypeSPF, dns.TypeCAA, dns.TypeNAPTR, dns.TypeURI, dns.TypeHINFO, dns.TypeNINFO,
+		dns.TypeAVC, dns.TypeRESINFO, typeWALLET:
 		return true
 	}
 	return false
@@ -75,7 +76,7 @@ func cutTextError(comments []lineComment, from int) *Error {
 // startsWithTag reports whether text starts with tag=value.
 func startsWithTag(text []byte) bool {
 	n := 0
-	for n < len(text) && (text[n] >= 'a' && text[n] <= 'z' || text[n] >= 'A' && text[n] <= 'Z' || text[n] >= '0' && text[n] <= '9' || text[n] == '-' || text[n] == '_') {
+	for n < len(text) && isTagByte(text[n]) {
 		n++
 	}
 	rest := bytes.TrimLeft(text[n:], " \t")
@@ -100,4 +101,10 @@ func (r *masterReader) warnTruncatedText(src *source, t record.Type, from int) {
 		}
 	}
 	src.scanner.comments = src.scanner.comments[:0] // $GENERATE creates many records from one line
+}
+
+func isTagByte(c byte) bool {
+	isLetter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+	isDigit := c >= '0' && c <= '9'
+	return isLetter || isDigit || c == '-' || c == '_'
 }

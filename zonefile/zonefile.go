@@ -76,15 +76,17 @@ type RR struct {
 
 // Options configure Read. The zero value reads a self-contained file.
 type Options struct {
-	Name        string // file name for messages
-	Form        Form
-	Origin      record.Name // initial $ORIGIN; may be empty
-	DefaultTTL  uint32      // in seconds; 0 means DefaultTTL
-	Before      Before      // implicit TTLs at the start of the file
-	Lenient     bool        // warn instead of failing: keep rdata that other servers reject, skip out-of-zone records
-	Dir         string      // directory that $INCLUDE is confined to; if empty, Read rejects $INCLUDE and ReadFile uses the file's directory
-	IncludeDirs []string    // additional directories for $INCLUDE
-	IncludeAny  bool        // $INCLUDE may read any file
+	Name       string // file name for messages
+	Form       Form
+	Origin     record.Name // initial $ORIGIN; may be empty
+	DefaultTTL uint32      // in seconds; 0 means DefaultTTL
+	Before     Before      // implicit TTLs at the start of the file
+	Lenient    bool        // warn instead of failing: keep rdata that other servers reject, skip out-of-zone records
+	// Directory that $INCLUDE is confined to; if empty, Read rejects $INCLUDE and ReadFile uses the
+	// file's directory.
+	Dir         string
+	IncludeDirs []string // additional directories for $INCLUDE
+	IncludeAny  bool     // $INCLUDE may read any file
 	// Include, if set, maps the argument of $INCLUDE to a path, for files that refer to the
 	// directories of another name server. Any resulting path may be read. Relative paths are always
 	// relative to the including file.
@@ -195,7 +197,12 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 		readerPool.Put(br)
 	}()
 	if head, _ := br.Peek(len(rawMagic)); IsRaw(head) {
-		return Summary{}, &Error{File: o.Name, Line: 1, Column: 1, What: "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE"}
+		return Summary{}, &Error{
+			File:   o.Name,
+			Line:   1,
+			Column: 1,
+			What:   "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE",
+		}
 	}
 	window, err := br.Peek(DetectWindow)
 	if err != nil && err != io.EOF {
@@ -228,7 +235,8 @@ func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	if o.Name == "" {
 		o.Name = path
 	}
-	if o.path = path; o.Dir == "" && path != "" { // uploaded content has no directory
+	o.path = path
+	if o.Dir == "" && path != "" { // uploaded content has no directory
 		o.Dir = filepath.Dir(path)
 	}
 	if o.Content != nil {

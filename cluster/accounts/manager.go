@@ -119,7 +119,8 @@ func tokenCaller(t tokens.Token, from string) operator.Caller {
 
 // Errors of authentication.
 var (
-	ErrNoCredentials      = errors.New("authentication required: use an operator certificate (--cert) or a token (--token-file); create them with `eider certificate operator` or `eider token add`")
+	ErrNoCredentials = errors.New("authentication required: use an operator certificate (--cert) or a token (--token-file); " +
+		"create them with `eider certificate operator` or `eider token add`")
 	ErrInvalidCertificate = errors.New("invalid certificate: its CA is no longer trusted by the cluster")
 	ErrInvalidToken       = errors.New("invalid token: it was removed, has expired or belongs to another cluster")
 )
@@ -150,7 +151,9 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		}
 		switch {
 		case !ok:
-			return &access.NotFoundError{What: fmt.Sprintf("token %s; create it first: eider token add %s --role rules", rule.Token, rule.Token)}
+			return &access.NotFoundError{
+				What: fmt.Sprintf("token %s; create it first: eider token add %s --role rules", rule.Token, rule.Token),
+			}
 		case t.Role != tokens.Rules:
 			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
 		}
@@ -163,7 +166,9 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		}
 		switch {
 		case !ok:
-			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider user add %s --role rules", rule.Person, rule.Person)}
+			return &access.NotFoundError{
+				What: fmt.Sprintf("user %s; add the user first: eider user add %s --role rules", rule.Person, rule.Person),
+			}
 		case user.Role != tokens.Rules:
 			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, tokens.Rules)
 		}

@@ -37,7 +37,9 @@ func (m *Manager) UserOf(caller operator.Caller) (tokens.User, bool) {
 
 // SetFactor enables a second factor. It returns the recovery codes and a new session. All other
 // sessions of the user end.
-func (m *Manager) SetFactor(ctx context.Context, caller operator.Caller, in FactorProof) (recoveryCodes []string, session SignedIn, err error) {
+func (m *Manager) SetFactor(
+	ctx context.Context, caller operator.Caller, in FactorProof,
+) (recoveryCodes []string, session SignedIn, err error) {
 	if _, ok := m.UserOf(caller); !ok {
 		return nil, session, errNotUser
 	}

@@ -51,7 +51,8 @@ type SignedIn struct {
 var (
 	errNoSessions     = errors.New("sign-in is disabled on this node")
 	errSessionInvalid = errors.New("invalid session: the user was removed or the password was changed; sign in again")
-	errNoSignInMethod = errors.New(`missing credentials: expected {"link": ".."} from ` + "`eider web`" + `, {"token": ".."}, or {"name": "..", "password": ".."}`)
+	errNoSignInMethod = errors.New(`missing credentials: expected {"link": ".."} from ` + "`eider web`" +
+		`, {"token": ".."}, or {"name": "..", "password": ".."}`)
 )
 
 // SignIn starts a session. from is the client's address. It needs a quorum only to set a password.
@@ -180,7 +181,8 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		}
 		out.Person = tokens.SSOPrefix + session.Name
 		out.Who = userPrefix + out.Person
-		if out.Role, out.Groups, _ = m.opts.SSORole(session.Groups); out.Role == "" {
+		out.Role, out.Groups, _ = m.opts.SSORole(session.Groups)
+		if out.Role == "" {
 			return operator.Caller{}, ErrNoGroup
 		}
 	default:

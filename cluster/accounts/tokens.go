@@ -30,7 +30,8 @@ func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
 	if in.Life != "" {
 		var err error
 		if lifetime, err = time.ParseDuration(in.Life); err != nil || lifetime <= 0 {
-			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"", operator.Truncate(in.Life))
+			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"",
+				operator.Truncate(in.Life))
 		}
 	}
 	secret, res, err := m.opts.Tokens.AddToken(ctx, tokens.Token{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll}, lifetime)

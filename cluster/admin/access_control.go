@@ -93,7 +93,10 @@ func (s *Server) ReplaceKey(ctx context.Context, caller operator.Caller, k clien
 	return s.storeKey(ctx, caller, k, (*access.Editor).ReplaceKey)
 }
 
-func (s *Server) storeKey(ctx context.Context, caller operator.Caller, k client.Key, store func(*access.Editor, context.Context, *tsig.Key) (record.Result, error)) (client.Key, error) {
+func (s *Server) storeKey(
+	ctx context.Context, caller operator.Caller, k client.Key,
+	store func(*access.Editor, context.Context, *tsig.Key) (record.Result, error),
+) (client.Key, error) {
 	if s.access == nil {
 		return client.Key{}, errNoKeys
 	}

@@ -54,10 +54,13 @@ type Options struct {
 	// Elsewhere configures single sign-on. It maps the groups of a user of the identity provider to
 	// a role ("" if none applies), the groups it is based on, and the lifetime of sessions. It is
 	// nil without an identity provider.
-	Elsewhere     func(groups []string) (role tokens.Role, basis []string, life time.Duration)
-	Cluster       string                                           // cluster name, shown by authenticator apps
-	Keys          *pki.Keeper                                      // verifies operator certificates at http_loc; nil: these are not accepted
-	WebURL        string                                           // URL of this node's web interface, for example "https://ns1.example.org:8080"; empty: disabled
+	Elsewhere func(groups []string) (role tokens.Role, basis []string, life time.Duration)
+	Cluster   string // cluster name, shown by authenticator apps
+	// Verifies operator certificates at http_loc; nil: these are not accepted.
+	Keys *pki.Keeper
+	// URL of this node's web interface, for example "https://ns1.example.org:8080"; empty:
+	// disabled.
+	WebURL        string
 	Audit         *audit.Log                                       // audit log; nil: disabled
 	Backup        func(io.Writer) error                            // writes a backup of this node's data; nil: unavailable
 	Access        *access.Editor                                   // TSIG keys and access rules
@@ -168,11 +171,20 @@ func New(o Options) (*Server, error) {
 	if s.timeout <= 0 {
 		s.timeout = DefaultTimeout
 	}
-	if s.clock = o.Clock; s.clock == nil {
+	s.clock = o.Clock
+	if s.clock == nil {
 		s.clock = time.Now
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.Manager = accounts.NewManager(s.ctx, accounts.Options{Tokens: o.Tokens, Sessions: o.Sessions, NeedsFactor: o.NeedsFactor, SSORole: o.Elsewhere, Cluster: o.Cluster, Keys: o.Keys, Log: s.log})
+	s.Manager = accounts.NewManager(s.ctx, accounts.Options{
+		Tokens:      o.Tokens,
+		Sessions:    o.Sessions,
+		NeedsFactor: o.NeedsFactor,
+		SSORole:     o.Elsewhere,
+		Cluster:     o.Cluster,
+		Keys:        o.Keys,
+		Log:         s.log,
+	})
 	s.console = console.Console{Proposer: o.Proposer, Reader: o.Reader, Timeout: s.changeTimeout, Status: s.Status, Log: s.log}
 	s.SetWebURL(o.WebURL)
 	s.SetAutoZone(o.AutoZone)

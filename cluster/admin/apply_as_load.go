@@ -30,7 +30,10 @@ func (s *Server) doOrLoad(ctx context.Context, caller operator.Caller, c record.
 func (s *Server) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
 	result, err := s.applyAsLoad(ctx, caller, c, res)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &operator.OutcomeError{Text: "signing the changed zone exceeded the timeout; nothing was done: try again with a longer one, for example --timeout 10m", Kind: operator.ErrNoLeader}
+		err = &operator.OutcomeError{
+			Text: "signing the changed zone exceeded the timeout; nothing was done: try again with a longer one, for example --timeout 10m",
+			Kind: operator.ErrNoLeader,
+		}
 	}
 	return result, err
 }
@@ -39,7 +42,8 @@ func (s *Server) DoWhole(ctx context.Context, caller operator.Caller, c record.C
 // it, now or in an earlier attempt. It may be proposed again with another ID.
 func LostRace(c *record.Change, res record.Result) bool {
 	return res.Cause == record.CauseSerial && changesOnlyContent(c) &&
-		!slices.ContainsFunc(c.Pre, func(p record.Precondition) bool { return p.Kind == record.PreSerialIs }) && // the caller requires a serial
+		// The caller requires a serial.
+		!slices.ContainsFunc(c.Pre, func(p record.Precondition) bool { return p.Kind == record.PreSerialIs }) &&
 		!slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpZoneReturn }) // its serial may no longer exist
 }
 

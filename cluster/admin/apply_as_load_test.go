@@ -23,7 +23,13 @@ type competingWriter struct {
 func (r *competingWriter) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	if changes[0].Ops[0].Kind == record.OpLoadCommit && r.remaining > 0 {
 		r.remaining--
-		op := record.Op{Kind: record.OpAdd, Owner: record.MustName(fmt.Sprintf("rival%d.a.test.", r.remaining)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
+		op := record.Op{
+			Kind:  record.OpAdd,
+			Owner: record.MustName(fmt.Sprintf("rival%d.a.test.", r.remaining)),
+			Type:  record.TypeA,
+			TTL:   60,
+			Data:  [][]byte{{192, 0, 2, 1}},
+		}
 		if _, err := r.storeProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
@@ -44,7 +50,10 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 	defer s.Close()
 	mine, theirs := record.MustName("mine.a.test."), record.MustName("rival0.a.test.")
 	for try, overtaken := range []bool{true, false} {
-		c := record.Change{ID: record.RequestID{1, byte(try)}, Ops: []record.Op{{Kind: record.OpAdd, Owner: mine, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}}}
+		c := record.Change{
+			ID:  record.RequestID{1, byte(try)},
+			Ops: []record.Op{{Kind: record.OpAdd, Owner: mine, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}},
+		}
 		res, err := s.DoWhole(t.Context(), operator.Caller{}, c, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 		if err != nil || LostRace(&c, res) != overtaken || overtaken != (res.Status == record.Refused) {
 			t.Fatalf("attempt %d: %+v, %v", try, res, err)
@@ -69,10 +78,13 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	add := record.Op{Kind: record.OpAdd, Owner: record.MustName("mine.a.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
+	add := record.Op{
+		Kind: record.OpAdd, Owner: record.MustName("mine.a.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
+	}
 	changes := []record.Change{{By: "x", Ops: []record.Op{add, record.Confirm(time.Hour)}}}
 	for range 2 {
-		if res, err := s.As(operator.Caller{Who: "user ann"}).Propose(t.Context(), changes); err != nil || res[0].Status != record.OK || changes[0].By != "x" {
+		res, err := s.As(operator.Caller{Who: "user ann"}).Propose(t.Context(), changes)
+		if err != nil || res[0].Status != record.OK || changes[0].By != "x" {
 			t.Fatalf("%+v, %v; the author is %q", res, err, changes[0].By)
 		}
 	}
@@ -138,7 +150,10 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 			var ops []record.Op
 			for range 1 + r.IntN(8) {
 				owner := record.MustName([]string{"x.a.test.", "X.a.test.", "y.x.a.test.", "www.a.test."}[r.IntN(4)])
-				op := record.Op{Kind: kinds[r.IntN(len(kinds))], Zone: apex, Owner: owner, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, byte(r.IntN(3))}}}
+				op := record.Op{
+					Kind: kinds[r.IntN(len(kinds))], Zone: apex, Owner: owner, Type: record.TypeA, TTL: 60,
+					Data: [][]byte{{192, 0, 2, byte(r.IntN(3))}},
+				}
 				if r.IntN(2) == 0 {
 					op.Flags = record.OpNoted
 				}
@@ -157,7 +172,8 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 			if _, err := direct.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil {
 				t.Fatal(err)
 			}
-			res, err := s.DoWhole(t.Context(), operator.Caller{}, record.Change{Ops: ops}, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
+			res, err := s.DoWhole(t.Context(), operator.Caller{}, record.Change{Ops: ops},
+				record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 			if err == nil && res.Cause == record.CauseSignatures { // it changes no records and needs no signatures
 				_, err = loaded.Propose(t.Context(), []record.Change{{Ops: ops}})
 			}

@@ -21,7 +21,8 @@ import (
 // RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
 // its credentials are no longer valid. For other requests, known is false.
 func (s *Server) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
-	if caller, known = operator.LookupCaller(r.Context()); known {
+	caller, known = operator.LookupCaller(r.Context())
+	if known {
 		err = s.recheckRequest(r)
 	}
 	return caller, known, err
@@ -43,7 +44,8 @@ func (s *Server) authenticate(r *http.Request) (operator.Caller, error) {
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
 // requests to unknown paths, which return 404.
 func checkRole(c operator.Caller, r *http.Request) error {
-	if c.Role == tokens.Admin || c.Role == tokens.Read && (r.Method == http.MethodGet || r.Method == http.MethodHead) && !isAdminOnly(r.URL.Path) {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if c.Role == tokens.Admin || c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path) {
 		return nil
 	}
 	return fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)

@@ -43,7 +43,8 @@ func (s *Server) View(ctx context.Context) (view operator.Reader, confirmed bool
 	if err := operator.CallerOf(ctx).Verify(); err != nil {
 		return nil, false, err
 	}
-	if view = s.reader(); view == nil {
+	view = s.reader()
+	if view == nil {
 		return nil, false, operator.ErrNoData
 	}
 	return view, confirmed, nil

@@ -28,7 +28,8 @@ func TestRotateCookies(t *testing.T) {
 	}
 	rotateErr = errors.New("no quorum")
 	var answered *client.RequestError
-	if _, err := c.RotateCookies(ctx); !errors.As(err, &answered) || answered.Status != http.StatusServiceUnavailable || answered.Text != "no quorum" {
+	_, err := c.RotateCookies(ctx)
+	if !errors.As(err, &answered) || answered.Status != http.StatusServiceUnavailable || answered.Text != "no quorum" {
 		t.Errorf("without a quorum: %v", err)
 	}
 	_, c = newListeningServer(t, newFakeCluster())

@@ -17,7 +17,8 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 	apex := record.MustName("example.org")
 	must := func(op record.Op) {
 		t.Helper()
-		if res, err := d.Propose(t.Context(), []record.Change{{By: "bob", Ops: []record.Op{op}}}); err != nil || res[0].Status != record.OK {
+		res, err := d.Propose(t.Context(), []record.Change{{By: "bob", Ops: []record.Op{op}}})
+		if err != nil || res[0].Status != record.OK {
 			t.Fatalf("%v %+v", err, res)
 		}
 	}
@@ -48,13 +49,15 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 			t.Errorf("%s: got %q", line, got[0])
 		}
 	}
-	if got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n"); !strings.Contains(got[0], "create its zone first: eider zone create example.net.") {
+	got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n")
+	if !strings.Contains(got[0], "create its zone first: eider zone create example.net.") {
 		t.Errorf("a zone that never existed: %q", got[0])
 	}
 	if _, err := c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil }); err == nil || err.Error() != want {
 		t.Errorf("history: %v", err)
 	}
-	if _, err := c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil }); err == nil || err.Error() != want {
+	_, err := c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil })
+	if err == nil || err.Error() != want {
 		t.Errorf("records: %v", err)
 	}
 	if got := strings.Join(changes(), "|"); got != "3 deleted=true again=false|3 deleted=true again=false" {

@@ -49,7 +49,8 @@ func connContext(ctx context.Context, conn net.Conn) context.Context {
 	if !ok {
 		return ctx
 	}
-	if ctx = operator.WithCaller(ctx, c.caller); c.keys != nil {
+	ctx = operator.WithCaller(ctx, c.caller)
+	if c.keys != nil {
 		ctx = context.WithValue(ctx, connKey{}, c)
 	}
 	return ctx

@@ -46,7 +46,9 @@ func (s *Server) Members(ctx context.Context) (MemberList, error) {
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
 // upgrade, transfer, leave or recover. MemberQuery describes the parameters.
-func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, operation string, q url.Values) (result client.MemberResult, err error) {
+func (s *Server) ActOnMembers(
+	ctx context.Context, caller operator.Caller, operation string, q url.Values,
+) (result client.MemberResult, err error) {
 	if s.members == nil {
 		return result, errNoMembers
 	}
@@ -78,7 +80,9 @@ func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, opera
 		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
 		if text := q.Get("after"); text != "" {
 			if op.For, err = time.ParseDuration(text); err != nil {
-				return result, &StatusError{http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", operator.Truncate(text))}
+				return result, &StatusError{
+					http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", operator.Truncate(text)),
+				}
 			}
 		}
 		result.Index, err = s.members.ChangeMembers(ctx, op)

@@ -20,9 +20,11 @@ func TestSocketLogsPanics(t *testing.T) {
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", path)
-	}}}
+	c := http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", path)
+		}},
+	}
 	res, err := c.Get("http://" + client.Host + "/eider/v1/checks")
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +33,9 @@ func TestSocketLogsPanics(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	if text := log.String(); res.StatusCode != http.StatusInternalServerError || !strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
+	text := log.String()
+	if res.StatusCode != http.StatusInternalServerError ||
+		!strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
 		t.Errorf("status %d, log %q", res.StatusCode, text)
 	}
 }

@@ -17,7 +17,9 @@ import (
 // PreviewChange returns the result that Do would return for a change, and the differences it would
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
-func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error) {
+func (s *Server) PreviewChange(
+	view operator.Reader, caller operator.Caller, c record.Change,
+) (record.Result, []history.ChangeEntry, error) {
 	p, err := s.Preview(view, caller)
 	if err != nil {
 		return record.Result{}, nil, err

@@ -19,14 +19,16 @@ func TestReadLevels(t *testing.T) {
 	var confirmed int
 	_, c := newListeningServer(t, f, func(o *Options) {
 		o.Wait = func(ctx context.Context, index uint64) error {
-			if waited = index; index > 1000 {
+			waited = index
+			if index > 1000 {
 				<-ctx.Done()
 				return ctx.Err()
 			}
 			return nil
 		}
 		o.ReadIndex = func(context.Context) (uint64, error) {
-			if confirmed++; confirmed > 1 {
+			confirmed++
+			if confirmed > 1 {
 				return 0, errors.New("no leader is known")
 			}
 			return 1, nil
@@ -46,10 +48,12 @@ func TestReadLevels(t *testing.T) {
 		t.Errorf("linearizable: %v, confirmed %d", err, confirmed)
 	}
 	var reqErr *client.RequestError
-	if err := read(client.Level{Consistency: client.Session, Index: 5000, Wait: 10 * time.Millisecond}); !errors.As(err, &reqErr) || reqErr.Status != http.StatusServiceUnavailable {
+	err := read(client.Level{Consistency: client.Session, Index: 5000, Wait: 10 * time.Millisecond})
+	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusServiceUnavailable {
 		t.Errorf("an index that is never reached: %v", err)
 	}
-	if err := read(client.Level{Consistency: client.Linearizable}); !errors.As(err, &reqErr) || !strings.Contains(reqErr.Text, "no leader is known") {
+	err = read(client.Level{Consistency: client.Linearizable})
+	if !errors.As(err, &reqErr) || !strings.Contains(reqErr.Text, "no leader is known") {
 		t.Errorf("no leader: %v", err)
 	}
 	if err := read(client.Level{Consistency: "strong"}); !errors.As(err, &reqErr) || reqErr.Status != http.StatusBadRequest {

@@ -77,7 +77,8 @@ func (s *Server) markAuthenticatedLocked(c *adminConn) {
 		return
 	}
 	s.unauthenticated--
-	if s.unauthenticatedByHost[c.unauthenticatedHost]--; s.unauthenticatedByHost[c.unauthenticatedHost] == 0 {
+	s.unauthenticatedByHost[c.unauthenticatedHost]--
+	if s.unauthenticatedByHost[c.unauthenticatedHost] == 0 {
 		delete(s.unauthenticatedByHost, c.unauthenticatedHost)
 	}
 	c.unauthenticatedHost = ""
@@ -87,7 +88,8 @@ func (s *Server) markAuthenticatedLocked(c *adminConn) {
 // s.mu.
 func (s *Server) reserveRemote(c *adminConn) bool {
 	host, _, err := net.SplitHostPort(c.raw.RemoteAddr().String())
-	if err != nil || s.remoteConns >= maxRemoteConns || s.unauthenticated >= maxUnauthenticated || s.unauthenticatedByHost[host] >= maxUnauthenticatedPerHost {
+	tooManyUnauthenticated := s.unauthenticated >= maxUnauthenticated || s.unauthenticatedByHost[host] >= maxUnauthenticatedPerHost
+	if err != nil || s.remoteConns >= maxRemoteConns || tooManyUnauthenticated {
 		return false
 	}
 	s.remoteConns++

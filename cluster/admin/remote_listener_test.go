@@ -98,7 +98,8 @@ func (r *remoteServer) issue(ca *pki.CA, name pki.Name) {
 	r.t.Helper()
 	cert, key, err := ca.Issue(name, nil, time.Now(), time.Hour)
 	if err == nil {
-		err = pki.WritePair(filepath.Join(r.dir, name.ID+".pem"), filepath.Join(r.dir, name.ID+".key"), []*x509.Certificate{cert}, key, true)
+		err = pki.WritePair(filepath.Join(r.dir, name.ID+".pem"), filepath.Join(r.dir, name.ID+".key"),
+			[]*x509.Certificate{cert}, key, true)
 	}
 	if err != nil {
 		r.t.Fatal(err)
@@ -163,9 +164,11 @@ func TestRemoteRoles(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := r.client(tt.cert, tt.token)
 			_, readErr := c.Status(t.Context())
-			results, changeErr := c.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneEnsure, Owner: record.MustName("a.test.")}}}})
+			results, changeErr := c.Propose(t.Context(),
+				[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneEnsure, Owner: record.MustName("a.test.")}}}})
 			_, secretErr := c.Tokens(t.Context())
-			if (readErr == nil) != tt.readErr || (changeErr == nil && len(results) == 1) != tt.changeErr || (secretErr == nil) != tt.secretErr {
+			if (readErr == nil) != tt.readErr || (changeErr == nil && len(results) == 1) != tt.changeErr ||
+				(secretErr == nil) != tt.secretErr {
 				t.Errorf("look %v, change %v, secret %v", readErr, changeErr, secretErr)
 			}
 			conn, err := c.DialLines(t.Context())
@@ -223,7 +226,8 @@ func TestRemoteRefusesBrowsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp.Body.Close(); resp.StatusCode != http.StatusForbidden {
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusForbidden {
 		t.Errorf("answered: %s", resp.Status)
 	}
 }
@@ -266,7 +270,8 @@ func TestRemoteClosesRejectedRequests(t *testing.T) {
 func TestRemoteTokenWithUnknownFields(t *testing.T) {
 	r := startRemoteServer(t)
 	c := r.client("", r.token("ci", tokens.Admin))
-	resp, err := c.Request(t.Context(), http.MethodPost, "/v1/tokens", []byte(`{"name":"short","role":"read","expires":"2030-01-01T00:00:00Z"}`))
+	resp, err := c.Request(t.Context(), http.MethodPost, "/v1/tokens",
+		[]byte(`{"name":"short","role":"read","expires":"2030-01-01T00:00:00Z"}`))
 	if err == nil {
 		resp.Body.Close()
 	}
@@ -354,7 +359,8 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	webRequest := &http.Request{TLS: &tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}} // a connection to http_loc
-	if caller, err := r.server.Operator(webRequest.TLS, ""); err != nil || caller.Who != "operator alice" || r.server.AuthorizeMetrics(webRequest) != nil {
+	caller, err := r.server.Operator(webRequest.TLS, "")
+	if err != nil || caller.Who != "operator alice" || r.server.AuthorizeMetrics(webRequest) != nil {
 		t.Errorf("at http_loc: %v, %v", caller, err)
 	}
 	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {
@@ -460,7 +466,8 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 		return set.Open(o)
 	}
 	var reqErr *client.RequestError
-	if _, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusForbidden {
+	_, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusForbidden {
 		t.Errorf("the role read: %v", err)
 	}
 	c := r.client("", r.token("ci", tokens.Admin))
@@ -476,7 +483,8 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 		}()
 	}
 	eventually(t, func() bool { return opened.Load() == 1+tail.MaxObservers })
-	if _, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusTooManyRequests {
+	_, err = c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusTooManyRequests {
 		t.Errorf("one more: %v", err)
 	}
 	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {

@@ -37,10 +37,12 @@ type ZonePropagation struct {
 
 // NodeZoneStatus is the state of a zone on a cluster node.
 type NodeZoneStatus struct {
-	Node    string    `json:"node"`
-	Has     bool      `json:"has"` // the node has the current version
-	Serial  *uint32   `json:"serial,omitempty"`
-	Since   time.Time `json:"since,omitzero"` // time of the current change, or of the first missing one; zero if the journal does not contain it
+	Node   string  `json:"node"`
+	Has    bool    `json:"has"` // the node has the current version
+	Serial *uint32 `json:"serial,omitempty"`
+	// time of the current change, or of the first missing one; zero if the journal does not contain
+	// it
+	Since   time.Time `json:"since,omitzero"`
 	Changes int       `json:"changes,omitempty"`
 	Why     string    `json:"why,omitempty"` // reason why Has is false
 }
@@ -101,7 +103,8 @@ func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) 
 		status.Why = "unreachable: " + n.Error
 		return status
 	case len(changes) == 0 || n.Applied >= changes[0].index:
-		if status.Has, status.Serial = true, &serial; len(changes) > 0 {
+		status.Has, status.Serial = true, &serial
+		if len(changes) > 0 {
 			status.Since = changes[0].time
 		}
 		return status

@@ -40,12 +40,16 @@ func TestRollbackOverLoads(t *testing.T) {
 	}{
 		{"", 1},
 		{"journal=bytes:3000", 2}, // loads exceed this limit and have no diff
-		{"journal=bytes:3000", 16828356350984140291}, // covers a rollback that starts from restored content and is followed by another one to the same content
+		// Covers a rollback that starts from restored content and is followed by another one to the
+		// same content.
+		{"journal=bytes:3000", 16828356350984140291},
 	} {
 		journal, seed := tt.journal, tt.seed
 		d, c := newStoreClient(t)
 		apex := record.MustName("z.test")
-		if _, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}}}}); err != nil {
+		_, err := d.Propose(t.Context(),
+			[]record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}}}})
+		if err != nil {
 			t.Fatal(err)
 		}
 		if journal != "" {
@@ -90,10 +94,13 @@ func TestRollbackOverLoads(t *testing.T) {
 				var answer *client.RequestError
 				switch _, text := zoneText(t, d); {
 				case err == nil && text != contents[serials[target]]:
-					t.Fatalf("seed %d, %s, to serial %d: got\n%s\nwant\n%s", seed, journal, serials[target], text, contents[serials[target]])
+					t.Fatalf("seed %d, %s, to serial %d: got\n%s\nwant\n%s",
+						seed, journal, serials[target], text, contents[serials[target]])
 				case err == nil && target < lastLoad:
 					rollbacksOverLoads++
-				case err != nil && (!errors.As(err, &answer) || answer.Status != http.StatusConflict || !strings.Contains(err.Error(), history.ErrSerialUnavailable.Error())):
+				case err != nil &&
+					(!errors.As(err, &answer) || answer.Status != http.StatusConflict ||
+						!strings.Contains(err.Error(), history.ErrSerialUnavailable.Error())):
 					t.Fatalf("seed %d, %s, to serial %d: %v", seed, journal, serials[target], err)
 				case err != nil && journal == "":
 					t.Fatalf("seed %d, to serial %d, which the journal reaches: %v", seed, serials[target], err)

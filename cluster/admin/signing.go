@@ -61,9 +61,15 @@ func dsForms(apex record.Name, k signer.Key) DSForms {
 	}
 	sha256 := dnssec.DS(apex, k.DNSKEY, dnssec.DigestSHA256)
 	return DSForms{
-		Tag: k.Tag, Algorithm: k.Algorithm, Name: dnssec.AlgorithmName(k.Algorithm),
-		DS: line(record.TypeDS, sha256), DS384: line(record.TypeDS, dnssec.DS(apex, k.DNSKEY, dnssec.DigestSHA384)), Digest: strings.ToUpper(hex.EncodeToString(sha256[4:])),
-		DNSKEY: line(record.TypeDNSKEY, k.DNSKEY), Flags: dnssec.KeyFlags(k.DNSKEY), PublicKey: base64.StdEncoding.EncodeToString(k.DNSKEY[4:]),
+		Tag:       k.Tag,
+		Algorithm: k.Algorithm,
+		Name:      dnssec.AlgorithmName(k.Algorithm),
+		DS:        line(record.TypeDS, sha256),
+		DS384:     line(record.TypeDS, dnssec.DS(apex, k.DNSKEY, dnssec.DigestSHA384)),
+		Digest:    strings.ToUpper(hex.EncodeToString(sha256[4:])),
+		DNSKEY:    line(record.TypeDNSKEY, k.DNSKEY),
+		Flags:     dnssec.KeyFlags(k.DNSKEY),
+		PublicKey: base64.StdEncoding.EncodeToString(k.DNSKEY[4:]),
 	}
 }
 

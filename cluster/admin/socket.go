@@ -88,7 +88,9 @@ func (s *Server) serveListener(l net.Listener) error {
 // and its removal. Nodes prevent this by locking the data directory first.
 func listenUnix(path string) (net.Listener, error) {
 	if len(path) > maxSocketPath {
-		return nil, fmt.Errorf("the path has %d bytes; the maximum for Unix sockets is %d: set admin_loc to a shorter one, for example \"/run/eider/admin.sock\"", len(path), maxSocketPath)
+		return nil, fmt.Errorf("the path has %d bytes; "+
+			"the maximum for Unix sockets is %d: set admin_loc to a shorter one, for example \"/run/eider/admin.sock\"",
+			len(path), maxSocketPath)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
@@ -128,7 +130,9 @@ func listenLoopback(address string) (net.Listener, error) {
 		return nil, err
 	}
 	if host == "" {
-		return nil, fmt.Errorf("without a host, the unauthenticated socket would be open to the network; use a Unix socket or \"127.0.0.1:%s\"", port)
+		return nil,
+			fmt.Errorf("without a host, the unauthenticated socket would be open to the network; use a Unix socket or \"127.0.0.1:%s\"",
+				port)
 	}
 	addrs, err := net.DefaultResolver.LookupNetIP(context.Background(), "ip", host)
 	if err != nil {
@@ -136,7 +140,8 @@ func listenLoopback(address string) (net.Listener, error) {
 	}
 	for _, a := range addrs {
 		if !a.Unmap().IsLoopback() {
-			return nil, fmt.Errorf("%s is not a loopback address, and clients are not authenticated; use a Unix socket or \"127.0.0.1:%s\"", a, port)
+			return nil, fmt.Errorf("%s is not a loopback address, and clients are not authenticated; use a Unix socket or \"127.0.0.1:%s\"",
+				a, port)
 		}
 	}
 	if len(addrs) == 0 {

@@ -66,7 +66,8 @@ func TestSocketLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := strings.Split(strings.TrimSpace(string(out)), "\n")
-	if len(got) != 3 || !strings.HasPrefix(got[0], "OK index=1") || !strings.HasPrefix(got[1], "ERROR") || !strings.HasPrefix(got[2], "OK node=0") {
+	if len(got) != 3 || !strings.HasPrefix(got[0], "OK index=1") || !strings.HasPrefix(got[1], "ERROR") ||
+		!strings.HasPrefix(got[2], "OK node=0") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -123,7 +124,10 @@ func TestSocketHTTP(t *testing.T) {
 		t.Errorf("cluster %+v, %v", all, err)
 	}
 	results, err := c.Propose(ctx, []record.Change{
-		addressChange("a.example.com", "192.0.2.1"), addressChange("a.example.com", "192.0.2.1"), addressChange("x.test", "192.0.2.1"), addressChange("a.example.org", "192.0.2.2"),
+		addressChange("a.example.com", "192.0.2.1"),
+		addressChange("a.example.com", "192.0.2.1"),
+		addressChange("x.test", "192.0.2.1"),
+		addressChange("a.example.org", "192.0.2.2"),
 	})
 	if err != nil || len(results) != 4 {
 		t.Fatalf("propose: %d results, %v", len(results), err)
@@ -147,7 +151,10 @@ func TestSocketHTTP(t *testing.T) {
 
 func addressChange(owner, address string) record.Change {
 	ip := net.ParseIP(address).To4()
-	return record.Change{ID: operator.NewRequestID(), Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}}}
+	return record.Change{
+		ID:  operator.NewRequestID(),
+		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}},
+	}
 }
 
 func TestRecordsFilter(t *testing.T) {
@@ -165,7 +172,11 @@ func TestRecordsFilter(t *testing.T) {
 		{"all zones", client.Filter{}, "[example.com. a.example.com. b.a.example.com. aa.example.com. a.example.org.]"},
 		{"one zone", client.Filter{Zone: record.MustName("example.ORG")}, "[a.example.org.]"},
 		{"one owner", client.Filter{Owner: record.MustName("a.example.com")}, "[a.example.com.]"},
-		{"an owner and names below it", client.Filter{Owner: record.MustName("A.example.com"), Below: true}, "[a.example.com. b.a.example.com.]"},
+		{
+			"an owner and names below it",
+			client.Filter{Owner: record.MustName("A.example.com"), Below: true},
+			"[a.example.com. b.a.example.com.]",
+		},
 		{"a type", client.Filter{Type: record.TypeMX}, "[]"},
 		{"an owner without records", client.Filter{Owner: record.MustName("zz.example.com")}, "[]"},
 	} {
@@ -180,7 +191,11 @@ func TestRecordsFilter(t *testing.T) {
 		})
 	}
 	var reqErr *client.RequestError
-	for _, f := range []client.Filter{{Zone: record.MustName("a.example.com")}, {Owner: record.MustName("x.test")}, {Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")}} {
+	for _, f := range []client.Filter{
+		{Zone: record.MustName("a.example.com")},
+		{Owner: record.MustName("x.test")},
+		{Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")},
+	} {
 		if _, err := c.Records(t.Context(), f, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusNotFound {
 			t.Errorf("%+v: %v, want not found", f, err)
 		}
@@ -209,7 +224,8 @@ func TestClientErrors(t *testing.T) {
 	}
 	c := client.New(socketPath(t))
 	defer c.Close()
-	if _, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")}); !errors.Is(err, operator.ErrNoLeader) {
+	_, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")})
+	if !errors.Is(err, operator.ErrNoLeader) {
 		t.Errorf("no listener: %v, want ErrNoLeader", err)
 	}
 }
@@ -218,9 +234,12 @@ func TestClientErrors(t *testing.T) {
 func TestClientManyChanges(t *testing.T) {
 	f := newFakeCluster("example.com")
 	_, c := newListeningServer(t, f)
-	largeChange := record.Change{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("big.example.com"), Type: record.TypeTXT, TTL: 1}}}
+	largeChange := record.Change{
+		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("big.example.com"), Type: record.TypeTXT, TTL: 1}},
+	}
 	for len(largeChange.Ops[0].Data) < 30 {
-		largeChange.Ops[0].Data = append(largeChange.Ops[0].Data, append([]byte{byte(len(largeChange.Ops[0].Data))}, bytes.Repeat([]byte{1}, 7000)...))
+		largeChange.Ops[0].Data = append(largeChange.Ops[0].Data,
+			append([]byte{byte(len(largeChange.Ops[0].Data))}, bytes.Repeat([]byte{1}, 7000)...))
 	}
 	var changes []record.Change
 	for i := range 2*1024 + 5 { // more than two requests
@@ -324,7 +343,8 @@ func TestListenUnix(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode %v, %v; want 0600", info.Mode(), err)
 	}
-	if _, err := newServer(t, newFakeCluster()).Listen(path); err == nil || !strings.Contains(err.Error(), "another process uses the socket") {
+	_, err := newServer(t, newFakeCluster()).Listen(path)
+	if err == nil || !strings.Contains(err.Error(), "another process uses the socket") {
 		t.Errorf("an active socket was replaced: %v", err)
 	}
 	if err := s.Close(); err != nil {
@@ -352,7 +372,8 @@ func TestListenUnix(t *testing.T) {
 	if b, err := os.ReadFile(file); err != nil || string(b) != "precious" {
 		t.Errorf("the file contains %q, %v", b, err)
 	}
-	if _, err := newServer(t, newFakeCluster()).Listen("/tmp/" + strings.Repeat("x", 200)); err == nil || !strings.Contains(err.Error(), "Unix sockets is 107") {
+	_, err = newServer(t, newFakeCluster()).Listen("/tmp/" + strings.Repeat("x", 200))
+	if err == nil || !strings.Contains(err.Error(), "Unix sockets is 107") {
 		t.Errorf("a path too long: %v", err)
 	}
 }
@@ -442,7 +463,11 @@ func TestWaitForVotes(t *testing.T) {
 	var voted atomic.Bool
 	_, c := newListeningServer(t, newFakeCluster("example.com"), func(o *Options) {
 		o.Nodes = func(context.Context) []monitor.NodeStatus {
-			return []monitor.NodeStatus{{ID: "0", Role: "leader", Leader: "0", Voter: true, ToVote: true}, {ID: "1", Leader: "0", Voter: voted.Load(), ToVote: true}, {ID: "reads", Leader: "0"}}
+			return []monitor.NodeStatus{
+				{ID: "0", Role: "leader", Leader: "0", Voter: true, ToVote: true},
+				{ID: "1", Leader: "0", Voter: voted.Load(), ToVote: true},
+				{ID: "reads", Leader: "0"},
+			}
 		}
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -457,7 +482,10 @@ func TestWaitForVotes(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	nodes := []monitor.NodeStatus{{ID: "0", Role: "leader", Leader: "0", Term: 2, Applied: 7, Commit: 7}, {ID: "1", Role: "follower", Leader: "0", Term: 2, Applied: 5}}
+	nodes := []monitor.NodeStatus{
+		{ID: "0", Role: "leader", Leader: "0", Term: 2, Applied: 7, Commit: 7},
+		{ID: "1", Role: "follower", Leader: "0", Term: 2, Applied: 5},
+	}
 	s, c := newListeningServer(t, newFakeCluster("example.com"), func(o *Options) {
 		o.Nodes = func(context.Context) []monitor.NodeStatus { return append([]monitor.NodeStatus(nil), nodes...) }
 	})

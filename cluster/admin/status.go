@@ -57,7 +57,8 @@ func (s *Server) Cluster(ctx context.Context) monitor.ClusterStatus {
 	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
-		if n.Lag = newest - n.Applied; n.Role == monitor.RoleUnreachable {
+		n.Lag = newest - n.Applied
+		if n.Role == monitor.RoleUnreachable {
 			n.Lag = 0
 		}
 	}

@@ -103,7 +103,8 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *storeProp
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 3600, Data: data}}}}); err != nil {
+	_, err = d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 3600, Data: data}}}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	o := Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }}

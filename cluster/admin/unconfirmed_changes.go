@@ -95,7 +95,8 @@ func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, hist
 			return res, plan.Omissions, err
 		}
 	}
-	return record.Result{Status: record.OK, Reason: "the change is too large for a preview, and is undone zone by zone"}, plan.Omissions, nil
+	return record.Result{Status: record.OK, Reason: "the change is too large for a preview, and is undone zone by zone"},
+		plan.Omissions, nil
 }
 
 // RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The
@@ -107,7 +108,8 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 	}
 	expired := slices.DeleteFunc(history.OpenTrials(view), func(t history.OpenTrial) bool { return t.Until > now.UnixNano() })
 	view.Close()
-	slices.SortFunc(expired, func(a, b history.OpenTrial) int { return cmp.Compare(b.Index, a.Index) }) // newest first, since they may depend on older ones
+	// Newest first, since they may depend on older ones.
+	slices.SortFunc(expired, func(a, b history.OpenTrial) int { return cmp.Compare(b.Index, a.Index) })
 	var failures []error
 	for i := range expired {
 		t := &expired[i]

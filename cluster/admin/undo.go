@@ -74,7 +74,11 @@ func (s *Server) confirmedView(ctx context.Context) (operator.Reader, error) {
 
 // isConflict reports whether a change was refused because the zone has changed.
 func isConflict(c record.Cause) bool {
-	return c == record.CauseSerial || c == record.CauseNXRRset || c == record.CauseYXRRset || c == record.CauseExists || c == record.CauseNoZone
+	switch c {
+	case record.CauseSerial, record.CauseNXRRset, record.CauseYXRRset, record.CauseExists, record.CauseNoZone:
+		return true
+	}
+	return false
 }
 
 // PlanUndo returns the undo of a change. The options are not added to its change.

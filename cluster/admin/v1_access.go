@@ -23,7 +23,8 @@ func withFeature(name string, available func(*Server) bool, next handler) handle
 			return nil, &StatusError{http.StatusNotFound, name + " are not available on this node"}
 		}
 		result, err := withTimeout(next)(s, r)
-		if errors.As(err, new(*access.NotFoundError)) || errors.As(err, new(*tokens.NotFoundError)) || errors.As(err, new(*tokens.NoUserError)) {
+		if errors.As(err, new(*access.NotFoundError)) || errors.As(err, new(*tokens.NotFoundError)) ||
+			errors.As(err, new(*tokens.NoUserError)) {
 			return nil, withStatus(http.StatusNotFound, err)
 		}
 		return result, changeError(http.StatusBadRequest, err)

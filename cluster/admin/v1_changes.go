@@ -79,7 +79,8 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		return nil, err
 	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
-	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
+	// Errors mean that the client has disconnected.
+	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err))
 	return nil, nil
 }
 
@@ -160,7 +161,8 @@ func checkReservedSettings(c *record.Change) error {
 		if op.Kind == record.OpRestoring {
 			return fmt.Errorf("%v is reserved for undos and rollbacks; use `eider undo` or `eider zone rollback`", op.Kind)
 		}
-		if op.Kind == record.OpSetting && (op.Type == record.SettingLevel || op.Type >= record.SettingMembers && op.Type < record.SettingMembers+record.MaxMemberParts) {
+		isMembers := op.Type >= record.SettingMembers && op.Type < record.SettingMembers+record.MaxMemberParts
+		if op.Kind == record.OpSetting && (op.Type == record.SettingLevel || isMembers) {
 			return fmt.Errorf("setting %#x is managed by the nodes; to change members, use `eider cluster`", uint16(op.Type))
 		}
 	}

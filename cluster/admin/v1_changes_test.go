@@ -23,7 +23,8 @@ func TestReservedSettingsAreRefused(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			_, c := newListeningServer(t, newFakeCluster())
-			_, err := c.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}}})
+			_, err := c.Propose(t.Context(),
+				[]record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}}})
 			if (err == nil) != tt.ok || err != nil && !strings.Contains(err.Error(), "managed by the nodes") {
 				t.Errorf("got %v", err)
 			}
@@ -44,7 +45,12 @@ func TestUnknownCausesAreTranslated(t *testing.T) {
 		want      []record.Cause
 		retryable bool
 	}{
-		{"all are known", record.KnownCauses, []record.Result{ok, signingResult, tooManySignatures}, []record.Cause{0, record.CauseSigning, record.CauseSignatures}, false},
+		{
+			"all are known", record.KnownCauses,
+			[]record.Result{ok, signingResult, tooManySignatures},
+			[]record.Cause{0, record.CauseSigning, record.CauseSignatures},
+			false,
+		},
 		{"a load that is being signed", defaultKnownCauses, []record.Result{ok, signingResult, ok}, []record.Cause{0}, true},
 		{"too many signatures", defaultKnownCauses, []record.Result{tooManySignatures, ok}, []record.Cause{record.CauseRule, 0}, false},
 	} {

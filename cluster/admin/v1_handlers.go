@@ -156,7 +156,8 @@ func (r *request) timeout(fallback time.Duration) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d > client.MaxTimeout {
-		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"", operator.Truncate(text), client.MaxTimeout)
+		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"",
+			operator.Truncate(text), client.MaxTimeout)
 	}
 	return d, nil
 }
@@ -258,7 +259,8 @@ func withView(next func(*Server, *request, operator.Reader) (any, error)) handle
 			return nil, err
 		}
 		if err := s.waitForConsistency(r.Context(), l); err != nil {
-			return nil, withStatus(http.StatusServiceUnavailable, fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
+			return nil, withStatus(http.StatusServiceUnavailable,
+				fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
 		}
 		if err := r.caller().Verify(); err != nil { // this node may have caught up
 			return nil, err

@@ -96,7 +96,10 @@ func (s *Server) getTail(r *request) (any, error) {
 func (s *Server) getOpenAPI(r *request) (any, error) {
 	_, _ = r.stream("application/json").Write(route.OpenAPI(route.DocumentInfo{ // errors mean that the client has disconnected
 		Text: "API of the admin socket and operator_loc, used by the commands.", Version: s.version, Failure: apiError{},
-		Security: route.Object{"bearer": route.Object{"type": "http", "scheme": "bearer"}, "certificate": route.Object{"type": "mutualTLS"}},
+		Security: route.Object{
+			"bearer":      route.Object{"type": "http", "scheme": "bearer"},
+			"certificate": route.Object{"type": "mutualTLS"},
+		},
 	}, client.Routes()))
 	return nil, nil
 }

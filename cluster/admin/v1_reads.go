@@ -68,7 +68,13 @@ func (s *Server) getTrials(r *request, view operator.Reader) (any, error) {
 }
 
 func (s *Server) getZone(_ *request, view operator.Reader, zone record.Zone) (any, error) {
-	out := client.ZoneDetail{Zone: zone.Apex.String(), Serial: zone.Serial, Index: view.Index(), Settings: zoneconfig.Settings(view, zone), Lacks: diagnose.DelegationProblems(view, zone)}
+	out := client.ZoneDetail{
+		Zone:     zone.Apex.String(),
+		Serial:   zone.Serial,
+		Index:    view.Index(),
+		Settings: zoneconfig.Settings(view, zone),
+		Lacks:    diagnose.DelegationProblems(view, zone),
+	}
 	for i := range out.Settings {
 		out.Settings[i].Help = ""
 	}
@@ -154,7 +160,8 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 					} else {
 						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)
 					}
-					if i++; (f.OwnerID == "" || rec.OwnerID == f.OwnerID) && !yield(rec) {
+					i++
+					if (f.OwnerID == "" || rec.OwnerID == f.OwnerID) && !yield(rec) {
 						return
 					}
 				}

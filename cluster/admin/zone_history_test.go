@@ -216,7 +216,11 @@ func TestHistoryByHTTP(t *testing.T) {
 		fail string
 	}{
 		{"to now", first + 4, nil, "- n0.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1", ""},
-		{"records that were added and removed again are omitted", first, nil, "+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1", ""},
+		{
+			"records that were added and removed again are omitted", first, nil,
+			"+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1",
+			"",
+		},
 		{"between two", first, &second, "+ n0.z.test. 60 IN A 192.0.2.1|+ n1.z.test. 60 IN A 192.0.2.1", ""},
 		{"nothing", last, nil, "", ""},
 		{"nothing, in the past", second, &second, "", ""},
@@ -228,7 +232,12 @@ func TestHistoryByHTTP(t *testing.T) {
 			t.Errorf("%s: got %s, %v\nwant %s %s", tt.rule, got, err, tt.want, tt.fail)
 		}
 	}
-	applyOps(t, c, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{record.JournalBounds{Count: 2}.Append(nil)}})
+	applyOps(t, c, record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: apex,
+		Type:  record.ZoneJournal,
+		Data:  [][]byte{record.JournalBounds{Count: 2}.Append(nil)},
+	})
 	if _, err := c.Rollback(ctx, apex, first+1); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("from %d to %d", first+4, last)) {
 		t.Errorf("a serial before the journal: %v", err)
 	}
@@ -292,7 +301,8 @@ func TestRollbackDetectsConcurrentChanges(t *testing.T) {
 	}
 	racing := client.New(path)
 	defer racing.Close()
-	if _, err := racing.Rollback(t.Context(), record.MustName("z.test"), first); err == nil || !strings.Contains(err.Error(), "has serial") {
+	_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
+	if err == nil || !strings.Contains(err.Error(), "has serial") {
 		t.Errorf("got %v", err)
 	}
 	if _, text := zoneText(t, d); !strings.Contains(text, "between.z.test.") || !strings.Contains(text, "a.z.test.") {
@@ -304,16 +314,19 @@ func TestRollbackDetectsConcurrentChanges(t *testing.T) {
 // from them.
 func TestHistoryFromOlderRelease(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, `{"index":7,"time":"2026-12-20T03:00:00Z","from":1,"to":2,"changes":[{"sign":"-","owner":"z.test.","ttl":60,"type":"SOA","rdata":"x"},{"sign":"+","owner":"a.z.test.","ttl":60,"type":"A","rdata":"192.0.2.1"}]}`)
+		fmt.Fprintln(w, `{"index":7,"time":"2026-12-20T03:00:00Z","from":1,"to":2,"changes":[{"sign":"-","owner":"z.test.","ttl":60,`+
+			`"type":"SOA","rdata":"x"},{"sign":"+","owner":"a.z.test.","ttl":60,"type":"A","rdata":"192.0.2.1"}]}`)
 		fmt.Fprintln(w, `{"end":true}`)
 	}))
 	defer node.Close()
 	var got []history.ChangeEntry
-	_, err := client.New(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0, func(e history.ChangeEntry) error {
-		got = append(got, e)
-		return nil
-	})
-	if err != nil || len(got) != 1 || got[0].Zone != "z.test." || got[0].Removed != 0 || got[0].Added != 1 || strings.Join(got[0].RRsets, "|") != "a.z.test. A" {
+	_, err := client.New(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0,
+		func(e history.ChangeEntry) error {
+			got = append(got, e)
+			return nil
+		})
+	if err != nil || len(got) != 1 || got[0].Zone != "z.test." || got[0].Removed != 0 || got[0].Added != 1 ||
+		strings.Join(got[0].RRsets, "|") != "a.z.test. A" {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -34,7 +34,9 @@ type noBody struct{}
 
 // actionRoute returns a route for administrators that passes the request body to action and
 // responds with its result.
-func actionRoute[In, Out any](method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error)) *endpoint.Route {
+func actionRoute[In, Out any](
+	method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error),
+) *endpoint.Route {
 	var requestBody, responseBody any
 	if v := any(*new(In)); v != any(noBody{}) {
 		requestBody = v

@@ -95,7 +95,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		path = strings.ReplaceAll(path, "//", "/")
 	}
 	path = escapeDotSegments(path)
-	if path = strings.TrimSuffix(path, "/"); path == "" {
+	path = strings.TrimSuffix(path, "/")
+	if path == "" {
 		path = "/"
 	}
 	u := *r.URL
@@ -142,7 +143,8 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
-	endpoint.WriteError(w, endpoint.Errorf(http.StatusMethodNotAllowed, "Method Not Allowed: %s supports %s", r.URL.Path, strings.Join(allow, ", ")))
+	endpoint.WriteError(w, endpoint.Errorf(http.StatusMethodNotAllowed, "Method Not Allowed: %s supports %s",
+		r.URL.Path, strings.Join(allow, ", ")))
 }
 
 // handler returns the handler of a route, including authorization, rate limiting and error

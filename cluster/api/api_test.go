@@ -37,7 +37,8 @@ func TestLongListsAreRejected(t *testing.T) {
 		{"PATCH", "/api/v1/servers/localhost/zones/example.org.", `{"rrsets":[{"comments":` + long + `}]}`},
 	} {
 		w := httptest.NewRecorder()
-		if s.ServeHTTP(w, newRequest(tt[0], tt[1], tt[2])); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "more than 65535 elements") {
+		s.ServeHTTP(w, newRequest(tt[0], tt[1], tt[2]))
+		if w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "more than 65535 elements") {
 			t.Errorf("%s %s %.40s: %d %s", tt[0], tt[1], tt[2], w.Code, w.Body)
 		}
 	}

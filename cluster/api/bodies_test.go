@@ -78,11 +78,14 @@ func TestMissingZoneDuringElection(t *testing.T) {
 		{"a change waits for the leader", "PATCH", true, http.StatusNoContent},
 	} {
 		s := New(Options{Door: electionBackend{&storeBackend{store: storetest.Open(t)}, tt.elected}})
-		r := httptest.NewRequest(tt.method, "http://127.0.0.1/api/v1/servers/localhost/zones/example.org.", strings.NewReader(`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[{"content":"192.0.2.1"}]}]}`))
+		r := httptest.NewRequest(tt.method, "http://127.0.0.1/api/v1/servers/localhost/zones/example.org.",
+			strings.NewReader(`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[`+
+				`{"content":"192.0.2.1"}]}]}`))
 		r.Header.Set("X-API-Key", "key")
 		r.RemoteAddr = "127.0.0.1:1"
 		w := httptest.NewRecorder()
-		if s.ServeHTTP(w, r); w.Code != tt.status {
+		s.ServeHTTP(w, r)
+		if w.Code != tt.status {
 			t.Errorf("%s: %d %s, want %d", tt.rule, w.Code, w.Body, tt.status)
 		}
 	}
@@ -129,20 +132,25 @@ func FuzzBodies(f *testing.F) {
 		return `{"rrsets":[{"name":"www.example.org.","changetype":"REPLACE","ttl":60,` + rest + `}]}`
 	}
 	for _, body := range []string{
-		set(`"type":"A","records":[{"content":"192.0.2.1"},{"content":"192.0.2.2","disabled":true}],"comments":[{"content":"a","account":"b"}]`),
+		set(`"type":"A","records":[{"content":"192.0.2.1"},{"content":"192.0.2.2","disabled":true}],` +
+			`"comments":[{"content":"a","account":"b"}]`),
 		set(`"type":"TXT","records":[{"content":"\"a\\\"b\\;\" \"\\195ä\""}]`),
 		set(`"type":"HTTPS","records":[{"content":"1 . alpn=h3,h2 port=443 key65000=\"a b\" no-default-alpn"}]`),
 		set(`"type":"LOC","records":[{"content":"52 22 23 N 4 53 32 E -2m 0m 10000m 10m"}]`),
 		set(`"type":"TYPE65300","records":[{"content":"\\# 3 010203"}]`),
 		set(`"type":"CNAME","records":[{"content":"WWW.example.net."}]`),
-		`{"rrsets":[{"name":"example.org.","type":"SOA","changetype":"REPLACE","ttl":60,"records":[{"content":"a. b. 0 1 2 3 4"}]},{"name":"a.example.org.","type":"A","changetype":"EXTEND","records":[{"content":"192.0.2.1"}]}]}`,
-		`{"rrsets":[{"name":"old.example.org.","type":"A","changetype":"DELETE","records":null},{"name":"old.example.org.","type":"MX","changetype":"REPLACE","ttl":4294967295,"records":[{"content":"0 ."}]}]}`,
+		`{"rrsets":[{"name":"example.org.","type":"SOA","changetype":"REPLACE","ttl":60,"records":[{"content":"a. b. 0 1 2 3 4"}]},` +
+			`{"name":"a.example.org.","type":"A","changetype":"EXTEND","records":[{"content":"192.0.2.1"}]}]}`,
+		`{"rrsets":[{"name":"old.example.org.","type":"A","changetype":"DELETE","records":null},` +
+			`{"name":"old.example.org.","type":"MX","changetype":"REPLACE","ttl":4294967295,"records":[{"content":"0 ."}]}]}`,
 	} {
 		f.Add(true, []byte(body))
 	}
 	for _, body := range []string{
-		`{"ops":[{"do":"replace","name":"www.example.org.","type":"CAA","ttl":300,"records":["0 issue \"a\""]}],"expect":[{"zone":"example.org.","serial":1}]}`,
-		`{"ops":[{"do":"add","name":"a.example.org.","type":"NS","records":["b."]},{"do":"remove","name":"old.example.org.","type":"A","records":["192.0.2.7"]}],"reason":"x"}`,
+		`{"ops":[{"do":"replace","name":"www.example.org.","type":"CAA","ttl":300,"records":["0 issue \"a\""]}],` +
+			`"expect":[{"zone":"example.org.","serial":1}]}`,
+		`{"ops":[{"do":"add","name":"a.example.org.","type":"NS","records":["b."]},` +
+			`{"do":"remove","name":"old.example.org.","type":"A","records":["192.0.2.7"]}],"reason":"x"}`,
 		`{"ops":[{"do":"delete-zone","name":"example.org."},{"do":"create-zone","name":"example.org."}]}`,
 	} {
 		f.Add(false, []byte(body))
@@ -162,7 +170,8 @@ func FuzzBodies(f *testing.F) {
 	f.Fuzz(func(t *testing.T, patch bool, body []byte) {
 		backend.store = storetest.Open(t)
 		backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, notesLevel}}})
-		if status, text, _ := send("POST", zones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`); status != http.StatusCreated {
+		if status, text, _ := send("POST", zones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
+			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`); status != http.StatusCreated {
 			t.Fatalf("create the zone: %d %s", status, text)
 		}
 		var status int
@@ -197,7 +206,8 @@ func FuzzBodies(f *testing.F) {
 		}
 		status, message, head := send("PATCH", path, string(resent))
 		if status != http.StatusNoContent || head.Get("X-PDNS-Old-Serial") != head.Get("X-PDNS-New-Serial") {
-			t.Fatalf("sending the zone back changed the serial from %s to %s: %d %s\n%s", head.Get("X-PDNS-Old-Serial"), head.Get("X-PDNS-New-Serial"), status, message, resent)
+			t.Fatalf("sending the zone back changed the serial from %s to %s: %d %s\n%s",
+				head.Get("X-PDNS-Old-Serial"), head.Get("X-PDNS-New-Serial"), status, message, resent)
 		}
 		if _, after, _ := send("GET", path, ""); after != text {
 			t.Fatalf("before sending the zone back:\n%s\nafter:\n%s", text, after)

@@ -62,7 +62,8 @@ var opMembers = map[string][]string{
 func (b *opBody) checkMembers() error {
 	allowed, ok := opMembers[b.Do]
 	if !ok {
-		return endpoint.Invalidf("do: unknown operation %.40q; valid operations: %s", b.Do, strings.Join(slices.Sorted(maps.Keys(opMembers)), ", "))
+		return endpoint.Invalidf("do: unknown operation %.40q; valid operations: %s",
+			b.Do, strings.Join(slices.Sorted(maps.Keys(opMembers)), ", "))
 	}
 	for _, m := range []struct {
 		name, advice string
@@ -99,7 +100,8 @@ func postChanges(c *endpoint.Call) error {
 		return err
 	}
 	if len(body.Ops) == 0 {
-		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
+		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", ` +
+			`"type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	change := record.Change{Reason: body.Reason}
 	var view operator.Reader
@@ -194,7 +196,8 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	for i := range ops {
 		zone := operator.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
-			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
+			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead",
+				apex, zone.Apex)
 		}
 		apex = zone.Apex
 	}
@@ -230,7 +233,8 @@ func deletionsFirst(ops []record.Op) []record.Op {
 				}
 			}
 		}
-		if ops = ops[next:]; len(ops) > 0 {
+		ops = ops[next:]
+		if len(ops) > 0 {
 			out, ops = append(out, ops[0]), ops[1:]
 		}
 	}
@@ -345,7 +349,8 @@ func (b *opBody) op() (op record.Op, err error) {
 			op.Data = record.StoredForms(owner, t, op.Data[0])
 		}
 	default:
-		if op.Kind = record.OpAdd; b.TTL == nil {
+		op.Kind = record.OpAdd
+		if b.TTL == nil {
 			op.Flags = record.OpKeepTTL
 		}
 	}

@@ -27,16 +27,37 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"misspelled precondition", "POST", changes, step(`"do":"delete"}],"expects":[]}`), 422, `\"expects\"`},
 		{"unknown member of a step", "POST", changes, step(`"do":"delete","record":"192.0.2.1"}]}`), 422, `\"record\"`},
 		{"delete with a record", "POST", changes, step(`"do":"delete","records":["192.0.2.1"]}]}`), 422, "use remove for single records"},
-		{"settings in another step than set-zone", "POST", changes, step(`"do":"delete","settings":{"dnssec":"on"}}]}`), 422, "only set-zone has settings"},
-		{"unknown zone setting", "POST", changes, `{"ops":[{"do":"set-zone","name":"example.org.","settings":{"colour":"blue"}}]}`, 422, "colour"},
-		{"delete-zone with a record type", "POST", changes, `{"ops":[{"do":"delete-zone","name":"example.org.","type":"A"}]}`, 422, "use separate steps for records"},
-		{"settings in create-zone", "POST", changes, `{"ops":[{"do":"create-zone","name":"b.test.","settings":{"dnssec":"on"}}]}`, 422, "only set-zone"},
+		{
+			"settings in another step than set-zone", "POST", changes,
+			step(`"do":"delete","settings":{"dnssec":"on"}}]}`), 422, "only set-zone has settings",
+		},
+		{
+			"unknown zone setting", "POST", changes,
+			`{"ops":[{"do":"set-zone","name":"example.org.","settings":{"colour":"blue"}}]}`, 422, "colour",
+		},
+		{
+			"delete-zone with a record type", "POST", changes,
+			`{"ops":[{"do":"delete-zone","name":"example.org.","type":"A"}]}`, 422, "use separate steps for records",
+		},
+		{
+			"settings in create-zone", "POST", changes,
+			`{"ops":[{"do":"create-zone","name":"b.test.","settings":{"dnssec":"on"}}]}`, 422, "only set-zone",
+		},
 		{"comments in add", "POST", changes, step(`"do":"add","records":["192.0.2.3"],"comments":["rack 7"]}]}`), 422, "comment step"},
 		{"a TTL in remove", "POST", changes, step(`"do":"remove","ttl":5,"records":["192.0.2.1"]}]}`), 422, "only add and replace"},
 		{"force in delete", "POST", changes, step(`"do":"delete","force":true}]}`), 422, "force=1"},
-		{"a serial of an RRset", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","serial":9}]}`), 422, "a zone with its serial"},
-		{"misspelled records of a precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","record":["192.0.2.1"]}]}`), 422, `\"record\"`},
-		{"a misspelled TTL in a precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","tll":1}]}`), 422, `\"tll\"`},
+		{
+			"a serial of an RRset", "POST", changes,
+			step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","serial":9}]}`), 422, "a zone with its serial",
+		},
+		{
+			"misspelled records of a precondition", "POST", changes,
+			step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","record":["192.0.2.1"]}]}`), 422, `\"record\"`,
+		},
+		{
+			"a misspelled TTL in a precondition", "POST", changes,
+			step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","tll":1}]}`), 422, `\"tll\"`,
+		},
 		{"dry_run in the body", "POST", "/eider/v1/zones/example.org/rollback?serial=1", `{"dry_run":true}`, 422, "takes no body"},
 		{"a filter in the body", "GET", changes, `{"zone":"example.org"}`, 422, "takes no body"},
 		{"an empty object as the body", "GET", changes, "{ }\n", 200, "changes"},
@@ -48,21 +69,35 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"malformed query", "POST", changes + "?dry_run=1;force=1", step(`"do":"delete"}]}`), 422, "invalid query"},
 		{"the filter for a zone", "GET", changes + "?zone=example.org", "", 200, "changes"},
 		{"unknown parameter of a PowerDNS client", "GET", zones + "?x=1", "", 200, "example.org."},
-		{"misspelled limit of an access rule", "POST", "/eider/v1/rules", `{"zone":"*","token":"acme","allow":["update"],"owner":"any","type":["TXT"]}`, 422, `\"type\"`},
+		{
+			"misspelled limit of an access rule", "POST", "/eider/v1/rules",
+			`{"zone":"*","token":"acme","allow":["update"],"owner":"any","type":["TXT"]}`, 422, `\"type\"`,
+		},
 		{"misspelled dry_run", "POST", changes + "?dryrun=1", step(`"do":"delete"}]}`), 422, "dry_run"},
 		{"unknown parameter", "POST", changes + "?preview=1", step(`"do":"delete"}]}`), 422, "preview"},
 		{"invalid value of wait", "POST", changes + "?wait=every", step(`"do":"delete"}]}`), 422, "every"},
 		{"misspelled dry_run in the PowerDNS API", "PATCH", zones + "/example.org.?dry-run=1", patch, 422, "dry_run"},
-		{"If-Match for a missing zone", "POST", zones, `{"name":"new.test.","kind":"Native","nameservers":["ns."]}`, 412, "zone new.test. does not exist"},
-		{"current records after a failed precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"],"by":"x"}]}`), 412, `"192.0.2.2"`},
+		{
+			"If-Match for a missing zone", "POST", zones,
+			`{"name":"new.test.","kind":"Native","nameservers":["ns."]}`, 412, "zone new.test. does not exist",
+		},
+		{
+			"current records after a failed precondition", "POST", changes,
+			step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"],"by":"x"}]}`),
+			412, `"192.0.2.2"`,
+		},
 		{"a route that only *admin.Server supports", "DELETE", "/eider/v1/checks/192.0.2.1", "", 404, "does not support"},
-		{"extra members and parameters of PowerDNS clients", "PATCH", zones + "/example.org.?rectify=true", `{"id":"x",` + patch[1:], 204, ""},
+		{
+			"extra members and parameters of PowerDNS clients", "PATCH", zones + "/example.org.?rectify=true",
+			`{"id":"x",` + patch[1:], 204, "",
+		},
 	} {
 		r, w := newRequest(tt.method, tt.path, tt.body), httptest.NewRecorder()
 		if tt.path == zones {
 			r.Header.Set("If-Match", `"1"`)
 		}
-		if s.ServeHTTP(w, r); w.Code != tt.status || !strings.Contains(w.Body.String(), tt.want) {
+		s.ServeHTTP(w, r)
+		if w.Code != tt.status || !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s: %d %s, want %d and %s", tt.rule, w.Code, w.Body, tt.status, tt.want)
 		}
 	}

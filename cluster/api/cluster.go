@@ -39,7 +39,19 @@ func restrictedStatus(st monitor.ClusterStatus) clusterBody {
 	out := clusterBody{monitor.ClusterStatus{Asked: st.Asked, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}, nil}
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		out.Nodes = append(out.Nodes, monitor.NodeStatus{ID: n.ID, Role: n.Role, Leader: n.Leader, Voter: n.Voter, Witness: n.Witness, Term: n.Term, Applied: n.Applied, Lag: n.Lag, Staleness: n.Staleness, Stale: n.Stale, Web: n.Web})
+		out.Nodes = append(out.Nodes, monitor.NodeStatus{
+			ID:        n.ID,
+			Role:      n.Role,
+			Leader:    n.Leader,
+			Voter:     n.Voter,
+			Witness:   n.Witness,
+			Term:      n.Term,
+			Applied:   n.Applied,
+			Lag:       n.Lag,
+			Staleness: n.Staleness,
+			Stale:     n.Stale,
+			Web:       n.Web,
+		})
 	}
 	return out
 }

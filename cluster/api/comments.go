@@ -27,7 +27,8 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 	if !isGenerated && len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
 		inViews := ""
 		if set, _, _ := operator.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
-			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands", strings.TrimSuffix(owner.String(), "."))
+			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands",
+				strings.TrimSuffix(owner.String(), "."))
 		}
 		return op, endpoint.Invalidf("%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
 	}

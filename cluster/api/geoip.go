@@ -102,7 +102,9 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	}
 	defer state.Close()
 	setCurrent := func(old, next []byte) error {
-		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) { return zoneconfig.SetGeoIP(state, old, next) })
+		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+			return zoneconfig.SetGeoIP(state, old, next)
+		})
 	}
 	proposeParts := func(expected []byte, ops []record.Op) error {
 		change := record.Change{Pre: []record.Precondition{zoneconfig.GeoIPUnchanged(expected)}, Ops: ops}

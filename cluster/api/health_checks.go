@@ -101,13 +101,21 @@ func getPools(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	}
 	out := []poolInfo{}
 	for _, p := range admin.Pools(view, z) {
-		pool := poolInfo{Name: p.Owner.String(), View: p.View, TTL: p.TTL, Pool: p.Pool.String(), Answers: []string{}, Members: []checks.Address{}}
+		pool := poolInfo{
+			Name:    p.Owner.String(),
+			View:    p.View,
+			TTL:     p.TTL,
+			Pool:    p.Pool.String(),
+			Answers: []string{},
+			Members: []checks.Address{},
+		}
 		for _, a := range p.Answers {
 			pool.Answers = append(pool.Answers, a.String())
 		}
 		for _, group := range p.Pool.Groups {
 			for _, a := range group {
-				if member := members[string(record.SubjectOf(a, &p.Pool.Check))]; member != nil { // otherwise the pool is newer than the list of addresses
+				// Otherwise the pool is newer than the list of addresses.
+				if member := members[string(record.SubjectOf(a, &p.Pool.Check))]; member != nil {
 					pool.Members = append(pool.Members, *member)
 				}
 			}

@@ -24,7 +24,11 @@ const (
 )
 
 var importParameters = append([]endpoint.Parameter{
-	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone; create: fail if the zone exists"},
+	{
+		"mode",
+		"replace (default): replace all records of the zone; merge: add the records of the file to the zone; " +
+			"create: fail if the zone exists",
+	},
 	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
 }, endpoint.ChangeParameters...)
 
@@ -166,7 +170,8 @@ func importBody(c *endpoint.Call, file *importFile) error {
 	if err != nil || len(text) == 0 {
 		return c.BodyError(err, expected, alternative)
 	}
-	if file.text = text; !file.merge && len(text) <= maxCheckedImport {
+	file.text = text
+	if !file.merge && len(text) <= maxCheckedImport {
 		return file.read()
 	}
 	err = file.readSorted(io.MultiReader(bytes.NewReader(text), body))

@@ -35,7 +35,12 @@ type importFile struct {
 
 func (f *importFile) options() zonefile.Options {
 	return zonefile.Options{
-		Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.merge, WholeTexts: !f.lenient,
+		Form:       zonefile.RFC1035,
+		Origin:     f.apex,
+		DefaultTTL: zoneconfig.DefaultTTL,
+		Lenient:    f.lenient,
+		Part:       f.merge,
+		WholeTexts: !f.lenient,
 	}
 }
 

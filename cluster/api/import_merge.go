@@ -20,7 +20,8 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 		set, more := next()
 		var key []byte // sort key of the owner of set
 		advance := func() {
-			if set, more = next(); more {
+			set, more = next()
+			if more {
 				key = set.Owner.AppendKey(key[:0])
 			}
 		}
@@ -93,7 +94,9 @@ func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) 
 			}
 			ttls[set.Type] = set.TTL
 		}
-		err := draft.EachRecord(slices.Values([]record.RRset{set}), func(r draft.Record) error { return out.Add(r.Owner, r.Type, r.TTL, r.Data) })
+		err := draft.EachRecord(slices.Values([]record.RRset{set}), func(r draft.Record) error {
+			return out.Add(r.Owner, r.Type, r.TTL, r.Data)
+		})
 		if err != nil {
 			return nil, err
 		}

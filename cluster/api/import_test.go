@@ -43,7 +43,8 @@ func TestImportDuringConcurrentChanges(t *testing.T) {
 		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 		s := New(Options{Door: &concurrentBackend{&storeBackend{store: st}, tt.changes}})
 		for i := range 3 {
-			r := newRequest("POST", "/eider/v1/zones/example.org./import", "$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nnew 60 A 192.0.2.1\n")
+			r := newRequest("POST", "/eider/v1/zones/example.org./import",
+				"$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nnew 60 A 192.0.2.1\n")
 			r.Header.Set("Idempotency-Key", "once")
 			if tt.ifMatch != "" {
 				r.Header.Set("If-Match", tt.ifMatch)

@@ -25,7 +25,10 @@ func inspectionRoutes() []*endpoint.Route {
 		{"from", "address of the client, for views, weighted pools and access rules"},
 		{"dnssec", "1: set the DO bit"},
 	}
-	get := func(path string, role tokens.Role, summary string, query []endpoint.Parameter, out any, handle func(*endpoint.Call) error) *endpoint.Route {
+	get := func(path string, role tokens.Role, summary string, query []endpoint.Parameter, out any, handle func(
+		*endpoint.Call,
+	) error,
+	) *endpoint.Route {
 		return endpoint.NewRoute(http.MethodGet, path, role, summary, query, nil, out, http.StatusOK, func(c *endpoint.Call) error {
 			if c.Inspector == nil {
 				return endpoint.NotFoundf("the backend of this node does not support this request")
@@ -34,10 +37,15 @@ func inspectionRoutes() []*endpoint.Route {
 		})
 	}
 	return []*endpoint.Route{
-		get(endpoint.EiderPath+"/statistics", tokens.Read, "show the query statistics of all nodes", period, inspect.QueryStatistics{}, getStatistics),
-		get(endpoint.EiderPath+"/statistics/top", tokens.Admin, "list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
-		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup, inspect.LookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
-		get(eiderZonePath+"/delegation", tokens.Read, "compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone", nil, inspect.DelegationReport{}, getDelegation),
+		get(endpoint.EiderPath+"/statistics", tokens.Read, "show the query statistics of all nodes", period,
+			inspect.QueryStatistics{}, getStatistics),
+		get(endpoint.EiderPath+"/statistics/top", tokens.Admin,
+			"list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
+		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup,
+			inspect.LookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
+		get(eiderZonePath+"/delegation", tokens.Read,
+			"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone",
+			nil, inspect.DelegationReport{}, getDelegation),
 	}
 }
 

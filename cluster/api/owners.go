@@ -42,7 +42,8 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 		for set := range operator.Claims(view, z.Apex, "") {
 			for _, claim := range set.Claims {
 				count := counts[claim.Owner]
-				if count.Records++; claim.Expires != 0 {
+				count.Records++
+				if claim.Expires != 0 {
 					count.Leased++
 				}
 				counts[claim.Owner] = count
@@ -50,7 +51,8 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 		}
 		for _, id := range slices.Sorted(maps.Keys(counts)) {
 			count := counts[id]
-			if count.Zone, count.Owner = z.Apex.String(), id; !out.Add(count) {
+			count.Zone, count.Owner = z.Apex.String(), id
+			if !out.Add(count) {
 				return nil
 			}
 		}
@@ -216,7 +218,8 @@ func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone])
 		before := len(change.Ops)
 		isFull := func() bool { return size > maxReassignedBytes || zoneCount == record.MaxResultZones }
 		for op := range r.disabledOps(view, z) {
-			if out.More = isFull(); out.More {
+			out.More = isFull()
+			if out.More {
 				return change, out
 			}
 			change.Ops, out.Records = append(change.Ops, op), out.Records+len(op.Data)-1
@@ -225,12 +228,22 @@ func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone])
 			}
 		}
 		for set, selected := range r.rrsets(view, z) {
-			if out.More = isFull(); out.More {
+			out.More = isFull()
+			if out.More {
 				out.Next = client.OwnerPosition{Zone: z.Apex.String(), Name: set.Owner.String()}
 				return change, out
 			}
-			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})
-			change.Ops = append(change.Ops, record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: z.Apex, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: selected})
+			change.Pre = append(change.Pre,
+				record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})
+			change.Ops = append(change.Ops, record.Op{
+				Kind:  record.OpAdd,
+				Flags: record.OpKeepTTL | record.OpLenient,
+				Zone:  z.Apex,
+				Owner: set.Owner,
+				Type:  set.Type,
+				TTL:   set.TTL,
+				Data:  selected,
+			})
 			out.Records += len(selected)
 			for _, data := range set.Data {
 				size += recordOverhead + len(z.Apex) + len(set.Owner) + len(data)

@@ -25,7 +25,8 @@ func TestReassignmentContinuesAtItsPosition(t *testing.T) {
 	r, total := reassignment{to: "git"}, 0
 	for range 10 { // the changes are not applied, so only the position ends this
 		_, out := r.change(view, view.Zones())
-		if total += out.Records; !out.More {
+		total += out.Records
+		if !out.More {
 			break
 		}
 		r.startZone, r.startName = record.MustName(out.Next.Zone), record.MustName(out.Next.Name)

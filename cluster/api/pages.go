@@ -68,11 +68,13 @@ func getEiderZones(c *endpoint.Call) error {
 	}
 	out, scanned := zonesPage{Zones: []admin.ZoneLine{}}, 0
 	for z := range operator.ZonesAfter(view, after) {
-		if scanned++; len(out.Zones) == limit || scanned > maxPageScan {
+		scanned++
+		if len(out.Zones) == limit || scanned > maxPageScan {
 			out.Next = after.String()
 			break
 		}
-		if after = z.Apex; match(z.Apex.String()) {
+		after = z.Apex
+		if match(z.Apex.String()) {
 			out.Zones = append(out.Zones, c.ZoneLine(view, z))
 		}
 	}

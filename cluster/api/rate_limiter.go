@@ -44,7 +44,8 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 		until = now
 	}
 	until = until.Add(changeInterval)
-	if wait = until.Sub(now) - changeBurst*changeInterval; wait > endpoint.WriteLeaderWait {
+	wait = until.Sub(now) - changeBurst*changeInterval
+	if wait > endpoint.WriteLeaderWait {
 		return wait, false
 	}
 	p.reservedUntil[caller] = until
@@ -55,7 +56,8 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 func (p *rateLimiter) wait(ctx context.Context, caller string) error {
 	wait, ok := p.reserve(caller, time.Now())
 	if !ok {
-		return endpoint.Errorf(http.StatusTooManyRequests, "%s has sent more than %d changes, followed by more than %d per second", caller, changeBurst, time.Second/changeInterval)
+		return endpoint.Errorf(http.StatusTooManyRequests, "%s has sent more than %d changes, followed by more than %d per second",
+			caller, changeBurst, time.Second/changeInterval)
 	}
 	if wait == 0 {
 		return nil

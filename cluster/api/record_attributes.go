@@ -33,7 +33,8 @@ func (b *opBody) disablingOps(view operator.Reader) ([]record.Op, error) {
 		}
 	}
 	op.Kind, op.Flags = record.OpRemove, record.OpNoted
-	if op.TTL = stored.TTL; len(stored.Data) == 0 {
+	op.TTL = stored.TTL
+	if len(stored.Data) == 0 {
 		op.TTL = stored.Note.TTL
 	}
 	switch b.Do {

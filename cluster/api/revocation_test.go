@@ -75,7 +75,8 @@ func newLaggingNode(t *testing.T) *laggingNode {
 	n.api = New(Options{Door: n.admin})
 	w := httptest.NewRecorder()
 	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
-	if n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin}))); w.Code != http.StatusOK {
+	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin})))
+	if w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
 	return n

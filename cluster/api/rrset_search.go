@@ -64,7 +64,9 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
 // and end is the cursor for the next page.
-func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
+func (search *rrsetSearch) searchZone(
+	view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset),
+) (end rrsetCursor, more bool) {
 	from := cursor.owner
 	if from == "" && !search.name.Equal(z.Apex) { // at the apex, the SOA must come first
 		from = search.name
@@ -90,10 +92,12 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 		if !isListed || cursor.includes(&set) {
 			continue
 		}
-		if search.scanned++; search.found == search.limit || search.scanned > maxPageScan || search.size > maxPageBytes {
+		search.scanned++
+		if search.found == search.limit || search.scanned > maxPageScan || search.size > maxPageBytes {
 			return cursor, true
 		}
-		if cursor = (rrsetCursor{set.Owner, set.Type}); len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
+		cursor = (rrsetCursor{set.Owner, set.Type})
+		if len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
 		if search.owner != "" && len(stored.Claims.OwnedBy(search.owner)) == 0 {
@@ -206,8 +210,10 @@ func getAllRRsets(c *endpoint.Call) error {
 		end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) {
 			out.RRsets = append(out.RRsets, zoneRRset{z.Apex.String(), secondary, row})
 		})
-		if cursor = (rrsetCursor{}); more {
-			if out.Next = z.Apex.String(); end.owner != "" {
+		cursor = (rrsetCursor{})
+		if more {
+			out.Next = z.Apex.String()
+			if end.owner != "" {
 				out.Next += " " + end.String()
 			}
 		}

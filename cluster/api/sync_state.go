@@ -12,8 +12,10 @@ import (
 )
 
 func syncStateRoute() *endpoint.Route {
-	return endpoint.NewRoute(http.MethodGet, zonesync.StatePath, tokens.Read, "stream zones in wire format with the owners of their records, for `eider zone sync`",
-		[]endpoint.Parameter{{"zone", "name of a zone; repeatable"}}, nil, route.Body{Of: zonesync.StateLine{}, Lines: true}, 200, getSyncState).AllowRepeated("zone")
+	return endpoint.NewRoute(http.MethodGet, zonesync.StatePath, tokens.Read,
+		"stream zones in wire format with the owners of their records, for `eider zone sync`",
+		[]endpoint.Parameter{{"zone", "name of a zone; repeatable"}}, nil,
+		route.Body{Of: zonesync.StateLine{}, Lines: true}, 200, getSyncState).AllowRepeated("zone")
 }
 
 // getSyncState needs a leader: a plan for outdated zones would be wrong, or wrongly empty.

@@ -18,7 +18,9 @@ func saveTemplate(ctx context.Context, c *endpoint.Call, template zoneconfig.Tem
 	if warnings := template.Warnings(); len(warnings) > 0 {
 		c.SetWarning(warnings[0].String())
 	}
-	return template, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) { return zoneconfig.SetTemplate(view, template) })
+	return template, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+		return zoneconfig.SetTemplate(view, template)
+	})
 }
 
 func removeTemplate(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {

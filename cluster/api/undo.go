@@ -35,7 +35,8 @@ func postUndoChange(c *endpoint.Call) error {
 		return endpoint.NotFoundf("%v", err)
 	}
 	if t, pending := change.Trial(all); pending && c.IsRestricted() {
-		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo", number, endpoint.EiderPath, t.ID)
+		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo",
+			number, endpoint.EiderPath, t.ID)
 	}
 	change.Limited = endpoint.IsLimited(view, change.Parts[0].Zone)
 	if change.Limited && change.Attribution.Author != record.Author(c.Caller.Who) {

@@ -130,7 +130,8 @@ func TestVersionCoversAllThatWasSeen(t *testing.T) {
 			seen := a.versionOfWWW()
 			a.change(tt.query, tt.other)
 			current, got := a.versionOfWWW(), edit("first", seen)
-			if a.expect(got, tt.status+" {"); tt.status == "412" {
+			a.expect(got, tt.status+" {")
+			if tt.status == "412" {
 				a.expect(got, `"precondition_failed"`, `"zone":"a.test."`, current)
 				a.expect(edit("second", current), "200 {")
 				a.expect(edit("second", current), "200 {") // a repeated request gets its result

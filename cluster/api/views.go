@@ -27,7 +27,8 @@ func getView(c *endpoint.Call, state operator.Reader) error {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
 	out := zoneconfig.ViewRecords{ClientView: list[i], Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
-	if out.More = len(out.Records) > zoneconfig.MaxViewRecords; out.More {
+	out.More = len(out.Records) > zoneconfig.MaxViewRecords
+	if out.More {
 		out.Records = out.Records[:zoneconfig.MaxViewRecords]
 	}
 	return c.WriteJSON(http.StatusOK, out)

@@ -242,7 +242,8 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no") // disables buffering in proxies
 	c.W.WriteHeader(http.StatusOK)
-	initial = append([]event{{text: []byte("retry: 1000\n\n")}}, append(initial, event{text: []byte("id: " + strconv.FormatUint(index, 10) + "\n\n")})...)
+	initial = append([]event{{text: []byte("retry: 1000\n\n")}},
+		append(initial, event{text: []byte("id: " + strconv.FormatUint(index, 10) + "\n\n")})...)
 	if !sendEvents(c, initial, 0) {
 		return nil
 	}

@@ -27,7 +27,9 @@ func (d *signingLimitBackend) Do(ctx context.Context, caller operator.Caller, c 
 	return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: "too many"}, nil
 }
 
-func (d *signingLimitBackend) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, _ record.Result) (record.Result, error) {
+func (d *signingLimitBackend) DoWhole(
+	ctx context.Context, caller operator.Caller, c record.Change, _ record.Result,
+) (record.Result, error) {
 	apex := record.MustName("example.org.")
 	view := d.store.View()
 	zone, _ := view.ZoneOf(apex)
@@ -59,7 +61,8 @@ func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
 		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 		s := New(Options{Door: &signingLimitBackend{&storeBackend{store: st}, tt.others, map[record.RequestID]bool{}}})
 		for i, status := range tt.status {
-			r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"add","name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"]}]}`)
+			r := newRequest("POST", "/eider/v1/changes",
+				`{"ops":[{"do":"add","name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"]}]}`)
 			r.Header.Set("Idempotency-Key", "once")
 			if tt.match != "" {
 				r.Header.Set("If-Match", tt.match)

@@ -148,11 +148,13 @@ func (l *Log) Write(p []byte) (int, error) {
 func (l *Log) writeLine(line []byte) (n int, err error) {
 	if len(l.unwritten) > 0 {
 		n, err = l.file.Write(l.unwritten)
-		if l.unwritten = l.unwritten[n:]; err != nil {
+		l.unwritten = l.unwritten[n:]
+		if err != nil {
 			return 0, err
 		}
 	}
-	if n, err = l.file.Write(line); n > 0 {
+	n, err = l.file.Write(line)
+	if n > 0 {
 		l.unwritten = bytes.Clone(line[n:])
 	}
 	return n, err

@@ -34,7 +34,8 @@ func TestAuditFile(t *testing.T) {
 		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
 		{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingKeys, Data: [][]byte{[]byte("hidden")}}}},
 		{By: "evil\nname", Ops: manyOps},
-	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}}, fmt.Errorf("%w: gone", operator.ErrUnknown))
+	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}},
+		fmt.Errorf("%w: gone", operator.ErrUnknown))
 	l.LogAction(context.Background(), "member remove 2", 9, nil)
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
@@ -64,7 +65,8 @@ func TestAuditFile(t *testing.T) {
 	}
 	for i, line := range lines {
 		var fields map[string]any
-		if err := json.Unmarshal([]byte(line), &fields); err != nil || !strings.Contains(line, want[i]) || strings.Contains(line, "hidden") {
+		err := json.Unmarshal([]byte(line), &fields)
+		if err != nil || !strings.Contains(line, want[i]) || strings.Contains(line, "hidden") {
 			t.Errorf("got  %s\nwant %s (%v)", line, want[i], err)
 		}
 	}
@@ -82,7 +84,8 @@ func TestAuditLogLevels(t *testing.T) {
 		t.Fatal(err)
 	}
 	ok := []record.Result{{Status: record.OK, Index: 1}}
-	l.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
+	l.LogChanges(t.Context(),
+		[]record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
 	if out.Len() > 0 {
 		t.Errorf("a record at the info level: %s", &out)
 	}
@@ -105,7 +108,10 @@ func TestAuditNamesSettings(t *testing.T) {
 		ops  []record.Op
 		want string
 	}{
-		{[]record.Op{set(record.SettingKeys+2, `{"name":"ddns.","sealed":"hidden"}`), set(record.SettingAccess, "x")}, "SETTING key 3 ddns."},
+		{
+			[]record.Op{set(record.SettingKeys+2, `{"name":"ddns.","sealed":"hidden"}`), set(record.SettingAccess, "x")},
+			"SETTING key 3 ddns.",
+		},
 		{[]record.Op{set(record.SettingKeys+2, ""), set(record.SettingAccess, "x")}, "SETTING key 3 removed"},
 		{
 			[]record.Op{set(record.SettingRules, `{"zone":"a.test.","prefixes":["192.0.2.0/24"],"allow":["transfer"],"owner":"any"}`)},
@@ -125,7 +131,12 @@ func TestAuditNamesSettings(t *testing.T) {
 func TestAuditNamesZoneSettings(t *testing.T) {
 	zone := record.MustName("a.test.")
 	for n, want := range map[record.ZoneSetting]string{
-		record.ZoneDNSSEC: "dnssec", record.ZoneSecondary: "primaries", record.ZoneNotify: "notify", record.ZoneGuard: "guard", record.ZoneKey + 2: "signing key 3", 0xff: "setting 255",
+		record.ZoneDNSSEC:    "dnssec",
+		record.ZoneSecondary: "primaries",
+		record.ZoneNotify:    "notify",
+		record.ZoneGuard:     "guard",
+		record.ZoneKey + 2:   "signing key 3",
+		0xff:                 "setting 255",
 	} {
 		if got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Owner: zone, Type: n}}); got != "ZONE-SETTING a.test. "+want {
 			t.Errorf("zone setting %d: %q, want %s", n, got, want)

@@ -52,10 +52,11 @@ type Options struct {
 	Eyes    *Prober                  // performs the probes
 	View    func() View              // returns the newest state
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
-	Leading func() bool                                                           // reports whether this node is the leader
-	Nodes   func() []string                                                       // returns the IDs of all nodes, or nil while they are unknown
-	Voters  func() int                                                            // returns the number of voters
-	Ask     func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to HandleRequest of another node
+	Leading func() bool // reports whether this node is the leader
+	// Returns the IDs of all nodes, or nil while they are unknown.
+	Nodes  func() []string
+	Voters func() int                                                            // returns the number of voters
+	Ask    func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to HandleRequest of another node
 
 	Now func() time.Time // time.Now if nil
 	Log *slog.Logger     // may be nil
@@ -102,7 +103,16 @@ func Open(o Options) *Checker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	c := &Checker{o: o, started: o.Now(), cache: poolCache{}, flaps: newFlapTracker(), votes: voteCounter{}, staleNames: map[poolName]bool{}, budgets: map[record.Name]*changeBudget{}, unusedSince: map[record.Subject]time.Time{}}
+	c := &Checker{
+		o:           o,
+		started:     o.Now(),
+		cache:       poolCache{},
+		flaps:       newFlapTracker(),
+		votes:       voteCounter{},
+		staleNames:  map[poolName]bool{},
+		budgets:     map[record.Name]*changeBudget{},
+		unusedSince: map[record.Subject]time.Time{},
+	}
 	c.reports.reports = map[string]nodeReport{}
 	c.reports.lastRequest = map[string]time.Time{}
 	c.updates.zones, c.updates.refused = map[record.Name]bool{}, map[poolName]refusedUpdate{}
@@ -138,7 +148,8 @@ func (c *Checker) runProbes() {
 		case <-c.ctx.Done():
 			return
 		}
-		if c.local.startProbes(c.ctx); c.local.hasTargets() {
+		c.local.startProbes(c.ctx)
+		if c.local.hasTargets() {
 			fast.Reset(probeTick)
 		}
 	}
@@ -167,7 +178,8 @@ func (c *Checker) update() {
 	if len(state.pools)+len(state.observed) == 0 {
 		return
 	}
-	if now := c.o.Now(); now.Sub(c.lastFullScan) > fullScanInterval { // a new leader does not know which names its predecessor has not updated
+	// A new leader does not know which names its predecessor has not updated.
+	if now := c.o.Now(); now.Sub(c.lastFullScan) > fullScanInterval {
 		c.lastFullScan = now
 		for name := range state.pools {
 			c.staleNames[name] = true
@@ -261,7 +273,8 @@ func (c *Checker) Paused() (since time.Time, paused bool) {
 	}
 	c.local.mu.Lock()
 	defer c.local.mu.Unlock()
-	if since = c.local.scheduled; since.IsZero() {
+	since = c.local.scheduled
+	if since.IsZero() {
 		since = c.started
 	}
 	return since, c.o.Now().Sub(since) > pausedAfter

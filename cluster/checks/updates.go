@@ -117,7 +117,8 @@ func (c *Checker) recordRefusal(reason string, names []poolName) {
 			r.since = now
 		}
 		if i == 0 && reason != r.reason {
-			c.o.Log.Warn("address update refused", slog.String("name", name.owner.String()), slog.Int("names", len(names)), slog.String("reason", reason))
+			c.o.Log.Warn("address update refused",
+				slog.String("name", name.owner.String()), slog.Int("names", len(names)), slog.String("reason", reason))
 		}
 		u.refused[name] = refusedUpdate{r.since, now.Add(min(maxRetryDelay, time.Second+now.Sub(r.since))), reason}
 	}

@@ -223,7 +223,10 @@ func readError(resp *http.Response) error {
 		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
 		if resp.StatusCode == http.StatusNotFound && bytes.Contains(body, []byte("page not found")) { // text of http.ServeMux
 			path := resp.Request.URL.Path
-			return &RequestError{resp.StatusCode, fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release", path), true}
+			return &RequestError{
+				resp.StatusCode,
+				fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release", path), true,
+			}
 		}
 	}
 	return &RequestError{Status: resp.StatusCode, Text: e.Error}

@@ -54,7 +54,9 @@ func (c *Client) SawDS(ctx context.Context, apex record.Name, parent DSSeen) ([]
 }
 
 // Deprecated: Use RollbackWithOptions.
-func (c *Client) RollbackMarked(ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions) (ChangeResult, error) {
+func (c *Client) RollbackMarked(
+	ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions,
+) (ChangeResult, error) {
 	return c.RollbackWithOptions(ctx, apex, serial, options)
 }
 

@@ -81,17 +81,23 @@ func (c *Client) Changes(ctx context.Context, f history.Filter, each func(histor
 
 // History passes the changes of a zone to each, newest first. If limit is 0, it returns all stored
 // changes.
-func (c *Client) History(ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error) (index uint64, err error) {
+func (c *Client) History(
+	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
+) (index uint64, err error) {
 	return c.history(ctx, url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}}, apex, each)
 }
 
 // SignedHistory is like History, but includes changes made by signing.
-func (c *Client) SignedHistory(ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error) (index uint64, err error) {
+func (c *Client) SignedHistory(
+	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
+) (index uint64, err error) {
 	q := url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}, "dnssec": {"1"}}
 	return c.history(ctx, q, apex, each)
 }
 
-func (c *Client) history(ctx context.Context, q url.Values, apex record.Name, each func(history.ChangeEntry) error) (index uint64, err error) {
+func (c *Client) history(
+	ctx context.Context, q url.Values, apex record.Name, each func(history.ChangeEntry) error,
+) (index uint64, err error) {
 	return v1History.call(ctx, c, q, func(e history.ChangeEntry) error {
 		if e.Zone == "" { // older releases return only the records
 			e.Zone = apex.String()
@@ -103,7 +109,9 @@ func (c *Client) history(ctx context.Context, q url.Values, apex record.Name, ea
 
 // Diff passes the differences between two serials of a zone to each. If to is nil, it compares with
 // the current version.
-func (c *Client) Diff(ctx context.Context, apex record.Name, from uint32, to *uint32, each func(history.DiffLine) error) (index uint64, err error) {
+func (c *Client) Diff(
+	ctx context.Context, apex record.Name, from uint32, to *uint32, each func(history.DiffLine) error,
+) (index uint64, err error) {
 	q := url.Values{"zone": {apex.String()}, "from": {strconv.FormatUint(uint64(from), 10)}}
 	if to != nil {
 		q.Set("to", strconv.FormatUint(uint64(*to), 10))
@@ -138,7 +146,9 @@ func (c *Client) Rollback(ctx context.Context, apex record.Name, serial uint32) 
 }
 
 // RollbackWithOptions is like Rollback, with options.
-func (c *Client) RollbackWithOptions(ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions) (ChangeResult, error) {
+func (c *Client) RollbackWithOptions(
+	ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions,
+) (ChangeResult, error) {
 	q := url.Values{"zone": {apex.String()}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
 	options.SetParams(q)
 	return v1Rollback.call(ctx, c, q, noBody{})

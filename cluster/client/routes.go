@@ -24,10 +24,14 @@ const adminRole, readRole = tokens.Admin, tokens.Read
 
 // Parameters of several routes.
 var (
-	zoneParam             = parameter{"zone", "name of the zone"}
-	timeoutParam          = parameter{"timeout", "timeout, for example 5s"}
-	forceParam            = parameter{"force", "1: override guards and owners"}
-	consistencyParams     = query{{"consistency", "local, session or linearizable"}, {"index", "with session: minimum log index"}, {"timeout", "time to wait for it, for example 5s"}}
+	zoneParam         = parameter{"zone", "name of the zone"}
+	timeoutParam      = parameter{"timeout", "timeout, for example 5s"}
+	forceParam        = parameter{"force", "1: override guards and owners"}
+	consistencyParams = query{
+		{"consistency", "local, session or linearizable"},
+		{"index", "with session: minimum log index"},
+		{"timeout", "time to wait for it, for example 5s"},
+	}
 	withConsistencyParams = func(more ...parameter) query { return slices.Concat(more, consistencyParams) }
 )
 
@@ -35,20 +39,47 @@ var (
 // response bodies. The server has a handler for each.
 var (
 	v1Status  = getJSON[monitor.NodeStatus]("/v1/status", readRole, "status of this node", nil)
-	v1Cluster = getJSON[monitor.ClusterStatus]("/v1/cluster", readRole, "status of all nodes, with the reason if a node is unreachable", nil)
-	v1Wait    = getJSON[monitor.ClusterStatus]("/v1/wait", readRole, "wait for a condition and return the status of all nodes; 504 if it is not met in time", query{{"index", "this node has applied this index"}, {"leader", "1: this node knows the leader and has its committed data"}, {"all", "1: this is true for all nodes"}, {"zone", "this zone exists"}, timeoutParam})
-	v1Digest  = getJSON[DigestInfo]("/v1/digest", readRole, "digest of all data of this node; equal at the same index on all nodes", consistencyParams)
+	v1Cluster = getJSON[monitor.ClusterStatus]("/v1/cluster", readRole,
+		"status of all nodes, with the reason if a node is unreachable", nil)
+	v1Wait = getJSON[monitor.ClusterStatus]("/v1/wait", readRole,
+		"wait for a condition and return the status of all nodes; 504 if it is not met in time", query{
+			{"index", "this node has applied this index"},
+			{"leader", "1: this node knows the leader and has its committed data"},
+			{"all", "1: this is true for all nodes"},
+			{"zone", "this zone exists"},
+			timeoutParam,
+		})
+	v1Digest = getJSON[DigestInfo]("/v1/digest", readRole,
+		"digest of all data of this node; equal at the same index on all nodes", consistencyParams)
 
-	v1Zones   = getStream[ZoneInfo]("/v1/zones", readRole, "zones with their serials", withConsistencyParams(parameter{"after", "only zones after this one, in canonical order"}))
+	v1Zones = getStream[ZoneInfo]("/v1/zones", readRole, "zones with their serials",
+		withConsistencyParams(parameter{"after", "only zones after this one, in canonical order"}))
 	v1Deleted = getStream[history.DeletedZone]("/v1/zones/deleted", readRole, "deleted zones that can be restored", consistencyParams)
-	v1Records = getStream[history.Record]("/v1/records", readRole, "records", withConsistencyParams(zoneParam, parameter{"owner", "only records of this name"}, parameter{"below", "1: include names below it"}, parameter{"type", "only records of this type"}, parameter{"owned_by", "only records of this owner"}))
-	v1Changes = getStream[history.ChangeEntry]("/v1/changes", readRole, "changes of all zones, newest first", withConsistencyParams(parameter{"since", "only changes since this time"}, parameter{"until", "only changes before this time"}, zoneParam, parameter{"name", "only changes of this name"}, parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"}, parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"}))
-	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first", withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"}, parameter{"dnssec", "1: include changes made by signing"}))
-	v1Diff    = getStream[history.DiffLine]("/v1/zone/diff", readRole, "records removed (-) and added (+) between two serials", withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
-	v1Dump    = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
+	v1Records = getStream[history.Record]("/v1/records", readRole, "records",
+		withConsistencyParams(zoneParam, parameter{"owner", "only records of this name"}, parameter{"below", "1: include names below it"},
+			parameter{"type", "only records of this type"}, parameter{"owned_by", "only records of this owner"}))
+	v1Changes = getStream[history.ChangeEntry]("/v1/changes", readRole, "changes of all zones, newest first",
+		withConsistencyParams(parameter{"since", "only changes since this time"},
+			parameter{"until", "only changes before this time"}, zoneParam, parameter{"name", "only changes of this name"},
+			parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"},
+			parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"}))
+	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first",
+		withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"},
+			parameter{"dnssec", "1: include changes made by signing"}))
+	v1Diff = getStream[history.DiffLine]("/v1/zone/diff", readRole, "records removed (-) and added (+) between two serials",
+		withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
+	v1Dump = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
 
-	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback", "restore the content that a zone had at a serial, with a new serial", query{zoneParam, {"serial", "serial to restore"}, forceParam, {"owner", "make the change as this owner of records"}, {"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"}, timeoutParam})
-	v1Undo     = postJSON[noBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
+	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback",
+		"restore the content that a zone had at a serial, with a new serial", query{
+			zoneParam,
+			{"serial", "serial to restore"},
+			forceParam,
+			{"owner", "make the change as this owner of records"},
+			{"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"},
+			timeoutParam,
+		})
+	v1Undo = postJSON[noBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
 		{"change", "number of the change"},
 		forceParam,
 		{"owner", "make the change as this owner of records"},
@@ -56,52 +87,69 @@ var (
 		timeoutParam,
 	})
 	v1Trials   = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
-	v1EndTrial = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change", query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
-	v1Refresh  = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now", query{zoneParam, {"force", "1: transfer the whole zone"}})
+	v1EndTrial = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
+		query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
+	v1Refresh = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now",
+		query{zoneParam, {"force", "1: transfer the whole zone"}})
 
-	v1Propose = postChanges("/v1/propose", "apply changes, each preceded by its length in four bytes; the response contains a frame for each")
+	v1Propose = postChanges("/v1/propose",
+		"apply changes, each preceded by its length in four bytes; the response contains a frame for each")
 	v1Preview = postChanges("/v1/try", "preview changes: same as /v1/propose, but nothing is applied")
 
 	v1Keys      = getJSON[[]access.KeyInfo]("/v1/keys", readRole, "TSIG keys without their secrets", nil)
 	v1AddKey    = postJSON[Key, Changed]("/v1/keys", "add a TSIG key", query{timeoutParam})
-	v1RemoveKey = postJSON[noBody, Changed]("/v1/keys/remove", "remove a TSIG key that is not in use", query{{"name", "name of the key"}, timeoutParam})
-	v1Key       = getJSON[Key]("/v1/keys/export", adminRole, "a TSIG key with its secret", query{{"name", "name of the key"}})
+	v1RemoveKey = postJSON[noBody, Changed]("/v1/keys/remove", "remove a TSIG key that is not in use",
+		query{{"name", "name of the key"}, timeoutParam})
+	v1Key = getJSON[Key]("/v1/keys/export", adminRole, "a TSIG key with its secret", query{{"name", "name of the key"}})
 
 	v1Rules      = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
 	v1AddRule    = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule", query{timeoutParam})
 	v1RemoveRule = postJSON[noBody, Changed]("/v1/rules/remove", "remove an access rule", query{{"id", "ID of the rule"}, timeoutParam})
 
-	v1Tokens      = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)
-	v1AddToken    = postJSON[accounts.NewToken, accounts.NewToken]("/v1/tokens", "create an API token; only this response contains it", query{timeoutParam})
-	v1RemoveToken = postJSON[noBody, Changed]("/v1/tokens/remove", "remove an API token", query{{"name", "name of the token"}, timeoutParam})
+	v1Tokens   = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)
+	v1AddToken = postJSON[accounts.NewToken, accounts.NewToken]("/v1/tokens",
+		"create an API token; only this response contains it", query{timeoutParam})
+	v1RemoveToken = postJSON[noBody, Changed]("/v1/tokens/remove", "remove an API token",
+		query{{"name", "name of the token"}, timeoutParam})
 
-	v1Users      = getJSON[[]tokens.User]("/v1/people", adminRole, "users", nil)
-	v1AddUser    = postJSON[accounts.NewUser, accounts.NewUser]("/v1/people", "add a user; the response contains an invitation link to set the password", query{timeoutParam})
-	v1ResetUser  = postJSON[noBody, accounts.NewUser]("/v1/people/reset", "remove the password of a user and end the user's sessions; the response contains a link to set a new password", query{{"name", "name of the user"}, timeoutParam})
+	v1Users   = getJSON[[]tokens.User]("/v1/people", adminRole, "users", nil)
+	v1AddUser = postJSON[accounts.NewUser, accounts.NewUser]("/v1/people",
+		"add a user; the response contains an invitation link to set the password", query{timeoutParam})
+	v1ResetUser = postJSON[noBody, accounts.NewUser]("/v1/people/reset",
+		"remove the password of a user and end the user's sessions; the response contains a link to set a new password",
+		query{{"name", "name of the user"}, timeoutParam})
 	v1RemoveUser = postJSON[noBody, Changed]("/v1/people/remove", "remove a user", query{{"name", "name of the user"}, timeoutParam})
 	v1WebLink    = postJSON[noBody, accounts.WebLink]("/v1/web", "create a link that signs in to the web interface", query{timeoutParam})
 
 	v1Members       = getJSON[cluster.Members]("/v1/members", readRole, "members of the cluster, and nodes that ask to join", nil)
 	v1Disks         = getJSON[[]cluster.Disk]("/v1/disks", readRole, "data on the disks of the nodes", nil)
-	v1ChangeMembers = postJSON[noBody, MemberResult]("/v1/members/{act}", MemberOpsSummary, append(query{timeoutParam}, MemberParameters...))
+	v1ChangeMembers = postJSON[noBody, MemberResult]("/v1/members/{act}", MemberOpsSummary,
+		append(query{timeoutParam}, MemberParameters...))
 
 	v1DNSSEC      = getJSON[[]signer.Status]("/v1/dnssec", readRole, "signing status of signed zones", query{zoneParam})
 	v1CheckDNSSEC = getJSON[signer.Report]("/v1/dnssec/check", readRole, "verify a signed zone as it is served", query{zoneParam})
-	v1RollKeys    = postJSON[KeyRoll, []signer.Status]("/v1/dnssec/roll", "start a key rollover", query{zoneParam}).withMaxBody(maxSettingsBody)
-	v1ConfirmDS   = postJSON[DSSeen, []signer.Status]("/v1/dnssec/ds-seen", "report the DS records of a zone's parent", query{zoneParam}).withMaxBody(maxSettingsBody)
-	v1ImportKeys  = postJSON[[]ZoneKey, struct{}]("/v1/dnssec/keys", "import the keys with which a zone is signed on another server", query{zoneParam}).withMaxBody(maxKeysBody)
-	v1ExportKeys  = getJSON[[]ZoneKey]("/v1/dnssec/keys/export", adminRole, "signing keys of a zone, including the private keys", query{zoneParam})
+	v1RollKeys    = postJSON[KeyRoll, []signer.Status]("/v1/dnssec/roll", "start a key rollover",
+		query{zoneParam}).withMaxBody(maxSettingsBody)
+	v1ConfirmDS = postJSON[DSSeen, []signer.Status]("/v1/dnssec/ds-seen",
+		"report the DS records of a zone's parent", query{zoneParam}).withMaxBody(maxSettingsBody)
+	v1ImportKeys = postJSON[[]ZoneKey, struct{}]("/v1/dnssec/keys",
+		"import the keys with which a zone is signed on another server", query{zoneParam}).withMaxBody(maxKeysBody)
+	v1ExportKeys = getJSON[[]ZoneKey]("/v1/dnssec/keys/export", adminRole,
+		"signing keys of a zone, including the private keys", query{zoneParam})
 
 	// The first type with a name gets it as its schema name, so secondary.Status must follow
 	// signer.Status.
 	v1Zone = getJSON[ZoneDetail]("/v1/zone", readRole, "serial and settings of a zone", withConsistencyParams(zoneParam))
-	_      = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting", query{zoneParam, timeoutParam}).withMaxBody(maxSettingsBody)
+	_      = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting",
+		query{zoneParam, timeoutParam}).withMaxBody(maxSettingsBody)
 
-	v1Backup        = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)
-	v1Tail          = getStream[tail.Query]("/v1/tail", adminRole, "queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters)
+	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)
+	v1Tail   = getStream[tail.Query]("/v1/tail", adminRole,
+		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters)
 	_               = getFile("/v1/openapi.json", readRole, "description of these routes (OpenAPI 3.1)", "application/json", nil)
 	v1RotateCookies = postJSON[noBody, Rotated]("/v1/rotate-cookies", "replace the secrets of DNS Cookies", query{timeoutParam})
-	v1Reload        = postJSON[noBody, Reloaded]("/v1/config/reload", "reload the configuration; the response lists the changed keys, and those that require a restart", nil)
+	v1Reload        = postJSON[noBody, Reloaded]("/v1/config/reload",
+		"reload the configuration; the response lists the changed keys, and those that require a restart", nil)
 )
 
 // These routes for administrators work without a quorum.
@@ -124,7 +172,8 @@ const maxKeysBody = 256 << 10
 const BackupType = "application/vnd.eider.backup"
 
 // MemberOpsSummary describes the operations of ActOnMembers.
-const MemberOpsSummary = "change the cluster membership: join, remove, promote, demote, cleanup, upgrade (finish it), transfer, leave, recover"
+const MemberOpsSummary = "change the cluster membership: " +
+	"join, remove, promote, demote, cleanup, upgrade (finish it), transfer, leave, recover"
 
 // MemberParameters describes the parameters of ActOnMembers.
 var MemberParameters = []route.Parameter{

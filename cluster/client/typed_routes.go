@@ -33,7 +33,9 @@ type jsonRoute[In, Out any] struct{ *route.Route }
 
 // getJSON adds a GET route.
 func getJSON[Out any](path string, role tokens.Role, summary string, q query) jsonRoute[noBody, Out] {
-	return jsonRoute[noBody, Out]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)})}
+	return jsonRoute[noBody, Out]{
+		addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)}),
+	}
 }
 
 // postJSON adds a POST route for administrators.
@@ -107,7 +109,14 @@ func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) 
 type streamRoute[Item any] struct{ *route.Route }
 
 func getStream[Item any](path string, role tokens.Role, summary string, q query) streamRoute[Item] {
-	return streamRoute[Item]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Of: *new(Item), Lines: true}})}
+	return streamRoute[Item]{addRoute(route.Route{
+		Method: http.MethodGet,
+		Path:   path,
+		Role:   role,
+		Sum:    summary,
+		Query:  q,
+		Out:    route.Body{Of: *new(Item), Lines: true},
+	})}
 }
 
 // call passes each item to emit. It returns the index at which the items were read.

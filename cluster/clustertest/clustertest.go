@@ -91,14 +91,22 @@ func Start(tb testing.TB, o Options) *Cluster {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 		if testing.Verbose() && os.Getenv("EIDER_TEST_LOG") != "" {
-			o.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With(slog.String("test", tb.Name()))
+			o.Log = slog.New(slog.NewTextHandler(os.Stderr,
+				&slog.HandlerOptions{Level: slog.LevelDebug})).With(slog.String("test", tb.Name()))
 		}
 	}
 	waitToStart(tb)
 	c := &Cluster{
-		tb: tb, options: o, dir: tb.TempDir(), Config: Config(tb, o.Nodes), nodes: make([]*cluster.Node, o.Nodes), machines: make([]Machine, o.Nodes),
-		keepers: make([]*pki.Keeper, o.Nodes),
-		cut:     map[link]bool{}, held: map[link]bool{}, conns: map[link]map[*heldConn]struct{}{},
+		tb:       tb,
+		options:  o,
+		dir:      tb.TempDir(),
+		Config:   Config(tb, o.Nodes),
+		nodes:    make([]*cluster.Node, o.Nodes),
+		machines: make([]Machine, o.Nodes),
+		keepers:  make([]*pki.Keeper, o.Nodes),
+		cut:      map[link]bool{},
+		held:     map[link]bool{},
+		conns:    map[link]map[*heldConn]struct{}{},
 	}
 	c.Config.Timeouts = o.Timeouts
 	if o.LogStore != "" {
@@ -140,7 +148,14 @@ func Config(tb testing.TB, n int) *config.Config {
 	}
 	for i := range n {
 		id := strconv.Itoa(i)
-		c.Nodes = append(c.Nodes, config.Node{ID: id, RaftLoc: net.JoinHostPort("127.0.0.1", strconv.Itoa(free[i])), QueryLoc: []string{"127.0.0.1:0"}, DataDir: filepath.Join("eider-data", id), LogStore: os.Getenv(LogStoreEnv), Voter: true})
+		c.Nodes = append(c.Nodes, config.Node{
+			ID:       id,
+			RaftLoc:  net.JoinHostPort("127.0.0.1", strconv.Itoa(free[i])),
+			QueryLoc: []string{"127.0.0.1:0"},
+			DataDir:  filepath.Join("eider-data", id),
+			LogStore: os.Getenv(LogStoreEnv),
+			Voter:    true,
+		})
 	}
 	return c
 }
@@ -487,7 +502,12 @@ func (c *Cluster) Checkpoint(i int) (checkpoint datadir.Checkpoint) {
 		c.tb.Fatal(err)
 	}
 	if len(list) > 0 {
-		checkpoint = datadir.Checkpoint{Index: list[0].Index, Applied: m.StateMachine.Applied(), Term: list[0].Term, Configuration: raft.EncodeConfiguration(list[0].Configuration)}
+		checkpoint = datadir.Checkpoint{
+			Index:         list[0].Index,
+			Applied:       m.StateMachine.Applied(),
+			Term:          list[0].Term,
+			Configuration: raft.EncodeConfiguration(list[0].Configuration),
+		}
 	}
 	if m.Close != nil {
 		if err := m.Close(); err != nil {

@@ -50,7 +50,13 @@ func (d *decoder) problem(format string, args ...any) {
 }
 
 func (d *decoder) config(root *object) *Config {
-	c := &Config{Cluster: DefaultCluster, UpgradeAfter: DefaultUpgradeAfter, QueryACL: allowAll(), Timeouts: defaultTimeouts(), Limits: defaultLimits()}
+	c := &Config{
+		Cluster:      DefaultCluster,
+		UpgradeAfter: DefaultUpgradeAfter,
+		QueryACL:     allowAll(),
+		Timeouts:     defaultTimeouts(),
+		Limits:       defaultLimits(),
+	}
 	var shared Node
 	c.fields(&shared).decode(d, "", root)
 	c.fillTLS()
@@ -95,7 +101,9 @@ func (d *decoder) nodes(path string, v any, to *[]Node) {
 		}
 		value := list.values[id]
 		if old, ok := value.(string); ok {
-			d.problem("%s: %q is the obsolete form with only the Raft address; write %q: {\"raft_loc\": %q, \"query_loc\": \"127.0.0.1:10053\"}", path, old, id, old)
+			d.problem("%s: %q is the obsolete form with only the Raft address; "+
+				"write %q: {\"raft_loc\": %q, \"query_loc\": \"127.0.0.1:10053\"}",
+				path, old, id, old)
 			continue
 		}
 		o, ok := value.(*object)
@@ -162,7 +170,9 @@ func (s *Stale) limitValue() value {
 		}
 		limit.decode(d, path, v)
 		if s.Limit != 0 && s.Limit < time.Second {
-			d.problem("%s: \"%v\" is less than 1s, which an election may take; for example \"1h\", or \"expire\" for the EXPIRE of each zone's SOA", path, s.Limit)
+			d.problem("%s: \"%v\" is less than 1s, which an election may take; "+
+				"for example \"1h\", or \"expire\" for the EXPIRE of each zone's SOA",
+				path, s.Limit)
 		}
 	}}
 }
@@ -235,7 +245,8 @@ func joinValue(to *[]string) value {
 func interfacesValue(to *[]string) value {
 	const maxName = 15 // bytes
 	valid := func(s string) bool { return len(s) <= maxName && !strings.ContainsAny(s, "/: \t") }
-	return stringsValue(to, "neither a network interface nor a list of them; for example [\"eth0\"], see `ip link`", valid).then(func(d *decoder, path string) {
+	return stringsValue(to, "neither a network interface nor a list of them; for example [\"eth0\"], see `ip link`",
+		valid).then(func(d *decoder, path string) {
 		for i, name := range *to {
 			if slices.Contains((*to)[:i], name) {
 				d.problem("%s: duplicate interface %q; for example [\"eth0\", \"eth1\"]", path, name)

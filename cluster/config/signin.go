@@ -35,7 +35,8 @@ type OpenID struct {
 }
 
 const (
-	openIDExample = `{"issuer": "https://id.example.org", "client_id": "eider", "secret_file": "openid.secret", "roles": {"dns-admins": "admin"}}`
+	openIDExample = `{"issuer": "https://id.example.org", "client_id": "eider", "secret_file": "openid.secret", ` +
+		`"roles": {"dns-admins": "admin"}}`
 	// maxSession limits the time until changes at the identity provider take effect.
 	maxSession = 24 * time.Hour
 	// DefaultSession is the default lifetime of an OpenID session.
@@ -74,7 +75,8 @@ func (o *OpenID) check(d *decoder, path string) {
 func (o *OpenID) decodeRoles(d *decoder, path string, v any) {
 	roles, ok := v.(*object)
 	if !ok || len(roles.keys) == 0 || len(roles.keys) > MaxRoles {
-		d.problem("%s: %s is not an object that maps 1 to %d groups to roles; for example {\"dns-admins\": \"admin\"}", path, describe(v), MaxRoles)
+		d.problem("%s: %s is not an object that maps 1 to %d groups to roles; for example {\"dns-admins\": \"admin\"}",
+			path, describe(v), MaxRoles)
 		return
 	}
 	o.Roles = map[string]string{}
@@ -106,6 +108,7 @@ func (o *OpenID) RoleOf(groups []string) (role string, matched []string) {
 
 // Equal reports whether o and other are equal.
 func (o *OpenID) Equal(other *OpenID) bool {
-	return o.Issuer == other.Issuer && o.ClientID == other.ClientID && o.SecretFile == other.SecretFile && o.Name == other.Name && o.Groups == other.Groups &&
-		o.Session == other.Session && slices.Equal(o.Scopes, other.Scopes) && maps.Equal(o.Roles, other.Roles)
+	sameClient := o.Issuer == other.Issuer && o.ClientID == other.ClientID && o.SecretFile == other.SecretFile
+	sameClaims := o.Name == other.Name && o.Groups == other.Groups && slices.Equal(o.Scopes, other.Scopes)
+	return sameClient && sameClaims && o.Session == other.Session && maps.Equal(o.Roles, other.Roles)
 }

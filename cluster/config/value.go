@@ -81,7 +81,8 @@ func (fs fields) decode(d *decoder, path string, o *object) {
 		if i := slices.Index(names, key); i >= 0 {
 			fs[i].decode(d, join(path, key), o.values[key])
 		} else {
-			d.problem("%s: unknown key with the value %s; valid keys: %s", join(path, key), describe(o.values[key]), strings.Join(names, ", "))
+			d.problem("%s: unknown key with the value %s; valid keys: %s",
+				join(path, key), describe(o.values[key]), strings.Join(names, ", "))
 		}
 	}
 	for _, f := range fs {

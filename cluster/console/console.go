@@ -181,7 +181,8 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 			s.propose(ctx, reply.change)
 		}
 		replies = append(replies, reply)
-		if quit = cmd.verb == verbQuit && err == nil; quit {
+		quit = cmd.verb == verbQuit && err == nil
+		if quit {
 			break
 		}
 	}
@@ -229,7 +230,10 @@ func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply
 	switch cmd.verb {
 	case verbAdd, verbRemove, verbSet, verbTTL:
 		if s.tx != nil && s.tx.invalidBegin {
-			return reply{text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT", lineSuffix(s.tx.badLines[0]))}
+			return reply{
+				text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT",
+					lineSuffix(s.tx.badLines[0])),
+			}
 		}
 		if s.tx != nil {
 			note, err := setTargetZone(&cmd.op, s.tx.options.Zone, view)
@@ -292,7 +296,8 @@ func (s *lineSession) reject(verb verb, err error) reply {
 func (c *Console) statusLine() string {
 	st := c.Status()
 	line := fmt.Sprintf("OK node=%s role=%s leader=%s term=%d applied=%d checkpointed=%d lag=%d staleness=%.1fs zones=%d qps=%.0f",
-		cmp.Or(st.ID, "none"), cmp.Or(st.Role, "none"), cmp.Or(st.Leader, "none"), st.Term, st.Applied, st.Checkpointed, st.Lag, st.Staleness, st.Zones, st.QueriesPerSecond)
+		cmp.Or(st.ID, "none"), cmp.Or(st.Role, "none"), cmp.Or(st.Leader, "none"), st.Term, st.Applied,
+		st.Checkpointed, st.Lag, st.Staleness, st.Zones, st.QueriesPerSecond)
 	return operator.Sanitize(line)
 }
 

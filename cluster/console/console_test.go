@@ -37,31 +37,58 @@ func TestServe(t *testing.T) {
 			[]string{"OK index=2 zone=example.com. serial=2", "OK index=2 zone=example.com. serial=3"},
 		},
 		{"blank lines and comments get no response", "\n# x\n; y\n \t\nADD: a.example.com A 192.0.2.1\n\n", []string{"OK index=2"}},
-		{"an existing record is UNCHANGED", "ADD: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n", []string{"OK", "UNCHANGED"}},
-		{"a missing record is NOT-FOUND, and the next line is processed", "REMOVE: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n", []string{"NOT-FOUND", "OK"}},
-		{"REMOVE ignores differences in spelling", "ADD: example.com NS Ns1.Fizz.com\nREMOVE: EXAMPLE.com. 300 IN NS ns1.fizz.COM.\n", []string{"OK", "OK"}},
-		{"a refusal by the state machine", "ADD: a.other.test A 192.0.2.1\n", []string{"REFUSED: no zone of the cluster holds a.other.test."}},
-		{"an invalid line is an ERROR, and the next line is processed", "bogus\nADD: a.example.com A x\nADD: a.example.com A 192.0.2.1\n", []string{"ERROR: ", "ERROR: ", "OK"}},
+		{
+			"an existing record is UNCHANGED", "ADD: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n",
+			[]string{"OK", "UNCHANGED"},
+		},
+		{
+			"a missing record is NOT-FOUND, and the next line is processed",
+			"REMOVE: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n",
+			[]string{"NOT-FOUND", "OK"},
+		},
+		{
+			"REMOVE ignores differences in spelling", "ADD: example.com NS Ns1.Fizz.com\nREMOVE: EXAMPLE.com. 300 IN NS ns1.fizz.COM.\n",
+			[]string{"OK", "OK"},
+		},
+		{
+			"a refusal by the state machine", "ADD: a.other.test A 192.0.2.1\n",
+			[]string{"REFUSED: no zone of the cluster holds a.other.test."},
+		},
+		{
+			"an invalid line is an ERROR, and the next line is processed",
+			"bogus\nADD: a.example.com A x\nADD: a.example.com A 192.0.2.1\n",
+			[]string{"ERROR: ", "ERROR: ", "OK"},
+		},
 		{"CR LF", "ADD: a.example.com A 192.0.2.1\r\n", []string{"OK"}},
 		{"the last line needs no line end", "ADD: a.example.com A 192.0.2.1", []string{"OK"}},
-		{"an overlong line is one error", "ADD: " + strings.Repeat("a", 3*lineBufferSize) + "\nADD: a.example.com A 192.0.2.1\n", []string{"ERROR: the line is longer than", "OK"}},
+		{
+			"an overlong line is one error", "ADD: " + strings.Repeat("a", 3*lineBufferSize) + "\nADD: a.example.com A 192.0.2.1\n",
+			[]string{"ERROR: the line is longer than", "OK"},
+		},
 		{"an overlong line at the end", strings.Repeat("a", MaxLine+1), []string{"ERROR: the line is longer than"}},
 		{"QUIT stops reading", "QUIT\nADD: a.example.com A 192.0.2.1\n", []string{"OK bye"}},
 		{"the response to HELP is one line", "help\n", []string{"HELP: ADD: owner"}},
-		{"STATUS reflects the preceding lines", "ADD: a.example.com A 192.0.2.1\nSTATUS\n", []string{"OK", "OK node=0 role=leader leader=0 term=3 applied=2"}},
+		{
+			"STATUS reflects the preceding lines", "ADD: a.example.com A 192.0.2.1\nSTATUS\n",
+			[]string{"OK", "OK node=0 role=leader leader=0 term=3 applied=2"},
+		},
 		{
 			"BEGIN and COMMIT make one change", "BEGIN\nADD: a.example.com A 192.0.2.1\nADD: b.example.com A 192.0.2.1\nCOMMIT\n",
 			[]string{"OK begun", "QUEUED ops=1", "QUEUED ops=2", "OK index=2 zone=example.com. serial=2"},
 		},
 		{
-			"a transaction with an invalid line does nothing", "BEGIN\nADD: a.example.com A 192.0.2.1\nbogus\nCOMMIT\nREMOVE: a.example.com\n",
+			"a transaction with an invalid line does nothing",
+			"BEGIN\nADD: a.example.com A 192.0.2.1\nbogus\nCOMMIT\nREMOVE: a.example.com\n",
 			[]string{"OK begun", "QUEUED", "ERROR", "ERROR: invalid lines in the transaction: 1", "NOT-FOUND"},
 		},
 		{
 			"a transaction is atomic", "BEGIN\nADD: a.example.com A 192.0.2.1\nADD: a.other.test A 192.0.2.1\nCOMMIT\n",
 			[]string{"OK begun", "QUEUED", "QUEUED", "REFUSED"},
 		},
-		{"ABORT discards the lines", "BEGIN\nADD: a.example.com A 192.0.2.1\nABORT\nREMOVE: a.example.com\n", []string{"OK begun", "QUEUED", "OK dropped=1", "NOT-FOUND"}},
+		{
+			"ABORT discards the lines", "BEGIN\nADD: a.example.com A 192.0.2.1\nABORT\nREMOVE: a.example.com\n",
+			[]string{"OK begun", "QUEUED", "OK dropped=1", "NOT-FOUND"},
+		},
 		{"COMMIT without BEGIN", "COMMIT\nABORT\n", []string{"ERROR: no transaction", "ERROR: no transaction"}},
 		{"BEGIN twice", "BEGIN\nBEGIN\nABORT\n", []string{"OK begun", "ERROR: a transaction is already open", "OK dropped=0"}},
 		{"an empty transaction", "BEGIN\nCOMMIT\n", []string{"OK begun", "UNCHANGED"}},
@@ -259,8 +286,10 @@ func TestAutoZone(t *testing.T) {
 // For any input, each line except blank lines and comments gets one response line.
 func FuzzServeLines(f *testing.F) {
 	for _, seed := range []string{
-		"ADD: a.example.com A 192.0.2.1\nREMOVE: a.example.com\n", "BEGIN\nADD: x A\nCOMMIT\n", "\x00\xff\n\r\n", "ADD: a.example.com TXT \"x\\\n",
-		`ADD: m.com MX ["a.com", 5]`, "STATUS\nHELP\n#\n;\n", "add a.example.com 5 IN TXT hello this is text", "ADD: example.com TYPE65280 \\# 1 ab",
+		"ADD: a.example.com A 192.0.2.1\nREMOVE: a.example.com\n", "BEGIN\nADD: x A\nCOMMIT\n", "\x00\xff\n\r\n",
+		"ADD: a.example.com TXT \"x\\\n",
+		`ADD: m.com MX ["a.com", 5]`, "STATUS\nHELP\n#\n;\n", "add a.example.com 5 IN TXT hello this is text",
+		"ADD: example.com TYPE65280 \\# 1 ab",
 		"REMOVE: example.com IN\nREMOVE: example.com 5\n", "ABORT\nQUIT\nADD\n",
 	} {
 		f.Add(seed)
@@ -294,7 +323,8 @@ func FuzzServeLines(f *testing.F) {
 				want++
 				continue
 			}
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' && line[0] != ';' {
+			line = strings.TrimSpace(line)
+			if line != "" && line[0] != '#' && line[0] != ';' {
 				want++
 			}
 			if cmd, err := parseLine(line); err == nil && cmd.verb == verbQuit {

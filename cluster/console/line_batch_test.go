@@ -42,7 +42,12 @@ func newBatchConsole(t *testing.T, level byte) (*Console, *countingProposer) {
 		}
 		ops = append(ops, record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(apex), TTL: 60, Data: data})
 	}
-	ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("secondary.example."), Type: record.ZoneSecondary, Data: [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)}})
+	ops = append(ops, record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: record.MustName("secondary.example."),
+		Type:  record.ZoneSecondary,
+		Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
+	})
 	if res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil || res[0].Status != record.OK {
 		t.Fatalf("%+v, %v", res, err)
 	}
@@ -159,7 +164,8 @@ type selectiveProposer struct {
 }
 
 func (c *selectiveProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if c.calls++; c.err != nil {
+	c.calls++
+	if c.err != nil {
 		return nil, c.err
 	}
 	var out []record.Result
@@ -226,7 +232,8 @@ func TestLinesAfterMissingResultAreSkipped(t *testing.T) {
 		t.Run(tt.err.Error(), func(t *testing.T) {
 			c := &selectiveProposer{err: tt.err}
 			answers := sendLines(t, newSelectiveConsole(t, c), addLines(500))
-			if c.calls != 1 || len(answers) != 500 || !strings.HasPrefix(answers[0], tt.first) || !strings.HasPrefix(answers[499], tt.last) {
+			if c.calls != 1 || len(answers) != 500 || !strings.HasPrefix(answers[0], tt.first) ||
+				!strings.HasPrefix(answers[499], tt.last) {
 				t.Errorf("%d calls, %d answers from %q to %q", c.calls, len(answers), answers[0], answers[len(answers)-1])
 			}
 		})

@@ -43,7 +43,8 @@ var verbs = map[string]verb{
 // helpText is the response to HELP. Like all responses, it is one line.
 const helpText = "HELP: ADD: owner [ttl] [class] type rdata | REMOVE: owner [ttl] [class] type [rdata] | REMOVE: owner | " +
 	"SET: owner [ttl] [class] type rdata, replaces the RRset | TTL: owner type ttl | " +
-	"BEGIN [force] [confirm=10m], then such lines, then COMMIT or ABORT: apply all or none; force overrides guards, confirm reverts the change unless it is confirmed | STATUS | QUIT"
+	"BEGIN [force] [confirm=10m], then such lines, then COMMIT or ABORT: apply all or none; " +
+	"force overrides guards, confirm reverts the change unless it is confirmed | STATUS | QUIT"
 
 // command is a parsed line. If parsing failed, verb is the intended one, if it is known.
 type command struct {
@@ -85,7 +86,8 @@ func parseLine(line string) (_ command, err error) {
 	verb, ok := verbs[strings.ToUpper(word)]
 	if !ok {
 		verb, suggestion := suggestVerb(line, word)
-		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s", operator.Truncate(word), suggestion)
+		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s",
+			operator.Truncate(word), suggestion)
 	}
 	cmd := command{verb: verb}
 	switch verb {

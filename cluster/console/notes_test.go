@@ -17,23 +17,80 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		line string
 		want string
 	}{
-		{"the zone was left out", false, "ADD: www2 A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?"},
-		{"auto_zone creates no top-level zone", true, "ADD: www2 A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?"},
-		{"the end of the zone was left out", false, "SET: www2.example A 192.0.2.1", `REFUSED: no zone of the cluster holds www2.example.; create its zone first: eider zone create www2.example. (or set "auto_zone": true in the configuration)`},
-		{"two labels and no zone", false, "ADD: www2.sub A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.sub.; names are absolute; did you mean www2.sub.example.org? If not, create its zone first: eider zone create www2.sub."},
-		{"a registrable domain", false, "ADD: www.example.net A 192.0.2.1", `REFUSED: no zone of the cluster holds www.example.net.; create its zone first: eider zone create example.net. (or set "auto_zone": true in the configuration)`},
-		{"a transaction names the owner without a zone", false, "BEGIN\nADD: a.example.org A 192.0.2.1\nADD: b A 192.0.2.1\nCOMMIT", "REFUSED: no zone of the cluster holds b.; names are absolute; did you mean b.example.org?"},
-		{"the response reports a zone created by auto_zone", true, "ADD: www.new.net A 192.0.2.1", `OK index=2 zone=new.net. serial=1 note="auto_zone created the zone new.net."`},
-		{"only the first response does", true, "ADD: www.new.net A 192.0.2.1\nADD: ftp.new.net A 192.0.2.1", "OK index=2 zone=new.net. serial=2"},
-		{"a private top-level domain", true, "ADD: printer.lan A 192.0.2.1", `OK index=2 zone=printer.lan. serial=1 note="auto_zone created the zone printer.lan."`},
-		{"a target without dots", false, "ADD: www.example.org CNAME mail", `OK index=2 zone=example.org. serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`},
-		{"an address as a target", false, "ADD: example.org MX 5 192.0.2.1", `OK index=2 zone=example.org. serial=2 note="the MX of example.org. points to 192.0.2.1., which is a name, not an address; addresses need an A or AAAA record"`},
-		{"an address as an owner", false, "ADD: 192.0.2.10 PTR www.example.org", "REFUSED: no zone of the cluster holds 192.0.2.10.; the name of this address is 10.2.0.192.in-addr.arpa"},
-		{"an MX target without dots", false, "ADD: example.org MX 5 mail", `OK index=2 zone=example.org. serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`},
-		{"a SRV target in a transaction", false, "BEGIN\nADD: _sip._udp.example.org SRV 0 0 5060 sip", `QUEUED ops=1 note="names are absolute, and sip. is a top-level domain; did you mean sip.example.org?"`},
-		{"IDNA 2008: the response contains the ASCII form", false, "ADD: büro.example.org A 192.0.2.1", `OK index=2 zone=example.org. serial=2 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`},
-		{"also in SET and TTL lines", false, "SET: büro.example.org 60 A 192.0.2.1\nTTL: büro.example.org A 5", `OK index=3 zone=example.org. serial=3 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`},
-		{"a pasted URL", false, "ADD: http://www.example.org A 192.0.2.1", `OK index=2 zone=example.org. serial=2 note="http://www.example.org. starts like a URL; write only the host name"`},
+		{
+			"the zone was left out", false, "ADD: www2 A 192.0.2.1",
+			"REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?",
+		},
+		{
+			"auto_zone creates no top-level zone", true, "ADD: www2 A 192.0.2.1",
+			"REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?",
+		},
+		{
+			"the end of the zone was left out", false, "SET: www2.example A 192.0.2.1",
+			`REFUSED: no zone of the cluster holds www2.example.; ` +
+				`create its zone first: eider zone create www2.example. (or set "auto_zone": true in the configuration)`,
+		},
+		{
+			"two labels and no zone", false, "ADD: www2.sub A 192.0.2.1",
+			"REFUSED: no zone of the cluster holds www2.sub.; names are absolute; " +
+				"did you mean www2.sub.example.org? If not, create its zone first: eider zone create www2.sub.",
+		},
+		{
+			"a registrable domain", false, "ADD: www.example.net A 192.0.2.1",
+			`REFUSED: no zone of the cluster holds www.example.net.; ` +
+				`create its zone first: eider zone create example.net. (or set "auto_zone": true in the configuration)`,
+		},
+		{
+			"a transaction names the owner without a zone", false, "BEGIN\nADD: a.example.org A 192.0.2.1\nADD: b A 192.0.2.1\nCOMMIT",
+			"REFUSED: no zone of the cluster holds b.; names are absolute; did you mean b.example.org?",
+		},
+		{
+			"the response reports a zone created by auto_zone", true, "ADD: www.new.net A 192.0.2.1",
+			`OK index=2 zone=new.net. serial=1 note="auto_zone created the zone new.net."`,
+		},
+		{
+			"only the first response does", true, "ADD: www.new.net A 192.0.2.1\nADD: ftp.new.net A 192.0.2.1",
+			"OK index=2 zone=new.net. serial=2",
+		},
+		{
+			"a private top-level domain", true, "ADD: printer.lan A 192.0.2.1",
+			`OK index=2 zone=printer.lan. serial=1 note="auto_zone created the zone printer.lan."`,
+		},
+		{
+			"a target without dots", false, "ADD: www.example.org CNAME mail",
+			`OK index=2 zone=example.org. ` +
+				`serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`,
+		},
+		{
+			"an address as a target", false, "ADD: example.org MX 5 192.0.2.1",
+			`OK index=2 zone=example.org. serial=2 ` +
+				`note="the MX of example.org. points to 192.0.2.1., which is a name, not an address; addresses need an A or AAAA record"`,
+		},
+		{
+			"an address as an owner", false, "ADD: 192.0.2.10 PTR www.example.org",
+			"REFUSED: no zone of the cluster holds 192.0.2.10.; the name of this address is 10.2.0.192.in-addr.arpa",
+		},
+		{
+			"an MX target without dots", false, "ADD: example.org MX 5 mail",
+			`OK index=2 zone=example.org. ` +
+				`serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`,
+		},
+		{
+			"a SRV target in a transaction", false, "BEGIN\nADD: _sip._udp.example.org SRV 0 0 5060 sip",
+			`QUEUED ops=1 note="names are absolute, and sip. is a top-level domain; did you mean sip.example.org?"`,
+		},
+		{
+			"IDNA 2008: the response contains the ASCII form", false, "ADD: büro.example.org A 192.0.2.1",
+			`OK index=2 zone=example.org. serial=2 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
+		},
+		{
+			"also in SET and TTL lines", false, "SET: büro.example.org 60 A 192.0.2.1\nTTL: büro.example.org A 5",
+			`OK index=3 zone=example.org. serial=3 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
+		},
+		{
+			"a pasted URL", false, "ADD: http://www.example.org A 192.0.2.1",
+			`OK index=2 zone=example.org. serial=2 note="http://www.example.org. starts like a URL; write only the host name"`,
+		},
 		{"RFC 7505: no mail", false, "ADD: example.org MX 0 .", "OK index=2 zone=example.org. serial=2"},
 		{"an absolute target", false, "ADD: www.example.org CNAME mail.example.org", "OK index=2 zone=example.org. serial=2"},
 	} {
@@ -58,7 +115,8 @@ func TestWarningAboutTooManyRecords(t *testing.T) {
 	if got := sendLines(t, s, lines.String()); strings.Contains(strings.Join(got, "\n"), "note=") {
 		t.Errorf("the first hundred: %q", got)
 	}
-	if got := sendLines(t, s, "ADD: many.example.org A 192.0.2.200\n"); !strings.Contains(got[0], "OK ") || !strings.Contains(got[0], "many.example.org. has more than 100 A records") {
+	got := sendLines(t, s, "ADD: many.example.org A 192.0.2.200\n")
+	if !strings.Contains(got[0], "OK ") || !strings.Contains(got[0], "many.example.org. has more than 100 A records") {
 		t.Errorf("one more: %q", got)
 	}
 }
@@ -70,10 +128,14 @@ func TestPoolWithoutAddressFamily(t *testing.T) {
 	sendLines(t, s, "ADD: www2.example.org A 192.0.2.1\nADD: www2.example.org AAAA 2001:db8::1\n")
 	for _, tt := range []struct{ line, note string }{
 		{"SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2 2001:db8::1", ""},
-		{"SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2", `note="www2.example.org. loses its AAAA records: a POOL provides all addresses of its name"`},
+		{
+			"SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2",
+			`note="www2.example.org. loses its AAAA records: a POOL provides all addresses of its name"`,
+		},
 		{"SET: www2.example.org 60 POOL 192.0.2.1", ""},
 	} {
-		if got := sendLines(t, s, tt.line+"\n")[0]; !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
+		got := sendLines(t, s, tt.line+"\n")[0]
+		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
 			t.Errorf("%s: %s", tt.line, got)
 		}
 	}
@@ -84,16 +146,24 @@ func TestReplacedAddresses(t *testing.T) {
 	s, _ := newStoreConsole(t, "example.org")
 	sendLines(t, s, "ADD: four.example.org A 192.0.2.4\nADD: own.example.org A 192.0.2.1\nADD: own.example.org AAAA 2001:db8::1\n")
 	for _, tt := range []struct{ rule, line, note string }{
-		{"an ALIAS to a local name without AAAA records", "SET: own.example.org 60 ALIAS four.example.org", `note="own.example.org. loses its AAAA records unless four.example.org. has some: an ALIAS provides all addresses of its name"`},
-		{"an ALIAS to an external name", "SET: four.example.org 60 ALIAS lb.provider.test.", `note="the A records of four.example.org. are replaced by those of lb.provider.test., if it has any"`},
+		{
+			"an ALIAS to a local name without AAAA records", "SET: own.example.org 60 ALIAS four.example.org",
+			`note="own.example.org. loses its AAAA records unless four.example.org. has some: an ALIAS provides all addresses of its name"`,
+		},
+		{
+			"an ALIAS to an external name", "SET: four.example.org 60 ALIAS lb.provider.test.",
+			`note="the A records of four.example.org. are replaced by those of lb.provider.test., if it has any"`,
+		},
 		{"an ALIAS at a name without addresses", "SET: new.example.org 60 ALIAS lb.provider.test.", ""},
 	} {
-		if got := sendLines(t, s, tt.line+"\n")[0]; !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
+		got := sendLines(t, s, tt.line+"\n")[0]
+		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
 			t.Errorf("%s: %s", tt.rule, got)
 		}
 	}
 	sendLines(t, s, "ADD: pool.example.org A 192.0.2.1\nADD: pool.example.org A 192.0.2.2\n")
-	if got := sendLines(t, s, "ADD: pool.example.org 60 POOL 192.0.2.1\n")[0]; !strings.Contains(got, "pool.example.org. loses 192.0.2.2: a POOL provides all addresses of its name") {
+	got := sendLines(t, s, "ADD: pool.example.org 60 POOL 192.0.2.1\n")[0]
+	if !strings.Contains(got, "pool.example.org. loses 192.0.2.2: a POOL provides all addresses of its name") {
 		t.Errorf("an address that is not in the POOL: %s", got)
 	}
 }

@@ -94,13 +94,15 @@ func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err 
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
 	defer cancel()
 	for range maxTTLAttempts {
-		if groups, err = c.proposeOnce(ctx, groups); len(groups) == 0 {
+		groups, err = c.proposeOnce(ctx, groups)
+		if len(groups) == 0 {
 			return err
 		}
 	}
 	for _, group := range groups {
 		for _, pending := range group {
-			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again", pending.ops[0].Owner, pending.ops[0].Type)
+			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again",
+				pending.ops[0].Owner, pending.ops[0].Type)
 		}
 	}
 	return err
@@ -115,7 +117,8 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	for _, group := range groups {
 		change := group.change()
 		if group[0].setsTTL {
-			if group[0].response = setTTL(change, view); group[0].response != "" {
+			group[0].response = setTTL(change, view)
+			if group[0].response != "" {
 				continue
 			}
 		}
@@ -211,7 +214,8 @@ func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 			continue
 		}
 		if c.view == nil {
-			if c.view = c.console.Reader(); c.view == nil {
+			c.view = c.console.Reader()
+			if c.view == nil {
 				return notes
 			}
 			c.reported = make(map[record.Name]bool)

@@ -44,7 +44,8 @@ func formatNotes(notes []string) string {
 // formatError returns the response line for a change without a result. It distinguishes changes
 // that were not applied from those that may have been.
 func formatError(err error) string {
-	switch text := err.Error(); operator.OutcomeOf(err) {
+	text := err.Error()
+	switch operator.OutcomeOf(err) {
 	case operator.NotDone: // the error of the cluster may begin with the same words
 		return "UNAVAILABLE: not done, may be repeated: " + operator.Sanitize(strings.TrimPrefix(text, "not done: "))
 	case operator.Unknown:

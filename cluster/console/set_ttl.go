@@ -43,7 +43,9 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 				if len(ops) == 1 {
 					return fmt.Sprintf("NOT-FOUND index=%d", view.Index())
 				}
-				return "REFUSED: " + operator.Sanitize(fmt.Sprintf("%s %s does not exist, so its TTL cannot be changed; nothing of the transaction was done", op.Owner, op.Type))
+				return "REFUSED: " +
+					operator.Sanitize(fmt.Sprintf("%s %s does not exist, so its TTL cannot be changed; nothing of the transaction was done",
+						op.Owner, op.Type))
 			}
 			pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: op.Type, Data: stored}
 			if len(stored) == 0 {
@@ -51,7 +53,8 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 			}
 			c.Pre = append(c.Pre, pre)
 			op.Data = data[:1]
-			if record.Claimable(op.Type, owner.Equal(zone.Apex)) && (c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, owner, op.Type)) > 0) {
+			if record.Claimable(op.Type, owner.Equal(zone.Apex)) &&
+				(c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, owner, op.Type)) > 0) {
 				keepAttributes(op, data, view, zone.Apex)
 			}
 		}

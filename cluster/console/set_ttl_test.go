@@ -16,21 +16,64 @@ func TestSetAndTTL(t *testing.T) {
 		want        string // prefix of the last response
 		owner, has  string
 	}{
-		{"SET replaces the RRset and keeps its TTL", www + "SET: www.example.org A 192.0.2.3", "OK index=", "www.example.org", "www.example.org. 60 IN A 192.0.2.3\n"},
-		{"SET with a TTL", www + "set www.example.org 5 IN A 192.0.2.3", "OK index=", "www.example.org", "www.example.org. 5 IN A 192.0.2.3\n"},
-		{"SET of a new RRset", "SET: new.example.org A 192.0.2.3", "OK index=", "new.example.org", "new.example.org. 3600 IN A 192.0.2.3\n"},
-		{"SET without a difference", www + "REMOVE: www.example.org A 192.0.2.1\nSET: www.example.org A 192.0.2.2", "UNCHANGED index=", "www.example.org", "www.example.org. 60 IN A 192.0.2.2\n"},
-		{"several values: SET, then ADD, in one change", www + "BEGIN\nSET: www.example.org A 192.0.2.3\nADD: www.example.org A 192.0.2.4\nCOMMIT", "OK index=", "www.example.org", "www.example.org. 60 IN A 192.0.2.3\nwww.example.org. 60 IN A 192.0.2.4\n"},
-		{"SET needs a value", www + "SET: www.example.org A", "ERROR: ", "www.example.org", "www.example.org. 60 IN A 192.0.2.1\nwww.example.org. 60 IN A 192.0.2.2\n"},
-		{"TTL changes all records of the RRset", www + "TTL: www.example.org A 1h", "OK index=", "www.example.org", "www.example.org. 3600 IN A 192.0.2.1\nwww.example.org. 3600 IN A 192.0.2.2\n"},
-		{"the order of other lines is accepted", www + "TTL: WWW.example.org 300 in a ; soon", "OK index=", "www.example.org", "www.example.org. 300 IN A 192.0.2.1\nwww.example.org. 300 IN A 192.0.2.2\n"},
+		{
+			"SET replaces the RRset and keeps its TTL", www + "SET: www.example.org A 192.0.2.3", "OK index=",
+			"www.example.org", "www.example.org. 60 IN A 192.0.2.3\n",
+		},
+		{
+			"SET with a TTL", www + "set www.example.org 5 IN A 192.0.2.3", "OK index=", "www.example.org",
+			"www.example.org. 5 IN A 192.0.2.3\n",
+		},
+		{
+			"SET of a new RRset", "SET: new.example.org A 192.0.2.3", "OK index=", "new.example.org",
+			"new.example.org. 3600 IN A 192.0.2.3\n",
+		},
+		{
+			"SET without a difference", www + "REMOVE: www.example.org A 192.0.2.1\nSET: www.example.org A 192.0.2.2",
+			"UNCHANGED index=", "www.example.org", "www.example.org. 60 IN A 192.0.2.2\n",
+		},
+		{
+			"several values: SET, then ADD, in one change",
+			www + "BEGIN\nSET: www.example.org A 192.0.2.3\nADD: www.example.org A 192.0.2.4\nCOMMIT", "OK index=",
+			"www.example.org", "www.example.org. 60 IN A 192.0.2.3\nwww.example.org. 60 IN A 192.0.2.4\n",
+		},
+		{
+			"SET needs a value", www + "SET: www.example.org A", "ERROR: ", "www.example.org",
+			"www.example.org. 60 IN A 192.0.2.1\nwww.example.org. 60 IN A 192.0.2.2\n",
+		},
+		{
+			"TTL changes all records of the RRset", www + "TTL: www.example.org A 1h", "OK index=",
+			"www.example.org", "www.example.org. 3600 IN A 192.0.2.1\nwww.example.org. 3600 IN A 192.0.2.2\n",
+		},
+		{
+			"the order of other lines is accepted", www + "TTL: WWW.example.org 300 in a ; soon", "OK index=",
+			"www.example.org", "www.example.org. 300 IN A 192.0.2.1\nwww.example.org. 300 IN A 192.0.2.2\n",
+		},
 		{"an unchanged TTL", www + "TTL: www.example.org A 60", "UNCHANGED index=", "www.example.org", ""},
 		{"TTL of a missing RRset", "TTL: none.example.org A 60", "NOT-FOUND index=", "none.example.org", ""},
-		{"TTL depends on the preceding lines", www + "REMOVE: www.example.org A 192.0.2.1\nTTL: www.example.org A 5\nTTL: www.example.org A 6", "OK index=", "www.example.org", "www.example.org. 6 IN A 192.0.2.2\n"},
-		{"TTL in a transaction", www + "BEGIN\nREMOVE: www.example.org A 192.0.2.1\nTTL: www.example.org A 5\nADD: www.example.org A 192.0.2.9\nCOMMIT", "OK index=", "www.example.org", "www.example.org. 5 IN A 192.0.2.2\nwww.example.org. 5 IN A 192.0.2.9\n"},
-		{"TTL of an RRset created in the transaction", "BEGIN\nADD: new.example.org A 192.0.2.1\nTTL: new.example.org A 5\nCOMMIT", "OK index=", "new.example.org", "new.example.org. 5 IN A 192.0.2.1\n"},
-		{"TTL of an RRset removed in the transaction", www + "BEGIN\nREMOVE: www.example.org\nTTL: www.example.org A 5\nCOMMIT", "REFUSED: www.example.org. A does not exist", "www.example.org", "www.example.org. 60 IN A 192.0.2.1\nwww.example.org. 60 IN A 192.0.2.2\n"},
-		{"TTL of the SOA record, without a note about its serial", "TTL: example.org SOA 77", "OK index=2 zone=example.org. serial=2", "example.org", ""},
+		{
+			"TTL depends on the preceding lines",
+			www + "REMOVE: www.example.org A 192.0.2.1\nTTL: www.example.org A 5\nTTL: www.example.org A 6",
+			"OK index=", "www.example.org", "www.example.org. 6 IN A 192.0.2.2\n",
+		},
+		{
+			"TTL in a transaction",
+			www + "BEGIN\nREMOVE: www.example.org A 192.0.2.1\nTTL: www.example.org A 5\nADD: www.example.org A 192.0.2.9\nCOMMIT",
+			"OK index=", "www.example.org", "www.example.org. 5 IN A 192.0.2.2\nwww.example.org. 5 IN A 192.0.2.9\n",
+		},
+		{
+			"TTL of an RRset created in the transaction", "BEGIN\nADD: new.example.org A 192.0.2.1\nTTL: new.example.org A 5\nCOMMIT",
+			"OK index=", "new.example.org", "new.example.org. 5 IN A 192.0.2.1\n",
+		},
+		{
+			"TTL of an RRset removed in the transaction", www + "BEGIN\nREMOVE: www.example.org\nTTL: www.example.org A 5\nCOMMIT",
+			"REFUSED: www.example.org. A does not exist", "www.example.org",
+			"www.example.org. 60 IN A 192.0.2.1\nwww.example.org. 60 IN A 192.0.2.2\n",
+		},
+		{
+			"TTL of the SOA record, without a note about its serial", "TTL: example.org SOA 77",
+			"OK index=2 zone=example.org. serial=2", "example.org", "",
+		},
 		{"no TTL", "TTL: www.example.org A", "ERROR: expected owner, type and TTL", "www.example.org", ""},
 		{"no type", "TTL: www.example.org 5 60", `ERROR: unknown type "5"`, "www.example.org", ""},
 		{"an invalid TTL", "TTL: www.example.org A soon", "ERROR: ", "www.example.org", ""},
@@ -58,7 +101,14 @@ type interferingProposer struct {
 func (b *interferingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	if b.remaining > 0 {
 		b.remaining--
-		op := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL, Owner: record.MustName("www.example.org"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, byte(100 + b.remaining)}}}
+		op := record.Op{
+			Kind:  record.OpAdd,
+			Flags: record.OpKeepTTL,
+			Owner: record.MustName("www.example.org"),
+			Type:  record.TypeA,
+			TTL:   60,
+			Data:  [][]byte{{192, 0, 2, byte(100 + b.remaining)}},
+		}
 		if _, err := b.storeProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
@@ -73,7 +123,11 @@ func TestTTLChangeRetriesAfterConflicts(t *testing.T) {
 		want    string
 		records int
 		ttl     string
-	}{{1, "OK index=", 2, " 5 IN A "}, {3, "OK index=", 4, " 5 IN A "}, {100, "REFUSED: www.example.org. A is changed too often", 1 + maxTTLAttempts, " 60 IN A "}} {
+	}{
+		{1, "OK index=", 2, " 5 IN A "},
+		{3, "OK index=", 4, " 5 IN A "},
+		{100, "REFUSED: www.example.org. A is changed too often", 1 + maxTTLAttempts, " 60 IN A "},
+	} {
 		s, d := newStoreConsole(t, "example.org")
 		b := &interferingProposer{storeProposer: d}
 		s.Proposer = b

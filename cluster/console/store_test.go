@@ -87,7 +87,13 @@ func newConsole(p operator.Proposer, reader func() operator.Reader) *Console {
 		defer view.Close()
 		return monitor.NodeStatus{ID: "0", Role: "leader", Leader: "0", Term: 3, Applied: view.Index()}
 	}
-	return &Console{Proposer: p, Reader: reader, Status: status, Timeout: func() time.Duration { return time.Minute }, Log: slog.New(slog.DiscardHandler)}
+	return &Console{
+		Proposer: p,
+		Reader:   reader,
+		Status:   status,
+		Timeout:  func() time.Duration { return time.Minute },
+		Log:      slog.New(slog.DiscardHandler),
+	}
 }
 
 // newStoreConsole returns a Console on a new store with one zone, created at index 1.

@@ -93,7 +93,11 @@ func (s *lineSession) endTransaction(commit bool) reply {
 	case !commit:
 		return reply{text: fmt.Sprintf("OK dropped=%d", len(tx.ops))}
 	case len(tx.badLines) > 0:
-		return reply{text: fmt.Sprintf("ERROR: invalid lines in the transaction: %d; nothing of it was done", len(tx.badLines)+tx.moreBadLines), lineNumbers: tx.badLinesSuffix()}
+		return reply{
+			text: fmt.Sprintf("ERROR: invalid lines in the transaction: %d; nothing of it was done",
+				len(tx.badLines)+tx.moreBadLines),
+			lineNumbers: tx.badLinesSuffix(),
+		}
 	case len(tx.ops) == 0:
 		return reply{text: "UNCHANGED nothing between BEGIN and COMMIT"}
 	}

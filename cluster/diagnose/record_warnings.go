@@ -126,17 +126,21 @@ func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []st
 			target := record.Name(op.Data[0])
 			if _, isLocal := view.ZoneOf(target); !isLocal {
 				if !generated {
-					warnings = append(warnings, fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Owner, target))
+					warnings = append(warnings,
+						fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Owner, target))
 				}
 			} else if len(addressesAt(view, target, t)) == 0 {
-				warnings = append(warnings, fmt.Sprintf("%s loses its %s records unless %s has some: an ALIAS provides all addresses of its name", op.Owner, t, target))
+				warnings = append(warnings,
+					fmt.Sprintf("%s loses its %s records unless %s has some: an ALIAS provides all addresses of its name",
+						op.Owner, t, target))
 			}
 		case !slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == (t == record.TypeA) }):
 			warnings = append(warnings, fmt.Sprintf("%s loses its %s records: a POOL provides all addresses of its name", op.Owner, t))
 		case !generated:
 			removed := slices.DeleteFunc(previous, func(a netip.Addr) bool { return slices.Contains(addresses, a) })
 			if len(removed) > 0 {
-				warnings = append(warnings, fmt.Sprintf("%s loses %s: a POOL provides all addresses of its name", op.Owner, strings.Trim(fmt.Sprint(removed), "[]")))
+				warnings = append(warnings, fmt.Sprintf("%s loses %s: a POOL provides all addresses of its name",
+					op.Owner, strings.Trim(fmt.Sprint(removed), "[]")))
 			}
 		}
 	}

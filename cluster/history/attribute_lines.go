@@ -24,7 +24,8 @@ type AttributeLine struct {
 }
 
 func (r *Record) setClaim(c record.Claim) {
-	if r.OwnerID = c.Owner; c.Expires != 0 {
+	r.OwnerID = c.Owner
+	if c.Expires != 0 {
 		r.Expires = time.Unix(c.Expires, 0).UTC()
 	}
 }
@@ -92,7 +93,15 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 		r := recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, rdata)
 		r.setClaim(this.Claims.Of(a.Type, rdata))
 		disabled := record.HasRData(a.Type, this.Note.Disabled, rdata)
-		lines = append(lines, AttributeLine{Sign: sign, Owner: r.Owner, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires, Disabled: disabled})
+		lines = append(lines, AttributeLine{
+			Sign:     sign,
+			Owner:    r.Owner,
+			Type:     r.Type,
+			RData:    r.RData,
+			OwnerID:  r.OwnerID,
+			Expires:  r.Expires,
+			Disabled: disabled,
+		})
 	}
 	for _, c := range this.Note.UserComments() {
 		if !slices.Contains(other.Note.Comments, c) {

@@ -17,7 +17,12 @@ func TestAfterWithoutJournal(t *testing.T) {
 	for _, apex := range []record.Name{withoutJournal, other} {
 		s.LoadText("$ORIGIN " + apex.String() + "\n@" + apexData)
 	}
-	before := s.Must(record.Op{Kind: record.OpZoneSetting, Owner: withoutJournal, Type: record.ZoneJournal, Data: [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)}})
+	before := s.Must(record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: withoutJournal,
+		Type:  record.ZoneJournal,
+		Data:  [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)},
+	})
 	s.Must(record.Op{Kind: record.OpAdd, Owner: other.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
 	v := s.View()
 	defer v.Close()

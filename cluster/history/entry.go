@@ -59,7 +59,8 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 	}
 	e.Changes = diffLines(d)
 	e.Attributes = attributeLines(d)
-	if e.Summarize(); !withRecords {
+	e.Summarize()
+	if !withRecords {
 		e.Changes, e.Attributes = nil, nil
 	}
 	return e

@@ -40,7 +40,8 @@ func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string,
 				return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 			}
 		}
-		if n++; n == maxSearchedChanges {
+		n++
+		if n == maxSearchedChanges {
 			break
 		}
 	}

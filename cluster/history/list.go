@@ -91,7 +91,8 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			if !yield(e) {
 				return
 			}
-			if n++; n == f.Limit {
+			n++
+			if n == f.Limit {
 				return
 			}
 		}

@@ -184,7 +184,8 @@ func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
 			views.Data = append(views.Data, (&record.InView{View: id.view, Type: id.t, TTL: set.ttl, RData: data[i]}).RDataOf())
 		}
 	}
-	if views.Data = record.SortRData(record.TypeView, views.Data); len(views.Data) > 0 {
+	views.Data = record.SortRData(record.TypeView, views.Data)
+	if len(views.Data) > 0 {
 		sets = append(sets, views)
 	}
 	slices.SortFunc(sets, func(a, b record.RRset) int { return cmp.Compare(a.Type, b.Type) })

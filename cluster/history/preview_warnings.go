@@ -48,7 +48,9 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string)
 	for _, removed := range d.Removed {
 		set := next[idOf(&removed)]
 		set.Data = slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-			return slices.ContainsFunc(removed.Data, func(removedData []byte) bool { return record.EqualRData(set.Type, data, removedData) })
+			return slices.ContainsFunc(removed.Data, func(removedData []byte) bool {
+				return record.EqualRData(set.Type, data, removedData)
+			})
 		})
 		next[idOf(&removed)] = set
 	}

@@ -175,7 +175,8 @@ func (z *zoneRestore) keepConsistent(name record.Name, wanted, past, current nam
 		if !invalid[id.view] && (id != rrsetID{t: record.TypeDS} || !z.addsStaleDS(name, &want, &is)) {
 			continue
 		}
-		if wanted[id] = is; !slices.EqualFunc(want.records, is.records, recordState.same) {
+		wanted[id] = is
+		if !slices.EqualFunc(want.records, is.records, recordState.same) {
 			kept = append(kept, id)
 		}
 	}
@@ -191,7 +192,9 @@ func (z *zoneRestore) addsStaleDS(name record.Name, wanted, current *rrsetState)
 	}
 	keys := draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data
 	return slices.ContainsFunc(record.WithoutRData(record.TypeDS, wanted.served(), current.served()), func(ds []byte) bool {
-		return !slices.ContainsFunc(keys, func(key []byte) bool { return len(ds) > 3 && string(record.DSOf(name, key, ds[3])) == string(ds) })
+		return !slices.ContainsFunc(keys, func(key []byte) bool {
+			return len(ds) > 3 && string(record.DSOf(name, key, ds[3])) == string(ds)
+		})
 	})
 }
 
@@ -208,7 +211,8 @@ func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 		}
 	}
 	apex := z.current.zone.Apex
-	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)), record.OpLenient, false).Ops()
+	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)),
+		record.OpLenient, false).Ops()
 	for _, op := range ops {
 		if op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset {
 			z.removals = append(z.removals, op)
@@ -250,7 +254,8 @@ func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, f
 	}
 	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
 	if len(enabled) > 0 { // before they are added again
-		z.removals = append(z.removals, record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: apex, Owner: name, Type: t, Data: enabled})
+		z.removals = append(z.removals,
+			record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: apex, Owner: name, Type: t, Data: enabled})
 	}
 	op, err := record.NoteOp(apex, name, t, want.Note.TTL, append([]record.Comment{}, want.Note.Comments...), want.Note.Disabled)
 	z.attributes = append(z.attributes, op)
@@ -263,7 +268,8 @@ func (z *zoneRestore) requireUnchanged(op *record.Op) {
 		return
 	}
 	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
-	if pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data; len(pre.Data) == 0 {
+	pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data
+	if len(pre.Data) == 0 {
 		pre.Kind = record.PreRRsetAbsent
 	}
 	z.pre = append(z.pre, pre)

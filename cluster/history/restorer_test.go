@@ -112,7 +112,8 @@ func (z *sharedZone) content() string {
 	add := func(set record.RRset, ttl uint32, data [][]byte, state string) {
 		for _, d := range data {
 			c := v.ClaimsOf(z.apex, set.Owner, set.Type).Of(set.Type, d)
-			line := fmt.Sprint(strings.TrimSuffix(set.Owner.String(), ".z.test."), " ", ttl, " ", zonefile.FormatRData(set.Type, d), " ", c.Owner, state)
+			line := fmt.Sprint(strings.TrimSuffix(set.Owner.String(), ".z.test."), " ", ttl, " ",
+				zonefile.FormatRData(set.Type, d), " ", c.Owner, state)
 			if c.Expires != 0 {
 				line += " leased"
 			}
@@ -223,19 +224,51 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 		want, notUndone      string
 	}{
 		{"another record is no conflict", "add " + a1, "set " + a2, []string{"add " + a3}, www1 + ", " + www3, ""},
-		{"the TTL of a later record stays", "add " + a1, "add " + a2, []string{"add www 5 A 192.0.2.3"}, "www 5 192.0.2.1, www 5 192.0.2.3", ""},
+		{
+			"the TTL of a later record stays", "add " + a1, "add " + a2,
+			[]string{"add www 5 A 192.0.2.3"},
+			"www 5 192.0.2.1, www 5 192.0.2.3", "",
+		},
 		{"the end of another lease is no conflict", "add " + a1 + "; lease=5", "add " + a2, []string{"wait", "expire www"}, "", ""},
 		{"the end of its own lease is no conflict", "add " + a1, "set " + a2 + "; lease=5", []string{"wait", "expire www"}, www1, ""},
 		{"an ended lease is not revived", "add " + a1 + "; lease=5", "set " + a2, []string{"wait"}, "", ""},
-		{"a renewed lease stays", "add " + a1 + "; lease=5", "add " + a1 + "; owner=x; reassign", []string{"add " + a1 + "; owner=x; lease=99", "wait"}, www1 + " leased", ""},
+		{
+			"a renewed lease stays", "add " + a1 + "; lease=5", "add " + a1 + "; owner=x; reassign",
+			[]string{"add " + a1 + "; owner=x; lease=99", "wait"},
+			www1 + " leased", "",
+		},
 		{"a replacement is a conflict", "add " + a1, mail + "set " + a2, []string{"set " + a3}, www3, "www.z.test A (ann)"},
-		{"the replacement of a lease is a conflict", "add " + a1, mail + "set " + a2 + "; lease=5", []string{"set " + a3, "wait"}, www3, "www.z.test A (ann)"},
-		{"a takeover is a conflict", "add " + a1, mail + "set " + a2, []string{"add " + a2 + "; owner=git"}, www2 + " git", "www.z.test A (ann)"},
-		{"a new TTL is a conflict", "add " + a1, mail + "set " + a2, []string{"set www 5 A 192.0.2.2"}, "www 5 192.0.2.2", "www.z.test A (ann)"},
-		{"a CNAME is a conflict", "add " + a1, mail + "remove " + a1, []string{"add www 60 CNAME x.test."}, "www 60 x.test.", "www.z.test A (ann)"},
+		{
+			"the replacement of a lease is a conflict", "add " + a1, mail + "set " + a2 + "; lease=5",
+			[]string{"set " + a3, "wait"},
+			www3, "www.z.test A (ann)",
+		},
+		{
+			"a takeover is a conflict", "add " + a1, mail + "set " + a2,
+			[]string{"add " + a2 + "; owner=git"},
+			www2 + " git", "www.z.test A (ann)",
+		},
+		{
+			"a new TTL is a conflict", "add " + a1, mail + "set " + a2,
+			[]string{"set www 5 A 192.0.2.2"},
+			"www 5 192.0.2.2", "www.z.test A (ann)",
+		},
+		{
+			"a CNAME is a conflict", "add " + a1, mail + "remove " + a1,
+			[]string{"add www 60 CNAME x.test."},
+			"www 60 x.test.", "www.z.test A (ann)",
+		},
 		{"the comment of a later pool stays", "add " + a1, mail + "add " + a2, []string{"comment www b", pool}, pooled, ""},
-		{"also if the change created the RRset", "add x 60 TXT x", mail + "add " + a2, []string{"comment www b", pool}, pooled + `, x 60 "x"`, ""},
-		{"a later comment stays", "add " + a1, "set " + a2 + "; comment www a", []string{"comment www b"}, "#b, " + www1, "the comments of www.z.test A (ann)"},
+		{
+			"also if the change created the RRset", "add x 60 TXT x", mail + "add " + a2,
+			[]string{"comment www b", pool},
+			pooled + `, x 60 "x"`, "",
+		},
+		{
+			"a later comment stays", "add " + a1, "set " + a2 + "; comment www a",
+			[]string{"comment www b"},
+			"#b, " + www1, "the comments of www.z.test A (ann)",
+		},
 	} {
 		z := newSharedZone(t)
 		z.run(tt.before, tt.change+"; confirm")
@@ -270,8 +303,16 @@ func TestUndoOfLimitedWriterTakesNothingFromOthers(t *testing.T) {
 		{"an RRset that was taken", []string{"add " + a1 + "; limited"}, "remove " + a1, "add " + a2, www2},
 		{"a name that was taken", []string{"add " + a1 + "; limited"}, "remove " + a1, "add www 60 TXT x", `www 60 "x"`},
 		{"a name below a delegation", []string{"add " + ns + "; limited"}, "remove " + ns, "add a.www 60 TXT x", `a.www 60 "x"`},
-		{"the TTL of others", []string{"add " + a1 + "; limited"}, "set www 5 A 192.0.2.1", "add www 5 A 192.0.2.2", "www 5 192.0.2.1 token:k8s, www 5 192.0.2.2"},
-		{"a name that it shared before", []string{"add " + a1 + "; limited", "add " + a2}, "remove " + a1, "add x 60 TXT x", own + ", " + www2 + `, x 60 "x"`},
+		{
+			"the TTL of others",
+			[]string{"add " + a1 + "; limited"},
+			"set www 5 A 192.0.2.1", "add www 5 A 192.0.2.2", "www 5 192.0.2.1 token:k8s, www 5 192.0.2.2",
+		},
+		{
+			"a name that it shared before",
+			[]string{"add " + a1 + "; limited", "add " + a2},
+			"remove " + a1, "add x 60 TXT x", own + ", " + www2 + `, x 60 "x"`,
+		},
 	} {
 		z := newSharedZone(t)
 		z.run(append(tt.before, tt.change+"; limited; confirm")...)
@@ -284,7 +325,9 @@ func TestUndoOfLimitedWriterTakesNothingFromOthers(t *testing.T) {
 }
 
 func TestUndoNeedsForceForOtherOwners(t *testing.T) {
-	for _, change := range []string{"remove " + a1 + "; force", "add " + a2 + "; owner=git", "disable " + a1 + "; force", "add " + a1 + "; reassign; force"} {
+	for _, change := range []string{
+		"remove " + a1 + "; force", "add " + a2 + "; owner=git", "disable " + a1 + "; force", "add " + a1 + "; reassign; force",
+	} {
 		z := newSharedZone(t)
 		z.run("add "+a1+"; owner=git", change)
 		number := z.history()[0].Change
@@ -426,7 +469,8 @@ func TestLoadClaimsAddressThatReplacesAPool(t *testing.T) {
 	}
 	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id})
 	c.SetWriter(record.Writer{ID: "git"})
-	if res := z.apply(c); z.content() != www1+" git" {
+	res := z.apply(c)
+	if z.content() != www1+" git" {
 		t.Errorf("%v %s: got %s, want a record of git", res.Status, res.Reason, z.content())
 	}
 }
@@ -438,19 +482,36 @@ func TestAttributesFollowTheirRecords(t *testing.T) {
 		changes []string
 		want    string
 	}{
-		{"disabling keeps the claim", []string{"add " + a1 + "; owner=x; lease=99", "disable " + a1 + "; owner=x"}, www1 + " x disabled leased"},
+		{
+			"disabling keeps the claim",
+			[]string{"add " + a1 + "; owner=x; lease=99", "disable " + a1 + "; owner=x"},
+			www1 + " x disabled leased",
+		},
 		{"enabling keeps the claim", []string{"add " + a1 + "; lease=99", "disable " + a1, "add " + a1}, www1 + " leased"},
 		{"the lease of a disabled record ends", []string{"add " + a1 + "; lease=5", "disable " + a1, "wait", "expire www"}, ""},
-		{"a disabled record next to a POOL can be removed", []string{"add " + a1, "disable " + a1, "add www 60 POOL 192.0.2.2", "prune " + a1}, www2 + ", " + www2},
+		{
+			"a disabled record next to a POOL can be removed",
+			[]string{"add " + a1, "disable " + a1, "add www 60 POOL 192.0.2.2", "prune " + a1},
+			www2 + ", " + www2,
+		},
 		{"comments go with the last record", []string{"add " + a1, "comment www a", "remove " + a1}, ""},
 		{"comments stay with a disabled record", []string{"add " + a1, "comment www a", "disable " + a1}, "#a, " + www1 + " disabled"},
-		{"a pool keeps an equal disabled address", []string{"add " + a1 + "; owner=x", "disable " + a1 + "; owner=x", "set " + pool}, pooled},
+		{
+			"a pool keeps an equal disabled address",
+			[]string{"add " + a1 + "; owner=x", "disable " + a1 + "; owner=x", "set " + pool},
+			pooled,
+		},
 		{"a new TTL adopts no record", []string{"add " + a1 + "; lease=99", "ttl www 5 A 192.0.2.1; owner=x"}, "www 5 192.0.2.1 leased"},
-		{"an override does not make an addition change the TTL of others", []string{"add " + a1 + "; owner=x", "add www 5 A 192.0.2.2; force"}, www1 + " x, " + www2},
+		{
+			"an override does not make an addition change the TTL of others",
+			[]string{"add " + a1 + "; owner=x", "add www 5 A 192.0.2.2; force"},
+			www1 + " x, " + www2,
+		},
 		{"comments survive a replacement", []string{"add " + a1, "comment www a", "remove " + a1 + "; add " + a2}, "#a, " + www2},
 	} {
 		z := newSharedZone(t)
-		if z.run(tt.changes...); z.content() != tt.want {
+		z.run(tt.changes...)
+		if z.content() != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", tt.rule, z.content(), tt.want)
 		}
 	}
@@ -462,7 +523,8 @@ func TestAttributeChangesDisplaceNoTransferDiffs(t *testing.T) {
 	z.run("add "+a1+"; lease=99", "add "+a2)
 	first := z.history()[1]
 	entries := len(z.history())
-	if z.run("add " + a1 + "; lease=999"); len(z.history()) != entries {
+	z.run("add " + a1 + "; lease=999")
+	if len(z.history()) != entries {
 		t.Error("the history contains a renewal")
 	}
 	for i := range 10 {

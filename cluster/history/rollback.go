@@ -112,7 +112,8 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 		case foreign && (!was.same(is) || is.isServed() && past.ttl != current.ttl):
 			z.plan.OtherOwners++
 		case !foreign:
-			if wanted.put(t, data, restored); leaseEnded {
+			wanted.put(t, data, restored)
+			if leaseEnded {
 				z.plan.EndedLeases++
 			}
 		}

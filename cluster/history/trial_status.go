@@ -68,7 +68,8 @@ func (s undoStatus) undone(number uint64, a *record.Attribution) string {
 
 // setStatus sets the status in the entry of a change.
 func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
-	switch e.Undone = s.undone(e.Change, a); {
+	e.Undone = s.undone(e.Change, a)
+	switch {
 	case a.Trial == "":
 	case s.open[a.Trial]:
 		e.Trial, e.Undone = trialPending, ""

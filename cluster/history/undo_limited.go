@@ -20,14 +20,17 @@ func (c *contentUndo) confine(name record.Name, wanted, after, current nameState
 	taken := map[rrsetID]bool{}  // others have added records since the change
 	for id, set := range current {
 		left := after[id]
-		taken[id] = slices.ContainsFunc(set.records, func(r recordState) bool { return isForeign(r) && !left.written(id.t, r.RData).exists })
+		taken[id] = slices.ContainsFunc(set.records, func(r recordState) bool {
+			return isForeign(r) && !left.written(id.t, r.RData).exists
+		})
 		holdsName, nameTaken = holdsName || slices.ContainsFunc(set.records, isOwn), nameTaken || taken[id]
 	}
 	for id, want := range wanted {
 		is := current[id]
 		changesTTL := is.servesWritten() && want.ttl != is.ttl
 		if slices.ContainsFunc(is.records, isForeign) && (changesTTL || !slices.Equal(want.comments, is.comments)) {
-			if want.comments = is.comments; changesTTL {
+			want.comments = is.comments
+			if changesTTL {
 				want.ttl = is.ttl
 			}
 			wanted[id], shared[id] = want, true

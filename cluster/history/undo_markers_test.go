@@ -38,7 +38,8 @@ func TestUndoLeavesNoRecordWithoutItsMarker(t *testing.T) {
 			}
 			plan, err := z.undo(number, "force")
 			address := strings.Trim(strings.Replace(z.content(), listed, "", 1), ", ")
-			if err != nil || address != tt.address || strings.Contains(z.content(), listed) != tt.hasMarker || len(plan.NotUndone) != tt.notUndone {
+			if err != nil || address != tt.address || strings.Contains(z.content(), listed) != tt.hasMarker ||
+				len(plan.NotUndone) != tt.notUndone {
 				t.Errorf("%s, %s: %v, not undone: %q, got %s", marker, tt.rule, err, plan.NotUndone, z.content())
 			}
 		}

@@ -40,7 +40,11 @@ func TestUndoRestoresComments(t *testing.T) {
 		}
 		was := state()
 		disable := record.Op{Kind: record.OpReplaceRRset, Owner: www, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}
-		res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: []record.Op{disable, note("on trial", 1), record.Confirm(time.Minute)}})[0]
+		res := s.Apply(record.Change{
+			ID:  record.RequestID{1},
+			By:  "ann",
+			Ops: []record.Op{disable, note("on trial", 1), record.Confirm(time.Minute)},
+		})[0]
 		if res.Status != record.OK || state() == was {
 			t.Fatalf("%v, %s", res, state())
 		}

@@ -47,7 +47,8 @@ func (t *OpenTrial) affects(zone string) bool {
 
 // EndOp returns the operation that ends the trial, and the precondition that it is still open.
 func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
-	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}}, record.Op{Kind: record.OpSetting, Type: t.setting}
+	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}},
+		record.Op{Kind: record.OpSetting, Type: t.setting}
 }
 
 // ErrLaterTrial is wrapped by the error of an undo if a later unconfirmed change has modified the same
@@ -124,7 +125,8 @@ func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.Trial
 	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterTrials: later}
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
-	if u.contentDone = hasStep || t.contentDone && hasOwnStep(effects); step.Partly {
+	u.contentDone = hasStep || t.contentDone && hasOwnStep(effects)
+	if step.Partly {
 		plan.NotUndone = append(plan.NotUndone, "some records of "+effects.Zone)
 	}
 	ops, left := len(plan.Change.Ops), len(plan.NotUndone)
@@ -157,5 +159,6 @@ func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
 	entry := record.Trial{ID: t.ID, By: t.By, Author: t.Author, Index: t.Index, Until: t.Until}
 	entry.Remains = record.Shorten(plan.listNotUndone(), maxRemains)
 	c := &plan.Change
-	c.Pre, c.Ops = append(c.Pre, unchanged), append(c.Ops, record.Op{Kind: record.OpSetting, Type: unchanged.Type, Data: [][]byte{entry.Encode()}})
+	c.Pre, c.Ops = append(c.Pre, unchanged),
+		append(c.Ops, record.Op{Kind: record.OpSetting, Type: unchanged.Type, Data: [][]byte{entry.Encode()}})
 }

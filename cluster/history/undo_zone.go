@@ -104,7 +104,8 @@ func (s *versions) isCurrentContent(i int) bool {
 		for _, id := range rrsetsOf(was, is) {
 			a, b := was[id], is[id]
 			differs := func(data []byte) bool { return !a.written(id.t, data).same(b.written(id.t, data)) }
-			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || a.servesWritten() && a.ttl != b.ttl || !slices.Equal(a.comments, b.comments) {
+			ttlDiffers := a.servesWritten() && a.ttl != b.ttl
+			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || ttlDiffers || !slices.Equal(a.comments, b.comments) {
 				return false
 			}
 		}
@@ -137,7 +138,8 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 		return first - 1, last, nil
 	}
 	if u.effects.Attributes {
-		u.plan.NotUndone = append(u.plan.NotUndone, "the owners, leases and comments of "+u.effects.Zone+", which the history no longer has")
+		u.plan.NotUndone = append(u.plan.NotUndone,
+			"the owners, leases and comments of "+u.effects.Zone+", which the history no longer has")
 	}
 	if u.effects.From == u.effects.To {
 		return len(s.list) - 1, len(s.list) - 1, nil
@@ -210,7 +212,8 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 func (names nameSet) addDifference(a, b *zoneState) error {
 	d, ok := a.view.Difference(a.zone.Apex, a.base.ID, b.base.ID)
 	if !ok {
-		return fmt.Errorf("the versions of %s before and after the change have too many differences; use `eider zone rollback`", a.zone.Apex)
+		return fmt.Errorf("the versions of %s before and after the change have too many differences; use `eider zone rollback`",
+			a.zone.Apex)
 	}
 	names.addDiff(&d)
 	names.addChanged(a)
@@ -243,7 +246,8 @@ func (c *contentUndo) addReleasedNotes() nameSet {
 		for state, stored := range map[*zoneState][]byte{c.before: n.Was, c.after: n.Is} {
 			past, _ := record.DecodeAttributes(nil, stored)
 			d := state.diffOf(name)
-			d.attributes = slices.Insert(d.attributes, 0, store.AttributeDiff{Type: n.Type, Removed: past, Added: record.Attributes{Note: current}})
+			d.attributes = slices.Insert(d.attributes, 0,
+				store.AttributeDiff{Type: n.Type, Removed: past, Added: record.Attributes{Note: current}})
 		}
 	}
 	return names
@@ -281,7 +285,8 @@ func (c *contentUndo) undoName(name record.Name) error {
 			}
 		}
 	}
-	if ptr := (rrsetID{t: record.TypePTR}); !c.limited {
+	ptr := (rrsetID{t: record.TypePTR})
+	if !c.limited {
 		comments := current[ptr].comments
 		if slices.Equal(comments, after[ptr].comments) {
 			comments = before[ptr].comments

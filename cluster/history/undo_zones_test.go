@@ -25,7 +25,8 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 	for _, set := range made {
 		create.Data = append(create.Data, set.Data...)
 	}
-	observe := record.Observe(record.SubjectOfTarget("\x02lb\x07example\x00"), nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}})
+	observe := record.Observe(record.SubjectOfTarget("\x02lb\x07example\x00"), nil,
+		&record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}})
 	for _, tt := range []struct {
 		rule     string
 		exists   bool
@@ -35,17 +36,31 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		contains string // part of the description of the undo change
 		op       record.OpKind
 	}{
-		{"a zone with an ALIAS", false, append([]record.Op{create}, data("www.trial.test. 60 ALIAS lb.example.")...), [][]record.Op{{observe, record.Remake(apex, www)}}, false, "", record.OpZoneDelete},
-		{"a zone that others changed", false, []record.Op{create}, [][]record.Op{data("x.trial.test. 60 A 192.0.2.1")}, false, "but for the zone trial.test.", record.OpTouch},
+		{
+			"a zone with an ALIAS", false, append([]record.Op{create}, data("www.trial.test. 60 ALIAS lb.example.")...),
+			[][]record.Op{{observe, record.Remake(apex, www)}},
+			false, "", record.OpZoneDelete,
+		},
+		{
+			"a zone that others changed", false,
+			[]record.Op{create},
+			[][]record.Op{data("x.trial.test. 60 A 192.0.2.1")},
+			false, "but for the zone trial.test.", record.OpTouch,
+		},
 		{"a record of a zone that was deleted", true, data("new.trial.test. 60 A 192.0.2.1"), [][]record.Op{{deleted}}, true, "", 0},
-		{"and undeleted", true, data("new.trial.test. 60 A 192.0.2.1"), [][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Owner: apex}}}, false, "", record.OpRemoveRRset},
+		{
+			"and undeleted", true, data("new.trial.test. 60 A 192.0.2.1"),
+			[][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Owner: apex}}},
+			false, "", record.OpRemoveRRset,
+		},
 	} {
 		s := storetest.Open(t)
 		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
 		if tt.exists {
 			s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		}
-		if res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: append(tt.first, record.Confirm(time.Minute))})[0]; res.Status != record.OK {
+		res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: append(tt.first, record.Confirm(time.Minute))})[0]
+		if res.Status != record.OK {
 			t.Fatalf("%s: %v", tt.rule, res)
 		}
 		for _, ops := range tt.then {
@@ -57,7 +72,8 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || err != nil && !tt.waits {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
-		if !strings.Contains(c.Reason, tt.contains) || tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {
+		if !strings.Contains(c.Reason, tt.contains) ||
+			tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {
 			t.Errorf("%s: it is undone by %q with %v, want %v", tt.rule, c.Reason, c.Ops, tt.op)
 		}
 		if len(c.Ops) > 0 {

@@ -45,7 +45,8 @@ func versionsOf(view View, zone record.Zone) *versions {
 		case !d.Start:
 			next.diff = &d
 		case d.Like != 0:
-			if next.restoredFrom = s.indexOf(d.Like); next.restoredFrom >= 0 && len(d.Added)+len(d.Removed)+len(d.Attributes) > 0 {
+			next.restoredFrom = s.indexOf(d.Like)
+			if next.restoredFrom >= 0 && len(d.Added)+len(d.Removed)+len(d.Attributes) > 0 {
 				next.changedSince = &d
 			}
 		}
@@ -89,7 +90,8 @@ func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
 	first, last = -1, -1
 	for i, v := range s.list {
 		if v.entry != nil && isPart(v.entry) {
-			if last = i; first < 0 {
+			last = i
+			if first < 0 {
 				first = i
 			}
 		}
@@ -102,7 +104,8 @@ func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
 func (s *versions) find(serial uint32) (int, error) {
 	i := s.indexOf(serial)
 	if i < 0 {
-		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them", serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
+		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them",
+			serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
 	}
 	first := i
 	for first > 0 && s.list[first].diff != nil && s.list[first].diff.AttributesOnly() {
@@ -230,11 +233,14 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 		if a >= 0 {
 			missing = s.list[to].serial
 		}
-		return store.Diff{}, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it", missing, s.zone.Apex, ErrSerialUnavailable)
+		return store.Diff{},
+			fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it",
+				missing, s.zone.Apex, ErrSerialUnavailable)
 	}
 	d, ok := s.view.Difference(s.zone.Apex, s.list[a].id, s.list[b].id)
 	if !ok {
-		return d, fmt.Errorf("the versions of %s with serials %d and %d have too many differences", s.zone.Apex, s.list[from].serial, s.list[to].serial)
+		return d, fmt.Errorf("the versions of %s with serials %d and %d have too many differences",
+			s.zone.Apex, s.list[from].serial, s.list[to].serial)
 	}
 	d.From, d.To = s.list[a].serial, s.list[b].serial
 	all := append(s.path(fromStart, a), d)

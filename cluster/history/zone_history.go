@@ -21,7 +21,8 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 			wasDeleted[d.Index] = true
 		}
 		deleted = d.Deleted
-		if last = append(last, d); limit > 0 && len(last) >= 2*limit {
+		last = append(last, d)
+		if limit > 0 && len(last) >= 2*limit {
 			last = append(last[:0], last[len(last)-limit:]...)
 		}
 	}

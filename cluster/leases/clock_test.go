@@ -35,7 +35,8 @@ func TestOneWrongClockOnlyLengthensLeases(t *testing.T) {
 	} {
 		c, cmp := NewClock(nil), comparison(tt.offsets...)
 		c.Observe(cmp)
-		if r := c.last.Load(); r.Earliest.Sub(cmp.End) != tt.earliest || r.Latest.Sub(cmp.End) != tt.latest || r.disputed != (tt.earliest != tt.latest) {
+		r := c.last.Load()
+		if r.Earliest.Sub(cmp.End) != tt.earliest || r.Latest.Sub(cmp.End) != tt.latest || r.disputed != (tt.earliest != tt.latest) {
 			t.Errorf("offsets %v: got %+v at %v", tt.offsets, r, cmp.End)
 		}
 	}

@@ -123,11 +123,13 @@ func TestGracePeriodSurvivesElections(t *testing.T) {
 			t.Errorf("%s: a grace period of %v", name, left)
 		}
 		f.elect(time.Now())
-		if f.step(t.Context()); f.proposals != 1 || !f.grace().end.Equal(end) || f.Stats() != (Stats{Leased: 1}) {
+		f.step(t.Context())
+		if f.proposals != 1 || !f.grace().end.Equal(end) || f.Stats() != (Stats{Leased: 1}) {
 			t.Errorf("%s: after a restart: %d proposals, %+v", name, f.proposals, f.Stats())
 		}
 		f.store.Must(GraceOp(time.Now().Add(-2 * time.Second)))
-		if f.step(t.Context()); f.Stats().Leased != 0 {
+		f.step(t.Context())
+		if f.Stats().Leased != 0 {
 			t.Errorf("%s: the lease did not end after the grace period", name)
 		}
 	}
@@ -138,7 +140,8 @@ func TestOutageDoesNotShortenGracePeriod(t *testing.T) {
 	f.lease("old", 1, -time.Hour)
 	f.store.Must(GraceOp(time.Now().Add(MaxGrace)))
 	f.elect(time.Now().Add(-time.Minute))
-	if f.step(t.Context()); f.proposals != 0 {
+	f.step(t.Context())
+	if f.proposals != 0 {
 		t.Errorf("%d proposals, grace period until %v", f.proposals, f.grace().end)
 	}
 }
@@ -157,7 +160,8 @@ func TestGracePeriodOfWrongClockIsIgnored(t *testing.T) {
 	f := newFixture(t)
 	f.lease("old", 1, -time.Hour)
 	f.store.Must(GraceOp(time.Now().Add(40 * 24 * time.Hour)))
-	if f.step(t.Context()); f.Stats().Leased != 0 {
+	f.step(t.Context())
+	if f.Stats().Leased != 0 {
 		t.Error("the lease did not end")
 	}
 }

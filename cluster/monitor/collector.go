@@ -176,7 +176,8 @@ func (z *zoneCounter) count(view operator.Reader) store.Totals {
 			z.Zones++
 		}
 		for k := range view.Kept() {
-			if z.Kept += k.Octets; k.Deleted {
+			z.Kept += k.Octets
+			if k.Deleted {
 				z.Deleted++
 			}
 		}

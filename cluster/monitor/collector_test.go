@@ -26,7 +26,8 @@ func TestRatesCoverTheRateWindow(t *testing.T) {
 	}
 	var st NodeStatus
 	c.Fill(&st)
-	if st.Queries != total || st.QueriesPerSecond != 5 || st.Rcodes["NOERROR"] != 5 || st.LatencyP50 != 1.5e-6 || len(c.samples) != latencyWindow+1 {
+	if st.Queries != total || st.QueriesPerSecond != 5 || st.Rcodes["NOERROR"] != 5 || st.LatencyP50 != 1.5e-6 ||
+		len(c.samples) != latencyWindow+1 {
 		t.Errorf("%d samples, %+v", len(c.samples), st)
 	}
 }

@@ -28,7 +28,8 @@ const maxListedConflicts = 20
 func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
 	st.ConflictCounts = map[record.OwnerID]int{}
 	for c := range operator.Complete(view).Conflicts(now) {
-		if st.ConflictCounts[c.Writer]++; st.ConflictCounts[c.Writer] <= maxListedConflicts {
+		st.ConflictCounts[c.Writer]++
+		if st.ConflictCounts[c.Writer] <= maxListedConflicts {
 			st.Conflicts = append(st.Conflicts, describeConflict(&c))
 		}
 	}

@@ -32,7 +32,8 @@ type FormerServer struct {
 
 func (f FormerServer) String() string {
 	zone, server := strings.TrimSuffix(f.Zone, "."), strings.TrimSuffix(f.Server, ".")
-	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster: eider record remove %s NS %s", zone, server, f.Node, zone, server)
+	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster: eider record remove %s NS %s",
+		zone, server, f.Node, zone, server)
 }
 
 // FormerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former
@@ -60,7 +61,8 @@ func FormerServers(view operator.Reader, formerHosts map[string]string) (out []F
 			if node == "" {
 				continue
 			}
-			if out = append(out, FormerServer{node, zone.Apex.String(), name.String()}); len(out) == maxFormerServers {
+			out = append(out, FormerServer{node, zone.Apex.String(), name.String()})
+			if len(out) == maxFormerServers {
 				return out
 			}
 		}

@@ -122,7 +122,8 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 		s.complete, changed = true, true
 		for zone := range view.ZonesAfter(s.next) {
 			s.scanZone(view, zone)
-			if s.next = zone.Apex; pause() {
+			s.next = zone.Apex
+			if pause() {
 				s.complete = false
 				break
 			}
@@ -148,7 +149,13 @@ func findIncompatible(view *store.View, z record.Zone) *IncompatibleRRset {
 	for set := range view.RRsets(z.ID, "") {
 		for _, data := range set.Data {
 			if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
-				return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(set.Type), Why: reason, NoAddress: true}
+				return &IncompatibleRRset{
+					Zone:      z.Apex.String(),
+					Owner:     set.Owner.String(),
+					Type:      zonefile.TypeString(set.Type),
+					Why:       reason,
+					NoAddress: true,
+				}
 			}
 		}
 		if t, reason := incompatibility(&set); reason != "" {

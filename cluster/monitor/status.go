@@ -41,16 +41,19 @@ type NodeStatus struct {
 	LogStore     string `json:"log_store,omitempty"` // storage of the log: bolt or wal; empty: Raft is not running
 	Lag          uint64 `json:"lag"`                 // number of committed entries that it has not applied
 
-	LeftBehind       uint64           `json:"left_behind,omitempty"`   // epoch of a recovery that excluded this node; it serves older data
-	Diverged         uint64           `json:"diverged,omitempty"`      // first known index at which its data differs from that of other nodes
-	Level            uint16           `json:"level,omitempty"`         // highest supported feature level; 0: a release without feature levels
-	ClusterLevel     uint16           `json:"cluster_level,omitempty"` // feature level of the cluster
-	Upgrade          *cluster.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
-	Staleness        float64          `json:"staleness_seconds"`       // time since the last contact with a leader; 0 on the leader, -1 if never
-	Stale            bool             `json:"stale"`                   // longer than stale_limit
-	QueriesPerSecond float64          `json:"queries_per_second"`
-	Queries          uint64           `json:"queries"` // since start
-	Zones            int              `json:"zones"`
+	LeftBehind uint64 `json:"left_behind,omitempty"` // epoch of a recovery that excluded this node; it serves older data
+	// First known index at which its data differs from that of other nodes.
+	Diverged uint64 `json:"diverged,omitempty"`
+	// Highest supported feature level; 0: a release without feature levels.
+	Level        uint16           `json:"level,omitempty"`
+	ClusterLevel uint16           `json:"cluster_level,omitempty"` // feature level of the cluster
+	Upgrade      *cluster.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
+	// Time since the last contact with a leader; 0 on the leader, -1 if never.
+	Staleness        float64 `json:"staleness_seconds"`
+	Stale            bool    `json:"stale"` // longer than stale_limit
+	QueriesPerSecond float64 `json:"queries_per_second"`
+	Queries          uint64  `json:"queries"` // since start
+	Zones            int     `json:"zones"`
 
 	Rcodes     map[string]float64 `json:"rcodes,omitempty"`              // responses per second, by rcode
 	LatencyP50 float64            `json:"latency_p50_seconds,omitempty"` // processing time of a sample of the queries of the last minute
@@ -79,19 +82,23 @@ type NodeStatus struct {
 	Web        string            `json:"web,omitempty"`   // URL of the web interface
 	Error      string            `json:"error,omitempty"` // reason why it is unreachable, or a problem of the node
 
-	NotPulled  int                 `json:"zones_not_pulled,omitempty"` // number of secondary zones whose last refresh failed; reported by the leader
-	PullErrors []secondary.Failure `json:"pull_errors,omitempty"`      // the first of them
+	// Number of secondary zones whose last refresh failed; reported by the leader.
+	NotPulled  int                 `json:"zones_not_pulled,omitempty"`
+	PullErrors []secondary.Failure `json:"pull_errors,omitempty"` // the first of them
 
 	Behind []notify.LaggingSecondary `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
 
-	SecretID   string `json:"secret_id,omitempty"`        // identifies the secret_file; "none": no file; empty: not reported
-	KeysClosed int    `json:"zone_keys_closed,omitempty"` // number of signed zones whose keys it cannot decrypt, so that another node must become the leader
+	SecretID string `json:"secret_id,omitempty"` // identifies the secret_file; "none": no file; empty: not reported
+	// Number of signed zones whose keys it cannot decrypt, so that another node must become the
+	// leader.
+	KeysClosed int `json:"zone_keys_closed,omitempty"`
 
 	// ZoneFaults lists problems found in signed zones, which make resolvers reject them or would
 	// have done so. The list may be incomplete.
 	ZoneFaults []signer.Finding `json:"zone_faults,omitempty"`
 
-	UnfitZones    int               `json:"zones_unfit,omitempty"`    // number of zones that secondaries may refuse due to their content; reported by the leader
+	// Number of zones that secondaries may refuse due to their content; reported by the leader.
+	UnfitZones    int               `json:"zones_unfit,omitempty"`
 	Left          map[string]string `json:"left,omitempty"`           // see cluster.Status
 	FormerServers []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
 
@@ -103,8 +110,9 @@ type NodeStatus struct {
 	ReverseErrors []reverse.OutdatedZone `json:"reverse_errors,omitempty"` // zones with outdated PTR records; reported by the leader
 	ReverseFailed int                    `json:"reverse_failed,omitempty"` // total number
 
-	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
-	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names
+	// Reported by the leader: names whose POOL or ALIAS could not update their addresses.
+	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"`
+	OutdatedNames int               `json:"outdated_names,omitempty"` // the number of all such names
 
 	UnhealthyPools     []checks.UnhealthyPool `json:"unhealthy_pools,omitempty"`      // from the leader: pools without a healthy address
 	UnhealthyPoolCount int                    `json:"unhealthy_pool_count,omitempty"` // the number of all such pools
@@ -113,14 +121,16 @@ type NodeStatus struct {
 	ConflictCounts map[record.OwnerID]int `json:"conflict_counts,omitempty"` // the number of all of them, by writer
 
 	// ApplyPanics is the number of changes refused because of a bug since the node started.
-	ApplyPanics uint64   `json:"apply_panics,omitempty"`
-	NotUndone   []string `json:"trials_not_undone,omitempty"` // IDs of expired unconfirmed changes that could not be reverted yet; reported by the leader
+	ApplyPanics uint64 `json:"apply_panics,omitempty"`
+	// IDs of expired unconfirmed changes that could not be reverted yet; reported by the leader.
+	NotUndone []string `json:"trials_not_undone,omitempty"`
 
 	// PartlyUndone maps the IDs of unconfirmed changes that were partly undone to the effects that
 	// remain. The leader reports it.
 	PartlyUndone map[string]string `json:"trials_partly_undone,omitempty"`
 
-	ChecksPaused time.Time `json:"checks_paused,omitzero"` // time since which health checks cannot update pools for lack of a leader; zero: they can
+	// time since which health checks cannot update pools for lack of a leader; zero: they can
+	ChecksPaused time.Time `json:"checks_paused,omitzero"`
 
 	ConfigDiffers string `json:"config_differs,omitempty"` // how the configuration file differs from the active configuration
 
@@ -168,9 +178,33 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 // StatusOf returns the part of a node's status that package cluster provides.
 func StatusOf(st cluster.Status) NodeStatus {
 	out := NodeStatus{
-		ID: st.ID, Role: st.State, Leader: st.Leader, Voter: st.Voter, ToVote: st.ToVote, Witness: st.Witness, Epoch: st.Epoch, Voters: st.Voters, NonVoters: st.NonVoters, RaftAddr: st.Address, Error: st.Reason, Troubles: st.Troubles,
-		Term: st.Term, Commit: st.Commit, Applied: st.Applied, Checkpointed: min(st.Durable, st.Applied), LogFirst: st.FirstIndex, LogLast: st.LastIndex, LogStore: st.LogStore,
-		Staleness: -1, SetAside: st.Aside, Level: st.Level, ClusterLevel: st.ClusterLevel, Diverged: st.Diverged, LeftBehind: st.LeftBehind, Upgrade: st.Upgrade, Left: st.Left,
+		ID:           st.ID,
+		Role:         st.State,
+		Leader:       st.Leader,
+		Voter:        st.Voter,
+		ToVote:       st.ToVote,
+		Witness:      st.Witness,
+		Epoch:        st.Epoch,
+		Voters:       st.Voters,
+		NonVoters:    st.NonVoters,
+		RaftAddr:     st.Address,
+		Error:        st.Reason,
+		Troubles:     st.Troubles,
+		Term:         st.Term,
+		Commit:       st.Commit,
+		Applied:      st.Applied,
+		Checkpointed: min(st.Durable, st.Applied),
+		LogFirst:     st.FirstIndex,
+		LogLast:      st.LastIndex,
+		LogStore:     st.LogStore,
+		Staleness:    -1,
+		SetAside:     st.Aside,
+		Level:        st.Level,
+		ClusterLevel: st.ClusterLevel,
+		Diverged:     st.Diverged,
+		LeftBehind:   st.LeftBehind,
+		Upgrade:      st.Upgrade,
+		Left:         st.Left,
 	}
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()

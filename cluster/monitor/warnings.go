@@ -115,16 +115,21 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("%d more zones have outdated PTR records", omitted)
 	}
 	for _, o := range n.Outdated {
-		l.add("%s keeps its previous addresses since %s, because updates from its POOL or ALIAS are refused: %s; correct this, and the leader updates them within seconds", o.Name, o.Since.Format(time.RFC3339), o.Reason)
+		l.add("%s keeps its previous addresses since %s, because updates from its POOL or ALIAS are refused: %s; "+
+			"correct this, and the leader updates them within seconds",
+			o.Name, o.Since.Format(time.RFC3339), o.Reason)
 	}
 	if omitted := n.OutdatedNames - len(n.Outdated); omitted > 0 {
 		l.add("%d more names keep their previous addresses", omitted)
 	}
 	if n.ApplyPanics > 0 {
-		l.add("node %s: %s refused because of a bug in Eider; please report it with the node's log", n.ID, operator.Count(n.ApplyPanics, "change"))
+		l.add("node %s: %s refused because of a bug in Eider; please report it with the node's log",
+			n.ID, operator.Count(n.ApplyPanics, "change"))
 	}
 	for _, id := range n.NotUndone {
-		l.add("change %s was not confirmed and cannot be reverted: `eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id, id)
+		l.add("change %s was not confirmed and cannot be reverted: "+
+			"`eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change",
+			id, id, id)
 	}
 	l.addConflicts(n)
 	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
@@ -182,7 +187,8 @@ func (l *warningList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 		if secondary.Zones > len(secondary.First) {
 			others = " and others (`eider zone propagation`)"
 		}
-		l.add("secondary %s is behind on %s since %s, %s%s: %s", secondary.Secondary, zones, secondary.Since.Format(time.RFC3339), strings.Join(secondary.First, ", "), others, secondary.Why)
+		l.add("secondary %s is behind on %s since %s, %s%s: %s",
+			secondary.Secondary, zones, secondary.Since.Format(time.RFC3339), strings.Join(secondary.First, ", "), others, secondary.Why)
 	}
 }
 
@@ -200,7 +206,8 @@ func (l *warningList) addExpiry(n *NodeStatus, now time.Time) {
 		expires, subject = n.CAExpires, "CA"
 	}
 	if !expires.IsZero() && expires.Sub(now) <= pki.WarnBefore {
-		l.add("node %s: its %s expires %s; `eider certificate node %s --force` creates a new one", n.ID, subject, expires.Format(time.RFC3339), n.ID)
+		l.add("node %s: its %s expires %s; `eider certificate node %s --force` creates a new one",
+			n.ID, subject, expires.Format(time.RFC3339), n.ID)
 	}
 }
 
@@ -216,7 +223,9 @@ func (l *warningList) addOlderNodes(nodes []NodeStatus) {
 	}
 	for i := range nodes {
 		if n := &nodes[i]; n.Role != RoleUnreachable && n.Level < newest {
-			l.add("feature level %d: node %s runs an older release, which supports up to %d; features of level %d are unavailable until it is upgraded", max(n.ClusterLevel, 1), n.ID, max(n.Level, 1), newest)
+			l.add("feature level %d: node %s runs an older release, which supports up to %d; "+
+				"features of level %d are unavailable until it is upgraded",
+				max(n.ClusterLevel, 1), n.ID, max(n.Level, 1), newest)
 		}
 	}
 }
@@ -257,7 +266,8 @@ func UpgradeWarnings(st ClusterStatus) []string {
 	l.addOlderNodes(st.Nodes)
 	u := st.Upgrade()
 	if u == nil {
-		if u = st.pendingUpgrade(); u == nil {
+		u = st.pendingUpgrade()
+		if u == nil {
 			return Texts(l)
 		}
 		l.add("each node can go back to %s until `eider cluster upgrade finish`", u.Back())
@@ -282,7 +292,8 @@ func (l *warningList) addSecretMismatches(st ClusterStatus) {
 		if id == "" || id == noSecretID {
 			continue
 		}
-		if nodes[id]++; nodes[id] > nodes[common] || nodes[id] == nodes[common] && st.Nodes[i].ID == st.Leader() {
+		nodes[id]++
+		if nodes[id] > nodes[common] || nodes[id] == nodes[common] && st.Nodes[i].ID == st.Leader() {
 			common = id
 		}
 	}
@@ -291,9 +302,12 @@ func (l *warningList) addSecretMismatches(st ClusterStatus) {
 		case common != "" && n.SecretID == noSecretID:
 			l.add("node %s: no secret_file, so it cannot decrypt keys; copy the file from another node", n.ID)
 		case n.SecretID != "" && n.SecretID != common && n.SecretID != noSecretID:
-			l.add("node %s: its secret_file differs from that of the other nodes, so it cannot decrypt keys; copy the file from another node", n.ID)
+			l.add("node %s: its secret_file differs from that of the other nodes, so it cannot decrypt keys; "+
+				"copy the file from another node",
+				n.ID)
 		case n.KeysClosed > 0:
-			l.add("node %s: cannot decrypt the keys of %d signed zones; copy the secret_file that encrypted them to every node", n.ID, n.KeysClosed)
+			l.add("node %s: cannot decrypt the keys of %d signed zones; copy the secret_file that encrypted them to every node",
+				n.ID, n.KeysClosed)
 		}
 	}
 }
@@ -310,7 +324,8 @@ func MemberWarnings(nodes []NodeStatus) (out []string) {
 		}
 	}
 	if unreachable == 0 && voters > 0 && voters%2 == 0 {
-		out = append(out, fmt.Sprintf("%d voters tolerate no more failures than %d; promote or add a node, or demote one", voters, voters-1))
+		out = append(out,
+			fmt.Sprintf("%d voters tolerate no more failures than %d; promote or add a node, or demote one", voters, voters-1))
 	}
 	return out
 }

@@ -45,7 +45,11 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 		used uint16
 		want string
 	}{
-		{"one node is not upgraded yet", 4, "feature level 4: node 1 runs an older release, which supports up to 4; features of level 5 are unavailable until it is upgraded"},
+		{
+			"one node is not upgraded yet", 4,
+			"feature level 4: node 1 runs an older release, which supports up to 4; " +
+				"features of level 5 are unavailable until it is upgraded",
+		},
 		{"one node was downgraded too late", 5, ""},
 	} {
 		st := ClusterStatus{Nodes: []NodeStatus{{ID: "0", Level: 5, ClusterLevel: tt.used}, {ID: "1", Level: 4, ClusterLevel: tt.used}}}
@@ -59,13 +63,23 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 // features, as reported by the node with the highest applied index.
 func TestWarningsAboutUpgrades(t *testing.T) {
 	t.Parallel()
-	u := &cluster.Upgrade{From: 4, To: 5, BackTo: "f154247", Ends: time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC), Waits: []string{"one thing", "another"}}
+	u := &cluster.Upgrade{
+		From:   4,
+		To:     5,
+		BackTo: "f154247",
+		Ends:   time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC),
+		Waits:  []string{"one thing", "another"},
+	}
 	for _, tt := range []struct {
 		rule             string
 		lagging, current *cluster.Upgrade
 		want             string
 	}{
-		{"the upgrade is unfinished", nil, u, "each node can go back to build f154247 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\nunavailable until then: one thing; another"},
+		{
+			"the upgrade is unfinished", nil, u,
+			"each node can go back to build f154247 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
+				"unavailable until then: one thing; another",
+		},
 		{"it is finished, and one node lags behind", u, nil, ""},
 	} {
 		st := ClusterStatus{Nodes: []NodeStatus{{ID: "0", Applied: 7, Upgrade: tt.lagging}, {ID: "1", Applied: 9, Upgrade: tt.current}}}
@@ -85,7 +99,11 @@ func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 		second NodeStatus
 		want   string // first line
 	}{
-		{"all nodes run the later release", NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 5}, "each node can go back to build f4d0e8bb until `eider cluster upgrade finish`"},
+		{
+			"all nodes run the later release",
+			NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 5},
+			"each node can go back to build f4d0e8bb until `eider cluster upgrade finish`",
+		},
 		{"one node does not answer", NodeStatus{ID: "1", Role: RoleUnreachable}, ""},
 		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 6}, ""},
 	} {

@@ -99,7 +99,8 @@ func CheckConfirm(d time.Duration) error {
 }
 
 func invalidConfirm(text string) error {
-	return fmt.Errorf("%s: invalid time %q; it must be from 1s to %.0fh, for example 10m", confirmKey, Truncate(text), record.MaxTrial.Hours())
+	return fmt.Errorf("%s: invalid time %q; it must be from 1s to %.0fh, for example 10m",
+		confirmKey, Truncate(text), record.MaxTrial.Hours())
 }
 
 // Words returns the options as words after BEGIN.
@@ -151,7 +152,8 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 				return o, err
 			}
 		default:
-			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m, %s=NAME, %s=24h and %s=example.com, not %q", forceKey, confirmKey, ownerKey, expiresKey, zoneKey, Truncate(word))
+			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m, %s=NAME, %s=24h and %s=example.com, not %q",
+				forceKey, confirmKey, ownerKey, expiresKey, zoneKey, Truncate(word))
 		}
 	}
 	return o, nil

@@ -21,7 +21,8 @@ const OwnerSelf record.OwnerID = "self"
 func ParseOwner(text string) (record.OwnerID, error) {
 	id := record.OwnerID(text)
 	if id == "" || !id.Valid() {
-		return "", fmt.Errorf("%s: invalid name %q; use 1 to %d printable ASCII characters without spaces", ownerKey, Truncate(text), record.MaxOwnerID)
+		return "", fmt.Errorf("%s: invalid name %q; use 1 to %d printable ASCII characters without spaces",
+			ownerKey, Truncate(text), record.MaxOwnerID)
 	}
 	kind, name, isIdentity := strings.Cut(text, ":")
 	switch prefix := kind + ":"; {
@@ -30,7 +31,8 @@ func ParseOwner(text string) (record.OwnerID, error) {
 	case name != "" && prefix == record.OwnerKey:
 		return record.OwnerID(strings.TrimSuffix(strings.ToLower(text), ".")), nil
 	}
-	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME or user:NAME", ownerKey, Truncate(text), OwnerSelf)
+	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME or user:NAME",
+		ownerKey, Truncate(text), OwnerSelf)
 }
 
 // ParseOwnerFilter is ParseOwner for selecting records, so it also accepts record.OwnerReverse.
@@ -45,7 +47,8 @@ func ParseOwnerFilter(text string) (record.OwnerID, error) {
 func ParseExpires(text string) (time.Duration, error) {
 	seconds, ok := zonefile.ParseSeconds(text)
 	if !ok || seconds == 0 || seconds > int64(record.MaxLease/time.Second) {
-		return 0, fmt.Errorf("%s: invalid duration %q; it must be from 1s to %.0fd, for example 90s, 24h or 7d", expiresKey, Truncate(text), record.MaxLease.Hours()/24)
+		return 0, fmt.Errorf("%s: invalid duration %q; it must be from 1s to %.0fd, for example 90s, 24h or 7d",
+			expiresKey, Truncate(text), record.MaxLease.Hours()/24)
 	}
 	return time.Duration(seconds) * time.Second, nil
 }
@@ -61,7 +64,8 @@ func (c Caller) ResolveOwner(id record.OwnerID) (record.OwnerID, error) {
 	if id != OwnerSelf {
 		return id, nil
 	}
-	if id = c.OwnerID(); id == "" {
+	id = c.OwnerID()
+	if id == "" {
 		return "", errNoIdentity
 	}
 	return id, nil

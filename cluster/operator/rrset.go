@@ -84,7 +84,8 @@ func ReadRRset(view Reader, zone record.Zone, owner record.Name, t record.Type) 
 
 // HasAddressSource reports whether a name has a POOL or an ALIAS for all clients.
 func HasAddressSource(view Reader, zone record.Zone, owner record.Name) bool {
-	return len(draft.RRsetIn(view, zone.ID, owner, record.TypePool).Data)+len(draft.RRsetIn(view, zone.ID, owner, record.TypeAlias).Data) > 0
+	return len(draft.RRsetIn(view, zone.ID, owner, record.TypePool).Data)+
+		len(draft.RRsetIn(view, zone.ID, owner, record.TypeAlias).Data) > 0
 }
 
 // WithAttributes returns an RRset of a zone with its attributes.

@@ -54,9 +54,14 @@ func NewCA(cluster string, now time.Time, lifetime time.Duration) (*CA, error) {
 		return nil, err
 	}
 	template := &x509.Certificate{
-		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: "Eider cluster " + cluster + ", made " + now.UTC().Format("2006-01-02 15:04:05")},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		SerialNumber:          newSerial(),
+		Subject:               pkix.Name{CommonName: "Eider cluster " + cluster + ", made " + now.UTC().Format("2006-01-02 15:04:05")},
+		NotBefore:             now.Add(-backdate),
+		NotAfter:              now.Add(lifetime),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	cert, err := sign(template, template, key.Public(), key)
 	return &CA{cert, key}, err
@@ -149,7 +154,8 @@ func parseCertificates(data []byte) ([]*x509.Certificate, error) {
 	var certs []*x509.Certificate
 	for {
 		var block *pem.Block
-		if block, data = pem.Decode(data); block == nil {
+		block, data = pem.Decode(data)
+		if block == nil {
 			break
 		}
 		if block.Type != "CERTIFICATE" {
@@ -185,7 +191,8 @@ func readKey(path string) (crypto.Signer, error) {
 	}
 	for {
 		var block *pem.Block
-		if block, data = pem.Decode(data); block == nil {
+		block, data = pem.Decode(data)
+		if block == nil {
 			return nil, fmt.Errorf("%s: no private key found; supported formats: PKCS #8, EC and RSA keys in PEM", path)
 		}
 		var key any

@@ -69,7 +69,9 @@ var errPiecesUnsupported = errors.New("the node does not accept snapshots in pie
 
 // InstallSnapshot sends a snapshot in pieces or, if the follower's release does not support this,
 // as a single message. It handles failures like AppendEntries.
-func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	err := errPiecesUnsupported
 	if t.CallSnapshot != nil {
 		err = t.sendSnapshot(id, target, args, resp, data)
@@ -84,13 +86,22 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 }
 
 // sendSnapshot sends a snapshot. If the connection breaks, it continues where it stopped.
-func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) sendSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	var snapshotID [16]byte
 	rand.Read(snapshotID[:]) // never fails
-	s := &snapshotSender{args: args, data: data, window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour, call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
-		request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...)
-		return t.CallSnapshot(ctx, target, append(request, payload...))
-	}}
+	s := &snapshotSender{
+		args:          args,
+		data:          data,
+		window:        initialSendWindow,
+		minLatency:    time.Hour,
+		recentLatency: time.Hour,
+		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
+			request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...)
+			return t.CallSnapshot(ctx, target, append(request, payload...))
+		},
+	}
 	var remote port.RemoteError
 	for lastProgress := time.Now(); ; {
 		readBefore := s.read
@@ -108,7 +119,8 @@ func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, ar
 		if time.Since(lastProgress) > snapshotIdleTimeout || !t.IsReplicating(id, args.Term) {
 			return err
 		}
-		t.Log.Info("resuming the transfer of a snapshot", slog.String("to", string(id)), slog.Int64("bytes", s.read), slog.Int64("total", args.Size), slog.Any("err", err))
+		t.Log.Info("resuming the transfer of a snapshot",
+			slog.String("to", string(id)), slog.Int64("bytes", s.read), slog.Int64("total", args.Size), slog.Any("err", err))
 		select {
 		case <-time.After(sendRetryDelay):
 		case <-t.ctx.Done():
@@ -175,7 +187,8 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 				piece.sent = time.Now()
 				ctx, cancel := context.WithTimeout(ctx, snapshotIdleTimeout)
 				defer cancel()
-				_, piece.err = s.call(ctx, opPiece, append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset)), piece.data...))
+				_, piece.err = s.call(ctx, opPiece,
+					append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset)), piece.data...))
 				sent <- piece
 			}()
 		}
@@ -206,7 +219,8 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 // delays only some.
 func (s *snapshotSender) adjustWindow(latency time.Duration) {
 	s.minLatency, s.recentLatency = min(s.minLatency, latency), min(s.recentLatency, latency)
-	if s.samples++; s.samples < s.window {
+	s.samples++
+	if s.samples < s.window {
 		return
 	}
 	switch queueDelay := s.recentLatency - s.minLatency; {

@@ -27,7 +27,10 @@ type DocumentInfo struct {
 // OpenAPI returns an OpenAPI 3.1 document for routes and the types of their bodies.
 func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 	s, paths := schemas{byName: Object{}, goTypes: map[string]string{}}, Object{}
-	failure := Object{"description": "error; nothing was changed unless the text says otherwise", "content": s.content(info.Failure, Responses)}
+	failure := Object{
+		"description": "error; nothing was changed unless the text says otherwise",
+		"content":     s.content(info.Failure, Responses),
+	}
 	for _, r := range routes {
 		methods, _ := paths[r.Path].(Object)
 		if methods == nil {
@@ -74,7 +77,10 @@ func (s schemas) operation(r *Route) Object {
 		if r.Status == http.StatusOK {
 			preview = Object{"anyOf": []any{s.value(r.Out, Responses), preview}}
 		}
-		responses["200"] = Object{"description": "with dry_run=1: the expected result", "content": Object{typeJSON: Object{"schema": preview}}}
+		responses["200"] = Object{
+			"description": "with dry_run=1: the expected result",
+			"content":     Object{typeJSON: Object{"schema": preview}},
+		}
 	}
 	op := Object{"summary": r.Sum, "operationId": operationID(r), "parameters": parameters(r), "responses": responses}
 	if r.In != nil {

@@ -69,7 +69,12 @@ type failureCount struct {
 }
 
 func newAttemptLimiter() attemptLimiter {
-	return attemptLimiter{hashSlots: make(chan struct{}, maxHashing), rounds: pbkdf2Rounds, failures: map[string]*failureCount{}, hashTime: 200 * time.Millisecond}
+	return attemptLimiter{
+		hashSlots: make(chan struct{}, maxHashing),
+		rounds:    pbkdf2Rounds,
+		failures:  map[string]*failureCount{},
+		hashTime:  200 * time.Millisecond,
+	}
 }
 
 // withHashSlot calls f once fewer than maxHashing passwords are being hashed.
@@ -85,7 +90,8 @@ func (t *attemptLimiter) withHashSlot(ctx context.Context, f func() ([]byte, err
 
 func (t *attemptLimiter) hashPassword(ctx context.Context, text string) (*passwordHash, error) {
 	if n := utf8.RuneCountInString(text); n < minPassword || len(text) > maxPassword {
-		return nil, fmt.Errorf("%w: it has %d characters; use at least %d characters and at most %d bytes", ErrInvalidPassword, n, minPassword, maxPassword)
+		return nil, fmt.Errorf("%w: it has %d characters; use at least %d characters and at most %d bytes",
+			ErrInvalidPassword, n, minPassword, maxPassword)
 	}
 	p := &passwordHash{Salt: make([]byte, saltSize), Rounds: t.rounds}
 	_, _ = rand.Read(p.Salt) // never fails

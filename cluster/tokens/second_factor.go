@@ -137,12 +137,15 @@ func (f *secondFactor) lockout(now time.Time) time.Duration {
 // the decrypted secret.
 func (f secondFactor) verify(secret func() (string, error), code string, now time.Time) (updated *secondFactor, err error) {
 	if wait := f.lockout(now); wait > 0 {
-		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider user remove-2fa`", ErrTooManyCodes, wait.Round(time.Second))
+		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider user remove-2fa`",
+			ErrTooManyCodes, wait.Round(time.Second))
 	}
 	code = strings.ToLower(strings.NewReplacer("-", "", " ", "").Replace(code))
 	if len(code) != codeDigits {
 		hash := hashRecoveryCode(code)
-		remaining := slices.DeleteFunc(slices.Clone(f.RecoveryHashes), func(stored []byte) bool { return subtle.ConstantTimeCompare(stored, hash) == 1 })
+		remaining := slices.DeleteFunc(slices.Clone(f.RecoveryHashes), func(stored []byte) bool {
+			return subtle.ConstantTimeCompare(stored, hash) == 1
+		})
 		if len(remaining) < len(f.RecoveryHashes) {
 			f.RecoveryHashes, f.Failures, f.LastFailure = remaining, 0, time.Time{}
 			return &f, nil

@@ -31,7 +31,14 @@ func (testSealer) Open(bound, sealed []byte) ([]byte, error) {
 // their time.
 func TestRFC6238Codes(t *testing.T) {
 	secret := secretEncoding.EncodeToString([]byte("12345678901234567890"))
-	for at, code := range map[int64]string{59: "287082", 1111111109: "081804", 1111111111: "050471", 1234567890: "005924", 2000000000: "279037", 20000000000: "353130"} {
+	for at, code := range map[int64]string{
+		59:          "287082",
+		1111111109:  "081804",
+		1111111111:  "050471",
+		1234567890:  "005924",
+		2000000000:  "279037",
+		20000000000: "353130",
+	} {
 		for off, want := range map[int64]bool{-2 * codeStep: false, -codeStep: true, 0: true, codeStep: true, 2 * codeStep: false} {
 			if at+off < 0 {
 				continue
@@ -142,7 +149,9 @@ func TestWrongCodesCauseLockout(t *testing.T) {
 			t.Fatalf("attempt %d: %v", i+1, err)
 		}
 	}
-	for _, wait := range []time.Duration{time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute, 16 * time.Minute, 32 * time.Minute, time.Hour, time.Hour} {
+	for _, wait := range []time.Duration{
+		time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute, 16 * time.Minute, 32 * time.Minute, time.Hour, time.Hour,
+	} {
 		for _, node := range []*UserStore{p, other} {
 			if _, err := node.SignIn(t.Context(), "alice", longEnough, code()); !errors.Is(err, ErrTooManyCodes) {
 				t.Fatalf("during the lockout of %v: %v", wait, err)

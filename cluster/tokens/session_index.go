@@ -66,7 +66,8 @@ func (x *sessionIndex) largestIdentity() (largest identity) {
 	counts := map[identity]int{}
 	for i := range x.entries {
 		if s := x.entries[i].Session; s != nil {
-			if counts[s.identity()]++; counts[s.identity()] > counts[largest] {
+			counts[s.identity()]++
+			if counts[s.identity()] > counts[largest] {
 				largest = s.identity()
 			}
 		}

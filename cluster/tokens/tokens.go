@@ -259,7 +259,8 @@ func checkName(name string) error {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
 	}
 	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, bad) {
-		return fmt.Errorf("invalid token name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"external-dns\"", name, MaxName)
+		return fmt.Errorf("invalid token name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"external-dns\"",
+			name, MaxName)
 	}
 	return nil
 }

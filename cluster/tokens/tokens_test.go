@@ -158,7 +158,8 @@ func TestInvalidNamesAndRolesAreRejected(t *testing.T) {
 
 func TestSecretsAreNotPrinted(t *testing.T) {
 	s := New()
-	if text := fmt.Sprintf("%v %s %#v %+v", s, s, s, struct{ S Secret }{s}); strings.Contains(text, s.Text()) || strings.Contains(text, fmt.Sprint(s[0])+" "+fmt.Sprint(s[1])) {
+	text := fmt.Sprintf("%v %s %#v %+v", s, s, s, struct{ S Secret }{s})
+	if strings.Contains(text, s.Text()) || strings.Contains(text, fmt.Sprint(s[0])+" "+fmt.Sprint(s[1])) {
 		t.Errorf("printed: %s", text)
 	}
 }

@@ -76,7 +76,8 @@ var userList = slots.Declare(slots.List[storedUser]{
 
 func (u *storedUser) user() User {
 	out := User{Name: u.Name, Role: u.Role, Made: u.Made, Invited: u.InviteExpires, Password: u.PasswordHash != nil}
-	if out.Mark = computeMark(u); u.Factor != nil {
+	out.Mark = computeMark(u)
+	if u.Factor != nil {
 		out.Factor, out.Paper = true, len(u.Factor.RecoveryHashes)
 	}
 	return out

@@ -23,7 +23,8 @@ func ListViewRecords(view operator.Reader, name string, limit int) []string {
 	lines := []string{}
 	for owner, v := range viewRecords(view) {
 		if v.View == name {
-			if lines = append(lines, zonefile.FormatRR(zonefile.RR{Owner: owner, Type: record.TypeView, Data: v.RDataOf()})); len(lines) == limit {
+			lines = append(lines, zonefile.FormatRR(zonefile.RR{Owner: owner, Type: record.TypeView, Data: v.RDataOf()}))
+			if len(lines) == limit {
 				break
 			}
 		}
@@ -78,7 +79,8 @@ func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[recor
 		var lastOwner record.Name
 		for owner, data := range operator.Complete(view).InViewsOf(z) {
 			if v, ok := record.SplitInView(data); ok && v.View == name && owner != lastOwner {
-				if lastOwner = owner; !yield(owner) {
+				lastOwner = owner
+				if !yield(owner) {
 					return
 				}
 			}
@@ -91,7 +93,8 @@ func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[recor
 func RemoveViewRecords(view operator.Reader, z record.Zone, name string) (ops []record.Op) {
 	everyType := record.InView{View: name, Type: record.AllInView}
 	for owner := range viewOwners(view, z, name) {
-		ops = append(ops, record.Op{Kind: record.OpRemove, Zone: z.Apex, Owner: owner, Type: record.TypeView, Data: [][]byte{everyType.RDataOf()}})
+		ops = append(ops,
+			record.Op{Kind: record.OpRemove, Zone: z.Apex, Owner: owner, Type: record.TypeView, Data: [][]byte{everyType.RDataOf()}})
 	}
 	return ops
 }

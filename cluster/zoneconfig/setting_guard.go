@@ -14,7 +14,8 @@ import (
 // guardSetting contains the conditions that changes of a zone must preserve.
 var guardSetting = zoneSetting{
 	key: "guard", number: record.ZoneGuard, level: 5, restore: restored, defaultText: "none",
-	help: `conditions that changes must preserve: "@ MX, www A|AAAA, removals<30%": names that must have one of the types; the maximum share of RRsets removed within an hour. Users can override them with --force, tokens cannot`,
+	help: `conditions that changes must preserve: "@ MX, www A|AAAA, removals<30%": names that must have one of the types; ` +
+		`the maximum share of RRsets removed within an hour. Users can override them with --force, tokens cannot`,
 	parse: func(text string) ([]byte, error) {
 		g, err := ParseGuard(text)
 		return g.Encode(), err
@@ -28,7 +29,8 @@ var errGuardFormat = errors.New(`for example "@ MX", "www A|AAAA" or "removals<3
 func ParseGuard(text string) (g record.Guard, err error) {
 	for _, rule := range strings.Split(text, ",") {
 		rule = strings.Join(strings.Fields(rule), " ")
-		if limit, ok := strings.CutPrefix(strings.ReplaceAll(rule, " ", ""), "removals"); ok && strings.ContainsAny(limit, "<=>%") { // otherwise a name
+		// Otherwise a name.
+		if limit, ok := strings.CutPrefix(strings.ReplaceAll(rule, " ", ""), "removals"); ok && strings.ContainsAny(limit, "<=>%") {
 			percent, err := parseRemovals(limit)
 			switch {
 			case err != nil:
@@ -69,7 +71,8 @@ func parseKeep(rule string) (k record.RequiredRRset, err error) {
 	k.Name = record.Root
 	if owner != "@" {
 		if strings.HasSuffix(owner, ".") {
-			return k, fmt.Errorf("%q: names in guards are relative to the zone and have no final dot; use @ for the apex", operator.Truncate(rule))
+			return k, fmt.Errorf("%q: names in guards are relative to the zone and have no final dot; use @ for the apex",
+				operator.Truncate(rule))
 		}
 		if k.Name, err = zonefile.ParseName(owner); err != nil {
 			return k, err

@@ -13,19 +13,28 @@ import (
 
 // primariesSetting makes a zone a secondary zone.
 var primariesSetting = zoneSetting{
-	key: "primaries", number: record.ZoneSecondary, level: 2, restore: restored, defaultText: "none",
-	help:  "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, with the TSIG key KEY of the cluster; tls://ADDR[@PORT][%KEY][#NAME] uses TLS and verifies the name NAME (or the key: #pin-sha256=PIN); without it the primary is not authenticated",
-	parse: parseWith(secondary.ParsePrimaries, secondary.EncodePrimaries), format: formatWith(secondary.DecodePrimaries, secondary.FormatPrimaries),
+	key:         "primaries",
+	number:      record.ZoneSecondary,
+	level:       2,
+	restore:     restored,
+	defaultText: "none",
+	help: "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, " +
+		"with the TSIG key KEY of the cluster; tls://ADDR[@PORT][%KEY][#NAME] uses TLS and verifies the name NAME (or the key: " +
+		"#pin-sha256=PIN); without it the primary is not authenticated",
+	parse:  parseWith(secondary.ParsePrimaries, secondary.EncodePrimaries),
+	format: formatWith(secondary.DecodePrimaries, secondary.FormatPrimaries),
 }
 
 // Zone settings for catalog zones (RFC 9432).
 var (
 	catalogSetting = zoneSetting{
 		key: "catalog", number: record.ZoneCatalog, level: 2, restore: restored, defaultText: "none",
-		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); consumer: create and delete the zones listed in a catalog transferred from a primary",
+		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); " +
+			"consumer: create and delete the zones listed in a catalog transferred from a primary",
 		parse: func(text string) ([]byte, error) {
 			if text != record.CatalogProducer && text != record.CatalogConsumer {
-				return nil, fmt.Errorf("unknown catalog role %q; valid roles: %s, %s", operator.Truncate(text), record.CatalogProducer, record.CatalogConsumer)
+				return nil, fmt.Errorf("unknown catalog role %q; valid roles: %s, %s",
+					operator.Truncate(text), record.CatalogProducer, record.CatalogConsumer)
 			}
 			return []byte(text), nil
 		},
@@ -73,6 +82,11 @@ var (
 func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
 	return record.Change{
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: serial}},
-		Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneConfirmed, Data: [][]byte{strconv.AppendUint(nil, uint64(serial), 10)}}},
+		Ops: []record.Op{{
+			Kind:  record.OpZoneSetting,
+			Owner: apex,
+			Type:  record.ZoneConfirmed,
+			Data:  [][]byte{strconv.AppendUint(nil, uint64(serial), 10)},
+		}},
 	}
 }

@@ -85,12 +85,15 @@ var zoneSettings = []zoneSetting{
 	},
 	{
 		key: "notify", number: record.ZoneNotify, level: 2, restore: copied, defaultText: "the zone's name servers",
-		help:  "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; only:ADDR,... to notify only these; off to notify none",
+		help: "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; " +
+			"only:ADDR,... to notify only these; off to notify none",
 		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
 	},
 	{
 		key: "zonemd", number: record.ZoneZONEMD, level: 2, restore: copied, defaultText: "off",
-		help: fmt.Sprintf("digest of the zone (RFC 8976), updated with each change: sha384, sha512 or off; for zones with up to %d records, including signatures", store.MaxZONEMDRecords),
+		help: fmt.Sprintf("digest of the zone (RFC 8976), updated with each change: sha384, sha512 or off; "+
+			"for zones with up to %d records, including signatures",
+			store.MaxZONEMDRecords),
 		parse: func(text string) ([]byte, error) {
 			if text == "off" {
 				return nil, nil
@@ -171,7 +174,8 @@ func ParseSettings(apex record.Name, args []string) ([]record.Op, error) {
 		}
 		used[setting.key] = true
 		op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: setting.number}
-		if text = cmp.Or(text, setting.emptyValue); text != "" {
+		text = cmp.Or(text, setting.emptyValue)
+		if text != "" {
 			value, err := setting.parse(text)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", setting.key, err)

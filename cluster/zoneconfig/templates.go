@@ -16,8 +16,10 @@ import (
 
 // Template contains additional records and settings for new zones.
 type Template struct {
-	Name     string            `json:"name"`
-	Records  string            `json:"records"`            // in zone file format without an SOA record; names are relative to the new zone, and {zone} stands for its name
+	Name string `json:"name"`
+	// In zone file format without an SOA record; names are relative to the new zone, and {zone}
+	// stands for its name.
+	Records  string            `json:"records"`
 	Settings map[string]string `json:"settings,omitempty"` // as in `eider zone set`
 }
 
@@ -57,7 +59,8 @@ const maxTemplateName = 40
 func isTemplateName(name string) bool {
 	n := 0
 	for _, c := range name {
-		if n++; n > maxTemplateName || !unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c)) {
+		n++
+		if n > maxTemplateName || !unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c)) {
 			return false
 		}
 	}
@@ -68,7 +71,8 @@ func isTemplateName(name string) bool {
 // template has changed since the view (record.Edit).
 func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
 	if !isTemplateName(t.Name) {
-		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -", operator.Truncate(t.Name))
+		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -",
+			operator.Truncate(t.Name))
 	}
 	if _, err := t.Zone(record.MustName("example.org."), nil, ""); err != nil {
 		return record.Change{}, err

@@ -24,7 +24,13 @@ func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
 	}
 	found, err := w.verify(src.Path, src.options(lenient), report.Summary)
 	for _, f := range found {
-		report.Findings = append(report.Findings, zonefile.Finding{Fatal: f.mismatch && !lenient, File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})
+		report.Findings = append(report.Findings, zonefile.Finding{
+			Fatal:  f.mismatch && !lenient,
+			File:   f.record.File,
+			Line:   f.record.Line,
+			Column: f.record.Column,
+			What:   f.err.Error(),
+		})
 	}
 	return report, err
 }

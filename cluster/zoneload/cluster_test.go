@@ -84,7 +84,11 @@ type fakeLoad struct {
 }
 
 func newFakeCluster(zones ...string) *fakeCluster {
-	f := &fakeCluster{zones: map[record.Name]*fakeLoad{}, loads: map[record.LoadID]*fakeLoad{}, results: map[record.RequestID]record.Result{}}
+	f := &fakeCluster{
+		zones:   map[record.Name]*fakeLoad{},
+		loads:   map[record.LoadID]*fakeLoad{},
+		results: map[record.RequestID]record.Result{},
+	}
 	for _, z := range zones {
 		f.zones[record.MustName(z)] = &fakeLoad{}
 	}
@@ -141,7 +145,11 @@ func (f *fakeCluster) change(c record.Change) record.Result {
 		case op.Kind == record.OpLoadCommit:
 			delete(f.loads, op.Load)
 			if int(op.TTL) != l.records {
-				return record.Result{Status: record.Refused, Index: f.index, Reason: fmt.Sprintf("%d records arrived of %d", l.records, op.TTL)}
+				return record.Result{
+					Status: record.Refused,
+					Index:  f.index,
+					Reason: fmt.Sprintf("%d records arrived of %d", l.records, op.TTL),
+				}
 			}
 			f.zones[l.apex.Lower()] = l
 			res.Zones = append(res.Zones, record.ZoneSerial{Zone: l.apex, Serial: 2})

@@ -22,7 +22,8 @@ type SameZoneError struct {
 }
 
 func (e *SameZoneError) Error() string {
-	return fmt.Sprintf("%s and %s are both files of the zone %s and differ; remove one of them, or name the right one as %s=FILE", e.Files[0], e.Files[1], e.Zone, e.Zone)
+	return fmt.Sprintf("%s and %s are both files of the zone %s and differ; remove one of them, or name the right one as %s=FILE",
+		e.Files[0], e.Files[1], e.Zone, e.Zone)
 }
 
 // maxBeforeSOA is the maximum number of records read to find the SOA record of a file.
@@ -39,7 +40,8 @@ func apexOf(src Source) record.Name {
 		if rr.Type == record.TypeSOA {
 			apex = rr.Owner
 		}
-		if records++; apex != "" || records == maxBeforeSOA {
+		records++
+		if apex != "" || records == maxBeforeSOA {
 			return errFound
 		}
 		return nil

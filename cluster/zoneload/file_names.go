@@ -84,7 +84,8 @@ func reverseOf(text string) string {
 		return diagnose.ReverseName(prefix)
 	}
 	if addr, err := netip.ParseAddr(text); err == nil {
-		return diagnose.ReverseName(netip.PrefixFrom(addr, map[bool]int{true: 24, false: 64}[addr.Is4()])) // the network that probably contains it
+		// The network that probably contains it.
+		return diagnose.ReverseName(netip.PrefixFrom(addr, map[bool]int{true: 24, false: 64}[addr.Is4()]))
 	}
 	labels := strings.Split(strings.TrimSuffix(text, "."), ".")
 	if zone := reverseZone(labels); zone != "" {
@@ -152,7 +153,8 @@ func addressKind(octets []int) int {
 // administrators.
 var backupSuffixes = []string{
 	"~", ".bak", ".backup", ".old", ".orig", ".save", ".swp", ".swo", ".tmp", ".rej", ".rpmsave", ".rpmorig", ".rpmnew",
-	".dpkg-old", ".dpkg-dist", ".dpkg-new", ".dpkg-bak", ".ucf-old", ".ucf-dist", "-old", "-bak", "-backup", "-orig", "_old", "_bak", "_backup", "_orig", " copy",
+	".dpkg-old", ".dpkg-dist", ".dpkg-new", ".dpkg-bak", ".ucf-old", ".ucf-dist", "-old", "-bak", "-backup",
+	"-orig", "_old", "_bak", "_backup", "_orig", " copy",
 }
 
 // isBackup reports whether a file name is that of a backup or an editor's lock file, for example

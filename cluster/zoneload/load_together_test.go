@@ -15,8 +15,10 @@ import (
 
 // unusualRecords are records that zones rarely contain, and some invalid ones.
 var unusualRecords = []string{
-	"www CNAME ns1", "x CNAME ns1\nx CNAME ns2", "d DNAME other.test.\nbelow.d A 192.0.2.9", "d DNAME other.test.", "@ DS 1 13 2 " + strings.Repeat("ab", 32),
-	"WWW 60 A 192.0.2.8", "WWW A 192.0.2.8", "www A 192.0.2.1", "@ MX 10 Mail\n@ MX 10 mail", "Up.Case TXT Text", "sub NS ns.sub\nns.sub A 192.0.2.7", "*.wild A 192.0.2.6",
+	"www CNAME ns1", "x CNAME ns1\nx CNAME ns2", "d DNAME other.test.\nbelow.d A 192.0.2.9", "d DNAME other.test.",
+	"@ DS 1 13 2 " + strings.Repeat("ab", 32),
+	"WWW 60 A 192.0.2.8", "WWW A 192.0.2.8", "www A 192.0.2.1", "@ MX 10 Mail\n@ MX 10 mail", "Up.Case TXT Text",
+	"sub NS ns.sub\nns.sub A 192.0.2.7", "*.wild A 192.0.2.6",
 	"a\\000b A 192.0.2.5", "@ CNAME other.test.", "@ TYPE65280 \\# 2 abcd", "@ ZONEMD 5 1 241 " + strings.Repeat("ab", 12),
 	"www RRSIG A 13 3 300 20500101000000 20200101000000 1 @ YWJj",
 }
@@ -95,13 +97,15 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 				}
 				for n := range 10 {
 					apex := record.MustName(fmt.Sprintf("z%d.test", n))
-					if _, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}); err != nil {
+					_, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}})
+					if err != nil {
 						t.Fatal(err)
 					}
 				}
 				l := l
 				counter := &batchCounter{storeProposer: d}
-				if l.Proposer = counter; i == 1 {
+				l.Proposer = counter
+				if i == 1 {
 					l.Proposer = olderCluster{counter}
 				}
 				if checksVersions {
@@ -112,7 +116,8 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 					t.Fatal(err)
 				}
 				err = l.Load(t.Context(), sources, func(o Loaded) {
-					reported[i] = append(reported[i], fmt.Sprintf("%s %v: %d records, serial %d, unchanged %t, %q, %v", filepath.Base(o.Source.Path), o.Zone, o.Records, o.Serial, o.Unchanged, o.Note, o.Err))
+					reported[i] = append(reported[i], fmt.Sprintf("%s %v: %d records, serial %d, unchanged %t, %q, %v",
+						filepath.Base(o.Source.Path), o.Zone, o.Records, o.Serial, o.Unchanged, o.Note, o.Err))
 				})
 				if err != nil {
 					t.Fatal(err)
@@ -144,7 +149,8 @@ type lossyProposer struct {
 
 func (f *lossyProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	results, err := f.storeProposer.Propose(ctx, changes)
-	if f.calls++; f.calls%2 == 1 {
+	f.calls++
+	if f.calls%2 == 1 {
 		return nil, fmt.Errorf("the response was lost: %w", operator.ErrUnknown)
 	}
 	return results, err

@@ -59,12 +59,14 @@ type Loader struct {
 	// Deprecated: it does nothing.
 	Together bool
 
-	Ready    func(ctx context.Context) error // waits until the cluster accepts changes; may be nil
-	Known    func(apex record.Name) bool     // with IfAbsent: reports whether this node has the zone, so that its file can be skipped; may be nil
-	Progress func(Progress)                  // called periodically by the goroutine of Load; may be nil
-	Signing  func(how string)                // called with the progress of signing by the goroutine of Load; may be nil
-	Warn     func(zonefile.Warning)          // may be nil
-	Check    bool                            // report all findings of zonefile.Check, for files up to maxChecked records
+	Ready func(ctx context.Context) error // waits until the cluster accepts changes; may be nil
+	// With IfAbsent: reports whether this node has the zone, so that its file can be skipped; may
+	// be nil.
+	Known    func(apex record.Name) bool
+	Progress func(Progress)         // called periodically by the goroutine of Load; may be nil
+	Signing  func(how string)       // called with the progress of signing by the goroutine of Load; may be nil
+	Warn     func(zonefile.Warning) // may be nil
+	Check    bool                   // report all findings of zonefile.Check, for files up to maxChecked records
 }
 
 // Progress is the progress of loading a file.
@@ -224,7 +226,8 @@ type fileZones map[record.Name]*draft.Zone
 // zoneOf returns the zone with the closest apex to owner.
 func (f fileZones) zoneOf(owner record.Name) (z *draft.Zone, found bool) {
 	for n := owner.Lower(); ; n = n.Parent() {
-		if z, found = f[n]; found || n == record.Root {
+		z, found = f[n]
+		if found || n == record.Root {
 			return z, found
 		}
 	}
@@ -246,7 +249,8 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 		outcome := LoadedZone(src, z)
 		outcome.Marked = marked
 		outcome.Took += reading
-		if r.recordResult(&outcome, z.Result); outcome.Err != nil {
+		r.recordResult(&outcome, z.Result)
+		if outcome.Err != nil {
 			return r.reportError(outcome)
 		}
 		r.each(outcome)
@@ -259,7 +263,17 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 func sourceAuthor(src Source) string { return record.EscapeAuthor(cmp.Or(src.From, "file "+src.Path)) }
 
 func (src Source) options(lenient bool) zonefile.Options {
-	return zonefile.Options{Form: src.Form, Origin: src.Origin, DefaultTTL: zoneconfig.DefaultTTL, Before: src.Before, Lenient: lenient, Content: src.content, IncludeDirs: src.IncludeDirs, IncludeAny: src.IncludeAny, Include: src.Include}
+	return zonefile.Options{
+		Form:        src.Form,
+		Origin:      src.Origin,
+		DefaultTTL:  zoneconfig.DefaultTTL,
+		Before:      src.Before,
+		Lenient:     lenient,
+		Content:     src.content,
+		IncludeDirs: src.IncludeDirs,
+		IncludeAny:  src.IncludeAny,
+		Include:     src.Include,
+	}
 }
 
 // checkApexes verifies that a file contains a zone, and the expected one.
@@ -289,7 +303,8 @@ func LoadedZone(src Source, z *draft.Zone) Loaded {
 	var readErr rereadError
 	switch z.Result.Status {
 	case 0:
-		if outcome.Err = fmt.Errorf("%s: zone %s: %w", src.Path, z.Apex, z.Err); errors.As(z.Err, &readErr) {
+		outcome.Err = fmt.Errorf("%s: zone %s: %w", src.Path, z.Apex, z.Err)
+		if errors.As(z.Err, &readErr) {
 			outcome.Err = readErr.error
 		}
 	case record.OK:

@@ -88,11 +88,23 @@ func TestLoad(t *testing.T) {
 		{"ZONE=FILE", Loader{}, []string{"a.test=" + a}, []string{"loaded a.test. 5"}},
 		{"ZONE=FILE with another zone in it", Loader{}, []string{"c.test=" + a}, []string{"bad " + a}},
 		{"a directory stands for its zone files, in order", Loader{}, []string{dir}, []string{"loaded a.test. 5", "loaded b.test. 5"}},
-		{"an invalid file is refused, and the next one is loaded", Loader{}, []string{invalid, a}, []string{"bad " + invalid + ":8:", "loaded a.test. 5"}},
+		{
+			"an invalid file is refused, and the next one is loaded",
+			Loader{},
+			[]string{invalid, a},
+			[]string{"bad " + invalid + ":8:", "loaded a.test. 5"},
+		},
 		{"an existing zone is replaced", Loader{}, []string{a, a}, []string{"loaded a.test. 5", "loaded a.test. 5"}},
-		{"IfAbsent: an existing zone is skipped", Loader{IfAbsent: true}, []string{"old.test=" + writeFile(t, dir, "old", zoneFileText("old.test."))}, []string{"there old.test."}},
+		{
+			"IfAbsent: an existing zone is skipped",
+			Loader{IfAbsent: true},
+			[]string{"old.test=" + writeFile(t, dir, "old", zoneFileText("old.test."))},
+			[]string{"there old.test."},
+		},
 		{"a zone that needs several changes", Loader{}, []string{large}, []string{"loaded big.test. 20005"}},
-		{"a large zone between small ones", Loader{}, []string{a, large, a}, []string{"loaded a.test. 5", "loaded big.test. 20005", "loaded a.test. 5"}},
+		{"a large zone between small ones", Loader{}, []string{a, large, a}, []string{
+			"loaded a.test. 5", "loaded big.test. 20005", "loaded a.test. 5",
+		}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := newFakeCluster("old.test")
@@ -127,7 +139,8 @@ func TestLoadContent(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string]int{}
-	if _, err := zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil }); err != nil {
+	_, err := zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil })
+	if err != nil {
 		t.Fatal(err)
 	}
 	got := f.zones[record.MustName("big.test")].byOwner
@@ -173,7 +186,8 @@ func TestLoadKnown(t *testing.T) {
 	dir := t.TempDir()
 	f := newFakeCluster("a.test", "b.test")
 	l := Loader{Proposer: f, IfAbsent: true, Known: func(apex record.Name) bool { return f.zones[apex] != nil }}
-	got, err := loadFiles(t, l, writeFile(t, dir, "a.test.zone", zoneFileText("a.test.")), "b.test="+writeFile(t, dir, "b", "this is no zone"))
+	got, err := loadFiles(t, l, writeFile(t, dir, "a.test.zone", zoneFileText("a.test.")),
+		"b.test="+writeFile(t, dir, "b", "this is no zone"))
 	if err != nil || strings.Join(got, ", ") != "there a.test., there b.test." {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -379,16 +393,42 @@ func TestParseSources(t *testing.T) {
 			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
 		}
 	}
-	if _, err := ParseSources([]string{filepath.Join(dir, "x"), filepath.Join(dir, "y")}); err == nil || strings.Count(err.Error(), "no such file") != 2 {
+	_, err := ParseSources([]string{filepath.Join(dir, "x"), filepath.Join(dir, "y")})
+	if err == nil || strings.Count(err.Error(), "no such file") != 2 {
 		t.Errorf("two errors are not both reported: %v", err)
 	}
 	for file, want := range map[string]string{
-		"example.org.zone": "example.org.", "arpa.zone": "arpa.", "db.example.org": "example.org.", "example.org.db": "example.org.",
-		"db.2.0.192.in-addr.arpa": "2.0.192.in-addr.arpa.", "db.local": "", "zone.db": "", "localhost.zone": "localhost.", "EXAMPLE.ORG.ZONE": "example.org.",
-		"example.org.hosts": "example.org.", "example.org.dns": "example.org.", "example.org": "example.org.", "four.example": "four.example.", "a.co.uk": "a.co.uk.",
-		"zone.txt": "", "named.conf": "", "example.org.bak": "", "example": "", "xn--zoe-rma.zone": "xn--zoe-rma.", "2001.db8.zone": "",
-		"192.168.1.db": "1.168.192.in-addr.arpa.", "1.168.192.zone": "1.168.192.in-addr.arpa.", "db.192.168": "168.192.in-addr.arpa.", "192.168.1.0.rev": "1.168.192.in-addr.arpa.",
-		"db.127": "127.in-addr.arpa.", "db.10.1.2": "2.1.10.in-addr.arpa.", "16.172.zone": "16.172.in-addr.arpa.", "5.4.3.zone": "", "203.0.113.db": "", "1.2.3.4.db": "", "300.1.zone": "",
+		"example.org.zone":        "example.org.",
+		"arpa.zone":               "arpa.",
+		"db.example.org":          "example.org.",
+		"example.org.db":          "example.org.",
+		"db.2.0.192.in-addr.arpa": "2.0.192.in-addr.arpa.",
+		"db.local":                "",
+		"zone.db":                 "",
+		"localhost.zone":          "localhost.",
+		"EXAMPLE.ORG.ZONE":        "example.org.",
+		"example.org.hosts":       "example.org.",
+		"example.org.dns":         "example.org.",
+		"example.org":             "example.org.",
+		"four.example":            "four.example.",
+		"a.co.uk":                 "a.co.uk.",
+		"zone.txt":                "",
+		"named.conf":              "",
+		"example.org.bak":         "",
+		"example":                 "",
+		"xn--zoe-rma.zone":        "xn--zoe-rma.",
+		"2001.db8.zone":           "",
+		"192.168.1.db":            "1.168.192.in-addr.arpa.",
+		"1.168.192.zone":          "1.168.192.in-addr.arpa.",
+		"db.192.168":              "168.192.in-addr.arpa.",
+		"192.168.1.0.rev":         "1.168.192.in-addr.arpa.",
+		"db.127":                  "127.in-addr.arpa.",
+		"db.10.1.2":               "2.1.10.in-addr.arpa.",
+		"16.172.zone":             "16.172.in-addr.arpa.",
+		"5.4.3.zone":              "",
+		"203.0.113.db":            "",
+		"1.2.3.4.db":              "",
+		"300.1.zone":              "",
 	} {
 		path := writeFile(t, dir, file, "")
 		got, err := ParseSources([]string{path})
@@ -426,14 +466,16 @@ func TestFindSourcesInDirectory(t *testing.T) {
 		got = append(got, filepath.Base(src.Path)+" "+src.Origin.String())
 	}
 	want := []string{
-		"1.168.192.zone 1.168.192.in-addr.arpa.", "db.two.example two.example.", "four.example four.example.", "one.example.zone one.example.",
+		"1.168.192.zone 1.168.192.in-addr.arpa.", "db.two.example two.example.", "four.example four.example.",
+		"one.example.zone one.example.",
 		"three.example.hosts three.example.",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	skipped := []string{"cache.db", "five.example", "old/", "192.168.1.db (the same as " + filepath.Join(dir, "1.168.192.zone") + ")"}
-	if len(found.LeftOut) != 1 || !slices.Equal(found.LeftOut[0].Files, skipped) || !slices.Equal(found.LeftOut[0].Backups, []string{"a.example.zone~", "b.example.zone.bak"}) {
+	if len(found.LeftOut) != 1 || !slices.Equal(found.LeftOut[0].Files, skipped) ||
+		!slices.Equal(found.LeftOut[0].Backups, []string{"a.example.zone~", "b.example.zone.bak"}) {
 		t.Errorf("skipped: %q, want %q", found.LeftOut, skipped)
 	}
 	writeFile(t, dir, "one.example.db", text+"www A 192.0.2.1\n")
@@ -447,7 +489,8 @@ func TestFindSourcesInDirectory(t *testing.T) {
 func TestLenientLoadWarns(t *testing.T) {
 	dir := t.TempDir()
 	master := writeFile(t, dir, "master", zoneFileText("a.test.")+"c CNAME www\nc TXT \"beside\"\nc TXT \"again\"\nd CNAME www\n")
-	ancestor := writeFile(t, dir, "ancestor", "b.test A 192.0.2.1\nb.test CNAME x.test\nb.test NS ns.test.\nb.test SOA [\"ns.test\", \"h.test\"]\n")
+	ancestor := writeFile(t, dir, "ancestor",
+		"b.test A 192.0.2.1\nb.test CNAME x.test\nb.test NS ns.test.\nb.test SOA [\"ns.test\", \"h.test\"]\n")
 	for _, tt := range []struct{ path, where string }{{master, ":9:"}, {ancestor, ":"}} {
 		for _, lenient := range []bool{true, false} {
 			var warned []string
@@ -483,10 +526,30 @@ func TestLoadOverChanges(t *testing.T) {
 		want      []string // part of the result for each file
 		preserved bool     // the concurrent change is preserved
 	}{
-		{"a zone that needs several changes", true, []string{large}, false, []string{"the zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force"}, true},
-		{"a zone that fits one change", true, []string{small}, false, []string{"has serial 8, not 7: it was changed in the meantime"}, true},
-		{"a zone that is created in the meantime", false, []string{large}, false, []string{"the zone big.test. exists: it was changed in the meantime"}, true},
-		{"the next file of the same zone is refused, too", true, []string{large, small}, false, []string{"changed in the meantime", "changed in the meantime"}, true},
+		{"a zone that needs several changes", true, []string{large}, false, []string{
+			"the zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force",
+		}, true},
+		{
+			"a zone that fits one change", true,
+			[]string{small},
+			false,
+			[]string{"has serial 8, not 7: it was changed in the meantime"},
+			true,
+		},
+		{
+			"a zone that is created in the meantime", false,
+			[]string{large},
+			false,
+			[]string{"the zone big.test. exists: it was changed in the meantime"},
+			true,
+		},
+		{
+			"the next file of the same zone is refused, too", true,
+			[]string{large, small},
+			false,
+			[]string{"changed in the meantime", "changed in the meantime"},
+			true,
+		},
 		{"with --force", true, []string{large}, true, []string{"loaded big.test. 3005"}, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -502,7 +565,9 @@ func TestLoadOverChanges(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				res, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}}})
+				res, err := d.Propose(t.Context(), []record.Change{
+					{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}},
+				})
 				if err != nil || res[0].Status != record.OK {
 					t.Fatal(res, err)
 				}
@@ -533,7 +598,8 @@ func TestLoadOverChanges(t *testing.T) {
 		})
 	}
 	d := newStoreProposer(t)
-	if got, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small, small, large, small); err != nil || strings.Contains(strings.Join(got, " "), "bad") {
+	got, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small, small, large, small)
+	if err != nil || strings.Contains(strings.Join(got, " "), "bad") {
 		t.Errorf("several files of one zone: %q, %v", got, err)
 	}
 }

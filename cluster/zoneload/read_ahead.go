@@ -44,7 +44,8 @@ var errTooLarge = errors.New("too large to read ahead")
 // read reads a file. It is safe for concurrent use.
 func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 	f := &readFile{source: src}
-	if f.exists = r.IfAbsent && src.Zone != "" && r.Known != nil && r.Known(src.Zone); f.exists {
+	f.exists = r.IfAbsent && src.Zone != "" && r.Known != nil && r.Known(src.Zone)
+	if f.exists {
 		return f
 	}
 	start := time.Now()
@@ -64,11 +65,13 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 			f.warnings = append(f.warnings, w)
 		}
 	}
-	if f.summary, f.err = zonefile.ReadFile(src.Path, o, r.collect(ctx, f, ahead)); f.err == nil {
+	f.summary, f.err = zonefile.ReadFile(src.Path, o, r.collect(ctx, f, ahead))
+	if f.err == nil {
 		f.err = checkApexes(src, f.summary)
 	}
 	if f.err == nil && checks && f.summary.Records <= maxChecked {
-		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil { // if the file has been removed since, loading it reports the error
+		// If the file has been removed since, loading it reports the error.
+		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil {
 			f.report = &report
 		}
 	}

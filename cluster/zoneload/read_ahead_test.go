@@ -52,7 +52,8 @@ func TestReadAheadEqualsSeparateReads(t *testing.T) {
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v\n got %q\nwant %q", err, got, want)
 	}
-	if _, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...); err == nil || !strings.Contains(err.Error(), filepath.Base(paths[3])) {
+	_, err = loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...)
+	if err == nil || !strings.Contains(err.Error(), filepath.Base(paths[3])) {
 		t.Errorf("a strict load returned %v", err)
 	}
 }

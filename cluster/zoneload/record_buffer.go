@@ -29,7 +29,8 @@ func (f *recordBuffer) add(rr zonefile.RR) error {
 	case f.sorted != nil:
 		f.discardOnError(f.sorted.Add(rr))
 	default:
-		if f.packed.Add(recordOf(rr)); !f.packed.Fits() {
+		f.packed.Add(recordOf(rr))
+		if !f.packed.Fits() {
 			f.sorted = new(sorted.Records)
 			f.discardOnError(f.packed.Each(func(r draft.Record) error {
 				return f.sorted.Add(zonefile.RR{Owner: r.Owner, Type: r.Type, TTL: r.TTL, Data: r.Data})

@@ -83,7 +83,9 @@ func (l LeftOut) String() string {
 		if l.More > 0 {
 			omitted = fmt.Sprintf(" and %d more", l.More)
 		}
-		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record, are included or repeat a zone: %s%s", strings.Join(l.Files, ", "), omitted))
+		parts = append(parts,
+			fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record, are included or repeat a zone: %s%s",
+				strings.Join(l.Files, ", "), omitted))
 	}
 	if len(l.Backups) > 0 {
 		parts = append(parts, "skipped backup files: "+strings.Join(l.Backups, ", "))
@@ -176,8 +178,11 @@ func (f *finder) addDirectory(dir string) {
 	if len(skipped.Files)+len(skipped.Backups) > 0 {
 		f.LeftOut = append(f.LeftOut, skipped)
 	}
-	if f.skipIncluded(before); len(f.Sources) == before {
-		f.addError(fmt.Errorf("the directory %s contains no zone file, such as example.com, example.com.zone, example.com.db, example.com.hosts or db.example.com", dir))
+	f.skipIncluded(before)
+	if len(f.Sources) == before {
+		f.addError(fmt.Errorf("the directory %s contains no zone file, such as example.com, example.com.zone, "+
+			"example.com.db, example.com.hosts or db.example.com",
+			dir))
 	}
 }
 

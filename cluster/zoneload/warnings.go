@@ -66,7 +66,8 @@ func (r *loadRun) checkSOA(src Source, sum zonefile.Summary) error {
 // NoSOA returns the error for a file that would replace a zone, but contains only some of its
 // records.
 func NoSOA(path string, apex record.Name) error {
-	return fmt.Errorf("%s: no SOA record: the file would replace the whole zone %s; to add its records, use: eider record add -f %s", path, apex, path)
+	return fmt.Errorf("%s: no SOA record: the file would replace the whole zone %s; to add its records, use: eider record add -f %s",
+		path, apex, path)
 }
 
 // nameChecker warns about names that other servers reject: a CNAME next to other data, which a
@@ -101,7 +102,8 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 	if rr.Type != w.lastType {
 		w.lastType, w.count = rr.Type, 0
 	}
-	if w.count++; w.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
+	w.count++
+	if w.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
 		w.warn(rr, zonefile.TooManyRecords(rr.Owner, rr.Type))
 	}
 	if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {

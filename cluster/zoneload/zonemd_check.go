@@ -50,7 +50,10 @@ func (w *digestChecker) verify(path string, o zonefile.Options, sum zonefile.Sum
 		case err != nil:
 			out = append(out, digestFinding{record: w.records[i], mismatch: true, err: fmt.Errorf("zone %s: %w", apex, err)})
 		case outcome == zonemd.Unknown:
-			out = append(out, digestFinding{record: w.records[i], err: fmt.Errorf("the ZONEMD record of %s uses an unknown scheme or algorithm and was not verified", apex)})
+			out = append(out, digestFinding{
+				record: w.records[i],
+				err:    fmt.Errorf("the ZONEMD record of %s uses an unknown scheme or algorithm and was not verified", apex),
+			})
 		}
 	}
 	return out, nil
@@ -66,7 +69,8 @@ func readZone(path string, o zonefile.Options, sum zonefile.Summary, apex record
 	o.Warn = nil // the first pass has reported them
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
 		if zone, ok := sum.ApexOf(rr.Owner); ok && zone.Equal(apex) {
-			keyed = append(keyed, keyedSet{rr.Owner.Key(), record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}})
+			keyed = append(keyed,
+				keyedSet{rr.Owner.Key(), record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}})
 		}
 		return nil
 	})
@@ -90,7 +94,8 @@ func (r *loadRun) checkDigests(src Source, w *digestChecker, sum zonefile.Summar
 	}
 	for _, f := range found {
 		if f.mismatch && !r.Lenient {
-			return fmt.Errorf("%s:%d: %w; if the file was edited, remove the ZONEMD record, or load it with --lenient", src.Path, f.record.Line, f.err)
+			return fmt.Errorf("%s:%d: %w; if the file was edited, remove the ZONEMD record, or load it with --lenient",
+				src.Path, f.record.Line, f.err)
 		}
 		if r.Warn != nil {
 			r.Warn(zonefile.Warning{File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})

@@ -95,7 +95,8 @@ func (s *Syncer) refresh(ctx context.Context, updates []*update) error {
 		u := updates[i]
 		var stale []string
 		u.zone, u.result = zone, record.Result{}
-		if u.changes, stale = newComparison(zone, u.plan, u.options.Owner).verify(); len(stale) > 0 {
+		u.changes, stale = newComparison(zone, u.plan, u.options.Owner).verify()
+		if len(stale) > 0 {
 			u.err = StaleError(stale)
 		}
 	}
@@ -150,7 +151,8 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 	adoptions := make([][]RRsetChange, len(updates))
 	for i, u := range updates {
 		change, ok, rest := u.contentChange()
-		switch adoptions[i] = rest; {
+		adoptions[i] = rest
+		switch {
 		case ok:
 			changes, origins = append(changes, change), append(origins, u)
 		case u.changesContent():
@@ -166,7 +168,8 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 			break
 		}
 		z, content, invalid := u.load()
-		if u.err = invalid; invalid == nil {
+		u.err = invalid
+		if invalid == nil {
 			z.Done = func(z *draft.Zone) error { u.result, u.err = z.Result, z.Err; return nil }
 			err = loader.Load(ctx, z, content.RRsets())
 		}

@@ -46,7 +46,10 @@ func (c *comparison) manages(set *claimedSet, data []byte) bool {
 func (c *comparison) compareFile(file *draft.Content) {
 	plan := c.plan
 	if c.zone.Secondary {
-		plan.Conflicts = []string{fmt.Sprintf("the zone is a secondary zone; remove its file, or make it a primary zone: eider zone set %s primaries=", plan.Apex)}
+		plan.Conflicts = []string{
+			fmt.Sprintf("the zone is a secondary zone; remove its file, or make it a primary zone: eider zone set %s primaries=",
+				plan.Apex),
+		}
 		return
 	}
 	plan.Create = !c.zone.Exists
@@ -86,7 +89,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 	slices.Sort(plan.Conflicts)
 	plan.Notes = slices.Sorted(slices.Values(c.notes))
 	for _, holder := range slices.Sorted(maps.Keys(c.heldByOthers)) {
-		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s", operator.Count(c.heldByOthers[holder], "record"), holder))
+		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s",
+			operator.Count(c.heldByOthers[holder], "record"), holder))
 	}
 }
 
@@ -105,7 +109,8 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 	}
 	for _, other := range change.Others {
 		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) {
-			c.notef("%s is not in the file, and stays: a record %s", describeRecord(change.Name, change.Type, other.RData), describeClaim(other))
+			c.notef("%s is not in the file, and stays: a record %s",
+				describeRecord(change.Name, change.Type, other.RData), describeClaim(other))
 			c.unowned++
 		}
 	}
@@ -172,7 +177,13 @@ func (c *comparison) endsDelegation(current, wanted nameSets) bool {
 // compareRRset returns the change that gives an RRset the wanted records.
 func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(*claimedSet, []byte) bool) RRsetChange {
 	t := want.Type
-	change := RRsetChange{Name: want.Owner, Type: t, OldTTL: want.TTL, TTL: want.TTL, Add: record.WithoutRDataFold(t, want.Data, current.Data)}
+	change := RRsetChange{
+		Name:   want.Owner,
+		Type:   t,
+		OldTTL: want.TTL,
+		TTL:    want.TTL,
+		Add:    record.WithoutRDataFold(t, want.Data, current.Data),
+	}
 	if t == record.TypeSOA && len(current.Data) == 1 {
 		current.Data = [][]byte{record.WithSerial(current.Data[0], c.plan.Serial)}
 		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
@@ -193,7 +204,8 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
 			}
 		default:
-			if change.Others = append(change.Others, claim); isWanted {
+			change.Others = append(change.Others, claim)
+			if isWanted {
 				c.heldByOthers[describeClaim(claim)]++
 			}
 		}

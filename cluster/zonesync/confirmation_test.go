@@ -32,7 +32,8 @@ func TestPlanThatCannotBeUndoneIsRefused(t *testing.T) {
 			}
 			u.changes = append(u.changes, c)
 		}
-		if err := undoable([]*update{u}, tt.level, tt.waiting); (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
+		err := undoable([]*update{u}, tt.level, tt.waiting)
+		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

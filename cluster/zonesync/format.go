@@ -44,7 +44,8 @@ func (z *ZonePlan) print(w io.Writer) {
 		name, typeName := c.Name.String(), zonefile.TypeString(c.Type)
 		printRecords := func(mark string, ttl uint32, list [][]byte, comment string) {
 			for _, data := range list {
-				fmt.Fprintf(w, "%s %-*s  %*d  %-*s  %s%s\n", mark, nameWidth, name, ttlWidth, ttl, typeWidth, typeName, zonefile.FormatRData(c.Type, data), comment)
+				fmt.Fprintf(w, "%s %-*s  %*d  %-*s  %s%s\n",
+					mark, nameWidth, name, ttlWidth, ttl, typeWidth, typeName, zonefile.FormatRData(c.Type, data), comment)
 			}
 		}
 		printRecords("-", c.OldTTL, c.Remove, "")

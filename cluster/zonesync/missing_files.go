@@ -22,7 +22,8 @@ func (s *Syncer) addZonesWithoutFile(ctx context.Context, plan *Plan, paths map[
 			if _, hasFile := paths[apex.Lower()]; hasFile || count.Owner != plan.Owner || permanent == 0 {
 				continue
 			}
-			note := fmt.Sprintf("the zone has %s of the owner %q; restore its file, delete the zone, or run: eider owner release --zone %s --from %s",
+			note := fmt.Sprintf("the zone has %s of the owner %q; "+
+				"restore its file, delete the zone, or run: eider owner release --zone %s --from %s",
 				operator.Count(permanent, "record"), plan.Owner, apex, plan.Owner)
 			plan.Zones = append(plan.Zones, &ZonePlan{Apex: apex, Notes: []string{note}})
 			plan.Unresolved++

@@ -68,7 +68,8 @@ func (c *RRsetChange) equal(o *RRsetChange) bool {
 	same := func(a, b [][]byte) bool {
 		return slices.EqualFunc(a, b, func(x, y []byte) bool { return record.EqualRData(c.Type, x, y) })
 	}
-	return c.OldTTL == o.OldTTL && c.TTL == o.TTL && same(c.Remove, o.Remove) && same(c.Add, o.Add) && same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
+	return c.OldTTL == o.OldTTL && c.TTL == o.TTL && same(c.Remove, o.Remove) && same(c.Add, o.Add) &&
+		same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
 }
 
 // showsApplied reports whether the planned change done has already been applied. c compares the

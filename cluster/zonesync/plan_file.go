@@ -67,7 +67,15 @@ type otherJSON struct {
 func (p *Plan) WriteJSON(w io.Writer, results []Result) error {
 	out := planJSON{Version: planVersion, Owner: p.Owner, Summary: summaryJSON{p.Count(), p.InSync}, Zones: []zoneJSON{}, Results: results}
 	for _, z := range p.Zones {
-		zone := zoneJSON{Zone: z.Apex.String(), File: z.File, Create: z.Create, Lenient: z.Lenient, Serial: z.Serial, Conflicts: z.Conflicts, Notes: z.Notes}
+		zone := zoneJSON{
+			Zone:      z.Apex.String(),
+			File:      z.File,
+			Create:    z.Create,
+			Lenient:   z.Lenient,
+			Serial:    z.Serial,
+			Conflicts: z.Conflicts,
+			Notes:     z.Notes,
+		}
 		for i := range z.Changes {
 			zone.Changes = append(zone.Changes, encodeChange(&z.Changes[i]))
 		}
@@ -85,7 +93,15 @@ func encodeChange(c *RRsetChange) changeJSON {
 		}
 		return texts
 	}
-	out := changeJSON{Name: c.Name.String(), Type: zonefile.TypeString(c.Type), TTL: c.TTL, Remove: encode(c.Remove), Add: encode(c.Add), Adopt: encode(c.Adopt), Keep: encode(c.Keep)}
+	out := changeJSON{
+		Name:   c.Name.String(),
+		Type:   zonefile.TypeString(c.Type),
+		TTL:    c.TTL,
+		Remove: encode(c.Remove),
+		Add:    encode(c.Add),
+		Adopt:  encode(c.Adopt),
+		Keep:   encode(c.Keep),
+	}
 	if c.OldTTL != c.TTL {
 		out.OldTTL = &c.OldTTL
 	}
@@ -175,7 +191,8 @@ func decodeChange(apex record.Name, in *changeJSON) (c RRsetChange, err error) {
 		return c, err
 	}
 	var known bool
-	if c.Type, known = zonefile.ParseType(in.Type); !known {
+	c.Type, known = zonefile.ParseType(in.Type)
+	if !known {
 		return c, errors.New("unknown type")
 	}
 	decode := func(texts ...string) (list [][]byte) {

@@ -13,7 +13,8 @@ import (
 
 func TestSecondaryZoneIsAConflict(t *testing.T) {
 	plan := &ZonePlan{Apex: record.MustName("a.test.")}
-	newComparison(&zoneState{ZoneHeader: ZoneHeader{Exists: true, Secondary: true}}, plan, "").compareFile(draft.New(plan.Apex, draft.Bounds{}))
+	newComparison(&zoneState{ZoneHeader: ZoneHeader{Exists: true, Secondary: true}}, plan, "").compareFile(draft.New(plan.Apex,
+		draft.Bounds{}))
 	if len(plan.Changes) != 0 || len(plan.Conflicts) != 1 {
 		t.Errorf("got %+v", plan)
 	}
@@ -21,11 +22,18 @@ func TestSecondaryZoneIsAConflict(t *testing.T) {
 
 func TestSavedPlanKeepsAllBytes(t *testing.T) {
 	name := record.MustName(`A\.b\255.a.test.`)
-	plan := &Plan{Owner: "git", InSync: 2, Zones: []*ZonePlan{{Apex: record.MustName("a.test."), File: "a", Serial: 7, Changes: []RRsetChange{
-		{Name: name, Type: record.TypeCNAME, OldTTL: 0, TTL: 5, Add: [][]byte{[]byte(record.MustName("UPPER.test."))}},
-		{Name: name, Type: record.TypeTXT, Remove: [][]byte{{3, '"', 0, 0xff}}, Adopt: [][]byte{{0}}, Others: record.Claims{{RData: []byte{1, ';'}, Owner: "k8s", Expires: 9}}},
-		{Name: name, Type: 65000, Keep: [][]byte{{1, 2}}},
-	}}}}
+	plan := &Plan{
+		Owner:  "git",
+		InSync: 2,
+		Zones: []*ZonePlan{{Apex: record.MustName("a.test."), File: "a", Serial: 7, Changes: []RRsetChange{
+			{Name: name, Type: record.TypeCNAME, OldTTL: 0, TTL: 5, Add: [][]byte{[]byte(record.MustName("UPPER.test."))}},
+			{
+				Name: name, Type: record.TypeTXT, Remove: [][]byte{{3, '"', 0, 0xff}}, Adopt: [][]byte{{0}},
+				Others: record.Claims{{RData: []byte{1, ';'}, Owner: "k8s", Expires: 9}},
+			},
+			{Name: name, Type: 65000, Keep: [][]byte{{1, 2}}},
+		}}},
+	}
 	var saved bytes.Buffer
 	if err := plan.WriteJSON(&saved, nil); err != nil {
 		t.Fatal(err)

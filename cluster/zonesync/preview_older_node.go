@@ -41,8 +41,8 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 		var reported *update
 		for i, res := range results {
 			u := origins[i]
-			// Apply handles concurrent changes and signing.
-			if u == reported || res.Status != record.Refused || lostRace(res) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures {
+			handledByApply := lostRace(res) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures
+			if u == reported || res.Status != record.Refused || handledByApply {
 				continue
 			}
 			reported = u
@@ -62,7 +62,8 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 		for _, u := range updates {
 			var r recorder
 			dryRun := *u
-			if propose(ctx, draft.Sender{Proposer: &r}, []*update{&dryRun}); dryRun.err != nil {
+			propose(ctx, draft.Sender{Proposer: &r}, []*update{&dryRun})
+			if dryRun.err != nil {
 				return fmt.Errorf("zone %s: %w", u.plan.Apex, dryRun.err)
 			}
 			for i := range r.changes {

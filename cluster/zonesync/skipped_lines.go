@@ -61,7 +61,8 @@ func (c *comparison) withoutMarked(set record.RRset) record.RRset {
 	}
 	name := set.Owner.Lower()
 	current := c.zone.names[name].find(set.Type)
-	if set.Data = slices.DeleteFunc(slices.Clone(set.Data), isSkipped); len(set.Data) == 0 {
+	set.Data = slices.DeleteFunc(slices.Clone(set.Data), isSkipped)
+	if len(set.Data) == 0 {
 		set.TTL = current.TTL
 	}
 	coversAll := len(set.Data) == 0 && c.skippedSets[name].has(set.Type)

@@ -48,7 +48,8 @@ type nameIndex map[record.Name]nameSets
 func (names nameIndex) add(set claimedSet) {
 	name := set.Owner.Lower()
 	sets, sigs := names[name], set.Sigs
-	if set.Sigs = nil; len(set.Data) > 0 {
+	set.Sigs = nil
+	if len(set.Data) > 0 {
 		sets = append(sets, set)
 	}
 	if len(sigs) > 0 {
@@ -83,7 +84,8 @@ func sortChanges(changes []RRsetChange) {
 	keyed := make([]keyedChange, len(changes))
 	for i := range unsorted {
 		c := &unsorted[i]
-		if keyed[i] = (keyedChange{c.Name.Key(), int(c.Type), c}); c.Type == record.TypeSOA {
+		keyed[i] = (keyedChange{c.Name.Key(), int(c.Type), c})
+		if c.Type == record.TypeSOA {
 			keyed[i].rank = -1
 		}
 	}

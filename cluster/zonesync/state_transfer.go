@@ -66,8 +66,13 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 		z, exists := record.ZoneAt(view, apex)
 		generated := draft.GeneratedIn(view, apex)
 		if err := enc.Encode(StateLine{Zone: &ZoneHeader{
-			Name: apex.String(), Exists: exists, Serial: z.Serial, Signed: generated.Signatures, Digest: generated.Digest,
-			Secondary: view.ZoneSetting(apex, record.ZoneSecondary) != nil, KeepsGenerated: operator.FeatureLevel(view) >= record.KeepGeneratedLevel,
+			Name:           apex.String(),
+			Exists:         exists,
+			Serial:         z.Serial,
+			Signed:         generated.Signatures,
+			Digest:         generated.Digest,
+			Secondary:      view.ZoneSetting(apex, record.ZoneSecondary) != nil,
+			KeepsGenerated: operator.FeatureLevel(view) >= record.KeepGeneratedLevel,
 		}}); err != nil {
 			return err
 		}
@@ -114,7 +119,8 @@ func (s *Syncer) readZones(ctx context.Context, apexes []record.Name) (zones []*
 		count := 0
 		for _, apex := range apexes[len(zones):] {
 			query.WriteString("&zone=" + url.QueryEscape(apex.String()))
-			if count++; query.Len() > maxQuery {
+			count++
+			if query.Len() > maxQuery {
 				break
 			}
 		}
@@ -141,7 +147,8 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 	var refused *client.RequestError
 	switch {
 	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:
-		return nil, "", errors.New("the node runs an older release that does not support this command; upgrade it, or use `eider zone replace`")
+		return nil, "",
+			errors.New("the node runs an older release that does not support this command; upgrade it, or use `eider zone replace`")
 	case refused != nil && refused.Status != http.StatusServiceUnavailable:
 		return nil, "", err
 	case err != nil:

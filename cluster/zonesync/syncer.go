@@ -50,7 +50,8 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 		if earlier, ok := paths[apex]; ok {
 			invalid = append(invalid, fmt.Errorf("%s and %s both contain the zone %s; remove one of them", earlier, z.Path, apex))
 		}
-		if paths[apex] = z.Path; len(invalid) > 0 {
+		paths[apex] = z.Path
+		if len(invalid) > 0 {
 			return nil
 		}
 		batch, records = append(batch, z), records+z.Content.Records()

@@ -96,13 +96,23 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 	needsSerial := false
 	for i := range changes {
 		c := &changes[i]
-		op := record.Op{Kind: record.OpAdd, Flags: u.flags(), Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.wanted().Data}
+		op := record.Op{
+			Kind:  record.OpAdd,
+			Flags: u.flags(),
+			Zone:  u.plan.Apex,
+			Owner: c.Name,
+			Type:  c.Type,
+			TTL:   c.TTL,
+			Data:  c.wanted().Data,
+		}
 		if len(c.automatic) > 0 { // explicitly, for clusters below record.KeepGeneratedLevel
-			change.Ops = append(change.Ops, record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: record.TypePTR, Data: c.automatic})
+			change.Ops = append(change.Ops,
+				record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: record.TypePTR, Data: c.automatic})
 		}
 		switch {
 		case len(op.Data) > 0 && len(c.Adopt) == 0 && (c.Type == record.TypeSOA || c.Type.Local()): // replacing would keep a lease
-			switch op.Kind = record.OpReplaceRRset; c.Type {
+			op.Kind = record.OpReplaceRRset
+			switch c.Type {
 			case record.TypeSOA:
 				op.Data = [][]byte{record.WithSerial(op.Data[0], u.zone.Serial)}
 			case record.TypeView:
@@ -124,7 +134,8 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		needsSerial = needsSerial || setsTTL
 		current := u.zone.names[c.Name.Lower()]
 		set := current.find(c.Type)
-		switch pre := u.precondition(c, set.Data); {
+		pre := u.precondition(c, set.Data)
+		switch {
 		case c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)):
 		case setsTTL && u.ignoreSerial && len(set.Data) > 0:
 			pre.Kind, pre.Serial = record.PreRRsetAndTTL, set.TTL
@@ -161,7 +172,15 @@ func recordsAfter(c *RRsetChange) [][]byte {
 }
 
 func (u *update) adoptionOp(c *RRsetChange) record.Op {
-	return record.Op{Kind: record.OpAdd, Flags: u.flags() | record.OpKeepTTL, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.Adopt}
+	return record.Op{
+		Kind:  record.OpAdd,
+		Flags: u.flags() | record.OpKeepTTL,
+		Zone:  u.plan.Apex,
+		Owner: c.Name,
+		Type:  c.Type,
+		TTL:   c.TTL,
+		Data:  c.Adopt,
+	}
 }
 
 // adoptionChanges returns changes that only give existing records the owner. They follow the
@@ -171,7 +190,8 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 	for i := range adoptions {
 		c := &adoptions[i]
 		part := record.Change{Pre: []record.Precondition{u.precondition(c, recordsAfter(c))}, Ops: []record.Op{u.adoptionOp(c)}}
-		if size += part.Size(); size > record.MaxEntry-reservedBytes {
+		size += part.Size()
+		if size > record.MaxEntry-reservedBytes {
 			changes, size = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()}), part.Size()
 		}
 		last := &changes[len(changes)-1]
@@ -187,7 +207,13 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 // the serial of the verified state, since it would discard any later change.
 func (u *update) load() (*draft.Zone, *draft.Content, error) {
 	apex := u.plan.Apex
-	z := &draft.Zone{Apex: apex, Flags: u.flags(), By: u.author(), Steps: u.tooManySignatures, Pre: []record.Precondition{u.serialPrecondition()}}
+	z := &draft.Zone{
+		Apex:  apex,
+		Flags: u.flags(),
+		By:    u.author(),
+		Steps: u.tooManySignatures,
+		Pre:   []record.Precondition{u.serialPrecondition()},
+	}
 	adoptions, _ := u.adoptionsOfLoad()
 	z.More = slices.Concat(adoptions, u.markers())
 	if u.plan.Create {

@@ -45,7 +45,8 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 	}
 	var no *client.RequestError
 	if _, err := node.Zone(ctx, rule.Zone); errors.As(err, &no) && no.Status == http.StatusNotFound {
-		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d", rule.Zone, done.Rule)
+		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d",
+			rule.Zone, done.Rule)
 	}
 	return nil
 }
@@ -123,7 +124,8 @@ func (e *unknownTypeError) Error() string {
 func splitLists(values []string) (out []string) {
 	for _, v := range values {
 		for w := range strings.SplitSeq(v, ",") {
-			if w = strings.TrimSpace(w); w != "" {
+			w = strings.TrimSpace(w)
+			if w != "" {
 				out = append(out, w)
 			}
 		}

@@ -23,7 +23,8 @@ const apiTimeout = 30 * time.Second
 
 func apiCommand() *cli.Command {
 	return localCommand("api", "send an HTTP request to a node, or list the API routes", "[METHOD] PATH [BODY] | [WORD]",
-		helpText("It prints the body of the response. Use - as BODY to read it from standard input. The default METHOD is GET, or POST with a BODY.\n"+
+		helpText("It prints the body of the response. Use - as BODY to read it from standard input. "+
+			"The default METHOD is GET, or POST with a BODY.\n"+
 			"Without a PATH it lists all routes; with a WORD the matching routes, their parameters and the required role.",
 			"eider api",
 			"eider api rollback",
@@ -83,14 +84,16 @@ func parseAPIRequest(c *cli.Context, words []string) (req apiRequest, err error)
 	if !strings.HasPrefix(words[0], "/") {
 		req.method, words = strings.ToUpper(words[0]), words[1:]
 	}
-	if req.path = words[0]; !strings.HasPrefix(req.path, "/") {
+	req.path = words[0]
+	if !strings.HasPrefix(req.path, "/") {
 		return req, usageErrorf(c, "invalid path %q; `eider api` lists the routes", req.path)
 	}
 	if len(words) > 2 {
 		return req, usageErrorf(c, "unexpected argument %q after METHOD PATH BODY", words[2])
 	}
 	if len(words) == 2 {
-		if req.body = []byte(words[1]); words[1] == "-" {
+		req.body = []byte(words[1])
+		if words[1] == "-" {
 			if req.body, err = io.ReadAll(c.App.Reader); err != nil {
 				return req, err
 			}

@@ -16,8 +16,10 @@ import (
 
 func backupCommand() *cli.Command {
 	cmd := localCommand("backup", "back up all zones, keys, access rules and settings", "FILE|-",
-		helpText("The backup is a consistent snapshot of the connected node and does not need a quorum. FILE is created after the backup is complete and verified.\n"+
-			"Keys stay encrypted with the cluster's secret_file: back up that file, too. The backup includes deleted zones that can still be restored.",
+		helpText("The backup is a consistent snapshot of the connected node and does not need a quorum. "+
+			"FILE is created after the backup is complete and verified.\n"+
+			"Keys stay encrypted with the cluster's secret_file: back up that file, too. "+
+			"The backup includes deleted zones that can still be restored.",
 			"eider backup /backup/eider-$(date +%F).backup",
 			"eider backup - | ssh vault 'cat > eider.backup'",
 			"eider backup verify eider.backup"),
@@ -58,7 +60,8 @@ func printBackup(c *cli.Context, b backupSummary) {
 		writeJSON(c, b) //nolint:errcheck // a closed stdout is seen by the next write
 		return
 	}
-	printLine(c, "OK cluster=%s node=%s made=%s index=%d zones=%d tsig_keys=%d entries=%d octets=%d deleted=%d", b.Cluster, b.Node, b.Made.Format(time.RFC3339), b.Index, b.Zones, b.TSIGKeys, b.Keys, b.Size, b.Deleted)
+	printLine(c, "OK cluster=%s node=%s made=%s index=%d zones=%d tsig_keys=%d entries=%d octets=%d deleted=%d",
+		b.Cluster, b.Node, b.Made.Format(time.RFC3339), b.Index, b.Zones, b.TSIGKeys, b.Keys, b.Size, b.Deleted)
 }
 
 func createBackup(c *cli.Context) error {

@@ -20,27 +20,39 @@ func certificateCommands() *cli.Command {
 	return group("certificate", "manage the certificates of nodes and operators",
 		localCommand("init", "create a CA and a certificate for each node", "",
 			helpText("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
-				"Copy ca.pem and its own two files to each node. Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
-				"To use your own CA, put its certificate into tls.ca_file and issue certificates with the URI\neider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
+				"Copy ca.pem and its own two files to each node. "+
+				"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
+				"To use your own CA, put its certificate into tls.ca_file and issue certificates with the URI\n"+
+				"eider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
 				"eider certificate init -c cluster-config.json",
 				"eider certificate init --days 3650"),
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag()},
 			withCertificates(0, 0, "no argument", initCA)),
 		localCommand("node", "issue certificates for nodes", "ID...",
-			helpText("It writes the cert_file and key_file of the node. A running node loads a new certificate automatically within seconds.\nCertificates are valid for one year; `cluster status` and the log warn 30 days before they expire.",
+			helpText("It writes the cert_file and key_file of the node. "+
+				"A running node loads a new certificate automatically within seconds.\n"+
+				"Certificates are valid for one year; `cluster status` and the log warn 30 days before they expire.",
 				"eider certificate node 3",
 				"eider certificate node 0 1 2 --force",
 				"eider certificate node --all --force --days 90"),
-			[]cli.Flag{configFlag(), boolFlag("all", "issue certificates for all configured nodes"), daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag()},
+			[]cli.Flag{
+				configFlag(), boolFlag("all", "issue certificates for all configured nodes"),
+				daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag(),
+			},
 			withCertificates(0, -1, "", issueNodeCertificates)),
 		localCommand("operator", "issue a certificate for remote administration", "NAME",
-			helpText("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. The certificate is valid for 90 days. NAME appears in the audit log.\nOnly the admin port accepts it, not the cluster port.",
+			helpText("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
+				"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
+				"Only the admin port accepts it, not the cluster port.",
 				"eider certificate operator alice",
 				"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag()},
 			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
 		localCommand("rotate-ca", "create a new CA next to the current one", "",
-			helpText("Replace a CA in three steps, while all nodes run. First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\nThen issue new certificates for all nodes and operators. Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old.",
+			helpText("Replace a CA in three steps, while all nodes run. "+
+				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
+				"Then issue new certificates for all nodes and operators. "+
+				"Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old.",
 				"eider certificate rotate-ca",
 				"eider certificate node --all --force",
 				"eider certificate operator alice --force",
@@ -48,7 +60,10 @@ func certificateCommands() *cli.Command {
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag()},
 			withCertificates(0, 0, "no argument", rotateCA)),
 		localCommand("retire-ca", "trust only the newest CA", "",
-			helpText("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. Nodes that receive the file close all connections\nthat use certificates of removed CAs. The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.",
+			helpText("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
+				"Nodes that receive the file close all connections\n"+
+				"that use certificates of removed CAs. "+
+				"The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.",
 				"eider certificate retire-ca"),
 			[]cli.Flag{configFlag(), boolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag()},
 			withCertificates(0, 0, "no argument", retireCA)),
@@ -160,7 +175,9 @@ const maxDays = 36500
 
 // withCertificates returns the action of a command that changes certificates. It checks the
 // arguments (see checkArgs), parses --days, if the command has that flag, and opens the store.
-func withCertificates(low, high int, what string, run func(c *cli.Context, s *certificateStore, validity time.Duration) error) cli.ActionFunc {
+func withCertificates(
+	low, high int, what string, run func(c *cli.Context, s *certificateStore, validity time.Duration) error,
+) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if err := checkArgs(c, low, high, what); err != nil {
 			return err

@@ -115,7 +115,9 @@ func rotateCA(c *cli.Context, s *certificateStore, validity time.Duration) error
 	if err := ca.WriteKey(s.caKey); err != nil {
 		return err
 	}
-	printLine(c, "created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators", s.caFile, operator.Count(len(old), "older CA"))
+	printLine(c,
+		"created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators",
+		s.caFile, operator.Count(len(old), "older CA"))
 	return nil
 }
 
@@ -163,5 +165,6 @@ func (f *certificateStore) checkReissued(ca *pki.CA) error {
 	if len(who) == 0 {
 		return nil
 	}
-	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s", strings.Join(who, ", "), strings.Join(then, "\n"))
+	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s",
+		strings.Join(who, ", "), strings.Join(then, "\n"))
 }

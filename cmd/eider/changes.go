@@ -16,7 +16,10 @@ import (
 
 func changesCommand() *cli.Command {
 	return readCommand("changes", "list recent changes of all zones", "",
-		helpText("Newest first. Columns: time, index, zone, serials, number of the change for `eider undo`, user, number of removed (-) and added (+) records,\nnumber of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\nThe changes come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
+		helpText("Newest first. Columns: time, index, zone, serials, number of the change for `eider undo`, "+
+			"user, number of removed (-) and added (+) records,\n"+
+			"number of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\n"+
+			"The changes come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
 			"eider changes",
 			"eider changes --since 24h --by alice",
 			"eider changes --name www.example.com --since 7d",
@@ -27,7 +30,11 @@ func changesCommand() *cli.Command {
 			stringFlag("name", "only changes of records at `NAME`"),
 			stringFlag("type", "only changes of records of `TYPE`"),
 			stringFlag("by", "only changes by users whose name contains `TEXT`"),
-			&cli.UintFlag{Name: "limit", Value: defaultHistoryLimit, Usage: "number `N` of changes to show; 0 for all, the default with --since"},
+			&cli.UintFlag{
+				Name:  "limit",
+				Value: defaultHistoryLimit,
+				Usage: "number `N` of changes to show; 0 for all, the default with --since",
+			},
 			boolFlag("diff", "show the removed and added records"), jsonFlag()),
 		parseChangeFilter, listChanges)
 }

@@ -16,7 +16,8 @@ import (
 
 func checkCommand() *cli.Command {
 	cmd := localCommand("check", "show the health checks of pools, and drain addresses", "",
-		helpText("Without a subcommand it is `eider check list`. With a data directory as its argument it is `eider verify`.", "eider check"),
+		helpText("Without a subcommand it is `eider check list`. With a data directory as its argument it is `eider verify`.",
+			"eider check"),
 		connectionFlags(jsonFlag(), raftDirFlag()), checkDirOrPools)
 	cmd.Subcommands = poolCheckCommands()
 	return cmd
@@ -24,7 +25,8 @@ func checkCommand() *cli.Command {
 
 func verifyCommand() *cli.Command {
 	return localCommand("verify", "verify the data directory of a stopped node", "DATA_DIR",
-		helpText("It reads every file, and verifies checksums, completeness and consistency. It changes nothing, and shows what the next start will do with each file.\n"+
+		helpText("It reads every file, and verifies checksums, completeness and consistency. "+
+			"It changes nothing, and shows what the next start will do with each file.\n"+
 			"Status 1: files are damaged or do not belong to a node, or a node uses the directory.",
 			"eider verify eider-data/0",
 			"eider verify --json /var/lib/eider | jq '.files[] | select(.ok | not)'"),

@@ -27,7 +27,8 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 		if err != nil {
 			return status, cmp.Or(needed, err)
 		}
-		if needed = checkStoppable(status, self.Commit); needed == nil {
+		needed = checkStoppable(status, self.Commit)
+		if needed == nil {
 			return status, nil
 		}
 		select {

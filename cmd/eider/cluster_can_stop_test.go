@@ -37,7 +37,8 @@ func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 		{"a single node", []node{healthy}, true},
 	} {
 		for i := range tt.nodes {
-			if tt.nodes[i].ID = strconv.Itoa(i); tt.nodes[i].Voter {
+			tt.nodes[i].ID = strconv.Itoa(i)
+			if tt.nodes[i].Voter {
 				tt.nodes[0].Voters++
 			}
 		}

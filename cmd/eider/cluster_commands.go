@@ -13,8 +13,11 @@ import (
 func clusterCommands() *cli.Command {
 	return group("cluster", "inspect the cluster and manage its members",
 		localCommand("init", "create the configuration and certificates of a new cluster", "[DIR]",
-			helpText("It writes to DIR, by default the working directory: cluster-config.json and secret.key, which are the same for all nodes, a CA, and certificates\nfor each node and one operator. It overwrites and starts nothing, and prints the next commands.\n"+
-				"Default ports are 4321 (cluster), 53 (DNS) and 8053 (operators); metrics and health checks use port 8080 on loopback. If HOST is a name, the node answers DNS on all addresses of the host.\n"+
+			helpText("It writes to DIR, by default the working directory: "+
+				"cluster-config.json and secret.key, which are the same for all nodes, a CA, and certificates\n"+
+				"for each node and one operator. It overwrites and starts nothing, and prints the next commands.\n"+
+				"Default ports are 4321 (cluster), 53 (DNS) and 8053 (operators); metrics and health checks use port 8080 on loopback. "+
+				"If HOST is a name, the node answers DNS on all addresses of the host.\n"+
 				"A cluster can start with one node; others can join later (eider cluster join).",
 				"eider cluster init --node ns1=192.0.2.1 --node ns2=198.51.100.2 --node ns3=203.0.113.3",
 				"eider cluster init --node ns1=192.0.2.1 --node ns2=192.0.2.2 --witness nas=192.0.2.3",
@@ -23,37 +26,57 @@ func clusterCommands() *cli.Command {
 				"eider cluster init --node ns1=192.0.2.1 --secret /backup/secret.key"),
 			[]cli.Flag{
 				&cli.StringSliceFlag{Name: flagNode, Usage: "node to create, `ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]]`; repeatable"},
-				&cli.StringSliceFlag{Name: flagWitness, Usage: "witness to create, a voter that answers no queries, `ID=HOST[:RAFTPORT[:OPERATORPORT]]`; repeatable"},
-				&cli.StringFlag{Name: "cluster", Value: config.DefaultCluster, Usage: "cluster `NAME`, used in certificates and between nodes"},
+				&cli.StringSliceFlag{
+					Name:  flagWitness,
+					Usage: "witness to create, a voter that answers no queries, `ID=HOST[:RAFTPORT[:OPERATORPORT]]`; repeatable",
+				},
+				&cli.StringFlag{
+					Name:  "cluster",
+					Value: config.DefaultCluster,
+					Usage: "cluster `NAME`, used in certificates and between nodes",
+				},
 				stringFlag("ca", "existing CA to use, `CERT:KEY`, two PEM files; default: a new CA"),
-				stringFlag("secret", "secret_file `FILE` of a lost cluster, needed to decrypt the keys in its backups; default: a new secret"),
+				stringFlag("secret",
+					"secret_file `FILE` of a lost cluster, needed to decrypt the keys in its backups; default: a new secret"),
 				&cli.StringFlag{Name: "operator", Value: initialOperator, Usage: "operator `NAME` for the audit log"},
 			},
 			initCluster),
 		localCommand("files", "export the files that a node needs", "ID [DIR]",
-			helpText("It copies the configuration, the secret, the CA certificate, and the node's certificate and key to DIR, or writes a tar archive to standard output.\nThe private keys of the CA, of other nodes and of operators are not included.\n"+
+			helpText("It copies the configuration, the secret, the CA certificate, "+
+				"and the node's certificate and key to DIR, or writes a tar archive to standard output.\n"+
+				"The private keys of the CA, of other nodes and of operators are not included.\n"+
 				"Existing files in DIR are replaced, so it can also deliver new certificates.",
 				"eider cluster files ns4 | ssh 192.0.2.4 'sudo tar -C /etc/eider -xpf - && sudo chown -R eider: /etc/eider'",
 				"eider cluster files -c prod/cluster-config.json ns1 /srv/ns1"),
 			[]cli.Flag{configFlag()},
 			exportNodeFiles),
 		localCommand("status", "show the state of every node", "",
-			helpText("The connected node queries the others; unreachable nodes are marked. CHECKPOINT is the index stored durably,\nSTALE the time since the node last heard from a leader.\nStatus 1: a node has diverged, so its content differs from that of the others at the same index.",
+			helpText("The connected node queries the others; unreachable nodes are marked. CHECKPOINT is the index stored durably,\n"+
+				"STALE the time since the node last heard from a leader.\n"+
+				"Status 1: a node has diverged, so its content differs from that of the others at the same index.",
 				"eider cluster status",
 				"eider cluster status --watch",
 				"eider cluster status --json | jq .nodes"),
-			connectionFlags(&cli.BoolFlag{DisableDefaultText: true, Name: "watch", Aliases: []string{"w"}, Usage: "refresh the output until Ctrl-C"},
+			connectionFlags(&cli.BoolFlag{
+				DisableDefaultText: true,
+				Name:               "watch",
+				Aliases:            []string{"w"},
+				Usage:              "refresh the output until Ctrl-C",
+			},
 				boolFlag("leader", "print only the ID of the leader; status 1 if there is none"),
 				&cli.DurationFlag{Name: "interval", Value: time.Second, Usage: "refresh `INTERVAL` for --watch"}, jsonFlag()),
 			watchClusterStatus),
 		clientCommand("members", "list members, admitted nodes and join requests", "",
-			helpText("JOINED is no for admitted nodes that have not joined yet. VOTE shows whether the node votes now.\nINTENDED is voter or non-voter if join, replace, promote or demote assigned that role; otherwise the node's configuration decides.",
+			helpText("JOINED is no for admitted nodes that have not joined yet. VOTE shows whether the node votes now.\n"+
+				"INTENDED is voter or non-voter if join, replace, promote or demote assigned that role; "+
+				"otherwise the node's configuration decides.",
 				"eider cluster members",
 				"eider cluster members --json | jq .nodes"),
 			connectionFlags(jsonFlag()),
 			noArgs, printMembers),
 		localCommand("wait", "wait until the cluster reaches a state", "",
-			helpText("Without a condition it waits until a node responds and knows a leader.\nIt also waits for the node's socket, so you can run it right after starting the node.",
+			helpText("Without a condition it waits until a node responds and knows a leader.\n"+
+				"It also waits for the node's socket, so you can run it right after starting the node.",
 				"eider cluster wait --leader --timeout 30s",
 				"eider cluster wait --all --zone example.com",
 				"eider cluster wait -c cluster-config.json -n 2 --index 1042",
@@ -67,7 +90,9 @@ func clusterCommands() *cli.Command {
 				timeoutFlag(30*time.Second), jsonFlag()),
 			waitForCluster),
 		clientCommand("join", "admit a new node to the cluster", "ID",
-			helpText("Run it on any member, before or after you start the new node with --join. The new node joins as a non-voter,\nreceives all data, and becomes a voter after it has kept up for a while.\nA node that lost its disk does not need this command: restart it with an empty data directory.",
+			helpText("Run it on any member, before or after you start the new node with --join. The new node joins as a non-voter,\n"+
+				"receives all data, and becomes a voter after it has kept up for a while.\n"+
+				"A node that lost its disk does not need this command: restart it with an empty data directory.",
 				"eider cluster join 3",
 				"eider cluster join 3 --wait                              (wait until it is a voter)",
 				"eider cluster join read-7 --non-voter                    (answers queries but never votes)"),
@@ -75,18 +100,26 @@ func clusterCommands() *cli.Command {
 				boolFlag("wait", "wait until the node has joined and, unless it is a non-voter, votes"), timeoutFlag(catchUpTimeout)),
 			nodeIDArg, joinNode),
 		clientCommand("leave", "remove a running node from the cluster and stop it", "[ID]",
-			helpText("Only the connected node can leave: give its ID, or select it with -n, -d or --socket. It transfers leadership, gives up its vote,\nand exits with status 0. Its data directory can never join again. Remove the node from your NS records first.",
+			helpText("Only the connected node can leave: give its ID, or select it with -n, -d or --socket. "+
+				"It transfers leadership, gives up its vote,\n"+
+				"and exits with status 0. Its data directory can never join again. Remove the node from your NS records first.",
 				"eider cluster leave ns3                                  (on the host of ns3)",
 				"eider cluster leave -c node3.json -n 3"),
 			connectionFlags(timeoutFlag(30*time.Second)),
 			parseLeavingNode, leaveCluster),
 		clientCommand("remove", "remove a failed node permanently", "ID",
-			helpText("The data directory of the node can never join again; if the node still runs, it exits as soon as it notices. The command is refused if the\nremaining nodes would not have a reachable majority. It also revokes an admission (cluster join).\nHealthy nodes should leave with `eider cluster leave`, which transfers leadership first; --force removes them anyway.",
+			helpText("The data directory of the node can never join again; "+
+				"if the node still runs, it exits as soon as it notices. The command is refused if the\n"+
+				"remaining nodes would not have a reachable majority. It also revokes an admission (cluster join).\n"+
+				"Healthy nodes should leave with `eider cluster leave`, which transfers leadership first; --force removes them anyway.",
 				"eider cluster remove 2"),
 			connectionFlags(boolFlag("force", "remove the node even if it is healthy"), timeoutFlag(defaultTimeout)),
 			nodeIDArg, removeNode),
 		clientCommand("replace", "replace a failed node with a new one", "OLD NEW",
-			helpText("Start NEW with --join, before or after this command. NEW receives all data and becomes a voter if OLD was one. Only then is OLD\nremoved, so the cluster keeps its majority. The command waits for this. If you interrupt it,\nthe cluster continues the replacement.",
+			helpText("Start NEW with --join, before or after this command. "+
+				"NEW receives all data and becomes a voter if OLD was one. Only then is OLD\n"+
+				"removed, so the cluster keeps its majority. The command waits for this. If you interrupt it,\n"+
+				"the cluster continues the replacement.",
 				"eider cluster replace 2 3"),
 			connectionFlags(timeoutFlag(catchUpTimeout)),
 			parseNodeReplacement, replaceNode),
@@ -101,18 +134,25 @@ func clusterCommands() *cli.Command {
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			nodeIDArg, demoteNode),
 		clientCommand("transfer-leader", "transfer leadership to another node", "[ID]",
-			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes,\nand a witness only if no full node is available.",
+			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes,\n"+
+				"and a witness only if no full node is available.",
 				"eider cluster transfer-leader 1"),
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			optionalArg("at most one node ID"), transferLeadership),
 		clientCommand("cleanup", "remove failed nodes automatically (default: off)", "DURATION|off",
-			helpText(fmt.Sprintf("Nodes that are unreachable for DURATION (%v to %v) are removed, one at a time, as with `eider cluster remove`.\nAt least %d voters always remain, and nodes are only removed while a majority is reachable.", cluster.MinCleanup, cluster.MaxCleanup, cluster.CleanupVoters),
+			helpText(fmt.Sprintf("Nodes that are unreachable for DURATION (%v to %v) are removed, "+
+				"one at a time, as with `eider cluster remove`.\n"+
+				"At least %d voters always remain, and nodes are only removed while a majority is reachable.",
+				cluster.MinCleanup, cluster.MaxCleanup, cluster.CleanupVoters),
 				"eider cluster cleanup 24h",
 				"eider cluster cleanup off"),
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			parseCleanupDelay, setCleanup),
 		clientCommand("upgrade", "show or finish a rolling upgrade", "[finish]",
-			helpText("After all nodes run a new release, the cluster keeps using the data format of the previous one, so that you can still downgrade.\nFeatures that need the new format are refused until then. `finish` ends this phase. Otherwise it ends after\nupgrade_after (cluster-config.json), a week by default.",
+			helpText("After all nodes run a new release, "+
+				"the cluster keeps using the data format of the previous one, so that you can still downgrade.\n"+
+				"Features that need the new format are refused until then. `finish` ends this phase. Otherwise it ends after\n"+
+				"upgrade_after (cluster-config.json), a week by default.",
 				"eider cluster upgrade                                    (show the downgrade deadline and pending features)",
 				"eider cluster upgrade finish                             (downgrades are no longer possible)"),
 			connectionFlags(timeoutFlag(defaultTimeout)),
@@ -130,12 +170,14 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 				"eider cluster recover eider-data/0 eider-data/2",
 				"eider cluster recover --yes eider-data/0 eider-data/2"),
 			connectionFlags(boolFlag("yes", "recover the cluster; without it, nothing changes"),
-				boolFlag("force", "with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
+				boolFlag("force",
+					"with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
 				jsonFlag(), timeoutFlag(30*time.Second)),
 			recoverCluster),
 		clientCommand("rotate-cookies", "rotate the DNS Cookie secrets now", "",
 			helpText("The leader rotates them every 24 hours automatically. All nodes share the secrets, and cookies remain valid\n"+
-				"for one rotation. If a secret has leaked, rotate twice:\nclients receive new cookies with their next responses, and no query fails.",
+				"for one rotation. If a secret has leaked, rotate twice:\n"+
+				"clients receive new cookies with their next responses, and no query fails.",
 				"eider cluster rotate-cookies",
 				"eider cluster rotate-cookies -c cluster-config.json -n 1"),
 			connectionFlags(timeoutFlag(defaultTimeout), jsonFlag()),

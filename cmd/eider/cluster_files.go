@@ -47,7 +47,8 @@ func exportNodeFiles(c *cli.Context) error {
 		return writeNodeFiles(dir, files)
 	}
 	if isTerminal(unescaped(c.App.Writer)) {
-		return usageErrorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: eider cluster files %s | tar -tf -", node.ID)
+		return usageErrorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: eider cluster files %s | tar -tf -",
+			node.ID)
 	}
 	return writeArchive(unescaped(c.App.Writer), files)
 }
@@ -83,7 +84,8 @@ func readNodeFiles(dir string, conf *config.Config, node config.Node) ([]nodeFil
 		}
 		if !filepath.IsLocal(f.path) {
 			if f.needed {
-				return nil, fmt.Errorf("%s is %s, which is outside the directory of the configuration: copy the files to the node yourself", f.key, f.path)
+				return nil, fmt.Errorf("%s is %s, which is outside the directory of the configuration: copy the files to the node yourself",
+					f.key, f.path)
 			}
 			continue
 		}
@@ -145,7 +147,8 @@ func writeArchive(w io.Writer, files []nodeFile) error {
 				return err
 			}
 		}
-		if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: f.path, Mode: int64(f.mode), Size: int64(len(f.text))}); err != nil {
+		err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: f.path, Mode: int64(f.mode), Size: int64(len(f.text))})
+		if err != nil {
 			return err
 		}
 		if _, err := out.Write(f.text); err != nil {

@@ -87,7 +87,12 @@ func planCluster(c *cli.Context) (*newCluster, error) {
 	if err != nil {
 		return nil, usageErrorf(c, "%w", err)
 	}
-	n := &newCluster{dir: c.Args().First(), configText: text, oldSecretFile: c.String("secret"), operator: pki.Name{Cluster: conf.Cluster, Role: pki.RoleOperator, ID: c.String("operator")}}
+	n := &newCluster{
+		dir:           c.Args().First(),
+		configText:    text,
+		oldSecretFile: c.String("secret"),
+		operator:      pki.Name{Cluster: conf.Cluster, Role: pki.RoleOperator, ID: c.String("operator")},
+	}
 	for _, node := range conf.Nodes {
 		if err := (pki.Name{Cluster: conf.Cluster, Role: pki.RoleNode, ID: node.ID}).Check(); err != nil {
 			return nil, usageErrorf(c, "%w", err)
@@ -212,17 +217,20 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 			continue
 		}
 		cert, key := config.NodeFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), node.ID)
-		fmt.Fprintf(&next, "  tar -cf - %s %s %s %s %s | ssh %s 'sudo tar -C %s -xpf - && sudo chown -R eider: %s && sudo systemctl enable --now eider'\n",
+		fmt.Fprintf(&next,
+			"  tar -cf - %s %s %s %s %s | ssh %s 'sudo tar -C %s -xpf - && sudo chown -R eider: %s && sudo systemctl enable --now eider'\n",
 			config.FileName, config.SecretFileName, config.InitialCAFile, cert, key, host, serviceConfigDir, serviceConfigDir)
 	}
 	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
-	fmt.Fprintf(&next, "  export EIDER_SOCKET=%s EIDER_CA=$PWD/%s EIDER_CERT=$PWD/%s\n", first.OperatorLoc, config.InitialCAFile, cert) // absolute paths work in any directory
+	// Absolute paths work in any directory.
+	fmt.Fprintf(&next, "  export EIDER_SOCKET=%s EIDER_CA=$PWD/%s EIDER_CERT=$PWD/%s\n", first.OperatorLoc, config.InitialCAFile, cert)
 	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
 	if n.oldSecretFile != "" {
 		printLine(c, "\nnext:\n%s\nthen restore a backup: `eider restore FILE`", next.String())
 		return
 	}
-	fmt.Fprintf(&next, "  eider zone create example.org%s\n  eider record add www.example.org A 192.0.2.10\n", nameServerFlags(n.conf.Nodes))
+	fmt.Fprintf(&next, "  eider zone create example.org%s\n  eider record add www.example.org A 192.0.2.10\n",
+		nameServerFlags(n.conf.Nodes))
 	host, port, _ := net.SplitHostPort(first.QueryLoc[0])
 	if host == "" {
 		host, _, _ = net.SplitHostPort(first.RaftLoc)
@@ -239,7 +247,10 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if !n.hasNewCA {
 		keyFlag = " --ca-key " + shellQuote(n.caKey)
 	}
-	printLine(c, "\nto add a node later: add it to %s here, run `eider certificate node ID%s`, copy its files to it (eider cluster files ID), start it with --join %s or, as a service, with \"join\": [\"%s\"] in the configuration, and run `eider cluster join ID`", config.FileName, keyFlag, first.RaftLoc, first.RaftLoc)
+	printLine(c, "\n"+
+		"to add a node later: add it to %s here, run `eider certificate node ID%s`, copy its files to it (eider cluster files ID), "+
+		"start it with --join %s or, as a service, with \"join\": [\"%s\"] in the configuration, and run `eider cluster join ID`",
+		config.FileName, keyFlag, first.RaftLoc, first.RaftLoc)
 }
 
 // nameServerFlags returns --ns flags for the nodes that answer on a non-local address and port 53.

@@ -31,19 +31,22 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tADDRESS\tJOINED\tVOTE\tINTENDED\tREPLACES")
 	for _, n := range m.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.ID, orDash(n.Address), yesNo(n.In), yesNo(n.Voter), formatIntendedRole(n.Vote), orDash(n.Replaces))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n",
+			n.ID, orDash(n.Address), yesNo(n.In), yesNo(n.Voter), formatIntendedRole(n.Vote), orDash(n.Replaces))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	for _, a := range m.Asking {
-		printLine(c, "node %s at %s requests to join (%v ago); to admit it: eider cluster join %s", a.ID, a.Address, time.Since(a.At).Round(time.Second), a.ID)
+		printLine(c, "node %s at %s requests to join (%v ago); to admit it: eider cluster join %s",
+			a.ID, a.Address, time.Since(a.At).Round(time.Second), a.ID)
 	}
 	if m.Fenced > 0 {
 		printLine(c, "%s can never join again", operator.Count(m.Fenced, "removed data directory"))
 	}
 	if m.Cleanup > 0 {
-		printLine(c, "nodes that are unreachable for %v are removed automatically while there are more than %d voters", m.Cleanup, cluster.CleanupVoters)
+		printLine(c, "nodes that are unreachable for %v are removed automatically while there are more than %d voters",
+			m.Cleanup, cluster.CleanupVoters)
 	}
 	return nil
 }
@@ -88,7 +91,8 @@ func waitForMembers(ctx context.Context, node *client.Client, cond func(members 
 			for _, n := range m.Nodes {
 				members[n.ID] = n
 			}
-			if missing = cond(members); missing == "" {
+			missing = cond(members)
+			if missing == "" {
 				return nil
 			}
 		}
@@ -98,7 +102,8 @@ func waitForMembers(ctx context.Context, node *client.Client, cond func(members 
 			if missing == "" {
 				missing = "the node does not respond"
 			}
-			return fmt.Errorf("the membership change was accepted and continues, but did not complete %s: %s", describeTimeout(ctx), missing)
+			return fmt.Errorf("the membership change was accepted and continues, but did not complete %s: %s",
+				describeTimeout(ctx), missing)
 		}
 	}
 }
@@ -160,7 +165,8 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 	if i := slices.IndexFunc(m.Nodes, func(n cluster.Member) bool { return n.In }); i >= 0 {
 		address = m.Nodes[i].Address
 	}
-	printNotice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: eider cluster remove %s", id, address, id)
+	printNotice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: eider cluster remove %s",
+		id, address, id)
 	for _, a := range m.Asking {
 		printNotice(c, "node %s at %s requests to join; to admit it: eider cluster join %s", a.ID, a.Address, a.ID)
 	}
@@ -168,7 +174,9 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 
 func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	if !c.Bool("force") && isHealthy(ctx, node, id) {
-		return fmt.Errorf("node %s is healthy; let it leave with `eider cluster leave -n %s`, or remove it anyway: eider cluster remove --force %s", id, id, id)
+		return fmt.Errorf("node %s is healthy; "+
+			"let it leave with `eider cluster leave -n %s`, or remove it anyway: eider cluster remove --force %s",
+			id, id, id)
 	}
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
 }
@@ -222,7 +230,9 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id s
 		if st, err := node.Cluster(ctx); err != nil {
 			return err
 		} else if st.Asked != id {
-			return fmt.Errorf("connected to node %s, but only the connected node can leave; run the command on the host of %s, or select its socket with --socket", st.Asked, id)
+			return fmt.Errorf("connected to node %s, but only the connected node can leave; "+
+				"run the command on the host of %s, or select its socket with --socket",
+				st.Asked, id)
 		}
 	}
 	done, err := node.Leave(ctx)
@@ -280,7 +290,9 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 func isHealthy(ctx context.Context, node *client.Client, id string) bool {
 	st, err := node.Cluster(ctx)
 	return err == nil && slices.ContainsFunc(st.Nodes, func(n monitor.NodeStatus) bool {
-		return n.ID == id && n.Role != monitor.RoleUnreachable && n.Error == "" && len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
+		responds := n.Role != monitor.RoleUnreachable && n.Error == ""
+		isHealthy := len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
+		return n.ID == id && responds && isHealthy
 	})
 }
 

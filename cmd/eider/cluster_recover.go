@@ -31,7 +31,9 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 	if c.Bool("yes") {
 		done, err := node.Recover(ctx, c.Bool("force"))
 		if err == nil {
-			printLine(c, "OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty", done.Epoch)
+			printLine(c,
+				"OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty",
+				done.Epoch)
 		}
 		return err
 	}
@@ -79,7 +81,8 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		if points[i], err = node.CheckpointIn(dir); err == nil {
 			disks[i], err = cluster.InspectDisk(dir, points[i])
 		}
-		if disks[i].Where = dir; err != nil {
+		disks[i].Where = dir
+		if err != nil {
 			disks[i].Error = err.Error()
 		}
 	}
@@ -99,7 +102,9 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 	if err := cluster.RecoverDisk(disks[best].Where, points[best], log); err != nil {
 		return err
 	}
-	printLine(c, "OK node=%s epoch=%d; start this node first; former members that start later keep data that matches this history, or quarantine their files and rejoin empty", disks[best].ID, disks[best].Epoch+1)
+	printLine(c, "OK node=%s epoch=%d; start this node first; "+
+		"former members that start later keep data that matches this history, or quarantine their files and rejoin empty",
+		disks[best].ID, disks[best].Epoch+1)
 	return nil
 }
 
@@ -124,14 +129,17 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 		if d.StateSum != 0 {
 			sum = fmt.Sprintf("%016x", d.StateSum)
 		}
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", d.ID, d.Epoch, d.LastTerm, d.LastIndex, d.Applied, d.Checkpoint, sum, yesNo(d.Voter), d.Where, note)
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n",
+			d.ID, d.Epoch, d.LastTerm, d.LastIndex, d.Applied, d.Checkpoint, sum, yesNo(d.Voter), d.Where, note)
 	}
 	if err := errors.Join(w.Flush(), err); err != nil {
 		return best, err
 	}
 	for _, p := range cluster.DifferingDisks(disks) {
 		a, b := disks[p[0]], disks[p[1]]
-		printLine(c, "the content of node %s and node %s differs at index %d: one of them is damaged; compare `eider record list` or `eider zone dump` on both", a.ID, b.ID, a.Checkpoint)
+		printLine(c, "the content of node %s and node %s differs at index %d: one of them is damaged; "+
+			"compare `eider record list` or `eider zone dump` on both",
+			a.ID, b.ID, a.Checkpoint)
 	}
 	return best, nil
 }

@@ -15,7 +15,11 @@ func TestReportedLeader(t *testing.T) {
 		confirmed bool
 	}{
 		{"the leader confirms", []cluster.Disk{follower("0", "1"), follower("1", "1"), {ID: "2", Error: "away"}}, "1", true},
-		{"the leader was just killed", []cluster.Disk{follower("0", "1"), {ID: "1", Error: "connection refused"}, follower("2", "1")}, "1", false},
+		{
+			"the leader was just killed",
+			[]cluster.Disk{follower("0", "1"), {ID: "1", Error: "connection refused"}, follower("2", "1")},
+			"1", false,
+		},
 		{"the leader stepped down", []cluster.Disk{follower("0", "1"), follower("1", "")}, "1", false},
 		{"only the new leader knows of its election", []cluster.Disk{follower("0", "1"), follower("2", "2")}, "2", true},
 		{"the followers have lost the leader", []cluster.Disk{follower("0", ""), {ID: "1", Error: "connection refused"}}, "", false},

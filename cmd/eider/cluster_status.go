@@ -36,7 +36,9 @@ func watchClusterStatus(c *cli.Context) error {
 		if !c.Bool("json") {
 			fmt.Fprint(unescaped(c.App.Writer), clearScreen)
 		}
-		if err := withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) }); err != nil { // the connected node may restart
+		// The connected node may restart.
+		err := withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) })
+		if err != nil {
 			printLine(c, "%v", err)
 		}
 		select {
@@ -76,8 +78,10 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t%s\t-\t%s\n", n.ID, formatRole(n), strings.Join(n.QueryAddrs, ","), n.Error)
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n", n.ID, formatRole(n), yesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
-			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"), formatLabels(n), n.Version)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n",
+			n.ID, formatRole(n), yesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
+			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"),
+			formatLabels(n), n.Version)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -112,7 +116,9 @@ func formatRole(n monitor.NodeStatus) string {
 func checkDiverged(nodes []monitor.NodeStatus) error {
 	for _, n := range nodes {
 		if n.Diverged > 0 {
-			return fmt.Errorf("node %s has diverged: its content differs from that of other nodes at the same index, first detected at %d; stop it, keep its data directory for analysis, and restart it with an empty one", n.ID, n.Diverged)
+			return fmt.Errorf("node %s has diverged: its content differs from that of other nodes at the same index, "+
+				"first detected at %d; stop it, keep its data directory for analysis, and restart it with an empty one",
+				n.ID, n.Diverged)
 		}
 	}
 	return nil

@@ -46,6 +46,8 @@ func parseUpgradeAction(c *cli.Context) (finish bool, err error) {
 	case "", "finish":
 		return words != "", nil
 	default:
-		return false, usageErrorf(c, "unknown argument %q; `eider cluster upgrade` shows the state of an upgrade, `eider cluster upgrade finish` completes it", words)
+		return false, usageErrorf(c,
+			"unknown argument %q; `eider cluster upgrade` shows the state of an upgrade, `eider cluster upgrade finish` completes it",
+			words)
 	}
 }

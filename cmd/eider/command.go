@@ -146,7 +146,9 @@ type requestFunc[In any] func(ctx context.Context, c *cli.Context, node *client.
 
 // clientCommand returns a command that sends requests to a running node. It parses the command line
 // before it connects.
-func clientCommand[In any](name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In]) *cli.Command {
+func clientCommand[In any](
+	name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In],
+) *cli.Command {
 	return localCommand(name, usage, args, help, flags, func(c *cli.Context) error {
 		in, err := parse(c)
 		if err != nil {
@@ -157,14 +159,17 @@ func clientCommand[In any](name, usage, args, help string, flags []cli.Flag, par
 }
 
 // readCommand returns a clientCommand that reads at the consistency level of readFlags.
-func readCommand[In any](name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In]) *cli.Command {
-	return clientCommand(name, usage, args, help, flags, parse, func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
-		level, err := parseConsistency(c)
-		if err != nil {
-			return err
-		}
-		return request(ctx, c, node.WithLevel(level), in)
-	})
+func readCommand[In any](
+	name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In],
+) *cli.Command {
+	return clientCommand(name, usage, args, help, flags, parse,
+		func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
+			level, err := parseConsistency(c)
+			if err != nil {
+				return err
+			}
+			return request(ctx, c, node.WithLevel(level), in)
+		})
 }
 
 // requestFlags adds the flags of a command that connects to a node, and --timeout and --json.

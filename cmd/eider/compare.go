@@ -21,8 +21,10 @@ const defaultRate = 5000
 
 func compareCommand() *cli.Command {
 	return localCommand("compare", "compare the responses of two nameservers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
-		helpText("FILE contains queries: a capture (pcap, pcapng), dnstap, the output of `eider tail`, BIND's query log, or lines with a name and type as for dnsperf. Use - for standard input.\n"+
-			"Without FILE it generates queries from the content of zones: existing names and types, missing names, and names between existing ones. By default it uses all zones of the cluster.\n"+
+		helpText("FILE contains queries: a capture (pcap, pcapng), dnstap, the output of `eider tail`, "+
+			"BIND's query log, or lines with a name and type as for dnsperf. Use - for standard input.\n"+
+			"Without FILE it generates queries from the content of zones: existing names and types, "+
+			"missing names, and names between existing ones. By default it uses all zones of the cluster.\n"+
 			"Differences in order, case and additional records are ignored. Status 1: the responses differ.",
 			"eider compare @192.0.2.1 @127.0.0.1:10053",
 			"eider compare @192.0.2.1 @127.0.0.1:10053 --zone example.org",
@@ -31,13 +33,24 @@ func compareCommand() *cli.Command {
 			"tcpdump -i any -w - udp dst port 53 | eider compare @192.0.2.1 @127.0.0.1:10053 - --for 1h"),
 		connectionFlags(
 			&cli.StringSliceFlag{Name: "zone", Usage: "generate queries from `ZONE` of the cluster; repeatable"},
-			&cli.StringSliceFlag{Name: "zone-file", Usage: "generate queries from `FILE`: a zone file, ZONE=FILE, or a directory of zone files; repeatable"},
+			&cli.StringSliceFlag{
+				Name:  "zone-file",
+				Usage: "generate queries from `FILE`: a zone file, ZONE=FILE, or a directory of zone files; repeatable",
+			},
 			&cli.StringSliceFlag{Name: "transfer", Usage: "generate queries from `ZONE`, transferred from OLD; repeatable"},
 			stringFlag("dnstap", "receive queries from a nameserver that sends dnstap to the unix socket `PATH`, which is created"),
 			stringFlag("from", "source `ADDR` of the queries, to test views"),
 			&cli.IntFlag{Name: "rate", Value: defaultRate, Usage: "maximum rate of `N` queries per second for each server; 0 for no limit"},
-			&cli.DurationFlag{Name: "timeout", Value: time.Second, Usage: "wait `DURATION` for a response before each retry, the last over TCP"},
-			&cli.DurationFlag{Name: "settle", Value: 10 * time.Second, Usage: "at the end, wait `DURATION` for zones whose serials differ, and repeat their queries"},
+			&cli.DurationFlag{
+				Name:  "timeout",
+				Value: time.Second,
+				Usage: "wait `DURATION` for a response before each retry, the last over TCP",
+			},
+			&cli.DurationFlag{
+				Name:  "settle",
+				Value: 10 * time.Second,
+				Usage: "at the end, wait `DURATION` for zones whose serials differ, and repeat their queries",
+			},
 			&cli.DurationFlag{Name: "for", Usage: "stop after `DURATION`"},
 			boolFlag("all", "show all differences instead of three of each kind"),
 			jsonFlag()),
@@ -152,7 +165,8 @@ func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 				return
 			case <-tick.C:
 				n, differences := run.Counts()
-				fmt.Fprintf(terminal, "\r%s, %s, %s per second\x1b[K", formatCountOf(n, "query"), formatCountOf(differences, "difference"), formatCount(n-last))
+				fmt.Fprintf(terminal, "\r%s, %s, %s per second\x1b[K",
+					formatCountOf(n, "query"), formatCountOf(differences, "difference"), formatCount(n-last))
 				last = n
 			}
 		}

@@ -90,7 +90,8 @@ func differenceJSON(d compare.Difference) any {
 		Old    compare.ReplyText `json:"old"`
 		New    compare.ReplyText `json:"new"`
 	}{
-		d.Question.Name.String(), compare.TypeName(d.Question.Type), d.Question.Flags&reply.RD != 0, d.Question.Flags&reply.CD != 0, d.Question.DO,
+		d.Question.Name.String(), compare.TypeName(d.Question.Type), d.Question.Flags&reply.RD != 0,
+		d.Question.Flags&reply.CD != 0, d.Question.DO,
 		string(d.Cause), d.Detail, old, new,
 	}
 }

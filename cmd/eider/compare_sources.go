@@ -95,7 +95,9 @@ func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare
 func zoneFileQuestions(src zoneload.Source) compare.Source {
 	return func(_ context.Context, put func(compare.Question) error) error {
 		zone := questions.Zone{Put: put}
-		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error { return zone.Record(apex, rr.Owner, uint16(rr.Type)) })
+		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
+			return zone.Record(apex, rr.Owner, uint16(rr.Type))
+		})
 	}
 }
 

@@ -123,7 +123,8 @@ func printZoneNames(c *cli.Context, w io.Writer) error {
 		if !strings.HasPrefix(name, word) || !safeZoneName.MatchString(name) {
 			return nil
 		}
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return context.Canceled
 		}
 		_, err := fmt.Fprintln(w, name)

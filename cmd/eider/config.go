@@ -19,16 +19,19 @@ import (
 func configCommands() *cli.Command {
 	return group("config", "check, show and reload the configuration",
 		localCommand("check", "check a cluster configuration and list all errors", "[FILE]",
-			helpText("The default FILE is that of -c, or cluster-config.json. Valid but risky settings produce warnings.", "eider config check", "eider config check -c cluster-config.json"),
+			helpText("The default FILE is that of -c, or cluster-config.json. Valid but risky settings produce warnings.",
+				"eider config check", "eider config check -c cluster-config.json"),
 			[]cli.Flag{configFlag(), nodeFlag(), jsonFlag()},
 			checkConfig),
 		localCommand("show", "show the effective configuration with all defaults", "[FILE]",
-			helpText("The output is a valid configuration. If no file exists, it shows the single-node cluster that `eider node` starts.", "eider config show", "eider config show -c cluster-config.json -n 0"),
+			helpText("The output is a valid configuration. If no file exists, it shows the single-node cluster that `eider node` starts.",
+				"eider config show", "eider config show -c cluster-config.json -n 0"),
 			[]cli.Flag{configFlag(), nodeFlag(), boolFlag("json", "print it on one line")},
 			showConfig),
 		clientCommand("reload", "reload the configuration of a running node", "",
 			helpText("The node reloads the file it was started with. If the file has errors, nothing changes and the status is 1.\n"+
-				"Otherwise it lists all changed settings, and which of them apply only after a restart. The node also reloads its certificates\n"+
+				"Otherwise it lists all changed settings, and which of them apply only after a restart. "+
+				"The node also reloads its certificates\n"+
 				"and reopens audit_file. It answers queries without interruption.",
 				"eider config reload",
 				"eider config reload --socket ns2.example.com:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
@@ -98,7 +101,8 @@ func checkConfig(c *cli.Context) error {
 	for _, w := range conf.Warnings() {
 		printWarning(c, "%s: %s", path, w)
 	}
-	printLine(c, "OK %s: cluster %q, %s, %s", path, conf.Cluster, operator.Count(len(conf.Nodes), "node"), operator.Count(conf.Voters(), "voter"))
+	printLine(c, "OK %s: cluster %q, %s, %s",
+		path, conf.Cluster, operator.Count(len(conf.Nodes), "node"), operator.Count(conf.Voters(), "voter"))
 	return nil
 }
 

@@ -16,7 +16,8 @@ import (
 
 func confirmCommand() *cli.Command {
 	return clientCommand("confirm", "confirm pending changes", "[ID...]",
-		helpText("Changes made with --confirm are undone after that time unless you confirm them. Without an ID all your pending changes are confirmed.\nUndoing a change keeps what others have changed in the meantime.",
+		helpText("Changes made with --confirm are undone after that time unless you confirm them. "+
+			"Without an ID all your pending changes are confirmed.\nUndoing a change keeps what others have changed in the meantime.",
 			"eider record set www.example.com A 192.0.2.9 --confirm 10m",
 			"eider confirm --list",
 			"eider confirm",
@@ -38,7 +39,8 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	case c.Bool("list"):
 		return printEach(c, pending, formatTrial)
 	}
-	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) }) // undo later changes first: they may depend on earlier ones
+	// Undo later changes first: they may depend on earlier ones.
+	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) })
 	for _, t := range pending {
 		if c.NArg() == 0 && t.Mine {
 			ids = append(ids, t.ID)
@@ -73,7 +75,8 @@ func formatTrial(t *client.Trial) string {
 	if t.Mine {
 		mine = " (yours)"
 	}
-	return fmt.Sprintf("%s until=%s in=%s index=%d by=%q%s zones=%s", t.ID, t.Until.Format(time.RFC3339), time.Until(t.Until).Round(time.Second), t.Index, t.By, mine, strings.Join(t.Zones, ","))
+	return fmt.Sprintf("%s until=%s in=%s index=%d by=%q%s zones=%s",
+		t.ID, t.Until.Format(time.RFC3339), time.Until(t.Until).Round(time.Second), t.Index, t.By, mine, strings.Join(t.Zones, ","))
 }
 
 // parseConfirmation parses the IDs of pending changes.

@@ -98,7 +98,7 @@ func (e deniedError) Error() string {
 
 // rejection returns the error of a node that responded but refused the client, or nil if there was
 // no response. hasCredentials reports whether the client sent credentials.
-func rejection(p nodeAddress, err error, proved bool) error {
+func rejection(p nodeAddress, err error, hasCredentials bool) error {
 	var said *client.RequestError
 	var foreign *pki.RefusedError
 	network, _ := client.SplitAddr(p.addr)
@@ -108,9 +108,13 @@ func rejection(p nodeAddress, err error, proved bool) error {
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w", p.addr, p.source, foreign)
 	case isTLSAlert(err):
-		return fmt.Errorf("%s (%s) rejects the client certificate: %s; to issue one: eider certificate operator NAME. To inspect it: eider certificate show FILE", p.addr, p.source, describeDialError(err))
-	case errors.Is(err, io.EOF) && network == "tcp" && !proved:
-		return fmt.Errorf("%s (%s) closes unencrypted connections; an operator_loc requires TLS: add --ca tls/ca.pem, and --cert FILE or --token-file FILE", p.addr, p.source)
+		return fmt.Errorf("%s (%s) rejects the client certificate: %s; "+
+			"to issue one: eider certificate operator NAME. To inspect it: eider certificate show FILE",
+			p.addr, p.source, describeDialError(err))
+	case errors.Is(err, io.EOF) && network == "tcp" && !hasCredentials:
+		return fmt.Errorf("%s (%s) closes unencrypted connections; "+
+			"an operator_loc requires TLS: add --ca tls/ca.pem, and --cert FILE or --token-file FILE",
+			p.addr, p.source)
 	}
 	return nil
 }

@@ -19,7 +19,10 @@ const prompt = "eider> "
 
 func consoleCommand() *cli.Command {
 	return localCommand("console", "send ADD, SET and REMOVE lines to a running node", "",
-		helpText("It reads lines from standard input and prints one answer to each. Piped lines are sent without waiting for answers, and\na summary follows the last one. HELP lists the available lines.\nStatus 1: an answer was REFUSED, ERROR or UNAVAILABLE, or answers are missing.",
+		helpText("It reads lines from standard input and prints one answer to each. "+
+			"Piped lines are sent without waiting for answers, and\n"+
+			"a summary follows the last one. HELP lists the available lines.\n"+
+			"Status 1: an answer was REFUSED, ERROR or UNAVAILABLE, or answers are missing.",
 			"eider console",
 			`echo "ADD: www.example.com A 192.0.2.1" | eider console`,
 			"eider console --stop-on-error < changes.txt",

@@ -61,7 +61,8 @@ func parseCredentials(c *cli.Context) (credentials, error) {
 	case cert != "" && file != "" && c.IsSet("cert"):
 		return p, usageErrorf(c, "--cert and --token-file name different identities; use one of them")
 	case cert != "" && file != "":
-		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file", certVariable, tokenVariable)
+		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
+			certVariable, tokenVariable)
 	case cert != "" && key == "":
 		p.key = strings.TrimSuffix(cert, ".pem") + ".key"
 	}

@@ -25,14 +25,20 @@ func dnssecCommands() *cli.Command {
 			connectionFlags(jsonFlag()),
 			zoneArg, showDS),
 		clientCommand("ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
-			helpText("TAG is the first field of a DS record. Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
+			helpText("TAG is the first field of a DS record. "+
+				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
 				"eider dnssec ds-seen example.com 25760",
 				"eider dnssec ds-seen example.com none"),
-			connectionFlags(&cli.DurationFlag{Name: "ttl", Value: signer.DSTTL, Usage: "TTL of the DS records, or of the removed ones: `DURATION`"},
+			connectionFlags(&cli.DurationFlag{
+				Name:  "ttl",
+				Value: signer.DSTTL,
+				Usage: "TTL of the DS records, or of the removed ones: `DURATION`",
+			},
 				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseDSSeen, reportDS),
 		clientCommand("roll", "start a key rollover", "ZONE",
-			helpText("Each step waits until it is safe for all resolvers. `eider dnssec status` shows what the rollover waits for, and\nwhen the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.",
+			helpText("Each step waits until it is safe for all resolvers. `eider dnssec status` shows what the rollover waits for, and\n"+
+				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.",
 				"eider dnssec roll example.com",
 				"eider dnssec roll --zsk example.com",
 				"eider dnssec roll --algorithm ed25519 example.com"),
@@ -43,7 +49,10 @@ func dnssecCommands() *cli.Command {
 			parseKeyRoll, rollKeys),
 		dnssecCheckCommand(),
 		clientCommand("import", "import the keys of a zone that was signed elsewhere", "ZONE FILE...",
-			helpText("FILE is a K*.private file of BIND, next to its K*.key file, or a .pem file of Knot. Name the files of all keys in the DNSKEY RRset of the zone;\nfiles of other keys are skipped. Load the zone with its signatures first, and enable DNSSEC afterwards:\nthe zone then always has valid signatures.",
+			helpText("FILE is a K*.private file of BIND, next to its K*.key file, or a .pem file of Knot. "+
+				"Name the files of all keys in the DNSKEY RRset of the zone;\n"+
+				"files of other keys are skipped. Load the zone with its signatures first, and enable DNSSEC afterwards:\n"+
+				"the zone then always has valid signatures.",
 				"eider zone load example.com --from-primary 192.0.2.1",
 				"eider dnssec import example.com /var/cache/bind/Kexample.com.*.private",
 				"eider zone set example.com dnssec=on"),
@@ -80,7 +89,8 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 				text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
 			}
 		}
-		if until := "  signatures valid until "; !z.Expires.IsZero() {
+		until := "  signatures valid until "
+		if !z.Expires.IsZero() {
 			if z.HasExpiredSignature(time.Now()) {
 				until = "  signatures expired "
 			}

@@ -29,7 +29,10 @@ import (
 
 func dnssecCheckCommand() *cli.Command {
 	return localCommand("check", "verify all signatures and denials of a zone", "[ZONE]",
-		helpText("It verifies the zone as the connected node serves it. With --file or --from-primary it verifies any signed zone, and needs no node.\nErrors make validating resolvers reject responses; warnings do not. The exit status is 1 if there are errors or the zone cannot be read or verified.",
+		helpText("It verifies the zone as the connected node serves it. "+
+			"With --file or --from-primary it verifies any signed zone, and needs no node.\n"+
+			"Errors make validating resolvers reject responses; warnings do not. "+
+			"The exit status is 1 if there are errors or the zone cannot be read or verified.",
 			"eider dnssec check example.com",
 			"eider dnssec check example.com --ds auto",
 			"eider dnssec check --file example.com.signed --ds dsset-example.com. --min-validity 72h",
@@ -40,7 +43,8 @@ func dnssecCheckCommand() *cli.Command {
 			stringFlag("key", "`NAME` of the cluster's TSIG key for the transfer"),
 			stringFlag("key-file", "`FILE` with a TSIG key for the transfer, as [ALGORITHM:]NAME:SECRET"),
 			stringFlag("ca-file", "`FILE` of the CAs that may certify NAME; default: the system's"),
-			stringFlag("ds", "`SOURCE` of the parent's DS records: auto to look them up, name servers as ADDR[@PORT],..., a file, or the data of one record"),
+			stringFlag("ds", "`SOURCE` of the parent's DS records: "+
+				"auto to look them up, name servers as ADDR[@PORT],..., a file, or the data of one record"),
 			&cli.DurationFlag{Name: "min-validity", Usage: "report signatures that expire within `DURATION` as errors"},
 			strictFlag("fail on warnings, too"), jsonFlag()),
 		checkDNSSEC)
@@ -114,7 +118,13 @@ func checkDNSSEC(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r := dnssecReport{Report: signer.Report{Zone: content.Apex().String(), Serial: content.Serial(), Signatures: found.Signatures}, Errors: found.Errors, Warnings: found.Warnings, Unverified: found.Unverified, Expires: found.Expires}
+	r := dnssecReport{
+		Report:     signer.Report{Zone: content.Apex().String(), Serial: content.Serial(), Signatures: found.Signatures},
+		Errors:     found.Errors,
+		Warnings:   found.Warnings,
+		Unverified: found.Unverified,
+		Expires:    found.Expires,
+	}
 	for _, p := range found.Problems {
 		r.add(p)
 	}
@@ -144,14 +154,26 @@ func validateContent(c *cli.Context, content *draft.Content, onlyKeys bool) (val
 	if err != nil {
 		return validator.Report{}, err
 	}
-	zone := validator.External{Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), DS: ds, MinValidity: c.Duration("min-validity"), Limit: maxDNSSECFindings}
+	zone := validator.External{
+		Content:     content.Indexed(),
+		Apex:        content.Apex(),
+		Now:         time.Now(),
+		DS:          ds,
+		MinValidity: c.Duration("min-validity"),
+		Limit:       maxDNSSECFindings,
+	}
 	if onlyKeys {
 		zone.Previous, zone.Incremental = zone.Content, true
 	}
 	report, err := zone.Validate(c.Context)
 	if c.IsSet("ds") && len(ds) == 0 {
 		report.Warnings++
-		report.Problems = append(report.Problems, validator.Problem{Owner: content.Apex(), Kind: validator.KindInsecure, Warning: true, Text: " has no usable DS in the parent zone"})
+		report.Problems = append(report.Problems, validator.Problem{
+			Owner:   content.Apex(),
+			Kind:    validator.KindInsecure,
+			Warning: true,
+			Text:    " has no usable DS in the parent zone",
+		})
 	}
 	return report, err
 }
@@ -205,7 +227,8 @@ func printDNSSECReport(c *cli.Context, r *dnssecReport) error {
 	}
 	var explained []validator.Kind
 	for _, f := range r.Findings {
-		if printLine(c, "%s: %s", f.Severity, f.Text); !slices.Contains(explained, f.Kind) {
+		printLine(c, "%s: %s", f.Severity, f.Text)
+		if !slices.Contains(explained, f.Kind) {
 			explained = append(explained, f.Kind)
 			printLine(c, "   %s", f.Explanation)
 		}
@@ -235,7 +258,8 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 		case isSOA && record.EqualRData(rr.Type, rr.Data, content.SOA()):
 			return nil
 		}
-		if pending = append(pending, rr); content == nil {
+		pending = append(pending, rr)
+		if content == nil {
 			return nil
 		}
 		for _, rr := range pending {
@@ -246,7 +270,8 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 		pending = pending[:0]
 		return nil
 	}
-	path, o := c.String("file"), zonefile.Options{Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: true, IncludeAny: true}
+	path := c.String("file")
+	o := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: true, IncludeAny: true}
 	var err error
 	if path == "-" {
 		path, o.Name = "standard input", "standard input"
@@ -273,7 +298,8 @@ func transferSignedZone(c *cli.Context, apex record.Name) (content *draft.Conten
 		return nil, usageErrorf(c, "--from-primary: %w", err)
 	}
 	name, err := nameFlag(c, "key")
-	switch name = cmp.Or(name, transfer.Primary.Key); {
+	name = cmp.Or(name, transfer.Primary.Key)
+	switch {
 	case err != nil:
 	case c.IsSet("key-file"):
 		transfer.Key, err = readTSIGKeyFile(c.String("key-file"))
@@ -338,12 +364,14 @@ func readDS(c *cli.Context, apex record.Name) (ds [][]byte, err error) {
 		}
 		return dnssec.UsableDS([][]byte{rdata}), nil
 	}
-	_, err = zonefile.ReadFile(source, zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true}, func(rr zonefile.RR) error {
-		if rr.Type == record.TypeDS && rr.Owner.Equal(apex) {
-			ds = append(ds, rr.Data)
-		}
-		return nil
-	})
+	_, err = zonefile.ReadFile(source,
+		zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true},
+		func(rr zonefile.RR) error {
+			if rr.Type == record.TypeDS && rr.Owner.Equal(apex) {
+				ds = append(ds, rr.Data)
+			}
+			return nil
+		})
 	if err == nil && len(ds) == 0 {
 		err = fmt.Errorf("--ds: %s has no DS record for %v", source, apex)
 	}

@@ -23,7 +23,8 @@ func printDS(c *cli.Context, z *signer.Status) error {
 	if z.Elsewhere != nil && !c.Bool("json") {
 		printKeysForOtherSigners(c, z)
 	}
-	if until := "that unsigned records have expired from caches"; early && !c.Bool("json") {
+	until := "that unsigned records have expired from caches"
+	if early && !c.Bool("json") {
 		if !z.Until.IsZero() {
 			until = formatTime(z.Until)
 		}
@@ -51,7 +52,9 @@ func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex recor
 	case signer.StateFailed:
 		return errors.New(z.Error)
 	case signer.StateSigning:
-		return fmt.Errorf("%s is still being signed; with a DS record, resolvers would reject it. `eider dnssec status %s` shows the progress", z.Zone, z.Zone)
+		return fmt.Errorf("%s is still being signed; with a DS record, resolvers would reject it. "+
+			"`eider dnssec status %s` shows the progress",
+			z.Zone, z.Zone)
 	default:
 		return fmt.Errorf("%s will no longer be signed; its parent zone should have no DS record", z.Zone)
 	}

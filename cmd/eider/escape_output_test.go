@@ -27,7 +27,8 @@ func TestOutputIsEscaped(t *testing.T) {
 					t.Fatal(n, err)
 				}
 			}
-			if w.flush(); out.String() != want {
+			w.flush()
+			if out.String() != want {
 				t.Errorf("%q in parts of %d bytes: %q, want %q", text, size, &out, want)
 			}
 		}

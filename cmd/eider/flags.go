@@ -53,15 +53,26 @@ func configFlag() cli.Flag {
 }
 
 func dataDirFlag() cli.Flag {
-	return &cli.StringFlag{Name: flagDataDir, Aliases: []string{"d"}, Usage: "data `DIR` of the node; default: the one in the configuration"}
+	return &cli.StringFlag{
+		Name:    flagDataDir,
+		Aliases: []string{"d"},
+		Usage:   "data `DIR` of the node; default: the one in the configuration",
+	}
 }
 
 func zoneFileFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: flagZone, Aliases: []string{"z"}, Usage: "zone file to import if its zone does not exist yet: `FILE`, ZONE=FILE, or a directory of zone files; repeatable"}
+	return &cli.StringSliceFlag{
+		Name:    flagZone,
+		Aliases: []string{"z"},
+		Usage:   "zone file to import if its zone does not exist yet: `FILE`, ZONE=FILE, or a directory of zone files; repeatable",
+	}
 }
 
 func includeFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: flagInclude, Usage: "additional `DIR` from which zone files may include others ($INCLUDE); repeatable"}
+	return &cli.StringSliceFlag{
+		Name:  flagInclude,
+		Usage: "additional `DIR` from which zone files may include others ($INCLUDE); repeatable",
+	}
 }
 
 func silentFlag() cli.Flag {
@@ -73,11 +84,19 @@ func strictFlag(usage string) cli.Flag {
 }
 
 func lenientFlag() cli.Flag {
-	return &cli.BoolFlag{DisableDefaultText: true, Name: flagLenient, Usage: "accept records that violate DNS rules (for example a CNAME next to other data), and print warnings"}
+	return &cli.BoolFlag{
+		DisableDefaultText: true,
+		Name:               flagLenient,
+		Usage:              "accept records that violate DNS rules (for example a CNAME next to other data), and print warnings",
+	}
 }
 
 func joinFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: flagJoin, Usage: "cluster port `ADDR`[,ADDR] of members of a running cluster to join, in addition to \"join\" in the configuration; repeatable"}
+	return &cli.StringSliceFlag{
+		Name: flagJoin,
+		Usage: "cluster port `ADDR`[,ADDR] of members of a running cluster to join, " +
+			"in addition to \"join\" in the configuration; repeatable",
+	}
 }
 
 func logLevelFlag() cli.Flag {
@@ -106,7 +125,12 @@ func timeoutFlag(value time.Duration) cli.Flag {
 const flagRetryFor = "retry-for"
 
 func retryFlag(value time.Duration) cli.Flag {
-	return &cli.DurationFlag{Name: flagRetryFor, Aliases: []string{"patience"}, Value: value, Usage: "retry for `DURATION` if there is no leader"}
+	return &cli.DurationFlag{
+		Name:    flagRetryFor,
+		Aliases: []string{"patience"},
+		Value:   value,
+		Usage:   "retry for `DURATION` if there is no leader",
+	}
 }
 
 func zoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", Usage: usage} }
@@ -120,7 +144,11 @@ func connectionFlags(more ...cli.Flag) []cli.Flag {
 // remoteFlags returns the flags for the credentials to connect to a node on another host.
 func remoteFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "ca", EnvVars: []string{"EIDER_CA"}, Usage: "for remote nodes: `FILE` of the cluster's CA; default: the one in the configuration"},
+		&cli.StringFlag{
+			Name:    "ca",
+			EnvVars: []string{"EIDER_CA"},
+			Usage:   "for remote nodes: `FILE` of the cluster's CA; default: the one in the configuration",
+		},
 		stringFlag("cert", "for remote nodes: `FILE` of an operator certificate; default: $"+certVariable),
 		stringFlag("cert-key", "private key `FILE` of the certificate; default: $"+certKeyVariable+", or the --cert file with .key"),
 		stringFlag("token-file", "for remote nodes: `FILE` with a token, - for standard input; default: $"+tokenVariable),
@@ -162,7 +190,8 @@ func checkArgs(c *cli.Context, low, high int, what string) error {
 // readFlags adds the flags of a command that reads at a consistency level; see readCommand.
 func readFlags(more ...cli.Flag) []cli.Flag {
 	return connectionFlags(append(more,
-		stringFlag("consistency", "consistency `LEVEL`: local (current state of the node), session (at least --index), linearizable (at least as recent as any earlier response); default: local, or session with --index"),
+		stringFlag("consistency", "consistency `LEVEL`: local (current state of the node), session (at least --index), "+
+			"linearizable (at least as recent as any earlier response); default: local, or session with --index"),
 		&cli.Uint64Flag{Name: "index", Usage: "wait until the node has applied index `N`, as printed by a change or an earlier read"},
 		&cli.DurationFlag{Name: "wait", Value: defaultTimeout, Usage: "wait up to `DURATION` for the consistency level"},
 		boolFlag("show-index", "append the index of the read state, as a comment or a JSON object"))...)

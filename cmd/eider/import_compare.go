@@ -32,7 +32,8 @@ const (
 // importCompareFlags returns the flags for the comparison at the end of `eider import`.
 func importCompareFlags() []cli.Flag {
 	return []cli.Flag{
-		stringFlag("compare", "address `ADDR` of the old server, whose responses are compared at the end; default: the addresses in its configuration"),
+		stringFlag("compare",
+			"address `ADDR` of the old server, whose responses are compared at the end; default: the addresses in its configuration"),
 		boolFlag("no-compare", "do not compare responses with the old server"),
 	}
 }
@@ -85,13 +86,16 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	var conn netip.Addr
 	who := ""
 	if len(p.Views) > 0 {
-		if conn = commonSourceAddress(from, to); conn.IsValid() {
+		conn = commonSourceAddress(from, to)
+		if conn.IsValid() {
 			who = fmt.Sprintf(", as a client at %v; to test other views: `eider compare @%s @%s --from ADDR`", conn, from, to)
 		}
 	}
 	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, who))
 	left := new(questions.Skipped)
-	err = runCompare(ctx, c, compare.Options{From: conn, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime}, clusterQuestions(node, zones), left)
+	err = runCompare(ctx, c,
+		compare.Options{From: conn, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime},
+		clusterQuestions(node, zones), left)
 	var quiet quietError
 	if err != nil && !errors.As(err, &quiet) {
 		say("comparison with the old server: %v; %s", err, later(from))
@@ -178,7 +182,8 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 			if err != nil {
 				break
 			}
-			if answers = true; r.Authoritative {
+			answers = true
+			if r.Authoritative {
 				return addr, ""
 			}
 		}

@@ -23,9 +23,12 @@ import (
 
 func importCommand() *cli.Command {
 	return localCommand("import", "import zones, keys and access rules of another nameserver", "CONFIG",
-		helpText("CONFIG is named.conf (BIND), nsd.conf, knot.conf, pdns.conf (PowerDNS), the SQLite database of PowerDNS or the address of its HTTP API.\n"+
-			"The command reads CONFIG and its zones, shows the planned changes, differences in behavior and unsupported settings, and asks for confirmation.\n"+
-			"The old server is not changed, and serials are preserved. Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
+		helpText("CONFIG is named.conf (BIND), nsd.conf, knot.conf, pdns.conf (PowerDNS), "+
+			"the SQLite database of PowerDNS or the address of its HTTP API.\n"+
+			"The command reads CONFIG and its zones, shows the planned changes, "+
+			"differences in behavior and unsupported settings, and asks for confirmation.\n"+
+			"The old server is not changed, and serials are preserved. "+
+			"Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
 			"eider import /etc/bind/named.conf --dry-run",
 			"eider import /etc/bind/named.conf",
 			"eider import knot                                  # from the default path; also bind, nsd, powerdns",
@@ -39,9 +42,16 @@ func importCommand() *cli.Command {
 			stringFlag("view", "import only the view `NAME` of named.conf"),
 			stringFlag("api-key-file", "`FILE` with the API key of PowerDNS"),
 			boolFlag("unsigned", "import zones without the signatures that the server generates; remove their DS records first"),
-			&cli.StringSliceFlag{Name: "ignore", Usage: "ignore the unsupported option or ACL element `WORD`, which would otherwise deny clients; only for those that do not restrict access; comma-separated"},
+			&cli.StringSliceFlag{
+				Name: "ignore",
+				Usage: "ignore the unsupported option or ACL element `WORD`, which would otherwise deny clients; " +
+					"only for those that do not restrict access; comma-separated",
+			},
 			boolFlag("open", "also import zones that existing access rules would open to clients that the old server denies"),
-			&cli.StringSliceFlag{Name: "without", Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated"},
+			&cli.StringSliceFlag{
+				Name:  "without",
+				Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated",
+			},
 			lenientFlag(),
 			retryFlag(30*time.Second),
 			jsonFlag())...),
@@ -55,7 +65,13 @@ func importServer(c *cli.Context) error {
 	if err := checkImportCompare(c); err != nil {
 		return err
 	}
-	o := plan.Options{Files: plan.Files{Root: c.String("root")}, View: c.String("view"), Unsigned: c.Bool("unsigned"), Ignore: splitLists(c.StringSlice("ignore")), Networks: localNetworks()}
+	o := plan.Options{
+		Files:    plan.Files{Root: c.String("root")},
+		View:     c.String("view"),
+		Unsigned: c.Bool("unsigned"),
+		Ignore:   splitLists(c.StringSlice("ignore")),
+		Networks: localNetworks(),
+	}
 	if path := c.String("api-key-file"); path != "" {
 		key, err := os.ReadFile(path)
 		if err != nil {
@@ -122,7 +138,8 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	case isConnected && t.CheckPrerequisites() != nil:
 		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
 	case isConnected && t.IsEmpty() && t.InvalidZones() > 0:
-		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do", operator.Count(t.InvalidZones(), "zone"))
+		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do",
+			operator.Count(t.InvalidZones(), "zone"))
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil

@@ -59,7 +59,11 @@ func loadFromPrimary(c *cli.Context) error {
 			flags |= record.OpLenient
 		}
 		zone := &draft.Zone{Apex: apex, Flags: flags, Pre: pre}
-		loader := draft.Loader{Sender: draft.Sender{Proposer: changeOptions(c).WrapProposer(node), Patience: c.Duration(flagRetryFor), Signing: signingProgress(c)}}
+		loader := draft.Loader{Sender: draft.Sender{
+			Proposer: changeOptions(c).WrapProposer(node),
+			Patience: c.Duration(flagRetryFor),
+			Signing:  signingProgress(c),
+		}}
 		if err := loader.Load(ctx, zone, convertAliases(content, func(why string) { printWarning(c, "%s", why) })); err != nil {
 			return err
 		}

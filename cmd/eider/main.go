@@ -163,10 +163,11 @@ var formerNames = map[string][]string{
 
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
-		Name:                      "eider",
-		HelpName:                  "eider",
-		Usage:                     "authoritative DNS server, replicated with Raft",
-		UsageText:                 "eider COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
+		Name:     "eider",
+		HelpName: "eider",
+		Usage:    "authoritative DNS server, replicated with Raft",
+		UsageText: "eider COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
+			"   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
 		HideVersion:               true, // there is a version command
 		Suggest:                   true,
 		DisableSliceFlagSeparator: true, // file names may contain commas
@@ -178,8 +179,10 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Action:                    unknownCommand,
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
-			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(), changesCommand(), undoCommand()),
-			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(), ownerCommands(), confirmCommand()),
+			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(),
+				changesCommand(), undoCommand()),
+			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(),
+				ownerCommands(), confirmCommand()),
 			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
 			category("Operation", clusterCommands(), configCommands(), tailCommand(), verifyCommand()),
 			category("Security", keyCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),

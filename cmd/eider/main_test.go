@@ -65,7 +65,8 @@ func TestServiceDoesNotRestartOnUsageError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exitUsage), "GOTRACEBACK=crash"} { // a panic would exit with the same status
+	// A panic would exit with the same status.
+	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exitUsage), "GOTRACEBACK=crash"} {
 		if !strings.Contains(string(unit), want+"\n") {
 			t.Errorf("no %q in examples/eider.service", want)
 		}
@@ -80,14 +81,18 @@ func TestServiceReloadsItsOwnNode(t *testing.T) {
 	}
 	_, start, started := strings.Cut(string(unit), "\nExecStart=eider node ")
 	flags, _, _ := strings.Cut(start, "\n")
-	if !started || strings.Count(string(unit), "\nExecReload=") != 1 || !strings.Contains(string(unit), "\nExecReload=eider config reload "+flags+"\n") {
+	if !started || strings.Count(string(unit), "\nExecReload=") != 1 ||
+		!strings.Contains(string(unit), "\nExecReload=eider config reload "+flags+"\n") {
 		t.Errorf("examples/eider.service must have exactly one ExecReload, with the flags %q", flags)
 	}
 }
 
 func TestNormalizeArgs(t *testing.T) {
 	for _, tt := range []struct{ name, line, want string }{
-		{"the command line of distributed-dns starts a node", "eider -n 0 -c f.json -z zf0.txt -s", "eider node -n 0 -c f.json -z zf0.txt -s"},
+		{
+			"the command line of distributed-dns starts a node", "eider -n 0 -c f.json -z zf0.txt -s",
+			"eider node -n 0 -c f.json -z zf0.txt -s",
+		},
 		{"long flags too", "eider --node 0 --config f.json", "eider node --node 0 --config f.json"},
 		{"--help does not start a node", "eider --help", "eider --help"},
 		{"flags after arguments", "eider record add x A 192.0.2.1 --json --ttl 5", "eider record add --json --ttl 5 x A 192.0.2.1"},
@@ -159,14 +164,18 @@ func TestParseAnswer(t *testing.T) {
 		want lineAnswer
 	}{
 		{"OK index=7 zone=a.test. serial=9", lineAnswer{Status: "OK", Index: 7, Zones: []zoneSerial{{"a.test.", 9}}}},
-		{"OK index=7 zone=a.test. serial=9 zone=b.test. serial=1", lineAnswer{Status: "OK", Index: 7, Zones: []zoneSerial{{"a.test.", 9}, {"b.test.", 1}}}},
+		{
+			"OK index=7 zone=a.test. serial=9 zone=b.test. serial=1",
+			lineAnswer{Status: "OK", Index: 7, Zones: []zoneSerial{{"a.test.", 9}, {"b.test.", 1}}},
+		},
 		{`OK index=7 note="a \"b\""`, lineAnswer{Status: "OK", Index: 7, Reason: `a "b"`}},
 		{"NOT-FOUND index=3", lineAnswer{Status: "NOT-FOUND", Index: 3}},
 		{"REFUSED: no zone x=1", lineAnswer{Status: "REFUSED", Reason: "no zone x=1"}},
 		{"UNAVAILABLE: not done", lineAnswer{Status: "UNAVAILABLE", Reason: "not done"}},
 	} {
 		got := parseAnswer(tt.text)
-		if got.Status != tt.want.Status || got.Index != tt.want.Index || got.Reason != tt.want.Reason || !slices.Equal(got.Zones, tt.want.Zones) {
+		if got.Status != tt.want.Status || got.Index != tt.want.Index || got.Reason != tt.want.Reason ||
+			!slices.Equal(got.Zones, tt.want.Zones) {
 			t.Errorf("%q: got %+v, want %+v", tt.text, got, tt.want)
 		}
 	}
@@ -180,7 +189,8 @@ func TestBadValues(t *testing.T) {
 		"zone list --limit many":                     `--limit: invalid number "many"`,
 	} {
 		var out strings.Builder
-		if status := run(append([]string{"eider"}, strings.Fields(args)...), strings.NewReader(""), &out, &out); status != exitUsage || !strings.Contains(out.String(), want) {
+		status := run(append([]string{"eider"}, strings.Fields(args)...), strings.NewReader(""), &out, &out)
+		if status != exitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d, %s", args, status, out.String())
 		}
 	}
@@ -196,7 +206,8 @@ func TestHelp(t *testing.T) {
 			if cmd.Usage == "" {
 				t.Errorf("%s: no usage", name)
 			}
-			if len(cmd.Subcommands) == 0 && !strings.Contains(cmd.Description, name+" ") && !strings.Contains(cmd.Description, name+"\n") && !strings.HasSuffix(cmd.Description, name) {
+			if len(cmd.Subcommands) == 0 && !strings.Contains(cmd.Description, name+" ") &&
+				!strings.Contains(cmd.Description, name+"\n") && !strings.HasSuffix(cmd.Description, name) {
 				t.Errorf("%s: no example in its help", name)
 			}
 			walk(name, cmd.Subcommands)

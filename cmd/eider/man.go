@@ -53,7 +53,8 @@ func writePageHeader(w io.Writer, name, usage string) {
 	b := currentBuild()
 	day, _, _ := strings.Cut(b.Date, "T")
 	day = strings.ReplaceAll(escapeRoff(day), `\-`, "-") // mandoc does not parse dates with escapes
-	fmt.Fprintf(w, ".TH %s 1 \"%s\" \"eider %s\"\n.SH NAME\n%s \\- %s\n", strings.ToUpper(escapeRoff(name)), day, escapeRoff(b.Version), escapeRoff(name), escapeRoff(usage))
+	fmt.Fprintf(w, ".TH %s 1 \"%s\" \"eider %s\"\n.SH NAME\n%s \\- %s\n",
+		strings.ToUpper(escapeRoff(name)), day, escapeRoff(b.Version), escapeRoff(name), escapeRoff(usage))
 }
 
 // writeNounPage writes the page of a top-level command with its subcommands. The flags that select
@@ -71,7 +72,8 @@ func writeNounPage(w io.Writer, noun *cli.Command) {
 		}
 	}
 	if asks {
-		fmt.Fprint(w, ".SH NODE SELECTION\nBy default commands connect to the node of the working directory, or to the local service. To select another one:\n")
+		fmt.Fprint(w, ".SH NODE SELECTION\n"+
+			"By default commands connect to the node of the working directory, or to the local service. To select another one:\n")
 		writeFlags(w, connectionFlags())
 	}
 	fmt.Fprint(w, ".SH SEE ALSO\n.BR eider (1)\n")
@@ -81,7 +83,8 @@ func writeNounPage(w io.Writer, noun *cli.Command) {
 func writeCommandSection(w io.Writer, words string, cmd *cli.Command) (asks bool) {
 	fmt.Fprintf(w, ".SH %s\n.B %s\n", strings.ToUpper(escapeRoff(words)), escapeRoff(words))
 	flags := slices.Clone(cmd.VisibleFlags())
-	if asks = hasFlag(flags, "socket"); asks {
+	asks = hasFlag(flags, "socket")
+	if asks {
 		shared := connectionFlags()
 		flags = slices.DeleteFunc(flags, func(f cli.Flag) bool { return hasFlag(shared, f.Names()[0]) })
 	}

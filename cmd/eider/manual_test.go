@@ -65,7 +65,9 @@ func describeCommands(t *testing.T, app *cli.App) map[string]string {
 	for _, group := range commandGroups {
 		page := "commands-" + group.page + ".md"
 		var sections strings.Builder
-		fmt.Fprintf(&sections, "# %s\n\n<!-- `make docs` generates this page from the help of the program. -->\n\nSee also [all commands](commands.md).\n", group.title)
+		fmt.Fprintf(&sections,
+			"# %s\n\n<!-- `make docs` generates this page from the help of the program. -->\n\nSee also [all commands](commands.md).\n",
+			group.title)
 		fmt.Fprintf(&index, "\n## [%s](%s)\n\n| command | summary |\n|---|---|\n", group.title, page)
 		var describe func(parent string, cmd *cli.Command)
 		describe = func(parent string, cmd *cli.Command) {
@@ -98,7 +100,8 @@ func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
 	if len(cmd.Flags) > 0 {
 		usage += " [options]"
 	}
-	fmt.Fprintf(out, "\n## %s\n\n%s.\n\n```text\n%s\n```\n\n", name, strings.ToUpper(cmd.Usage[:1])+escapeMarkdown(cmd.Usage[1:]), strings.TrimSpace(usage+" "+cmd.ArgsUsage))
+	fmt.Fprintf(out, "\n## %s\n\n%s.\n\n```text\n%s\n```\n\n",
+		name, strings.ToUpper(cmd.Usage[:1])+escapeMarkdown(cmd.Usage[1:]), strings.TrimSpace(usage+" "+cmd.ArgsUsage))
 	writeDescription(out, cmd.Description)
 	var shared []string // commands.md lists the connection flags once
 	if slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == "socket" }) {

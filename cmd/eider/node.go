@@ -114,7 +114,8 @@ func runNode(c *cli.Context) error {
 
 // wantsWelcome reports whether a user started a single node without a configuration on a terminal.
 func wantsWelcome(c *cli.Context) bool {
-	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagWitness) && !c.Bool(flagSilent) && isTerminal(unescaped(c.App.ErrWriter))
+	isStandalone := c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagWitness)
+	return isStandalone && !c.Bool(flagSilent) && isTerminal(unescaped(c.App.ErrWriter))
 }
 
 // nodeError adds the command name to an error. It returns a usageError if a restart does not help.
@@ -176,7 +177,10 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 	}
 	if path := c.String(flagConfig); path != "" {
 		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {
-			return s, &usageError{err: prefixError("node", fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err))}
+			return s, &usageError{
+				err: prefixError("node",
+					fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err)),
+			}
 		} else if err != nil {
 			return s, nodeError(datadir.ExplainPermission(err))
 		}
@@ -189,7 +193,8 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 	}
 	id := cmp.Or(c.String(flagNode), localNodeID(s.Config))
 	if id == "" {
-		return s, newUsageError("node", fmt.Errorf("several nodes %v in %s; select one, for example with -n %s", s.Config.IDs(), c.String(flagConfig), s.Config.IDs()[0]))
+		return s, newUsageError("node", fmt.Errorf("several nodes %v in %s; select one, for example with -n %s",
+			s.Config.IDs(), c.String(flagConfig), s.Config.IDs()[0]))
 	}
 	if s.Node, err = s.Config.Node(id); err != nil {
 		if c.String(flagConfig) == "" {
@@ -210,8 +215,10 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 		}
 	}
 	if s.Node.Witness && len(s.Config.Nodes) == 1 && len(s.Config.Join) == 0 {
-		if _, err := os.Stat(filepath.Join(s.Node.DataDir, datadir.IdentityFile)); errors.Is(err, fs.ErrNotExist) { // it would bootstrap a cluster
-			return s, newUsageError("node", errors.New("a witness cannot be the only node of a cluster; use --join, or a configuration that lists the full nodes"))
+		// It would bootstrap a cluster.
+		if _, err := os.Stat(filepath.Join(s.Node.DataDir, datadir.IdentityFile)); errors.Is(err, fs.ErrNotExist) {
+			return s, newUsageError("node",
+				errors.New("a witness cannot be the only node of a cluster; use --join, or a configuration that lists the full nodes"))
 		}
 	}
 	if s.File != "" {

@@ -44,7 +44,9 @@ func nodeForScript(env *testscript.Env) error {
 	}
 	env.Setenv("EXAMPLES", examples)
 	conf := filepath.Join(dir, "cluster-config.json")
-	text := fmt.Sprintf(`{"nodes": {"0": {"raft_loc": "127.0.0.1:%d", "query_loc": "127.0.0.1:%d", "admin_loc": %q}}, "timeouts": {"propose": "1m"}}`, free[0], free[1], socket)
+	text := fmt.Sprintf(`{"nodes": {"0": {"raft_loc": "127.0.0.1:%d", "query_loc": "127.0.0.1:%d", "admin_loc": %q}}, `+
+		`"timeouts": {"propose": "1m"}}`,
+		free[0], free[1], socket)
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 		return err
 	}
@@ -58,7 +60,11 @@ func nodeForScript(env *testscript.Env) error {
 		_ = node.Process.Kill()
 		_ = node.Wait()
 	})
-	for _, args := range [][]string{{"cluster", "wait", "--leader", "--timeout", "2m"}, {"zone", "create", "example.org"}, {"record", "add", "www.example.org", "300", "A", "192.0.2.2"}} {
+	for _, args := range [][]string{
+		{"cluster", "wait", "--leader", "--timeout", "2m"},
+		{"zone", "create", "example.org"},
+		{"record", "add", "www.example.org", "300", "A", "192.0.2.2"},
+	} {
 		if out, err := exec.Command("eider", append(args, "--socket", socket)...).CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s\n%s", args, err, out, stderr.String())
 		}

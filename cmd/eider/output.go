@@ -11,7 +11,9 @@ import (
 
 // printStream prints the items that list returns, as they arrive: with --json one object a line,
 // else as formatted by show. With --show-index it appends the index of the read state.
-func printStream[T any](c *cli.Context, list func(each func(T) error) (index uint64, err error), show func(w io.Writer, item T) error) error {
+func printStream[T any](
+	c *cli.Context, list func(each func(T) error) (index uint64, err error), show func(w io.Writer, item T) error,
+) error {
 	w := c.App.Writer
 	if c.Bool("json") {
 		w = unescaped(w)
@@ -26,7 +28,8 @@ func printStream[T any](c *cli.Context, list func(each func(T) error) (index uin
 		return show(out, item)
 	})
 	printIndex(c, out, index, err)
-	if flushErr := out.Flush(); err == nil {
+	flushErr := out.Flush()
+	if err == nil {
 		err = flushErr
 	}
 	return err

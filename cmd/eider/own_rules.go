@@ -31,7 +31,9 @@ func warnLimitedRules(c *cli.Context, node *client.Client, added *access.Rule) {
 			zone = own.Zone
 		}
 		if !other.Own && other.Allow&(access.Update|access.Transfer) != 0 && own.Limits(identity, zone) {
-			printWarning(c, "rule %d has --own, which also limits rule %d to own records; secondaries and other clients that need the whole zone must use another key or token", own.ID, other.ID)
+			printWarning(c, "rule %d has --own, which also limits rule %d to own records; "+
+				"secondaries and other clients that need the whole zone must use another key or token",
+				own.ID, other.ID)
 		}
 	}
 }
@@ -52,7 +54,9 @@ func warnLimitedTargets(c *cli.Context, node *client.Client, apex record.Name) {
 		rules, _ := node.Rules(ctx)
 		for _, target := range setting.Targets {
 			if i := slices.IndexFunc(rules, func(r access.Rule) bool { return r.Limits(access.Client{Key: target.Key}, apex) }); i >= 0 {
-				printWarning(c, "%s gets no NOTIFY and cannot transfer the whole zone, because rule %d limits its key to its own records; use another key for secondaries", target, rules[i].ID)
+				printWarning(c, "%s gets no NOTIFY and cannot transfer the whole zone, "+
+					"because rule %d limits its key to its own records; use another key for secondaries",
+					target, rules[i].ID)
 			}
 		}
 	}

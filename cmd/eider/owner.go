@@ -29,7 +29,8 @@ func ownerCommands() *cli.Command {
 			optionalZoneArg, listOwners),
 		clientCommand("set", "give existing records an owner", "OWNER [NAME [TYPE]]",
 			helpText("OWNER is a name, key:NAME, token:NAME or user:NAME. Select the records with NAME, --zone or --from.\n"+
-				"Records, leases and serials do not change. Many records take several changes; you can repeat the command after an interruption.",
+				"Records, leases and serials do not change. Many records take several changes; "+
+				"you can repeat the command after an interruption.",
 				"eider owner set key:external-dns shop.example.com",
 				"eider owner set git --zone example.com",
 				"eider owner set key:dhcp-new --from key:dhcp"),
@@ -111,7 +112,8 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 			return err
 		}
 		change.Start = res.Next
-		if total.Index, total.More = res.Index, res.More; res.Status == record.OK.String() {
+		total.Index, total.More = res.Index, res.More
+		if res.Status == record.OK.String() {
 			total.Status, total.Records = res.Status, total.Records+res.Records
 		}
 	}
@@ -144,8 +146,10 @@ func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, 
 			records += count.Records
 		}
 	}
-	if kind, _, _ := strings.Cut(string(id), ":"); records > 0 {
-		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; `eider owner list --owner %[4]s` shows them, `eider owner release --from %[4]s` releases them",
+	kind, _, _ := strings.Cut(string(id), ":")
+	if records > 0 {
+		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; "+
+			"`eider owner list --owner %[4]s` shows them, `eider owner release --from %[4]s` releases them",
 			id, operator.Count(records, "record"), kind, shellQuote(string(id)))
 	}
 }

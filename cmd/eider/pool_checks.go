@@ -71,7 +71,8 @@ func printChecks(ctx context.Context, c *cli.Context, node *client.Client, _ str
 	fmt.Fprintln(w, "ADDRESS\tCHECK\tSTATE\tSINCE\tBY\tNODES\tNAMES\tERROR")
 	for i := range all {
 		a := &all[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Address, orDash(a.Check), a.State, formatSince(a), orDash(a.By), orDash(formatNodeStates(a.Nodes)), firstNames(namesWithWeight(a)), orDash(cmp.Or(a.Note, a.Error)))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Address, orDash(a.Check), a.State, formatSince(a), orDash(a.By),
+			orDash(formatNodeStates(a.Nodes)), firstNames(namesWithWeight(a)), orDash(cmp.Or(a.Note, a.Error)))
 	}
 	return w.Flush()
 }
@@ -119,7 +120,8 @@ func firstNames(names []string) string {
 func poolCheckCommands() []*cli.Command {
 	return []*cli.Command{
 		clientCommand("list", "list pool addresses and their health", "",
-			helpText("STATE is the state agreed on by the cluster, which determines DNS responses. ERROR is the latest failure of a health check.",
+			helpText("STATE is the state agreed on by the cluster, which determines DNS responses. "+
+				"ERROR is the latest failure of a health check.",
 				"eider check list",
 				"eider check list --json | jq '.[] | select(.state != \"up\")'"),
 			connectionFlags(jsonFlag()), noArgs, printChecks),
@@ -127,10 +129,15 @@ func poolCheckCommands() []*cli.Command {
 			helpText("DNS responses omit the address as long as another address of the pool is healthy. Clients follow within the TTL.",
 				"eider check drain 192.0.2.10 --for 2h",
 				"eider check undrain 192.0.2.10"),
-			requestFlags(&cli.DurationFlag{Name: "for", Usage: "end maintenance after `DURATION`; default: after `eider check undrain`", DefaultText: "until undrained"}),
+			requestFlags(&cli.DurationFlag{
+				Name:        "for",
+				Usage:       "end maintenance after `DURATION`; default: after `eider check undrain`",
+				DefaultText: "until undrained",
+			}),
 			poolAddressArg, drainAddress),
 		clientCommand("undrain", "end the maintenance of an address", "ADDRESS",
-			helpText("It removes an override by `eider check drain` or the API. The address returns to DNS responses if it is healthy.", "eider check undrain 192.0.2.10"),
+			helpText("It removes an override by `eider check drain` or the API. The address returns to DNS responses if it is healthy.",
+				"eider check undrain 192.0.2.10"),
 			requestFlags(), poolAddressArg, undrainAddress),
 	}
 }

@@ -50,7 +50,8 @@ func (r randomRecord) words() []string { return []string{r.name, r.ttl, r.rrtype
 
 func (p *previewTest) record(zone string) randomRecord {
 	r := randomRecord{name: pick(p, "www.", "www.", "mail.", "dyn.") + zone, ttl: pick(p, "60", "60", "300")}
-	switch r.rrtype = pick(p, "A", "A", "A", "A", "TXT", "TXT", "MX", "CNAME", "POOL"); r.rrtype {
+	r.rrtype = pick(p, "A", "A", "A", "A", "TXT", "TXT", "MX", "CNAME", "POOL")
+	switch r.rrtype {
 	case "A":
 		r.data = "192.0.2." + pick(p, "1", "2", "3")
 	case "TXT":
@@ -178,7 +179,8 @@ func (p *previewTest) zoneFile(zone string) string {
 		if !seen {
 			names[r.name], first = r, r
 		}
-		if r.ttl = first.ttl; !seen || first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT") {
+		r.ttl = first.ttl
+		if !seen || first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT") {
 			text += strings.Join(r.words(), " ") + pick(p, "", "", "", " ; owner=ci") + "\n"
 		}
 	}

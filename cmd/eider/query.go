@@ -80,7 +80,8 @@ func parseQuery(args []string, class string) (server string, m *dns.Msg, err err
 		rest = append(rest, a)
 	}
 	if len(rest) == 0 || len(rest) > 2 {
-		return "", nil, newUsageError("query", fmt.Errorf("expected a name and a type; for example: eider query @127.0.0.1:10053 www.example.org A"))
+		return "", nil, newUsageError("query",
+			fmt.Errorf("expected a name and a type; for example: eider query @127.0.0.1:10053 www.example.org A"))
 	}
 	qtype := dns.TypeA
 	if len(rest) == 2 {

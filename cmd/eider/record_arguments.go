@@ -41,14 +41,17 @@ func checkRecordData(stderr io.Writer, cmd *cli.Command, words, args []string) (
 	data := recordData(before)
 	for _, word := range data {
 		if optionLike.MatchString(word) && !spfMechanism.MatchString(word) {
-			fmt.Fprintf(stderr, "eider: warning: %q is not an option of this command, so it is part of the data; if that is intended, write -- before it\n", word)
+			fmt.Fprintf(stderr,
+				"eider: warning: %q is not an option of this command, so it is part of the data; if that is intended, write -- before it\n",
+				word)
 		}
 	}
 	switch {
 	case separator < 0, len(data) == 0, len(after) > 0 && strings.HasPrefix(after[0], "-"):
 		return args, nil
 	case slices.ContainsFunc(after, optionLike.MatchString):
-		return nil, errors.New(`"--" within the data could be text or the end of the options; write the options first, then --, then all data`)
+		return nil,
+			errors.New(`"--" within the data could be text or the end of the options; write the options first, then --, then all data`)
 	}
 	return slices.Concat([]string{"--"}, before, words[separator:]), nil
 }

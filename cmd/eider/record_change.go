@@ -123,7 +123,9 @@ func parseRecords(words []string) ([]string, error) {
 	}
 	if errTogether == nil && !own {
 		kind := strings.ToUpper(words[at])
-		return nil, fmt.Errorf(`%d arguments could be one %s record or %d; for one record use one argument, such as '"a" "b"', for several quote each, such as '"a"' '"b"'`, len(data), kind, len(data))
+		return nil, fmt.Errorf(`%d arguments could be one %s record or %d; `+
+			`for one record use one argument, such as '"a" "b"', for several quote each, such as '"a"' '"b"'`,
+			len(data), kind, len(data))
 	}
 	return each, nil
 }

@@ -5,8 +5,10 @@ import "github.com/urfave/cli/v2"
 func recordCommands() *cli.Command {
 	return group("record", "add, change, remove and list records",
 		localCommand("add", "add a record, or all records of a file", "OWNER [TTL] [CLASS] TYPE RDATA...",
-			helpText("The command returns after the record is committed and the connected node serves it.\nWithout a TTL the RRset keeps its current one. If the record exists, the result is UNCHANGED and the status 0.\n"+
-				"The format of FILE is that of a zone file without an SOA record. All its records are added in one change; an error in any line cancels it.",
+			helpText("The command returns after the record is committed and the connected node serves it.\n"+
+				"Without a TTL the RRset keeps its current one. If the record exists, the result is UNCHANGED and the status 0.\n"+
+				"The format of FILE is that of a zone file without an SOA record. "+
+				"All its records are added in one change; an error in any line cancels it.",
 				"eider record add www.example.com A 192.0.2.1",
 				"eider record add example.com 300 MX 5 mail.example.com",
 				`eider record add example.com TXT "v=spf1 -all"`,
@@ -15,12 +17,14 @@ func recordCommands() *cli.Command {
 				"eider record add -f new-hosts.txt --zone example.com"),
 			connectionFlags(recordFlags(stringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"), expiresFlag(),
 				&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "add all records of `FILE`; - for standard input"},
-				zoneNameFlag("with --file: add records only to `ZONE`, not to child zones; names without a trailing dot are relative to it"),
+				zoneNameFlag("with --file: add records only to `ZONE`, not to child zones; "+
+					"names without a trailing dot are relative to it"),
 				boolFlag("split", "with --file: use several changes if there are too many records for one", "in-parts"),
 				timeoutFlag(defaultTimeout), jsonFlag())...),
 			addRecords),
 		clientCommand("remove", "remove a record, an RRset, or all records of a name", "OWNER [[TTL] [CLASS] TYPE [RDATA...]]",
-			helpText("With RDATA it removes one record, with only a type the RRset, and with only a name all its RRsets\n(at the apex all except SOA and NS). If there is nothing to remove, the result is NOT-FOUND and the status 1.",
+			helpText("With RDATA it removes one record, with only a type the RRset, and with only a name all its RRsets\n"+
+				"(at the apex all except SOA and NS). If there is nothing to remove, the result is NOT-FOUND and the status 1.",
 				"eider record remove www.example.com A 192.0.2.1",
 				"eider record remove www.example.com A",
 				"eider record remove --name www.example.com"),
@@ -45,10 +49,12 @@ func recordCommands() *cli.Command {
 				`eider record set example.com MX "10 mail1.example.com" "20 mail2.example.com"`,
 				"eider record set www.example.com 60 POOL 192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health",
 				`eider record set example.com TXT '"v=spf1 -all"' '"another text"'`),
-			connectionFlags(recordFlags(stringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"), expiresFlag(), timeoutFlag(defaultTimeout), jsonFlag())...),
+			connectionFlags(recordFlags(stringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"),
+				expiresFlag(), timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRecordSet, submitLines),
 		clientCommand("ttl", "change the TTL of an RRset", "OWNER TYPE TTL",
-			helpText("Concurrent changes to the records are preserved. If the RRset does not exist, the result is NOT-FOUND and the status 1.",
+			helpText("Concurrent changes to the records are preserved. "+
+				"If the RRset does not exist, the result is NOT-FOUND and the status 1.",
 				"eider record ttl www.example.com A 300",
 				"eider record ttl example.com MX 1h"),
 			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
@@ -63,10 +69,12 @@ func recordCommands() *cli.Command {
 			helpText("The result takes into account the view of the client's address, health checks and access rules.",
 				"eider record explain www.example.com --from 10.1.2.3",
 				"eider record explain www.example.com AAAA --from 2001:db8::1"),
-			connectionFlags(&cli.StringFlag{Name: "from", Usage: "client `ADDRESS`", Value: "192.0.2.1"}, timeoutFlag(defaultTimeout), jsonFlag()),
+			connectionFlags(&cli.StringFlag{Name: "from", Usage: "client `ADDRESS`", Value: "192.0.2.1"},
+				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseExplainQuery, explainRecords),
 		clientCommand("comment", "set the comments of an RRset", "OWNER[@VIEW] TYPE [TEXT...]",
-			helpText("Each TEXT is one comment. They replace all existing comments; without TEXT these are removed. Comments do not appear in DNS responses and do not change the serial.\n"+
+			helpText("Each TEXT is one comment. They replace all existing comments; without TEXT these are removed. "+
+				"Comments do not appear in DNS responses and do not change the serial.\n"+
 				"The web interface and the PowerDNS API show the same comments; `eider zone dump` prints them before the records.\n"+
 				"All view-specific records of a name share their comments.",
 				`eider record comment www.example.com A "moves to rack 7 in May"`,

@@ -76,7 +76,8 @@ func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err 
 
 // fetchRRsets returns the RRsets of a name with their comments; rrtype "" selects all types.
 func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]commentedRRset, error) {
-	got, err := client.Call[struct{ RRsets []commentedRRset }](ctx, node, "GET", "/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
+	got, err := client.Call[struct{ RRsets []commentedRRset }](ctx, node, "GET",
+		"/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
 	return got.RRsets, err
 }
 
@@ -102,7 +103,8 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 			_, _ = c.App.Writer.Write(zonefile.AppendComment(nil, comment.Text))
 		}
 		for _, data := range set.Records {
-			if rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{}); err == nil && rr.Type == record.TypeView {
+			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
+			if err == nil && rr.Type == record.TypeView {
 				printLine(c, "%s", zonefile.FormatRR(rr))
 				continue
 			}

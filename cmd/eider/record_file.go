@@ -54,7 +54,8 @@ func addRecordsFromFile(c *cli.Context) error {
 	case len(parts) == 0:
 		return fmt.Errorf("%s contains no records", fileName(c))
 	case len(parts) > 1 && !c.Bool("split"):
-		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. To add the records in %d changes, use --split",
+		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. "+
+			"To add the records in %d changes, use --split",
 			fileName(c), record.MaxChange, console.MaxTransaction, len(parts))
 	}
 	return withNode(c, func(ctx context.Context, node *client.Client) error {
@@ -73,7 +74,8 @@ func fileName(c *cli.Context) string {
 // readAdditions reads the whole file and splits it into parts that fit into one change each.
 func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	path, ttl := c.String("file"), uint32(0)
-	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: warningPrinter(c)} // relative to the root, names are absolute with or without a trailing dot
+	// Relative to the root, names are absolute with or without a trailing dot.
+	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: warningPrinter(c)}
 	if zone := c.String("zone"); zone != "" {
 		if o.Origin, err = zonefile.ParseName(zone); err != nil {
 			return nil, usageErrorf(c, "--zone: %w", err)
@@ -91,13 +93,15 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	take := func(rr zonefile.RR) error {
 		at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
 		twice, doubled := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
-		switch records++; {
+		records++
+		switch {
 		case rr.Type == record.TypeSOA:
 			return fmt.Errorf("%s: unexpected SOA record; to load a whole zone, use `eider zone load` or `eider zone replace`", at)
 		case doubled:
 			return fmt.Errorf("%s: %s contains the zone name twice; end absolute names with a dot", at, twice)
 		case records > maxFileRecords:
-			return fmt.Errorf("%s: more than %d records; load them as a zone with `eider zone load` or `eider zone replace`", at, maxFileRecords)
+			return fmt.Errorf("%s: more than %d records; load them as a zone with `eider zone load` or `eider zone replace`",
+				at, maxFileRecords)
 		}
 		if !rr.HasTTL && c.IsSet("ttl") {
 			rr.TTL, rr.HasTTL = ttl, true
@@ -112,7 +116,8 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		}
 		told[set] = true
 		size := opOverhead + len(rr.Owner) + len(rr.Data)
-		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 { // one operation is reserved for a zone that auto_zone creates
+		// One operation is reserved for a zone that auto_zone creates.
+		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 {
 			parts, room = append(parts, nil), maxChangeData
 		}
 		room -= size
@@ -185,5 +190,6 @@ func withPartialCount(err error, done int) error {
 	if done == 0 || errors.As(err, &quiet) {
 		return err
 	}
-	return fmt.Errorf("%w; %s already added, and you can repeat the command", cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
+	return fmt.Errorf("%w; %s already added, and you can repeat the command",
+		cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
 }

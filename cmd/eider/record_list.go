@@ -42,7 +42,8 @@ func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, 
 			return f, err
 		}
 	}
-	if f.Below = c.Bool("below"); f.Below && f.Owner == "" {
+	f.Below = c.Bool("below")
+	if f.Below && f.Owner == "" {
 		return f, usageErrorf(c, "--below requires the argument %s", label)
 	}
 	f.Zone, err = nameFlag(c, "zone")
@@ -51,11 +52,12 @@ func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, 
 
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n := 0
-	err := printStream(c, func(each func(history.Record) error) (uint64, error) { return node.Records(ctx, f, each) }, func(w io.Writer, r history.Record) error {
-		n++
-		_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, claimComment(r.OwnerID, r.Expires))
-		return err
-	})
+	err := printStream(c, func(each func(history.Record) error) (uint64, error) { return node.Records(ctx, f, each) },
+		func(w io.Writer, r history.Record) error {
+			n++
+			_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, claimComment(r.OwnerID, r.Expires))
+			return err
+		})
 	if err == nil && n == 0 && !c.Bool("json") {
 		return errors.New("no such record")
 	}

@@ -54,12 +54,15 @@ func ruleUser(r *access.Rule) string { return r.Person }
 
 // runRemoval is runChange for tokens and users. It warns of access rules that still name them and
 // would apply to a later one of that name, and of the records that they own.
-func runRemoval(do func(*client.Client, context.Context, string) (client.Changed, error), of func(*access.Rule) string, ownerPrefix string) requestFunc[string] { //nolint:revive // as a method of Client
+func runRemoval(
+	do func(*client.Client, context.Context, string) (client.Changed, error), of func(*access.Rule) string, ownerPrefix string,
+) requestFunc[string] { //nolint:revive // as a method of Client
 	return func(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
 		if err := runChange(do)(ctx, c, node, name); err != nil {
 			return err
 		}
-		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name", func(r *access.Rule) bool { return of(r) == name })
+		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name",
+			func(r *access.Rule) bool { return of(r) == name })
 		warnOwnedRecords(ctx, c, node, record.OwnerID(ownerPrefix+name))
 		return nil
 	}
@@ -67,5 +70,7 @@ func runRemoval(do func(*client.Client, context.Context, string) (client.Changed
 
 // warnEarlierRules warns of access rules that named a token or user before it was created.
 func warnEarlierRules(ctx context.Context, c *cli.Context, node *client.Client, name string, of func(*access.Rule) string) {
-	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", func(r *access.Rule) bool { return of(r) == name })
+	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", func(r *access.Rule) bool {
+		return of(r) == name
+	})
 }

@@ -35,11 +35,16 @@ const leaderRetryInterval = 200 * time.Millisecond
 
 func restoreCommand() *cli.Command {
 	return localCommand("restore", "restore a backup into a new or existing cluster", "FILE",
-		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: every node needs the secret_file of the original cluster.\n"+
-			"Then it restores each zone on all nodes. A zone changes at once, with a new serial that is later than any it may have had since the backup,\n"+
-			"so that secondaries transfer it. Keys, access rules, zone settings, owners and leases are restored, too. Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
-			"unless --exact is set. Concurrent changes to a zone are lost. Members and tokens are not restored, so revoked tokens stay revoked. You can repeat the command after an interruption.\n"+
-			"With --zone it restores only that zone and its settings, without keys and access rules. The zone may already have been deleted when the backup was made.",
+		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: "+
+			"every node needs the secret_file of the original cluster.\n"+
+			"Then it restores each zone on all nodes. "+
+			"A zone changes at once, with a new serial that is later than any it may have had since the backup,\n"+
+			"so that secondaries transfer it. Keys, access rules, zone settings, owners and leases are restored, too. "+
+			"Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
+			"unless --exact is set. Concurrent changes to a zone are lost. "+
+			"Members and tokens are not restored, so revoked tokens stay revoked. You can repeat the command after an interruption.\n"+
+			"With --zone it restores only that zone and its settings, without keys and access rules. "+
+			"The zone may already have been deleted when the backup was made.",
 			"eider restore eider.backup",
 			"eider restore --exact eider.backup",
 			"eider restore --zone example.com eider.backup",
@@ -48,7 +53,8 @@ func restoreCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
 			stringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
 			boolFlag("exact", "remove zones, keys and access rules that are not in the backup"),
-			boolFlag(withoutKeys, "continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
+			boolFlag(withoutKeys,
+				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
 			retryFlag(time.Minute)),
 		restore)
 }
@@ -303,14 +309,17 @@ func (r *restorer) run(ctx context.Context) error {
 
 // loadZones restores the content of the early zones, or of the others.
 func (r *restorer) loadZones(ctx context.Context, early bool) error {
-	loader := draft.Loader{Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration(flagRetryFor), Signing: signingProgress(r.c)}}
+	loader := draft.Loader{
+		Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration(flagRetryFor), Signing: signingProgress(r.c)},
+	}
 	for _, zone := range slices.Clone(r.zones) {
 		here := r.currentZones[zone.Apex.Lower()]
 		switch {
 		case r.earlyZones[zone.Apex.Lower()] != early:
 			continue
 		case here == nil && r.neverTransferred(zone): // loading it would make it answer queries before it is a secondary
-			if err := r.propose(ctx, "zone "+zone.Apex.String(), secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary))); err != nil {
+			err := r.propose(ctx, "zone "+zone.Apex.String(), secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)))
+			if err != nil {
 				return err
 			}
 			r.currentZones[zone.Apex.Lower()] = &currentZone{keepsContent: true} // it may be transferred immediately

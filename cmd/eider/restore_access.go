@@ -54,7 +54,8 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 			return plan.Changes, nil
 		}
 		for i := range plan.Removed { // before the change, so that an interruption cannot suppress it
-			printNotice(r.c, "restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s",
+			printNotice(r.c,
+				"restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s",
 				audit.RuleText(&plan.Removed[i]))
 		}
 		return plan.Changes, nil

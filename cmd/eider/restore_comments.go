@@ -124,13 +124,15 @@ func (r *restorer) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
 		for set := range sets {
 			var disabled [][]byte
 			for _, d := range set.Note.Disabled {
-				if d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex); d != nil {
+				d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex)
+				if d != nil {
 					disabled = append(disabled, d)
 				}
 			}
 			slices.SortFunc(disabled, func(a, b []byte) int { return record.CompareRData(set.Type, a, b) })
 			set.Note.Disabled = disabled
-			if set.Owner = set.Owner.Under(zone.originalName, zone.Apex); set.Owner != "" && !yield(set) {
+			set.Owner = set.Owner.Under(zone.originalName, zone.Apex)
+			if set.Owner != "" && !yield(set) {
 				return
 			}
 		}

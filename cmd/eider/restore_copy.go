@@ -47,7 +47,8 @@ func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access
 		return nil
 	}
 	if restrictsQueries(rules, zone.Apex) {
-		printNotice(r.c, "restore: zone %s gets no access rules of %s, since it already has rules for queries", zone.Apex, zone.originalName)
+		printNotice(r.c, "restore: zone %s gets no access rules of %s, since it already has rules for queries",
+			zone.Apex, zone.originalName)
 		return nil
 	}
 	keys, err := r.node.Keys(ctx)
@@ -61,7 +62,8 @@ func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access
 		}
 	}
 	if len(r.copyRules) == 0 {
-		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; nothing was changed. "+
+		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; "+
+			"nothing was changed. "+
 			"Add one first: eider acl add --zone %s --allow query --prefix PREFIX", zone.originalName, zone.Apex)
 	}
 	return nil

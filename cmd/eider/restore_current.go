@@ -98,8 +98,9 @@ func (r *restorer) warnUnconfirmedInBackup(context.Context) error {
 			}
 		}
 		if len(zones) > 0 {
-			printNotice(r.c, "restore: warning: the backup contains the change %s by %q, which was not confirmed when the backup was made; "+
-				"the restore does not undo it, so check the data of %s", change.ID, change.By, strings.Join(zones, ", "))
+			printNotice(r.c,
+				"restore: warning: the backup contains the change %s by %q, which was not confirmed when the backup was made; "+
+					"the restore does not undo it, so check the data of %s", change.ID, change.By, strings.Join(zones, ", "))
 		}
 	}
 	return nil

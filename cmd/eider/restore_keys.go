@@ -135,7 +135,9 @@ func (r *restorer) checkSameSecret(ctx context.Context) error {
 	if mine == "" || len(others) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: node %s has the secret_file of the backup, but node %s does not; copy the file there, since any node may become the leader and sign zones", st.Asked, strings.Join(others, ", node "))
+	return fmt.Errorf("nothing was changed: node %s has the secret_file of the backup, but node %s does not; "+
+		"copy the file there, since any node may become the leader and sign zones",
+		st.Asked, strings.Join(others, ", node "))
 }
 
 // inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
@@ -212,7 +214,8 @@ func (r *restorer) keepWorkingKey(name record.Name) {
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
 	err := do()
-	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, operator.ErrNoLeader) && time.Now().Before(end) && ctx.Err() == nil; {
+	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, operator.ErrNoLeader) &&
+		time.Now().Before(end) && ctx.Err() == nil; {
 		select {
 		case <-time.After(leaderRetryInterval):
 		case <-ctx.Done():

@@ -12,7 +12,11 @@ func TestRestoreHasNoClaimForRecordsAddedAfterTheBackup(t *testing.T) {
 	s.LoadText("$ORIGIN example.org.\n@ 300 SOA ns.test. admin 1 1 1 1 1\n@ 300 NS ns.test.\nwww 300 A 192.0.2.1\n")
 	r := restorer{view: s.View()}
 	defer r.view.Close()
-	for line, want := range map[string]bool{"www.example.org. 300 A 192.0.2.1": true, "www.example.org. 300 A 192.0.2.2": false, "new.example.org. 300 A 192.0.2.1": false} {
+	for line, want := range map[string]bool{
+		"www.example.org. 300 A 192.0.2.1": true,
+		"www.example.org. 300 A 192.0.2.2": false,
+		"new.example.org. 300 A 192.0.2.1": false,
+	} {
 		op := storetest.Op(t, record.OpAdd, line)
 		zone, _ := r.view.ZoneOf(op.Owner)
 		if _, ok := r.savedClaim(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {

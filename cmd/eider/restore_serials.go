@@ -119,7 +119,9 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 		}
 		if n := r.missingMembers(zone.originalName); n > 0 {
 			r.failures++
-			printNotice(r.c, "restore: catalog %s lacks %s, which consumers would delete; the catalog keeps a serial that consumers ignore. To complete it: eider restore %s", zone.Apex, operator.Count(n, "member zone"), r.c.Args().First())
+			printNotice(r.c, "restore: catalog %s lacks %s, which consumers would delete; "+
+				"the catalog keeps a serial that consumers ignore. To complete it: eider restore %s",
+				zone.Apex, operator.Count(n, "member zone"), r.c.Args().First())
 			continue
 		}
 		now, err := r.node.Zone(ctx, zone.Apex)
@@ -133,7 +135,14 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 		ops := []record.Op{policy}
 		if serial := r.restoredSerial(zone); record.SerialLess(now.Serial, serial) {
 			soa := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
-			ops = append(ops, record.Op{Kind: record.OpReplaceRRset, Zone: zone.Apex, Owner: zone.Apex, Type: record.TypeSOA, TTL: soa.TTL(), Data: [][]byte{record.WithSerial(soa.First(), serial)}})
+			ops = append(ops, record.Op{
+				Kind:  record.OpReplaceRRset,
+				Zone:  zone.Apex,
+				Owner: zone.Apex,
+				Type:  record.TypeSOA,
+				TTL:   soa.TTL(),
+				Data:  [][]byte{record.WithSerial(soa.First(), serial)},
+			})
 		}
 		if err := r.propose(ctx, "serial of catalog "+zone.Apex.String(), ops); err != nil {
 			return err
@@ -162,9 +171,11 @@ func (r *restorer) missingMembers(catalog record.Name) (n int) {
 func (r *restorer) remainingSteps(zone *savedZone) string {
 	switch {
 	case r.keysUnreadable[zone.Apex.Lower()]:
-		return "it has the signatures of the backup, which are not renewed. Before they expire, remove the DS record from the parent zone; see docs/recovery.md"
+		return "it has the signatures of the backup, which are not renewed. " +
+			"Before they expire, remove the DS record from the parent zone; see docs/recovery.md"
 	case r.isSameCluster || r.setting(zone, record.ZoneSecondary) != nil || r.hasOwnSerials(zone):
 		return ""
 	}
-	return "it was signed elsewhere and keeps its serial; secondaries with a later serial ignore it until you load a new version from the signer"
+	return "it was signed elsewhere and keeps its serial; " +
+		"secondaries with a later serial ignore it until you load a new version from the signer"
 }

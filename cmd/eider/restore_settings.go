@@ -33,7 +33,8 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 					continue // older clusters do not support guards; for tokens, see reportGuards
 				}
 				if n == record.ZoneRefresh {
-					if v = secondary.Restored(v); v == nil || r.keepsContent(zone) {
+					v = secondary.Restored(v)
+					if v == nil || r.keepsContent(zone) {
 						continue
 					}
 				}

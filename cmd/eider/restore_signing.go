@@ -29,7 +29,13 @@ func (r *restorer) signingOps(apex record.Name) (ops []record.Op) {
 		}
 	}
 	if v := r.setting(zone, record.ZoneSigning); v != nil {
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: zone.Apex, Type: record.ZoneSigning, Data: [][]byte{signer.RestoredState(v, r.clocks.Now().Latest.Unix())}})
+		ops = append(ops, record.Op{
+			Kind:  record.OpZoneSetting,
+			Flags: record.OpSigner,
+			Owner: zone.Apex,
+			Type:  record.ZoneSigning,
+			Data:  [][]byte{signer.RestoredState(v, r.clocks.Now().Latest.Unix())},
+		})
 	}
 	return append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneDNSSEC, Data: [][]byte{policy}})
 }

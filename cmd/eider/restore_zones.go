@@ -153,11 +153,13 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 			set.Owner = set.Owner.Under(zone.originalName, zone.Apex)
 			data := make([][]byte, 0, len(set.Data))
 			for _, d := range set.Data {
-				if d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex); d != nil {
+				d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex)
+				if d != nil {
 					data = append(data, d)
 				}
 			}
-			if set.Data = data; set.Owner != "" && len(data) > 0 && !yield(set) {
+			set.Data = data
+			if set.Owner != "" && len(data) > 0 && !yield(set) {
 				return
 			}
 		}

@@ -38,7 +38,9 @@ func initSecret(c *cli.Context) error {
 		conf.SecretFile = filepath.Join(dir, config.SecretFileName)
 	}
 	if conf.SecretFile == "" {
-		return fmt.Errorf(`%s does not set the path; add for example "secret_file": "secret.key" on every node. For a node without configuration, select its data directory: -d %s`, path, config.DefaultDataDir)
+		return fmt.Errorf(`%s does not set the path; add for example "secret_file": "secret.key" on every node. `+
+			`For a node without configuration, select its data directory: -d %s`,
+			path, config.DefaultDataDir)
 	}
 	if _, err := os.Lstat(conf.SecretFile); errors.Is(err, fs.ErrNotExist) {
 		if err := checkNoKeys(c, conf.SecretFile); err != nil {
@@ -72,7 +74,9 @@ func checkNoKeys(c *cli.Context, path string) error {
 			continue
 		}
 		if len(keys) > 0 {
-			return fmt.Errorf("the cluster already has %s encrypted with another secret; copy the original secret_file to %s. If that file is lost, remove the keys first: eider key list", operator.Count(len(keys), "TSIG key"), path)
+			return fmt.Errorf("the cluster already has %s encrypted with another secret; "+
+				"copy the original secret_file to %s. If that file is lost, remove the keys first: eider key list",
+				operator.Count(len(keys), "TSIG key"), path)
 		}
 		return nil
 	}

@@ -71,7 +71,9 @@ func explainTunnel(c *cli.Context, node *client.Client, link string) {
 		return // the user knows how the browser reaches the node
 	}
 	if command := tunnelCommand(link, nodeHost(node), os.Getenv("KUBERNETES_SERVICE_HOST") != ""); command != "" {
-		printNotice(c, "to open it on another computer, first run there: %s\neider: behind a reverse proxy, set \"external_url\" in the configuration", command)
+		printNotice(c,
+			"to open it on another computer, first run there: %s\neider: behind a reverse proxy, set \"external_url\" in the configuration",
+			command)
 	}
 }
 

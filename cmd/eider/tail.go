@@ -17,9 +17,13 @@ import (
 
 func tailCommand() *cli.Command {
 	return clientCommand("tail", "show queries in real time", "",
-		helpText(fmt.Sprintf("Columns: time, client, transport, name, type, response code, size of the response in bytes, and the duration of transfers, updates and signed queries.\n"+
-			"For UPDATE and NOTIFY messages, the type column contains that name. DROPPED instead of a response code means that the rate limit suppressed the response.\n"+
-			"It shows queries to the connected node, at most %d per second; the summary contains the number of hidden ones.\nIt requires the role admin, since it reveals client addresses.", tail.MaxRate),
+		helpText(fmt.Sprintf("Columns: time, client, transport, name, type, response code, "+
+			"size of the response in bytes, and the duration of transfers, updates and signed queries.\n"+
+			"For UPDATE and NOTIFY messages, the type column contains that name. "+
+			"DROPPED instead of a response code means that the rate limit suppressed the response.\n"+
+			"It shows queries to the connected node, at most %d per second; the summary contains the number of hidden ones.\n"+
+			"It requires the role admin, since it reveals client addresses.",
+			tail.MaxRate),
 			"eider tail",
 			"eider tail --zone example.com --type MX",
 			"eider tail --rcode NXDOMAIN --from 192.0.2.0/24 --json | jq -r .name",
@@ -29,7 +33,11 @@ func tailCommand() *cli.Command {
 			stringFlag("rcode", "only responses with `RCODE`, or dropped"),
 			stringFlag("from", "only clients in `PREFIX`, or one address"),
 			stringFlag("sample", "show a random sample of one in `N` queries"),
-			&cli.StringFlag{Name: "for", Value: "60s", Usage: fmt.Sprintf("stop after `DURATION`, at most %.0fm", tail.MaxDuration.Minutes())},
+			&cli.StringFlag{
+				Name:  "for",
+				Value: "60s",
+				Usage: fmt.Sprintf("stop after `DURATION`, at most %.0fm", tail.MaxDuration.Minutes()),
+			},
 			boolFlag("top", "show only the most frequent names, clients and zones at the end"), jsonFlag()),
 		parseTail, tailQueries)
 }
@@ -81,7 +89,8 @@ func (t *tailColumns) printQuery(q tail.Query) error {
 	}
 	t.client = max(t.client, len(conn), len("192.0.2.100"))
 	t.name = max(t.name, min(len(name), maxNameColumn), len("a-longer-name.example.com."))
-	_, err := fmt.Fprintf(t.out, "%s  %-*s  %-5s  %-*s  %-6s  %-8s  %5d%s\n", q.Time.Local().Format("15:04:05.000"), t.client, conn, q.Transport, t.name, name, kind, q.Rcode, q.Size, took)
+	_, err := fmt.Fprintf(t.out, "%s  %-*s  %-5s  %-*s  %-6s  %-8s  %5d%s\n",
+		q.Time.Local().Format("15:04:05.000"), t.client, conn, q.Transport, t.name, name, kind, q.Rcode, q.Size, took)
 	return err
 }
 

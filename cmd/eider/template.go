@@ -18,14 +18,16 @@ import (
 func templateCommands() *cli.Command {
 	return group("template", "manage templates for new zones",
 		clientCommand("set", "create or replace a template for new zones", "NAME FILE [KEY=VALUE...]",
-			helpText("The format of FILE is that of a zone file without an SOA record; - is standard input. Names without a trailing dot are relative to the new zone,\n"+
+			helpText("The format of FILE is that of a zone file without an SOA record; - is standard input. "+
+				"Names without a trailing dot are relative to the new zone,\n"+
 				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.",
 				"eider template set web web.records dnssec=on",
 				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n@ TXT "v=spf1 mx -all"\n' | eider template set mail -`),
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			parseTemplate, setTemplate),
 		clientCommand("list", "list the templates, or show one", "[NAME]",
-			helpText("With NAME it prints the template in the format of `eider template set`.", "eider template list", "eider template list web"),
+			helpText("With NAME it prints the template in the format of `eider template set`.",
+				"eider template list", "eider template list web"),
 			connectionFlags(jsonFlag()),
 			optionalArg("[NAME]"), listTemplates),
 		clientCommand("remove", "remove a template", "NAME",

@@ -64,7 +64,8 @@ func parseKeyExport(c *cli.Context) (e keyExport, err error) {
 	if e.name, err = keyNameArg(c); err != nil {
 		return e, err
 	}
-	if e.format = c.String("format"); e.format != "nsupdate" && e.format != "knot" && e.format != "knsupdate" {
+	e.format = c.String("format")
+	if e.format != "nsupdate" && e.format != "knot" && e.format != "knsupdate" {
 		return e, usageErrorf(c, "--format: unknown format %q; valid formats: nsupdate, knot, knsupdate", e.format)
 	}
 	return e, nil

@@ -16,7 +16,8 @@ const exitPartlyUndone = 3
 
 func undoCommand() *cli.Command {
 	return clientCommand("undo", "reverse a change of the history", "CHANGE",
-		helpText("CHANGE is the number that `eider changes` shows as change=. The undo restores records with their owners, leases and comments.\n"+
+		helpText("CHANGE is the number that `eider changes` shows as change=. "+
+			"The undo restores records with their owners, leases and comments.\n"+
 			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.",
 			"eider undo 812 --dry-run",
 			"eider undo 812",

@@ -70,5 +70,6 @@ func suggestFullNames(short []record.Name, owner record.Name, zones []record.Nam
 	default:
 		whole[len(whole)-1] += " are top-level names"
 	}
-	return fmt.Sprintf("REFUSED: nothing was changed: names are absolute, so %s; did you mean %s?", strings.Join(whole, " and "), strings.Join(meant, " and "))
+	return fmt.Sprintf("REFUSED: nothing was changed: names are absolute, so %s; did you mean %s?",
+		strings.Join(whole, " and "), strings.Join(meant, " and "))
 }

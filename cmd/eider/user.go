@@ -35,7 +35,9 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 }
 
 // inviteUser returns a requestFunc that creates a link to set a password, and prints it.
-func inviteUser(do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error)) requestFunc[invitation] { //nolint:revive // as a method of Client
+func inviteUser(
+	do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error),
+) requestFunc[invitation] { //nolint:revive // as a method of Client
 	return func(ctx context.Context, c *cli.Context, node *client.Client, g invitation) error {
 		made, err := do(node, ctx, g.name, g.role)
 		if err != nil {
@@ -48,7 +50,8 @@ func inviteUser(do func(node *client.Client, ctx context.Context, name string, r
 			return writeJSON(c, made)
 		}
 		printLine(c, "%s", made.Link)
-		printNotice(c, "send this link to %s (role %s) to set a password until %s; it is not shown again", made.Name, made.Role, made.Until.Format(time.RFC3339))
+		printNotice(c, "send this link to %s (role %s) to set a password until %s; it is not shown again",
+			made.Name, made.Role, made.Until.Format(time.RFC3339))
 		explainTunnel(c, node, made.Link)
 		return nil
 	}
@@ -66,6 +69,8 @@ func formatUser(p *tokens.User) string {
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", p.Name, p.Role, p.Made.Format(time.RFC3339), state, second)
 }
 
-func removeSecondFactor(node *client.Client, ctx context.Context, name string) (client.Changed, error) { //nolint:revive // as a method of Client
+func removeSecondFactor(
+	node *client.Client, ctx context.Context, name string,
+) (client.Changed, error) { //nolint:revive // as a method of Client
 	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.EiderPrefix+"people/"+url.PathEscape(name)+"/factor", nil)
 }

@@ -16,7 +16,8 @@ import (
 
 func setRoleCommand() *cli.Command {
 	return clientCommand("set-role", "change a user's role", "NAME ROLE",
-		helpText("ROLE is admin, read or rules. It also applies to the user's current sessions. The password, the second factor and the access rules remain;\n"+
+		helpText("ROLE is admin, read or rules. It also applies to the user's current sessions. "+
+			"The password, the second factor and the access rules remain;\n"+
 			"access rules only have an effect with the role rules.", "eider user set-role alice read"),
 		requestFlags(), parseUserRole, setUserRole)
 }
@@ -33,8 +34,11 @@ func parseUserRole(c *cli.Context) (tokens.User, error) {
 }
 
 func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user tokens.User) error {
-	err := runChange(func(node *client.Client, ctx context.Context, name string) (client.Changed, error) { //nolint:revive // as a method of Client
-		return client.Call[client.Changed](ctx, node, http.MethodPost, api.EiderPrefix+"people/"+url.PathEscape(name)+"/role", map[string]tokens.Role{"role": user.Role})
+	err := runChange(func(
+		node *client.Client, ctx context.Context, name string,
+	) (client.Changed, error) { //nolint:revive // as a method of Client
+		return client.Call[client.Changed](ctx, node, http.MethodPost,
+			api.EiderPrefix+"people/"+url.PathEscape(name)+"/role", map[string]tokens.Role{"role": user.Role})
 	})(ctx, c, node, user.Name)
 	if err != nil {
 		return err
@@ -43,7 +47,8 @@ func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user 
 	if user.Role != tokens.Rules {
 		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), isForUser)
 	} else if rules, err := node.Rules(ctx); err == nil && !slices.ContainsFunc(rules, func(r access.Rule) bool { return isForUser(&r) }) {
-		printWarning(c, "%s has no access rules and sees no zones; add one: eider acl add --user %s --zone ZONE --allow update", user.Name, user.Name)
+		printWarning(c, "%s has no access rules and sees no zones; add one: eider acl add --user %s --zone ZONE --allow update",
+			user.Name, user.Name)
 	}
 	return nil
 }

@@ -98,7 +98,8 @@ const unknown = "unknown"
 
 func versionCommand() *cli.Command {
 	return localCommand("version", "print the version of this program", "",
-		helpText("This is the version of the binary, not of running nodes; `eider cluster status` shows theirs.", "eider version", "eider version --json"),
+		helpText("This is the version of the binary, not of running nodes; `eider cluster status` shows theirs.",
+			"eider version", "eider version --json"),
 		[]cli.Flag{jsonFlag()},
 		showVersion)
 }

@@ -17,7 +17,8 @@ import (
 func viewCommands() *cli.Command {
 	return group("view", "manage views, which vary answers by client",
 		clientCommand("set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU...",
-			helpText("Clients of a view receive its specific records where a name has some. To add such records, append the view to the owner: www@office.\n"+
+			helpText("Clients of a view receive its specific records where a name has some. "+
+				"To add such records, append the view to the owner: www@office.\n"+
 				"A client belongs to the view with the longest matching prefix, or else to the view of its country or continent.\n"+
 				"The command replaces the previous definition.",
 				"eider view set office 10.0.0.0/8 2001:db8:5::/48",
@@ -26,13 +27,16 @@ func viewCommands() *cli.Command {
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			parseView, setView),
 		clientCommand("geoip", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
-			helpText("It is required for views by country or continent. The cluster copies it to all nodes; Eider neither includes nor downloads one.\n"+
+			helpText("It is required for views by country or continent. The cluster copies it to all nodes; "+
+				"Eider neither includes nor downloads one.\n"+
 				"MaxMind, DB-IP, IPinfo and others publish such files. To update the database, install the new file.",
 				"eider view geoip GeoLite2-Country.mmdb", "eider view geoip", "eider view geoip --remove"),
-			connectionFlags(jsonFlag(), timeoutFlag(uploadTimeout), &cli.BoolFlag{Name: "remove", Usage: "remove the database; views by country then have no clients"}),
+			connectionFlags(jsonFlag(), timeoutFlag(uploadTimeout),
+				&cli.BoolFlag{Name: "remove", Usage: "remove the database; views by country then have no clients"}),
 			parseGeoIPFile, updateGeoIP),
 		clientCommand("list", "list the views, or show one with its records", "[NAME]",
-			helpText("With NAME it shows the clients of the view and its specific records in all zones.", "eider view list", "eider view list office"),
+			helpText("With NAME it shows the clients of the view and its specific records in all zones.",
+				"eider view list", "eider view list office"),
 			connectionFlags(jsonFlag()),
 			optionalArg("[NAME]"), listViews),
 		clientCommand("remove", "remove a view", "NAME",

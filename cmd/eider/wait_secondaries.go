@@ -21,7 +21,9 @@ const maxWait = 10 * time.Minute
 // waitFlag returns the flag for waitForSecondaries.
 func waitFlag() cli.Flag {
 	return &cli.DurationFlag{
-		Name: "wait", DefaultText: "no wait", Usage: "wait up to `DURATION` for all secondaries, for example 30s; status 1 if some are behind",
+		Name:        "wait",
+		DefaultText: "no wait",
+		Usage:       "wait up to `DURATION` for all secondaries, for example 30s; status 1 if some are behind",
 		Action: func(c *cli.Context, d time.Duration) error {
 			if d <= 0 || d > maxWait {
 				return usageErrorf(c, "--wait: %v is not between 0 and %v; for example 30s", d, maxWait)
@@ -68,7 +70,8 @@ func waitForSecondaries(c *cli.Context, node *client.Client, zones ...zoneSerial
 	if n := len(lacking) - maxListedSecondaries; n > 0 {
 		lacking, more = lacking[:maxListedSecondaries], fmt.Sprintf(", and %d more", n)
 	}
-	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() + ": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
+	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() +
+		": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

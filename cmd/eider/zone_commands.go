@@ -13,7 +13,12 @@ import (
 func zoneCommands() *cli.Command {
 	return group("zone", "manage zones",
 		localCommand("load", "load zones from files, replacing existing content", "FILE|ZONE=FILE|DIR...",
-			helpText("Each file is read and checked completely before its zone is replaced, all at once.\nFor a directory, all its zone files are loaded. Without $ORIGIN, the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\nWith --from-primary the argument is a ZONE, which is transferred once (AXFR). If a zone changes while it is loaded, it is not replaced, unless --force is set.\nFor small differences, `eider zone replace` is faster.",
+			helpText("Each file is read and checked completely before its zone is replaced, all at once.\n"+
+				"For a directory, all its zone files are loaded. Without $ORIGIN, "+
+				"the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\n"+
+				"With --from-primary the argument is a ZONE, which is transferred once (AXFR). "+
+				"If a zone changes while it is loaded, it is not replaced, unless --force is set.\n"+
+				"For small differences, `eider zone replace` is faster.",
 				"eider zone load example.com.zone",
 				"eider zone load example.org=./old/db.example",
 				"eider zone load example.net --from-primary 192.0.2.1 --key transfer-key",
@@ -29,7 +34,10 @@ func zoneCommands() *cli.Command {
 				&cli.BoolFlag{DisableDefaultText: true, Name: "quiet", Aliases: []string{"q"}, Usage: "do not show progress"}, jsonFlag()),
 			loadZones),
 		clientCommand("replace", "update a zone to match a zone file", "ZONE FILE",
-			helpText("The difference is committed as one change with one serial, which secondaries receive by IXFR.\nIf it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\nIf the zone changes concurrently, the command is refused. The serial of the file is used if it is later than that of the zone.",
+			helpText("The difference is committed as one change with one serial, which secondaries receive by IXFR.\n"+
+				"If it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\n"+
+				"If the zone changes concurrently, the command is refused. "+
+				"The serial of the file is used if it is later than that of the zone.",
 				"eider zone replace example.com example.com.zone",
 				"eider zone replace --dry-run example.com example.com.zone"),
 			connectionFlags(recordFlags(
@@ -38,28 +46,50 @@ func zoneCommands() *cli.Command {
 			parseZoneReplacement, replaceZone),
 		zoneSyncCommand(),
 		clientCommand("edit", "edit a zone in your editor", "ZONE",
-			helpText("It opens the zone as a zone file in $VISUAL or $EDITOR, validates the result, shows the difference, and commits it as one change after you confirm.\nIf the zone changes concurrently, the command is refused. Uncommitted text remains in a file whose name is printed.\nComments in the text are ignored; use `eider record comment`.",
+			helpText("It opens the zone as a zone file in $VISUAL or $EDITOR, validates the result, "+
+				"shows the difference, and commits it as one change after you confirm.\n"+
+				"If the zone changes concurrently, the command is refused. Uncommitted text remains in a file whose name is printed.\n"+
+				"Comments in the text are ignored; use `eider record comment`.",
 				"eider zone edit example.com",
 				"EDITOR=nano eider zone edit example.com"),
-			connectionFlags(recordFlags(&cli.BoolFlag{DisableDefaultText: true, Name: "yes", Aliases: []string{"y"}, Usage: "commit without asking for confirmation"}, lenientFlag(), jsonFlag())...),
+			connectionFlags(recordFlags(&cli.BoolFlag{
+				DisableDefaultText: true,
+				Name:               "yes",
+				Aliases:            []string{"y"},
+				Usage:              "commit without asking for confirmation",
+			}, lenientFlag(), jsonFlag())...),
 			zoneArg, editZone),
 		readCommand("dump", "write a zone file", "ZONE",
-			helpText("The zone file recreates the same zone when loaded. The command reads from the connected node; at consistency level local it does not need a quorum.",
+			helpText("The zone file recreates the same zone when loaded. "+
+				"The command reads from the connected node; at consistency level local it does not need a quorum.",
 				"eider zone dump example.com",
 				"eider zone dump -o example.com.zone example.com",
 				"eider zone dump --owner git example.com"),
-			readFlags(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write to `FILE`, which is created after the dump is complete"},
-				checkedFlag("owner", "write only the records that zone sync manages as the owner `NAME`; needs a quorum", operator.ParseOwner)),
+			readFlags(&cli.StringFlag{
+				Name:    "output",
+				Aliases: []string{"o"},
+				Usage:   "write to `FILE`, which is created after the dump is complete",
+			},
+				checkedFlag("owner", "write only the records that zone sync manages as the owner `NAME`; needs a quorum",
+					operator.ParseOwner)),
 			zoneArg, dumpZone),
 		readCommand("list", "list zones, their serials and types", "",
-			helpText("At consistency level local it does not need a quorum. --json prints one object a line. --deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\nSecondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n`eider cluster status` lists zones whose transfers fail.", "eider zone list", "eider zone list --json", "eider zone list --limit 100 --after example.com", "eider zone list --deleted"),
+			helpText("At consistency level local it does not need a quorum. --json prints one object a line. "+
+				"--deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\n"+
+				"Secondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n"+
+				"`eider cluster status` lists zones whose transfers fail.",
+				"eider zone list", "eider zone list --json", "eider zone list --limit 100 --after example.com",
+				"eider zone list --deleted"),
 			readFlags(boolFlag("deleted", "list deleted zones that can be restored"),
 				&cli.IntFlag{Name: "limit", Usage: "list at most `N` zones"},
 				stringFlag("after", "start after `ZONE`, in canonical order (sorted by the last label first)"), jsonFlag()),
 			parseZoneListStart, listZones),
 		clientCommand("create", "create a zone", "ZONE [KEY=VALUE...]",
-			helpText("It creates the SOA record, NS records, and the addresses of name servers in the zone. Name servers in other zones have their addresses there.\nHints about missing delegations and records are printed to standard error. The default name server is ns1 in the zone.\n"+
-				"If a zone of that name was deleted, the new one continues its serials.\nSettings are those of `eider zone set`. With primaries the zone is secondary, and empty until the first transfer.",
+			helpText("It creates the SOA record, NS records, and the addresses of name servers in the zone. "+
+				"Name servers in other zones have their addresses there.\n"+
+				"Hints about missing delegations and records are printed to standard error. The default name server is ns1 in the zone.\n"+
+				"If a zone of that name was deleted, the new one continues its serials.\n"+
+				"Settings are those of `eider zone set`. With primaries the zone is secondary, and empty until the first transfer.",
 				"eider zone create example.com --ns ns1.example.com=192.0.2.1 --ns ns2.example.com=198.51.100.2,2001:db8::2",
 				"eider zone create example.com --ns ns1.example.net --ns ns2.example.net",
 				"eider zone create home.arpa --ns ns1.home.arpa=192.168.1.2 --ns ns2.home.arpa=192.168.1.3 --reverse 192.168.1.0/24",
@@ -67,40 +97,59 @@ func zoneCommands() *cli.Command {
 				"eider zone create example.com --if-absent",
 				"eider zone create example.com primaries=192.0.2.1%transfer-key"),
 			connectionFlags(
-				&cli.StringSliceFlag{Name: "ns", Usage: "name server `NAME[=ADDRESS,...]`; repeatable, the first one is that of the SOA record"},
+				&cli.StringSliceFlag{
+					Name:  "ns",
+					Usage: "name server `NAME[=ADDRESS,...]`; repeatable, the first one is that of the SOA record",
+				},
 				stringFlag("rname", "responsible mailbox `NAME` of the SOA record, for example hostmaster.example.com"),
-				&cli.StringSliceFlag{Name: "reverse", Usage: "also create the reverse zone of `NETWORK`, with the same name servers and, if given, reverse=auto; repeatable"},
+				&cli.StringSliceFlag{
+					Name:  "reverse",
+					Usage: "also create the reverse zone of `NETWORK`, with the same name servers and, if given, reverse=auto; repeatable",
+				},
 				stringFlag("template", "template `NAME` for initial records and settings"),
 				boolFlag("if-absent", "do nothing if the zone exists or has existed"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			parseNewZone, createZone),
 		clientCommand("delete", "delete a zone and its records", "ZONE",
-			helpText("`eider zone undelete` can restore the zone for limits.deleted_for, 30 days by default. A new zone of that name continues its serials,\nand restarting a node with the same -z does not create the zone again. Access rules for the zone remain and are listed.",
+			helpText("`eider zone undelete` can restore the zone for limits.deleted_for, 30 days by default. "+
+				"A new zone of that name continues its serials,\n"+
+				"and restarting a node with the same -z does not create the zone again. Access rules for the zone remain and are listed.",
 				"eider zone delete example.com",
 				"eider zone delete --dry-run example.com"),
-			connectionFlags(overrideFlag("override guards, and delete a signed zone even if the parent zone has DS records: resolvers would reject any unsigned successor"),
+			connectionFlags(overrideFlag("override guards, and delete a signed zone even if the parent zone has DS records: "+
+				"resolvers would reject any unsigned successor"),
 				confirmFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			zoneArg, deleteZone),
 		localCommand("check", "validate zone files without a cluster", "FILE|ZONE=FILE|DIR...",
-			helpText("It reports all errors that loading would report, records that could not be served correctly, and probable mistakes. Status 1: a file has errors, or with --strict warnings.",
+			helpText("It reports all errors that loading would report, records that could not be served correctly, "+
+				"and probable mistakes. Status 1: a file has errors, or with --strict warnings.",
 				"eider zone check example.com.zone",
 				"eider zone check --lenient /etc/zones",
 				`eider zone check --guard "@ MX, www A|AAAA" example.com.zone`),
-			[]cli.Flag{lenientFlag(), strictFlag("treat warnings as errors"), stringFlag("guard", "`GUARDS` that the zones must satisfy, as for guard= of `eider zone set`"), jsonFlag()},
+			[]cli.Flag{
+				lenientFlag(),
+				strictFlag("treat warnings as errors"),
+				stringFlag("guard", "`GUARDS` that the zones must satisfy, as for guard= of `eider zone set`"),
+				jsonFlag(),
+			},
 			checkZoneFiles),
 		clientCommand("set", "change the settings of a zone", "ZONE KEY=VALUE...",
-			helpText("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\nreplaced, and deleted with the zone.\n\n"+strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
+			helpText("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\n"+
+				"replaced, and deleted with the zone.\n\n"+
+				strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
 				"eider zone set example.com serial=unixtime journal=count:5000,age:90d",
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial="),
 			connectionFlags(changeFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseZoneSettings, setZone),
 		readCommand("show", "show a zone and its settings", "ZONE",
-			helpText("At consistency level local it does not need a quorum. An asterisk marks settings that differ from the default.", "eider zone show example.com", "eider zone show --json example.com"),
+			helpText("At consistency level local it does not need a quorum. An asterisk marks settings that differ from the default.",
+				"eider zone show example.com", "eider zone show --json example.com"),
 			readFlags(jsonFlag()),
 			zoneArg, showZone),
 		readCommand("history", "list recent changes of a zone", "ZONE",
-			helpText("Newest first: time, user, index, serials, and with --diff the records. `eider zone set ZONE journal=...` controls how many changes are kept. It does not need a quorum.\n"+
+			helpText("Newest first: time, user, index, serials, and with --diff the records. "+
+				"`eider zone set ZONE journal=...` controls how many changes are kept. It does not need a quorum.\n"+
 				"--json prints one object a line, with all records of the change.",
 				"eider zone history example.com",
 				"eider zone history --limit 0 --json example.com"),
@@ -109,7 +158,8 @@ func zoneCommands() *cli.Command {
 				boolFlag("dnssec", "include changes made by DNSSEC signing"), jsonFlag()),
 			parseHistoryQuery, listZoneHistory),
 		clientCommand("propagation", "show which nodes and secondaries have a zone", "[ZONE]",
-			helpText("It queries the SOA record at all secondaries that receive NOTIFY messages. SINCE is the time at which a server received the zone, or of the first change that it lacks; - if unknown.\n"+
+			helpText("It queries the SOA record at all secondaries that receive NOTIFY messages. "+
+				"SINCE is the time at which a server received the zone, or of the first change that it lacks; - if unknown.\n"+
 				"Without ZONE it lists all zones for which a secondary has been behind for at least 10 seconds.",
 				"eider zone propagation example.com",
 				"eider zone propagation",
@@ -117,25 +167,36 @@ func zoneCommands() *cli.Command {
 			requestFlags(),
 			optionalZoneArg, printPropagation),
 		readCommand("diff", "show the difference between two serials", "ZONE FROM [TO]",
-			helpText("Removed records start with -, added ones with +. The default for TO is the current serial.\nStatus 1: the history does not contain one of the serials.",
+			helpText("Removed records start with -, added ones with +. The default for TO is the current serial.\n"+
+				"Status 1: the history does not contain one of the serials.",
 				"eider zone diff example.com 2026112100",
 				"eider zone diff example.com 17 23"),
 			readFlags(jsonFlag()),
 			parseSerialRange, diffZone),
 		clientCommand("rollback", "restore an earlier version of a zone", "ZONE SERIAL",
-			helpText("The zone gets the content of the given serial under a new serial, as a normal change that can be rolled back, too. This also works across loads and after a zone\nwas deleted and created again, while the history is kept. Records return with their owners, leases and comments; ended leases do not.\nRecords of other owners stay as they are, unless you give --owner or --force. To see the differences: `eider zone diff ZONE SERIAL`.",
+			helpText("The zone gets the content of the given serial under a new serial, as a normal change that can be rolled back, too. "+
+				"This also works across loads and after a zone\n"+
+				"was deleted and created again, while the history is kept. "+
+				"Records return with their owners, leases and comments; ended leases do not.\n"+
+				"Records of other owners stay as they are, unless you give --owner or --force. "+
+				"To see the differences: `eider zone diff ZONE SERIAL`.",
 				"eider zone rollback example.com 17"),
 			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRollback, rollbackZone),
 		clientCommand("undelete", "restore a deleted zone with its settings and history", "ZONE",
-			helpText("The zone gets a later serial, unless it is signed and has had no successor: then it keeps the serial that its signatures cover.\n`eider zone list --deleted` shows the deleted zones, and until when they can be restored.",
+			helpText("The zone gets a later serial, unless it is signed and has had no successor: "+
+				"then it keeps the serial that its signatures cover.\n"+
+				"`eider zone list --deleted` shows the deleted zones, and until when they can be restored.",
 				"eider zone undelete example.com",
 				"eider zone undelete --serial 17 example.com"),
 			connectionFlags(stringFlag("serial", "select one of several deleted zones by its last `SERIAL`; default: the latest"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			parseUndelete, undeleteZone),
 		clientCommand("refresh", "check the primaries for updates now", "ZONE",
-			helpText("The leader checks them; `eider zone show` on the leader and its log contain the result.\nWith --force it transfers the whole zone and accepts an earlier serial.\nIf a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\nthe current version of the catalog; `eider zone show` lists them.",
+			helpText("The leader checks them; `eider zone show` on the leader and its log contain the result.\n"+
+				"With --force it transfers the whole zone and accepts an earlier serial.\n"+
+				"If a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\n"+
+				"the current version of the catalog; `eider zone show` lists them.",
 				"eider zone refresh example.com",
 				"eider zone refresh --force example.com",
 				"eider zone refresh --confirm-removals catalog.example"),

@@ -23,7 +23,8 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 	for _, text := range list {
 		name, after, given := strings.Cut(text, "=")
 		if _, err := netip.ParseAddr(name); err == nil {
-			return nil, nil, fmt.Errorf("%s is an address; expected a name, for example ns1.%s=%s", name, strings.TrimSuffix(apex.String(), "."), name)
+			return nil, nil, fmt.Errorf("%s is an address; expected a name, for example ns1.%s=%s",
+				name, strings.TrimSuffix(apex.String(), "."), name)
 		}
 		if before, _, several := strings.Cut(name, ","); several {
 			return nil, nil, fmt.Errorf("invalid name %q; use --ns once for each name server, first: --ns %s", name, before)
@@ -33,7 +34,8 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 		case err != nil:
 			return nil, nil, err
 		case diagnose.LooksUnqualified(server) && !strings.HasSuffix(name, "."):
-			return nil, nil, fmt.Errorf("%s is a top-level name, since names are absolute; did you mean %s?", server, diagnose.Qualify(server, apex))
+			return nil, nil, fmt.Errorf("%s is a top-level name, since names are absolute; did you mean %s?",
+				server, diagnose.Qualify(server, apex))
 		case given && !server.In(apex):
 			return nil, nil, fmt.Errorf("%s is not in %s, so its addresses belong to another zone; omit them", name, apex)
 		case slices.ContainsFunc(servers, server.Equal):
@@ -52,7 +54,8 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 			if addr.Is4() {
 				t = record.TypeA
 			}
-			addresses = append(addresses, record.Op{Kind: record.OpAdd, Owner: server, Type: t, TTL: zoneconfig.DefaultTTL, Data: [][]byte{addr.AsSlice()}})
+			addresses = append(addresses,
+				record.Op{Kind: record.OpAdd, Owner: server, Type: t, TTL: zoneconfig.DefaultTTL, Data: [][]byte{addr.AsSlice()}})
 		}
 	}
 	return servers, addresses, nil
@@ -116,7 +119,8 @@ func parseNewZone(c *cli.Context) (z newZone, err error) {
 			z.networks = append(z.networks, network)
 		}
 	}
-	if at := slices.IndexFunc(z.settings, func(op record.Op) bool { return op.Type == record.ZoneReverse }); at >= 0 && len(z.networks) > 0 {
+	at := slices.IndexFunc(z.settings, func(op record.Op) bool { return op.Type == record.ZoneReverse })
+	if at >= 0 && len(z.networks) > 0 {
 		z.reverse = []record.Op{z.settings[at]}
 		if !zonefile.IsReverse(z.apex) {
 			z.settings = slices.Delete(z.settings, at, at+1)

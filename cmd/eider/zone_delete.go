@@ -23,7 +23,9 @@ func warnNotRestorable(ctx context.Context, c *cli.Context, node *client.Client,
 		return err
 	}
 	if st, err := node.Status(ctx); err == nil && st.ClusterLevel > 0 && st.ClusterLevel < record.Level(encoded) {
-		printNotice(c, "%s cannot be restored, because deleted zones are not kept during an upgrade; to save a zone before you delete it: eider zone dump ZONE", strings.TrimSuffix(apex.String(), "."))
+		printNotice(c, "%s cannot be restored, because deleted zones are not kept during an upgrade; "+
+			"to save a zone before you delete it: eider zone dump ZONE",
+			strings.TrimSuffix(apex.String(), "."))
 	}
 	return nil
 }

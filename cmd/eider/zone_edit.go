@@ -50,7 +50,8 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	if text, other := e.editableText(); other {
 		dump.text = text
 	}
-	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
+	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n"+
+		"; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
 		apex, e.current.Serial(), zoneconfig.DefaultTTL, dump.text)
 	dir, err := os.MkdirTemp("", "eider-edit-") // private, because editors may create other files next to it
 	if err != nil {
@@ -176,7 +177,9 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 	case err != nil:
 		return false, true, err
 	case res.Status == record.Refused && res.Cause == record.CauseSerial:
-		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; nothing was committed. To see the changes: `eider zone diff %s %d`. Merge them into your text, then run `eider zone replace --dry-run %s FILE`, and again without --dry-run",
+		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
+			"nothing was committed. To see the changes: `eider zone diff %s %d`. "+
+			"Merge them into your text, then run `eider zone replace --dry-run %s FILE`, and again without --dry-run",
 			res.Reason, e.apex, e.current.Serial(), e.apex)
 	case res.Status == record.Refused:
 		printNotice(e.c, "refused: %s", res.Reason)
@@ -203,7 +206,9 @@ type editBuffer struct{ text []byte }
 
 func (b *editBuffer) Write(p []byte) (int, error) {
 	if len(b.text)+len(p) > maxEditSize {
-		return 0, fmt.Errorf("the zone has more than %d bytes as text, which is too large to edit; use `eider zone dump` and `eider zone replace`", maxEditSize)
+		return 0, fmt.Errorf("the zone has more than %d bytes as text, which is too large to edit; "+
+			"use `eider zone dump` and `eider zone replace`",
+			maxEditSize)
 	}
 	b.text = append(b.text, p...)
 	return len(p), nil

@@ -57,7 +57,9 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		missing = slices.DeleteFunc(missing, isKey)
 	}
 	if len(keys) == 0 {
-		return fmt.Errorf("no file contains a key that is in the DNSKEY RRset of %s; load the zone from the old server with its signatures first", apex)
+		return fmt.Errorf("no file contains a key that is in the DNSKEY RRset of %s; "+
+			"load the zone from the old server with its signatures first",
+			apex)
 	}
 	if err := node.ImportZoneKeys(ctx, apex, keys); err != nil {
 		return err

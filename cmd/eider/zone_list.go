@@ -21,13 +21,16 @@ import (
 var errLimitReached = errors.New("limit reached")
 
 // zonesAfter lists up to limit zones; 0 means no limit.
-func zonesAfter(ctx context.Context, node *client.Client, after record.Name, limit int, each func(client.ZoneInfo) error) (index uint64, err error) {
+func zonesAfter(
+	ctx context.Context, node *client.Client, after record.Name, limit int, each func(client.ZoneInfo) error,
+) (index uint64, err error) {
 	n := 0
 	some := func(z client.ZoneInfo) error {
 		if err := each(z); err != nil {
 			return err
 		}
-		if n++; n == limit {
+		n++
+		if n == limit {
 			return errLimitReached
 		}
 		return nil
@@ -44,7 +47,8 @@ func zonesAfter(ctx context.Context, node *client.Client, after record.Name, lim
 }
 
 func formatDeletedZone(z history.DeletedZone) string {
-	return fmt.Sprintf("%s\t%d\tdeleted=%s by=%q records=%d until=%s", z.Zone, z.Serial, z.Deleted.Format(time.RFC3339), orDash(z.By), z.Records, z.Until.Format(time.RFC3339))
+	return fmt.Sprintf("%s\t%d\tdeleted=%s by=%q records=%d until=%s",
+		z.Zone, z.Serial, z.Deleted.Format(time.RFC3339), orDash(z.By), z.Records, z.Until.Format(time.RFC3339))
 }
 
 func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -86,7 +90,9 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 
 func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
 	if c.Bool("deleted") {
-		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) { return node.DeletedZones(ctx, each) }, func(w io.Writer, z history.DeletedZone) error {
+		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) {
+			return node.DeletedZones(ctx, each)
+		}, func(w io.Writer, z history.DeletedZone) error {
 			_, err := fmt.Fprintln(w, formatDeletedZone(z))
 			return err
 		})

@@ -42,7 +42,8 @@ func loadZones(c *cli.Context) error {
 	}
 	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && !exists(zone) && isFile(path) {
 		if _, err := zonefile.ParseName(zone); err == nil && !strings.Contains(zone, "=") {
-			return usageErrorf(c, "no such file: %s; write the zone and its file as one argument: eider zone load %s", zone, shellQuote(zone+"="+path))
+			return usageErrorf(c, "no such file: %s; write the zone and its file as one argument: eider zone load %s",
+				zone, shellQuote(zone+"="+path))
 		}
 	}
 	sources, err := zoneSources(c)
@@ -58,8 +59,13 @@ func loadZones(c *cli.Context) error {
 		var loaded []zoneSerial
 		shown := time.Now()
 		loader := zoneload.Loader{
-			Proposer: changeOptions(c).WrapProposer(node), IfAbsent: c.Bool("if-absent"), Lenient: c.Bool("lenient"), Strict: c.Bool("strict"),
-			Patience: c.Duration(flagRetryFor), Warn: warningPrinter(c), Check: true,
+			Proposer: changeOptions(c).WrapProposer(node),
+			IfAbsent: c.Bool("if-absent"),
+			Lenient:  c.Bool("lenient"),
+			Strict:   c.Bool("strict"),
+			Patience: c.Duration(flagRetryFor),
+			Warn:     warningPrinter(c),
+			Check:    true,
 			Progress: func(p zoneload.Progress) {
 				if c.Bool("quiet") || time.Since(shown) < time.Second {
 					return
@@ -67,7 +73,9 @@ func loadZones(c *cli.Context) error {
 				shown = time.Now()
 				printNotice(c, "%s: %d of %d records sent", p.Source.Path, p.Sent, p.Total)
 			},
-			Signing: signingProgress(c), KeepsAutomatic: automaticPTRKeeper(ctx, node), Marks: c.Bool("with-owners"),
+			Signing:        signingProgress(c),
+			KeepsAutomatic: automaticPTRKeeper(ctx, node),
+			Marks:          c.Bool("with-owners"),
 		}
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 			loader.Held = (&zoneload.VersionReader{Node: node}).Held
@@ -84,7 +92,8 @@ func loadZones(c *cli.Context) error {
 			if o.Err != nil {
 				told = o.Err
 			}
-			if printLoaded(c, o); o.Err == nil && !o.Unchanged && c.IsSet("wait") {
+			printLoaded(c, o)
+			if o.Err == nil && !o.Unchanged && c.IsSet("wait") {
 				loaded = append(loaded, zoneSerial{o.Zone.String(), o.Serial})
 			}
 		})
@@ -184,6 +193,7 @@ func printLoaded(c *cli.Context, o zoneload.Loaded) {
 	case o.Unchanged:
 		printLine(c, "UNCHANGED zone=%s already exists", r.Zone)
 	default:
-		printLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s", r.Index, r.Zone, r.Serial, r.Records, r.Seconds, formatNote(r.Reason))
+		printLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s",
+			r.Index, r.Zone, r.Serial, r.Records, r.Seconds, formatNote(r.Reason))
 	}
 }

@@ -60,7 +60,12 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 			return nil
 		}
 		current := listedClaim(&rec, rr.Data)
-		wanted := record.Claim{RData: rr.Data, Owner: rr.Mark.Owner, Expires: cmp.Or(rr.Mark.Expires, current.Expires), Shared: rr.Mark.Shared}
+		wanted := record.Claim{
+			RData:   rr.Data,
+			Owner:   rr.Mark.Owner,
+			Expires: cmp.Or(rr.Mark.Expires, current.Expires),
+			Shared:  rr.Mark.Shared,
+		}
 		if wanted.Expires != 0 && current.Expires == 0 {
 			switch isNew, err := newRecords(); {
 			case err != nil:

@@ -30,10 +30,12 @@ func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Clie
 	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(out, "SERVER\tSERIAL\tSTATE\tSINCE\tREASON")
 	for _, n := range w.Nodes {
-		fmt.Fprintf(out, "node %s\t%s\t%s\t%s\t%s\n", n.Node, serialOrDash(n.Serial), formatPropagation(n.Has, n.Changes, ""), timeOrDash(n.Since), orDash(n.Why))
+		fmt.Fprintf(out, "node %s\t%s\t%s\t%s\t%s\n",
+			n.Node, serialOrDash(n.Serial), formatPropagation(n.Has, n.Changes, ""), timeOrDash(n.Since), orDash(n.Why))
 	}
 	for _, s := range w.Secondaries {
-		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", s.Secondary, serialOrDash(s.Serial), formatPropagation(s.Has, s.Changes, s.Cause), timeOrDash(s.Since), orDash(s.Why))
+		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
+			s.Secondary, serialOrDash(s.Serial), formatPropagation(s.Has, s.Changes, s.Cause), timeOrDash(s.Since), orDash(s.Why))
 	}
 	return out.Flush()
 }
@@ -98,12 +100,14 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 				}
 				continue
 			}
-			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", r.Zone, r.Secondary, serialOrDash(r.Serial), timeOrDash(r.Since), cmp.Or(r.Why, r.Cause))
+			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
+				r.Zone, r.Secondary, serialOrDash(r.Serial), timeOrDash(r.Since), cmp.Or(r.Why, r.Cause))
 		}
 		if first && len(page.Behind) == 0 && !c.Bool("json") {
 			printLine(c, "no secondary is known to be behind")
 		}
-		if after = page.Next; after == "" && !page.Complete {
+		after = page.Next
+		if after == "" && !page.Complete {
 			printNotice(c, "the list may be incomplete: some secondaries have not been checked yet, or more zones are behind")
 		}
 	}

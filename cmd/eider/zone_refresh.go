@@ -48,7 +48,8 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	printLine(c, "catalog consumer: %s, %s created from it; pending: create %d, change %d, reset %d, remove %d",
 		operator.Count(s.Members, "member"), operator.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
 	if s.Held {
-		printLine(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`", operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"))
+		printLine(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`",
+			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"))
 	}
 	if len(s.Going) > 0 {
 		printLine(c, "to be removed or reset: %s", joinFirst(s.Going, s.Remove+s.Reset))
@@ -84,7 +85,9 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 		printLine(c, "serial at the primary: %d; the zone is signed here and has its own serials", *s.Serial)
 	}
 	for _, primary := range s.Unproved {
-		printLine(c, "%s is not authenticated: an attacker on the network could read the zone, and change it unless a key signs it; add #NAME of its certificate, or #pin-sha256=PIN", primary)
+		printLine(c, "%s is not authenticated: an attacker on the network could read the zone, and change it unless a key signs it; "+
+			"add #NAME of its certificate, or #pin-sha256=PIN",
+			primary)
 	}
 	switch {
 	case !s.Leading:

@@ -43,7 +43,13 @@ func isFile(path string) bool {
 // readZoneFile reads a zone file, which must contain only the zone apex.
 func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content, error) {
 	out := draft.New(apex, draft.Bounds{})
-	o := zonefile.Options{Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: c.Bool("lenient"), Warn: warningPrinter(c), IncludeAny: true}
+	o := zonefile.Options{
+		Origin:     apex,
+		DefaultTTL: zoneconfig.DefaultTTL,
+		Lenient:    c.Bool("lenient"),
+		Warn:       warningPrinter(c),
+		IncludeAny: true,
+	}
 	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
 		if r.IsAutomatic() {
 			out.MarkAutomatic(r.Owner, r.Data)
@@ -90,9 +96,10 @@ func fetchZone(ctx context.Context, node *client.Client, apex record.Name) (*dra
 // parseZone parses the zone file that a node has written.
 func parseZone(r io.Reader, apex record.Name) (*draft.Content, error) {
 	held := draft.New(apex, draft.Bounds{})
-	_, err := zonefile.Read(r, zonefile.Options{Name: "the node's zone", Form: zonefile.RFC1035, Origin: apex, Lenient: true}, func(rr zonefile.RR) error {
-		return held.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
-	})
+	_, err := zonefile.Read(r, zonefile.Options{Name: "the node's zone", Form: zonefile.RFC1035, Origin: apex, Lenient: true},
+		func(rr zonefile.RR) error {
+			return held.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+		})
 	if err == nil {
 		err = held.Check()
 	}
@@ -195,7 +202,8 @@ func printReplaced(c *cli.Context, out replaceResult) error {
 		if out.Whole {
 			how = " loaded whole"
 		}
-		printLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s", out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, formatNote(out.Note))
+		printLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s",
+			out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, formatNote(out.Note))
 	}
 	return nil
 }

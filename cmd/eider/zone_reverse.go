@@ -31,14 +31,16 @@ func reverseZoneOps(network netip.Prefix, create record.Op, addresses, settings 
 	create.Owner = record.MustName(diagnose.ReverseName(network) + ".")
 	ops := []record.Op{create}
 	for _, op := range settings {
-		if op.Owner = create.Owner; len(op.Data) > 0 {
+		op.Owner = create.Owner
+		if len(op.Data) > 0 {
 			return append(ops, op)
 		}
 	}
 	for _, op := range addresses {
 		if addr, _ := netip.AddrFromSlice(op.Data[0]); network.Contains(addr) {
 			owner := record.MustName(diagnose.ReverseName(netip.PrefixFrom(addr, addr.BitLen())) + ".")
-			ops = append(ops, record.Op{Kind: record.OpAdd, Owner: owner, Type: record.TypePTR, TTL: op.TTL, Data: [][]byte{[]byte(op.Owner)}})
+			ops = append(ops,
+				record.Op{Kind: record.OpAdd, Owner: owner, Type: record.TypePTR, TTL: op.TTL, Data: [][]byte{[]byte(op.Owner)}})
 		}
 	}
 	return ops

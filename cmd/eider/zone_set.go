@@ -23,7 +23,8 @@ func warnMissingKeys(c *cli.Context, node *client.Client, named []record.Name) {
 	}
 	for _, name := range named {
 		if !slices.ContainsFunc(keys, func(k access.KeyInfo) bool { return strings.EqualFold(k.Name, name.String()) }) {
-			printWarning(c, "key %s does not exist, and transfers and notifications that use it will fail; to add it: eider key add %s", name, name)
+			printWarning(c, "key %s does not exist, and transfers and notifications that use it will fail; to add it: eider key add %s",
+				name, name)
 		}
 	}
 }

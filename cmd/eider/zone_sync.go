@@ -22,16 +22,20 @@ const exitWouldChange = 3
 func zoneSyncCommand() *cli.Command {
 	return clientCommand("sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
 		helpText("It prints a plan, and applies it after you confirm. Without a terminal, applying requires --yes.\n"+
-			"It manages the records of --owner, or else those without an owner. Other records and zones without a file stay. The serial is ignored.\n"+
-			"A plan is refused if the records that it changes were changed in the meantime. All zones are checked before any is changed; each then changes atomically.\n"+
-			"Status 1: a failure, a conflict with records of others, or a plan that was not confirmed. Status 3, with --check: something would change.",
+			"It manages the records of --owner, or else those without an owner. "+
+			"Other records and zones without a file stay. The serial is ignored.\n"+
+			"A plan is refused if the records that it changes were changed in the meantime. "+
+			"All zones are checked before any is changed; each then changes atomically.\n"+
+			"Status 1: a failure, a conflict with records of others, or a plan that was not confirmed. "+
+			"Status 3, with --check: something would change.",
 			"eider zone sync zones",
 			"eider zone sync --owner git --yes zones",
 			"eider zone sync --owner git --check zones",
 			"eider zone sync --owner git --out plan.json zones",
 			"eider zone sync --plan plan.json --yes"),
 		connectionFlags(
-			checkedFlag("owner", "manage only the records of the owner `NAME`, and adopt identical ones without an owner; self: your token", operator.ParseOwner),
+			checkedFlag("owner", "manage only the records of the owner `NAME`, and adopt identical ones without an owner; self: your token",
+				operator.ParseOwner),
 			boolFlag("yes", "apply the plan without asking for confirmation", "y"),
 			boolFlag("dry-run", "show the plan and check it like a real sync, without applying it"),
 			boolFlag("check", "like --dry-run, but ignore guards; status 3 if something would change"),

@@ -309,17 +309,20 @@ func (r *Rule) Check() error {
 	case r.OverHTTP() && r.Allow != Update:
 		return fmt.Errorf("a rule for a token, user or group can only allow updates over HTTP; use --allow update")
 	case r.principalCount() == 0 && len(r.Prefixes) == 0:
-		return fmt.Errorf("a rule needs a key, a prefix, a token, a user or a group; to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
+		return fmt.Errorf("a rule needs a key, a prefix, a token, a user or a group; " +
+			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
 	case r.View != "" && (r.Allow != Transfer || !record.ValidViewName(r.View)):
 		return fmt.Errorf("invalid view, or not a rule for transfers; for example --allow transfer --view office")
 	case len(r.Allow.Names()) == 0:
 		return fmt.Errorf("the rule allows no operation; specify one, for example --allow update,transfer")
 	case r.Allow&Update == 0 && (r.Match != MatchAny || len(r.Types) > 0):
-		return fmt.Errorf("owners and types are only possible for updates; %s always applies to whole zones", strings.Join(r.Allow.Names(), ","))
+		return fmt.Errorf("owners and types are only possible for updates; %s always applies to whole zones",
+			strings.Join(r.Allow.Names(), ","))
 	case r.Hidden && r.Allow != Query:
 		return fmt.Errorf("a rule with --hidden can only allow queries; for example --allow query --hidden")
 	case r.Own && r.principalCount() == 0:
-		return fmt.Errorf("a rule with --own needs a key, a token, a user or a group, because an address cannot own records; for example --key dhcp")
+		return fmt.Errorf("a rule with --own needs a key, a token, a user or a group, because an address cannot own records; " +
+			"for example --key dhcp")
 	case r.Own && (r.Allow&^(Update|Transfer) != 0 || r.View != ""):
 		return fmt.Errorf("a rule with --own can only allow update and transfer, without --view; for example --allow update,transfer --own")
 	case (r.Shared || r.Expires != 0) && (!r.Own || r.Allow&Update == 0):
@@ -327,7 +330,8 @@ func (r *Rule) Check() error {
 	case r.Expires < 0 || r.Expires > record.MaxLease || r.Expires%time.Second != 0:
 		return fmt.Errorf("invalid lease %v: it must be from 1s to %.0fd, in whole seconds", r.Expires, record.MaxLease.Hours()/24)
 	case len(r.Prefixes) > MaxRuleList || len(r.Types) > MaxRuleList:
-		return fmt.Errorf("too many prefixes or types: at most %d prefixes and %d types per rule; add another rule", MaxRuleList, MaxRuleList)
+		return fmt.Errorf("too many prefixes or types: at most %d prefixes and %d types per rule; add another rule",
+			MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
 		return fmt.Errorf("invalid group name %.80q: at most %d bytes and no control characters", r.Group, MaxGroup)
 	case r.Match == MatchSelf && r.Key == "":
@@ -460,7 +464,20 @@ type ruleJSON struct {
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
-	j := ruleJSON{ID: r.ID, Zone: r.Zone.String(), Token: r.Token, Person: r.Person, Group: r.Group, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, View: r.View, Own: r.Own, Allow: r.Allow.Names(), Owner: r.OwnerText()}
+	j := ruleJSON{
+		ID:       r.ID,
+		Zone:     r.Zone.String(),
+		Token:    r.Token,
+		Person:   r.Person,
+		Group:    r.Group,
+		Prefixes: r.Prefixes,
+		TLS:      r.TLS,
+		Hidden:   r.Hidden,
+		View:     r.View,
+		Own:      r.Own,
+		Allow:    r.Allow.Names(),
+		Owner:    r.OwnerText(),
+	}
 	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
 	if r.Key != "" {
 		j.Key = r.Key.String()
@@ -481,7 +498,17 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return err
 	}
-	*r = Rule{ID: j.ID, Token: j.Token, Person: j.Person, Group: j.Group, Prefixes: j.Prefixes, TLS: j.TLS, Hidden: j.Hidden, View: j.View, Own: j.Own}
+	*r = Rule{
+		ID:       j.ID,
+		Token:    j.Token,
+		Person:   j.Person,
+		Group:    j.Group,
+		Prefixes: j.Prefixes,
+		TLS:      j.TLS,
+		Hidden:   j.Hidden,
+		View:     j.View,
+		Own:      j.Own,
+	}
 	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
 	if r.Zone, err = record.ParseName(j.Zone); err != nil {
 		return fmt.Errorf("zone: %w", err)

@@ -247,7 +247,11 @@ func TestRules(t *testing.T) {
 		why  string // part of the error; empty: valid
 	}{
 		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any"}`, ""},
-		{`{"zone":"example.org.","prefixes":["192.0.2.0/24","2001:db8::/32"],"allow":["update"],"owner":"subtree:a.example.org.","types":["A","TYPE65280"]}`, ""},
+		{
+			`{"zone":"example.org.","prefixes":["192.0.2.0/24","2001:db8::/32"],"allow":["update"],` +
+				`"owner":"subtree:a.example.org.","types":["A","TYPE65280"]}`,
+			"",
+		},
 		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"wildcard:*.a.example.org."}`, ""},
 		{`{"zone":".","key":"k.","allow":["update"],"owner":"wildcard:*."}`, ""},
 		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"self"}`, ""},
@@ -336,7 +340,12 @@ func TestMappedPrefixes(t *testing.T) {
 func TestRuleWithTLS(t *testing.T) {
 	f := newFixture(t)
 	zone, from := record.MustName("example.org."), netip.MustParseAddr("192.0.2.1")
-	rule := Rule{Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}, TLS: true, Allow: Update | Transfer | Notify | Query}
+	rule := Rule{
+		Zone:     zone,
+		Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")},
+		TLS:      true,
+		Allow:    Update | Transfer | Notify | Query,
+	}
 	if _, _, err := f.AddRule(t.Context(), rule); err != nil {
 		t.Fatal(err)
 	}
@@ -425,7 +434,8 @@ func TestOperations(t *testing.T) {
 	v.Close()
 	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
 	s = f.snapshot(NewCache(f.Secret))
-	if client := (Client{From: near, Key: record.MustName("k.")}); s.Guards(nil).MayQuery(client, zone.Key()) || s.Allows(client, Transfer, zone, "", 0) {
+	client := (Client{From: near, Key: record.MustName("k.")})
+	if s.Guards(nil).MayQuery(client, zone.Key()) || s.Allows(client, Transfer, zone, "", 0) {
 		t.Error("a query rule that cannot be parsed allows access to the zone")
 	}
 }
@@ -435,7 +445,9 @@ func TestOperations(t *testing.T) {
 func TestCatalogZonesAreRestricted(t *testing.T) {
 	f := newFixture(t)
 	cat, bare := record.MustName("Cat.test."), record.MustName("bare.test.")
-	if _, err := f.AddKey(t.Context(), &tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: []byte("0123456789abcdef0123456789abcdef")}); err != nil {
+	_, err := f.AddKey(t.Context(),
+		&tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: []byte("0123456789abcdef0123456789abcdef")})
+	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range []Rule{
@@ -499,11 +511,13 @@ func TestEveryZone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := f.AddRule(t.Context(), Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Query}); err == nil || !strings.Contains(err.Error(), "query_acl") {
+	_, _, err := f.AddRule(t.Context(), Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Query})
+	if err == nil || !strings.Contains(err.Error(), "query_acl") {
 		t.Errorf("query rule for all zones: %v", err)
 	}
 	s := f.snapshot(NewCache(f.Secret))
-	key, addr := Client{From: netip.MustParseAddr("198.51.100.1"), Key: record.MustName("k.")}, Client{From: netip.MustParseAddr("192.0.2.1")}
+	key := Client{From: netip.MustParseAddr("198.51.100.1"), Key: record.MustName("k.")}
+	addr := Client{From: netip.MustParseAddr("192.0.2.1")}
 	for _, tt := range []struct {
 		rule string
 		who  Client
@@ -572,7 +586,10 @@ func TestUserRules(t *testing.T) {
 	for _, r := range []Rule{
 		{Zone: zone, Person: "carol", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeA}},
 		{Zone: zone, Group: "web team", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeTXT}},
-		{Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}, Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeMX}},
+		{
+			Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}, Allow: Update,
+			Match: MatchExact, Owner: name, Types: []record.Type{record.TypeMX},
+		},
 		{Zone: EveryZone, Person: "dave", Allow: Update, Match: MatchSubtree, Owner: name},
 	} {
 		if _, _, err := f.AddRule(t.Context(), r); err != nil {
@@ -606,13 +623,21 @@ func TestUserRules(t *testing.T) {
 		}
 	}
 	dave := Client{Person: "dave", From: from}
-	for apex, sees := range map[string]bool{"example.com.": true, "www.example.com.": true, "a.www.example.com.": true, "other.example.com.": false, "example.org.": false} {
+	for apex, sees := range map[string]bool{
+		"example.com.":       true,
+		"www.example.com.":   true,
+		"a.www.example.com.": true,
+		"other.example.com.": false,
+		"example.org.":       false,
+	} {
 		if s.Allows(dave, Update, record.MustName(apex), "", 0) != sees {
 			t.Errorf("rule for a name in all zones: %s is visible: %t", apex, !sees)
 		}
 	}
 	for _, r := range []Rule{
-		{Zone: zone, Person: "carol", Group: "web", Allow: Update}, {Zone: zone, Person: "carol", Allow: Transfer}, {Zone: zone, Group: "a\nb", Allow: Update},
+		{Zone: zone, Person: "carol", Group: "web", Allow: Update},
+		{Zone: zone, Person: "carol", Allow: Transfer},
+		{Zone: zone, Group: "a\nb", Allow: Update},
 	} {
 		if r.Check() == nil {
 			t.Errorf("a rule was accepted: %+v", r)

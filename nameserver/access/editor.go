@@ -189,7 +189,9 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 			continue
 		}
 		if p.Bits() < mappedBits {
-			return 0, res, fmt.Errorf("the prefix %v contains both IPv4 and IPv6 addresses; specify for example 192.0.2.0/24, or 0.0.0.0/0 for all IPv4 addresses", p)
+			return 0, res, fmt.Errorf("the prefix %v contains both IPv4 and IPv6 addresses; "+
+				"specify for example 192.0.2.0/24, or 0.0.0.0/0 for all IPv4 addresses",
+				p)
 		}
 		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
 	}

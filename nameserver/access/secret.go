@@ -145,7 +145,8 @@ func (s *Secret) copyHint() string {
 	if target == "" {
 		target = "every node"
 	}
-	return "copy the secret_file of the cluster that made its keys to " + target + "; don't run `eider key init-secret`, because a new secret cannot decrypt them"
+	return "copy the secret_file of the cluster that made its keys to " + target +
+		"; don't run `eider key init-secret`, because a new secret cannot decrypt them"
 }
 
 // NoSecret is the Fingerprint of a node without a secret.

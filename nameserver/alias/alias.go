@@ -105,7 +105,8 @@ func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
 		if t.Err == nil {
 			continue
 		}
-		if total++; len(first) < limit {
+		total++
+		if len(first) < limit {
 			first = append(first, UnresolvedTarget{t.String(), t.Since.UTC().Truncate(time.Second), t.Err.Error(), len(t.Addresses) > 0})
 		}
 	}
@@ -269,7 +270,8 @@ func deleteUnused(view View, used map[record.Subject]bool) (changes []record.Cha
 		if !ok || used[subject] {
 			continue // belongs to package checks
 		}
-		changes = append(changes, record.Change{By: record.Author("alias: " + target.String()), Ops: []record.Op{record.Observe(subject, &was, nil)}})
+		changes = append(changes,
+			record.Change{By: record.Author("alias: " + target.String()), Ops: []record.Op{record.Observe(subject, &was, nil)}})
 	}
 	return changes
 }

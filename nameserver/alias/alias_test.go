@@ -58,7 +58,11 @@ func (w *testStore) addresses(target string) string {
 
 func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) *Follower {
 	f := &Follower{querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
-	f.options = Options{View: func() View { return testView{w.View(), w} }, Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	f.options = Options{
+		View:    func() View { return testView{w.View(), w} },
+		Leading: func() bool { return true },
+		Log:     slog.New(slog.DiscardHandler),
+	}
 	f.options.Resolvers = func() resolver.Servers { return slices.Concat(resolvers...) }
 	f.options.Propose = func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 		for _, c := range changes {
@@ -104,7 +108,8 @@ func TestTargets(t *testing.T) {
 			m.Answer = append(m.Answer, resolvertest.RR(fmt.Sprintf("%s 60 %s %s", q.Name, dns.TypeToString[q.Qtype], a)))
 		}
 	})}
-	const zone = "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\nlb 60 AAAA 2001:db8::2\nout CNAME lb.provider.test.\nsub NS ns.elsewhere.test.\ntxt TXT x\none CNAME two\ntwo CNAME one\n"
+	const zone = "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n" +
+		"lb 60 AAAA 2001:db8::2\nout CNAME lb.provider.test.\nsub NS ns.elsewhere.test.\ntxt TXT x\none CNAME two\ntwo CNAME one\n"
 	for _, tt := range []struct {
 		rule, target string
 		answers      []string // "name type=..." for each query
@@ -112,19 +117,48 @@ func TestTargets(t *testing.T) {
 		err          string   // after the last query
 	}{
 		{"target in a zone of this cluster", "lb.example.org.", []string{""}, []string{"192.0.2.2 2001:db8::2"}, ""},
-		{"CNAME from this cluster to another server", "out.example.org.", []string{"lb.provider.test. A=192.0.2.7"}, []string{"192.0.2.7"}, ""},
+		{
+			"CNAME from this cluster to another server", "out.example.org.",
+			[]string{"lb.provider.test. A=192.0.2.7"},
+			[]string{"192.0.2.7"},
+			"",
+		},
 		{"target in a delegated zone", "a.sub.example.org.", []string{"a.sub.example.org. A=192.0.2.8"}, []string{"192.0.2.8"}, ""},
 		{"name without addresses", "txt.example.org.", []string{""}, []string{""}, "no address"},
 		{"missing name", "none.example.org.", []string{""}, []string{""}, "no address"},
 		{"CNAME loop", "one.example.org.", []string{""}, []string{""}, "no address"},
-		{"NXDOMAIN keeps the addresses", "a.test.", []string{"a.test. A=192.0.2.9", "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"}, []string{"192.0.2.9", "192.0.2.9"}, "no address"},
-		{"an empty response keeps the addresses", "a.test.", []string{"a.test. A=192.0.2.9", ""}, []string{"192.0.2.9", "192.0.2.9"}, "no address"},
-		{"SERVFAIL keeps the addresses", "a.test.", []string{"a.test. A=192.0.2.9", "a.test. A=SERVFAIL;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9", "192.0.2.9"}, "SERVFAIL"},
+		{
+			"NXDOMAIN keeps the addresses", "a.test.",
+			[]string{"a.test. A=192.0.2.9", "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"},
+			[]string{"192.0.2.9", "192.0.2.9"},
+			"no address",
+		},
+		{
+			"an empty response keeps the addresses", "a.test.",
+			[]string{"a.test. A=192.0.2.9", ""},
+			[]string{"192.0.2.9", "192.0.2.9"},
+			"no address",
+		},
+		{
+			"SERVFAIL keeps the addresses", "a.test.",
+			[]string{"a.test. A=192.0.2.9", "a.test. A=SERVFAIL;a.test. AAAA=SERVFAIL"},
+			[]string{"192.0.2.9", "192.0.2.9"},
+			"SERVFAIL",
+		},
 		{"SERVFAIL only for AAAA", "a.test.", []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9"}, ""},
-		{"SERVFAIL for AAAA keeps the IPv6 addresses", "a.test.", []string{"a.test. A=192.0.2.9;a.test. AAAA=2001:db8::9", "a.test. A=192.0.2.10;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9 2001:db8::9", "192.0.2.10 2001:db8::9"}, ""},
+		{
+			"SERVFAIL for AAAA keeps the IPv6 addresses", "a.test.",
+			[]string{"a.test. A=192.0.2.9;a.test. AAAA=2001:db8::9", "a.test. A=192.0.2.10;a.test. AAAA=SERVFAIL"},
+			[]string{"192.0.2.9 2001:db8::9", "192.0.2.10 2001:db8::9"},
+			"",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			w := &testStore{Store: storetest.Open(t), targets: []record.Name{record.MustName(tt.target)}, observations: map[record.Subject]record.Observation{}}
+			w := &testStore{
+				Store:        storetest.Open(t),
+				targets:      []record.Name{record.MustName(tt.target)},
+				observations: map[record.Subject]record.Observation{},
+			}
 			w.LoadText(zone)
 			f := newTestFollower(t, w, servers)
 			now := time.Now()
@@ -152,7 +186,11 @@ func TestTargets(t *testing.T) {
 
 // Changes in zones of this cluster apply at the next update.
 func TestLocalChangesAreFollowedImmediately(t *testing.T) {
-	w := &testStore{Store: storetest.Open(t), targets: []record.Name{record.MustName("lb.example.org.")}, observations: map[record.Subject]record.Observation{}}
+	w := &testStore{
+		Store:        storetest.Open(t),
+		targets:      []record.Name{record.MustName("lb.example.org.")},
+		observations: map[record.Subject]record.Observation{},
+	}
 	w.LoadText("$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n")
 	f := newTestFollower(t, w)
 	now := time.Now()

@@ -39,7 +39,8 @@ type Audiences interface {
 // aliases returns the targets of all ALIAS records in all views.
 func aliases(view View) (list []Alias) {
 	if v, ok := view.(Audiences); ok {
-		if list = v.Aliases(); list != nil {
+		list = v.Aliases()
+		if list != nil {
 			return list
 		}
 	}

@@ -123,7 +123,8 @@ func (f *Follower) query(term context.Context, t *target, name, externalName rec
 			failed, failedTypes = fmt.Errorf("%v %v: %w", externalName, kind, err), append(failedTypes, kind)
 			continue
 		}
-		found, deniedZone = append(found, resolver.Addresses(reply)...), cmp.Or(deniedZone, f.deniedZoneIn(resolver.Owners(reply), t.audience))
+		found, deniedZone = append(found, resolver.Addresses(reply)...),
+			cmp.Or(deniedZone, f.deniedZoneIn(resolver.Owners(reply), t.audience))
 		for _, rr := range reply.Answer {
 			ttl = min(ttl, rr.Header().Ttl)
 		}
@@ -160,7 +161,8 @@ func (f *Follower) query(term context.Context, t *target, name, externalName rec
 		failed = ErrNoAddress
 	}
 	if failed != nil && t.err == nil {
-		f.options.Log.Warn("failed to resolve an ALIAS target; its names keep their addresses", slog.String("target", name.String()), slog.Any("err", failed))
+		f.options.Log.Warn("failed to resolve an ALIAS target; its names keep their addresses",
+			slog.String("target", name.String()), slog.Any("err", failed))
 	}
 	t.setError(now, failed)
 	t.nextQuery = now.Add(wait)

@@ -116,23 +116,29 @@ func TestFollowCatalog(t *testing.T) {
 		x.list("cat.", serial, lines...)
 		x.settle()
 		s, _ := x.follower.Status(record.MustName("cat."))
-		got := fmt.Sprintf("%d/%d +%d ~%d !%d -%d held=%v clash=%d %s", s.Members, s.Zones, s.Create, s.Change, s.Reset, s.Remove, s.Held, s.Clashes, s.Problem)
+		got := fmt.Sprintf("%d/%d +%d ~%d !%d -%d held=%v clash=%d %s",
+			s.Members, s.Zones, s.Create, s.Change, s.Reset, s.Remove, s.Held, s.Clashes, s.Problem)
 		if has := x.zones(); has != want && want != "" || !strings.HasPrefix(got, status) {
 			t.Errorf("%s: zones %q, want %q; %s, want %s", rule, has, want, got, status)
 		}
 	}
 	step("RFC 9432 4.1: members are created", "a.test.=cat.x b.test.=cat.yblue mine.test.", "2/2 +0 ~0 !0 -0 held=false clash=0", version,
-		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`, `foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
+		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`,
+		`foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
 	a, b := content("a.test."), content("b.test.")
-	step("RFC 9432 5.4: a new label resets the zone", "a.test.=cat.z b.test.=cat.yblue mine.test.", "2/2 +0", version, "z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`)
+	step("RFC 9432 5.4: a new label resets the zone", "a.test.=cat.z b.test.=cat.yblue mine.test.", "2/2 +0",
+		version, "z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`)
 	if content("a.test.") == a || content("b.test.") != b {
 		t.Error("a.test was not recreated, or b.test was")
 	}
-	step("a new group does not reset the zone", "a.test.=cat.z b.test.=cat.yred mine.test.", "2/2 +0", version, "z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "red"`)
+	step("a new group does not reset the zone", "a.test.=cat.z b.test.=cat.yred mine.test.", "2/2 +0", version,
+		"z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "red"`)
 	if content("b.test.") != b {
 		t.Error("b.test was recreated")
 	}
-	step("RFC 9432 5.2: existing zones are kept", "a.test.=cat.z mine.test.", "5/1 +0 ~0 !0 -0 held=false clash=4", version, "z.zones.cat. 0 PTR a.test.", "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.", "s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
+	step("RFC 9432 5.2: existing zones are kept", "a.test.=cat.z mine.test.", "5/1 +0 ~0 !0 -0 held=false clash=4",
+		version, "z.zones.cat. 0 PTR a.test.", "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.",
+		"s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
 	for _, tt := range []struct {
 		rule, why string
 		lines     []string
@@ -142,7 +148,10 @@ func TestFollowCatalog(t *testing.T) {
 		{"RFC 9432 4.2.1: two versions", "version", []string{version, `version.cat. 0 TXT "3"`, "q.zones.cat. 0 PTR q.test."}},
 		{"RFC 9432 4.1: label with two names", "2 PTR", []string{version, "q.zones.cat. 0 PTR q.test.", "q.zones.cat. 0 PTR r.test."}},
 		{"RFC 9432 4.1: name with two labels", "twice", []string{version, "q.zones.cat. 0 PTR q.test.", "r.zones.cat. 0 PTR Q.test."}},
-		{"RFC 9432 4.3.1: two new catalogs", "2 PTR", []string{version, "q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR r.test."}},
+		{
+			"RFC 9432 4.3.1: two new catalogs", "2 PTR",
+			[]string{version, "q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR r.test."},
+		},
 	} {
 		step(tt.rule, "a.test.=cat.z mine.test.", "0/1 +0 ~0 !0 -0 held=false clash=0 invalid catalog: ", tt.lines...)
 		if s, _ := x.follower.Status(record.MustName("cat.")); !strings.Contains(s.Problem, tt.why) {
@@ -151,7 +160,8 @@ func TestFollowCatalog(t *testing.T) {
 	}
 	step("many zones are created", "", "31/31 +0", append(many, version, "z.zones.cat. 0 PTR a.test.")...)
 	full := x.zones()
-	step("many removals need a confirmation", full+" new.test.=cat.n", "1/32 +0 ~0 !0 -31 held=true", version, "n.zones.cat. 0 PTR new.test.")
+	step("many removals need a confirmation", full+" new.test.=cat.n", "1/32 +0 ~0 !0 -31 held=true", version,
+		"n.zones.cat. 0 PTR new.test.")
 	x.Must(confirmFor(t, "cat.", serial-1))
 	x.settle()
 	if s, _ := x.follower.Status(record.MustName("cat.")); !s.Held || x.follower.Stats().Held != 31 {

@@ -135,7 +135,8 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 			f.failed.Add(1)
 		case err != nil:
 			f.failed.Add(1)
-			if f.loggedRefusals[apex] = ""; errors.Is(err, errRefused) {
+			f.loggedRefusals[apex] = ""
+			if errors.Is(err, errRefused) {
 				f.loggedRefusals[apex] = err.Error()
 			}
 			f.options.Log.Warn("failed to apply catalog changes", slog.String("zone", apex.String()), slog.Any("err", err))
@@ -164,7 +165,9 @@ func (f *Follower) listCatalogs() (list []record.Name, state string) {
 	for _, apex := range f.catalogNames {
 		zone, _ := view.FindZone(apex)
 		fmt.Fprintf(&b, "%s %d %d", zone.Apex, zone.ID, zone.Serial)
-		for _, n := range []record.ZoneSetting{record.ZoneSecondary, record.ZoneTemplate, record.ZoneOrigin, record.ZoneConfirmed, record.ZoneRefresh} {
+		for _, n := range []record.ZoneSetting{
+			record.ZoneSecondary, record.ZoneTemplate, record.ZoneOrigin, record.ZoneConfirmed, record.ZoneRefresh,
+		} {
 			fmt.Fprintf(&b, " %q", view.ZoneSetting(zone.Apex, n))
 		}
 	}
@@ -238,7 +241,9 @@ func (f *Follower) logProblem(p *plan) {
 	case p.err != nil:
 		problem = fmt.Errorf("not followed: %w", p.err)
 	case p.needsConfirmation:
-		problem = fmt.Errorf("changes of member zones need confirmation (removals: %d, resets: %d): eider zone refresh --confirm-removals %v", len(p.remove), len(p.reset), p.apex)
+		problem = fmt.Errorf("changes of member zones need confirmation (removals: %d, resets: %d): "+
+			"eider zone refresh --confirm-removals %v",
+			len(p.remove), len(p.reset), p.apex)
 	case len(p.clashes) > 0:
 		problem = fmt.Errorf("member %v is ignored because a zone with that name exists; ignored members: %d", p.clashes[0], len(p.clashes))
 	}

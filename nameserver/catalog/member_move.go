@@ -149,6 +149,7 @@ func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneM
 	case err != nil:
 		f.options.Log.Warn("failed to move zone between catalogs", slog.String("zone", apex.String()), slog.Any("err", err))
 	case results[0].Status == record.Refused && results[0].Cause == record.CauseRule:
-		f.options.Log.Warn("failed to move zone between catalogs", slog.String("zone", apex.String()), slog.String("err", results[0].Reason))
+		f.options.Log.Warn("failed to move zone between catalogs",
+			slog.String("zone", apex.String()), slog.String("err", results[0].Reason))
 	}
 }

@@ -18,11 +18,16 @@ func TestMoveWaitsForConsumers(t *testing.T) {
 	}{
 		{"all secondaries have the catalog", 2, 0, 0, consumerProcessTime},
 		{"a secondary is unreachable: wait until its catalog has expired", 1, 1, 0, 86400*time.Second + consumerProcessTime},
-		{"a secondary does not report its serial: wait until it has refreshed the catalog", 1, 0, 1, 4200*time.Second + consumerProcessTime},
+		{
+			"a secondary does not report its serial: wait until it has refreshed the catalog", 1, 0, 1,
+			4200*time.Second + consumerProcessTime,
+		},
 		{"no known secondary: wait for a refresh", 0, 0, 0, 4200*time.Second + consumerProcessTime},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			f := &Follower{options: Options{Secondaries: func(context.Context, record.Name, uint32) (int, int, int) { return tt.have, tt.lack, tt.hidden }}}
+			f := &Follower{options: Options{Secondaries: func(context.Context, record.Name, uint32) (int, int, int) {
+				return tt.have, tt.lack, tt.hidden
+			}}}
 			start := time.Unix(1e9, 0)
 			m := &zoneMove{soa: soa, began: start}
 			for _, at := range []time.Duration{0, tt.want - time.Second} {

@@ -91,7 +91,8 @@ func (st *senderState) scanStep(now time.Time) {
 	}
 	checked := 0
 	for zone := range view.ZonesAfter(scan.after) {
-		if checked++; checked > scanStepSize || st.isFull(now) {
+		checked++
+		if checked > scanStepSize || st.isFull(now) {
 			return
 		}
 		scan.after = zone.Apex
@@ -120,7 +121,8 @@ func (st *senderState) scanPreviousChange(view store.Reader, now time.Time) bool
 	if scan.before != math.MaxUint64 && at != scan.before-1 {
 		scan.incomplete = true
 	}
-	if scan.before = at; index < scan.lowestIndex() {
+	scan.before = at
+	if index < scan.lowestIndex() {
 		return false
 	}
 	if zone.Apex != "" {

@@ -160,7 +160,13 @@ func New(o Options) *Sender {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Sender{options: o, wake: make(chan struct{}, 1), tasks: make(chan func(*senderState)), statusSlots: make(chan struct{}, maxStatusQueries), changed: make(map[record.Name]struct{})}
+	s := &Sender{
+		options:     o,
+		wake:        make(chan struct{}, 1),
+		tasks:       make(chan func(*senderState)),
+		statusSlots: make(chan struct{}, maxStatusQueries),
+		changed:     make(map[record.Name]struct{}),
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel, s.ctx = cancel, ctx
 	s.running.Go(func() { s.run(ctx) })

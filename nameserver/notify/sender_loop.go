@@ -73,10 +73,22 @@ type replyKey struct {
 
 func newState(s *Sender) *senderState {
 	return &senderState{
-		sender: s, recentChanges: make(map[record.Name]recentChange), jobs: make(map[record.Name][]*job), pendingReplies: make(map[replyKey]*job),
-		replies: make(chan reply, 64), failing: make(map[netip.AddrPort]*addressHealth), servedResults: make(chan uint64, 1),
-		notifies: sendQueue{interval: notifyInterval}, repeats: sendQueue{interval: repeatInterval}, queries: sendQueue{interval: queryInterval}, recheckedAt: make(map[netip.AddrPort]time.Time),
-		background: new(sync.WaitGroup), jobsByAddress: make(map[netip.AddrPort]int), deferred: lag{All: noIndex}, lagReplies: make(chan *lag, 1), fallbackResults: make(chan fallbackResult, maxFallbacks),
+		sender:          s,
+		recentChanges:   make(map[record.Name]recentChange),
+		jobs:            make(map[record.Name][]*job),
+		pendingReplies:  make(map[replyKey]*job),
+		replies:         make(chan reply, 64),
+		failing:         make(map[netip.AddrPort]*addressHealth),
+		servedResults:   make(chan uint64, 1),
+		notifies:        sendQueue{interval: notifyInterval},
+		repeats:         sendQueue{interval: repeatInterval},
+		queries:         sendQueue{interval: queryInterval},
+		recheckedAt:     make(map[netip.AddrPort]time.Time),
+		background:      new(sync.WaitGroup),
+		jobsByAddress:   make(map[netip.AddrPort]int),
+		deferred:        lag{All: noIndex},
+		lagReplies:      make(chan *lag, 1),
+		fallbackResults: make(chan fallbackResult, maxFallbacks),
 	}
 }
 
@@ -113,7 +125,8 @@ func (s *Sender) run(ctx context.Context) {
 		case task := <-s.tasks:
 			task(st)
 		case l := <-st.lagReplies:
-			if st.fetchingLag = false; l != nil && !st.leading {
+			st.fetchingLag = false
+			if l != nil && !st.leading {
 				st.previousLag = l
 			}
 		case c := <-st.fallbackResults:
@@ -215,7 +228,8 @@ func (st *senderState) poll(now time.Time) {
 	}
 	view := st.sender.options.View()
 	defer view.Close()
-	st.recordedIndex, st.lastIndex, st.polledAt = min(st.lastIndex, viewIndex(view)), viewIndex(view), now // changes are reported slightly later than a view shows them
+	// Changes are reported slightly later than a view shows them.
+	st.recordedIndex, st.lastIndex, st.polledAt = min(st.lastIndex, viewIndex(view)), viewIndex(view), now
 }
 
 // hasApplied reports whether this node has applied all log entries before an index.

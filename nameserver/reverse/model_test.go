@@ -144,7 +144,8 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 				for r := range manual {
 					isManual = isManual || r.zone == apex && r.name == text
 				}
-				if isManual || len(hosts) == 0 || !z.serves(zones, name) || strings.HasSuffix(text, classlessZone) != (apex == classlessZone) {
+				if isManual || len(hosts) == 0 || !z.serves(zones, name) ||
+					strings.HasSuffix(text, classlessZone) != (apex == classlessZone) {
 					continue
 				}
 				recordOf := func(s record.RRset) ptrRecord { return ptrRecord{apex, text, s.Owner.Lower().String()} }
@@ -185,7 +186,8 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	case n < 12:
 		op = storetest.Op(f.t, kind, strings.Replace(name, "*", "b", 1)+pick(" 60 NS ns.other.", " 60 DNAME other.", " 60 POOL 192.0.2.1"))
 	case n < 16:
-		op = storetest.Op(f.t, kind, reverseName+pick(" 60 PTR manual.", " 60 PTR b.test.", " 60 CNAME other.", " 60 TXT x", " 60 NS ns.other."))
+		op = storetest.Op(f.t, kind,
+			reverseName+pick(" 60 PTR manual.", " 60 PTR b.test.", " 60 CNAME other.", " 60 TXT x", " 60 NS ns.other."))
 	case n < 17:
 		op = storetest.Op(f.t, kind, "0.192.in-addr.arpa. 60 NS ns.other.")
 	case n < 18:

@@ -43,7 +43,8 @@ func newChange(apex record.Name, edits []edit) record.Change {
 	adds := edits[0].op.Kind == record.OpAdd
 	for i := range edits {
 		op := edits[i].op
-		if c.Ops = append(c.Ops, op); adds {
+		c.Ops = append(c.Ops, op)
+		if adds {
 			c.Pre = append(c.Pre, record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Owner: op.Owner, Type: op.Type})
 		}
 	}

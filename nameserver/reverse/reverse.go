@@ -125,7 +125,8 @@ func (m *Maintainer) round(term context.Context, now time.Time) (more bool) {
 func (m *Maintainer) nextTasks(yield func(task) bool) {
 	for t := &m.tracker; len(t.tasks) > 0; {
 		next := t.tasks[len(t.tasks)-1]
-		if t.tasks = t.tasks[:len(t.tasks)-1]; !yield(next) {
+		t.tasks = t.tasks[:len(t.tasks)-1]
+		if !yield(next) {
 			return
 		}
 	}
@@ -151,7 +152,8 @@ func (m *Maintainer) update(term context.Context, tasks iter.Seq[task], now time
 			at, batches = len(batches), append(batches, &batch{zone: next.zone})
 		}
 		batches[at].edits = append(batches[at].edits, e)
-		if planned[next] = true; len(planned) == editsPerRound {
+		planned[next] = true
+		if len(planned) == editsPerRound {
 			break
 		}
 	}
@@ -205,7 +207,8 @@ func (m *Maintainer) retry(term context.Context, now time.Time) {
 			*r = retryState{}
 		case !r.reported && term.Err() == nil:
 			r.reported = true
-			m.options.Log.Warn("failed to update PTR records", slog.String("zone", z.apex.String()), slog.Int("addresses", len(r.addresses)), slog.Any("err", r.err))
+			m.options.Log.Warn("failed to update PTR records",
+				slog.String("zone", z.apex.String()), slog.Int("addresses", len(r.addresses)), slog.Any("err", r.err))
 		}
 	}
 }
@@ -214,7 +217,8 @@ func (m *Maintainer) publishStats() {
 	s := &Stats{Zones: len(m.tracker.zones.byApex), Pending: len(m.tracker.tasks)}
 	for z := range m.failing {
 		if r := &z.retry; r.reported {
-			s.Failures = append(s.Failures, OutdatedZone{z.apex.String(), len(r.addresses), r.since.UTC().Truncate(time.Second), r.err.Error()})
+			s.Failures = append(s.Failures,
+				OutdatedZone{z.apex.String(), len(r.addresses), r.since.UTC().Truncate(time.Second), r.err.Error()})
 		}
 	}
 	slices.SortFunc(s.Failures, func(a, b OutdatedZone) int { return cmp.Compare(a.Zone, b.Zone) })

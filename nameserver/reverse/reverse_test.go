@@ -38,7 +38,11 @@ type fixture struct {
 
 func newFixture(t *testing.T, zones ...string) *fixture {
 	f := &fixture{Store: storetest.Open(t), t: t, now: time.Unix(1e9, 0)}
-	f.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, record.OwnerLevel)}})
+	f.Must(record.Op{
+		Kind: record.OpSetting,
+		Type: record.SettingLevel,
+		Data: [][]byte{binary.BigEndian.AppendUint16(nil, record.OwnerLevel)},
+	})
 	for _, apex := range zones {
 		f.LoadText(zoneText(apex))
 		if inReverseTree(record.MustName(apex)) {
@@ -60,7 +64,8 @@ func (f *fixture) elect() {
 func (f *fixture) propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.proposals++; f.before != nil {
+	f.proposals++
+	if f.before != nil {
 		if err := f.before(); err != nil {
 			return nil, err
 		}
@@ -135,7 +140,8 @@ func TestZoneNamesMapToAddresses(t *testing.T) {
 		r, ok := rangeOf(record.MustName(apex))
 		if ok {
 			addr := r.prefix.Addr()
-			if got = r.prefix.String(); r.classless {
+			got = r.prefix.String()
+			if r.classless {
 				got, addr = fmt.Sprintf("%d-%d", r.first, r.last), netip.AddrFrom4([4]byte{192, 0, 2, r.last})
 			}
 			if back, ok := r.addressOf(r.nameOf(addr)); !ok || back != addr || !r.nameOf(addr).In(r.apex) {
@@ -354,11 +360,13 @@ func TestWorkDependsOnChange(t *testing.T) {
 	f.addMany(1000)
 	f.settle()
 	f.add("new.test. 60 A 10.9.9.9", "outside.test. 60 A 192.0.2.1", "test. 60 TXT x")
-	if f.m.tracker.advance(f.View(), nil); len(f.m.tracker.tasks) != 1 || len(f.m.tracker.index) != 1001 {
+	f.m.tracker.advance(f.View(), nil)
+	if len(f.m.tracker.tasks) != 1 || len(f.m.tracker.index) != 1001 {
 		t.Errorf("%d tasks, %d addresses in the index", len(f.m.tracker.tasks), len(f.m.tracker.index))
 	}
 	f.Must(settingOp("10.in-addr.arpa.", record.ZoneReverse, ""))
-	if f.settle(); f.m.tracker.view != nil || f.m.tracker.index != nil {
+	f.settle()
+	if f.m.tracker.view != nil || f.m.tracker.index != nil {
 		t.Error("the maintainer holds data although no zone has the setting")
 	}
 }

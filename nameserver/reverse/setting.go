@@ -34,7 +34,8 @@ func ParseSetting(text string) ([]byte, error) {
 func CheckChange(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		if op.Kind != record.OpZoneSetting || len(op.Data) == 0 || op.Type != record.ZoneReverse && op.Type != record.ZoneSecondary || !op.Owner.Valid() {
+		isRelevant := op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZoneSecondary)
+		if !isRelevant || len(op.Data) == 0 || !op.Owner.Valid() {
 			continue
 		}
 		if op.Type == record.ZoneReverse && string(op.Data[0]) == Exclude {
@@ -46,14 +47,18 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 		}
 		if _, ok := rangeOf(op.Owner); !ok {
 			if op.Type == record.ZoneReverse {
-				return fmt.Errorf("cannot set reverse=auto: %s is not the reverse zone of a network; set it on a zone such as 2.0.192.in-addr.arpa, 0/25.2.0.192.in-addr.arpa or 8.b.d.0.1.0.0.2.ip6.arpa", op.Owner)
+				return fmt.Errorf("cannot set reverse=auto: %s is not the reverse zone of a network; "+
+					"set it on a zone such as 2.0.192.in-addr.arpa, 0/25.2.0.192.in-addr.arpa or 8.b.d.0.1.0.0.2.ip6.arpa",
+					op.Owner)
 			}
 			continue
 		}
 		switch {
 		case !hasSettingAfter(view, c, op.Owner, record.ZoneReverse) || !hasSettingAfter(view, c, op.Owner, record.ZoneSecondary):
 		case op.Type == record.ZoneReverse:
-			return fmt.Errorf("cannot set reverse=auto: %s is a secondary zone; maintain its PTR records at the primary, or also set primaries= to make it a primary zone", op.Owner)
+			return fmt.Errorf("cannot set reverse=auto: %s is a secondary zone; "+
+				"maintain its PTR records at the primary, or also set primaries= to make it a primary zone",
+				op.Owner)
 		default:
 			return fmt.Errorf("cannot make %s a secondary zone: it has reverse=auto; also set reverse=off", op.Owner)
 		}

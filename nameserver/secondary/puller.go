@@ -59,7 +59,8 @@ type Options struct {
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool                                  // reports whether this node is the leader, which transfers the zones
 	Tell    func(ctx context.Context, note []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
-	Expired func(zones map[uint32]struct{})              // receives the IDs of expired zone contents, which must not be served; may be nil or empty
+	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
+	Expired func(zones map[uint32]struct{})
 
 	Validator *validation.Validator // nil disables DNSSEC validation
 
@@ -96,15 +97,17 @@ type task struct {
 // Puller transfers the secondary zones of the cluster while this node is the leader, and determines
 // on all nodes which of them have expired. It is safe for concurrent use.
 type Puller struct {
-	options          Options
-	ctx              context.Context
-	cancel           context.CancelFunc
-	running          sync.WaitGroup
-	stats            stats
-	memory           *memoryPool
-	slotFreed        chan struct{}     // signals that a refresh has finished
-	refusedLog       access.LogLimiter // limits log entries about refused NOTIFYs
-	unreachableSince sync.Map          // when (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS error may concern only one zone's configuration
+	options    Options
+	ctx        context.Context
+	cancel     context.CancelFunc
+	running    sync.WaitGroup
+	stats      stats
+	memory     *memoryPool
+	slotFreed  chan struct{}     // signals that a refresh has finished
+	refusedLog access.LogLimiter // limits log entries about refused NOTIFYs
+	// When (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS
+	// error may concern only one zone's configuration.
+	unreachableSince sync.Map
 
 	mu              sync.Mutex // guards the fields below
 	tasks           map[record.Name]*task
@@ -138,8 +141,14 @@ func Open(o Options) *Puller {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	p := &Puller{
-		options: o, tasks: make(map[record.Name]*task), leaderRequests: make(map[record.Name]leaderRequest), invalidSettings: make(map[record.Name]string), expiryStale: true,
-		slots: transferSlots{byAddress: make(map[netip.Addr]int)}, memory: newMemoryPool(o.Memory), slotFreed: make(chan struct{}, 1),
+		options:         o,
+		tasks:           make(map[record.Name]*task),
+		leaderRequests:  make(map[record.Name]leaderRequest),
+		invalidSettings: make(map[record.Name]string),
+		expiryStale:     true,
+		slots:           transferSlots{byAddress: make(map[netip.Addr]int)},
+		memory:          newMemoryPool(o.Memory),
+		slotFreed:       make(chan struct{}, 1),
 	}
 	p.lifetimes.Store(&map[uint32]lifetime{})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -235,7 +244,8 @@ func (p *Puller) syncTasks() {
 		if err != nil {
 			if p.invalidSettings[apex] != string(value) {
 				p.invalidSettings[apex] = string(value)
-				p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone", slog.String("zone", apex.String()), slog.Any("err", err))
+				p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone",
+					slog.String("zone", apex.String()), slog.Any("err", err))
 			}
 			continue
 		}
@@ -302,7 +312,8 @@ func (p *Puller) startRefreshes(ctx context.Context) {
 		}
 		z.lastGood = p.primaryOrder(z)[0]
 		if !p.slots.acquire(z.primaries[z.lastGood].Addr.Addr()) {
-			if soonest = now; p.slots.used == maxTransfers {
+			soonest = now
+			if p.slots.used == maxTransfers {
 				return
 			}
 			continue
@@ -339,8 +350,10 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 		if soa.Retry > 0 {
 			wait = min(wait, clampTimer(soa.Retry))
 		}
-		if z.failures++; z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
-			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone", slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
+		z.failures++
+		if z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
+			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
+				slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
 		}
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
 		if l, ok := (*p.lifetimes.Load())[z.contentID]; ok && errors.Is(err, errLowerSerial) {

@@ -75,7 +75,11 @@ func (p *Puller) Told(note []byte) error {
 	if len(note) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
-	mode, known := map[byte]refreshMode{requestRefresh: refreshNormal, requestForce: refreshForced, requestOverride: refreshOverride}[note[0]]
+	mode, known := map[byte]refreshMode{
+		requestRefresh:  refreshNormal,
+		requestForce:    refreshForced,
+		requestOverride: refreshOverride,
+	}[note[0]]
 	if !known {
 		return errors.New("unknown type of refresh request; upgrade this node")
 	}

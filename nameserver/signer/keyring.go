@@ -47,7 +47,8 @@ func (r *keyring) verifier(dnskey []byte) *validator.Key {
 		return v
 	}
 	dnskey = bytes.Clone(dnskey)
-	if v = validator.NewKey(dnskey); pair != nil {
+	v = validator.NewKey(dnskey)
+	if pair != nil {
 		v = validator.NewKeyPair(dnskey, pair.Private)
 	}
 	r.mu.Lock()
@@ -136,7 +137,9 @@ func publicKeys(s *State, setting settingReader) (all [rollover.MaxKeys][]byte) 
 
 // generate creates a key for a zone, and returns it with its bit and the op that stores it. The
 // caller adds the bit to Roll.Want.
-func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting settingReader) (*dnssec.Key, rollover.Set, record.Op, error) {
+func (r *keyring) generate(
+	apex record.Name, s *State, k rollover.Key, setting settingReader,
+) (*dnssec.Key, rollover.Set, record.Op, error) {
 	var tags []uint16 // with equal key tags, resolvers would have to try both keys
 	for _, dnskey := range publicKeys(s, setting) {
 		if dnskey != nil {

@@ -131,7 +131,10 @@ func (l *loadProgress) progressError(apex record.Name) error {
 	if l.err != nil {
 		return fmt.Errorf("sign the load of %v: %w", apex, l.err)
 	}
-	return &record.Refusal{Cause: record.CauseSigning, Reason: fmt.Sprintf("%v is being signed: %d %%", apex, min(99, 100*l.recordsDone/max(1, l.records)))}
+	return &record.Refusal{
+		Cause:  record.CauseSigning,
+		Reason: fmt.Sprintf("%v is being signed: %d %%", apex, min(99, 100*l.recordsDone/max(1, l.records))),
+	}
 }
 
 // signLoadFirst starts to sign the load that a change commits, if the change needs too many
@@ -215,7 +218,8 @@ func (s *Signer) signLoads() (more bool) {
 			return false
 		}
 		s.mu.Lock()
-		if l.err = err; err == nil {
+		l.err = err
+		if err == nil {
 			l.retryDelay = 0
 		} else {
 			l.retryDelay = min(max(2*l.retryDelay, minRetryDelay), maxRetryDelay)
@@ -226,7 +230,8 @@ func (s *Signer) signLoads() (more bool) {
 			s.options.Log.Warn("failed to sign a load; will retry", slog.String("zone", open.Apex.String()), slog.Any("err", err))
 			continue
 		}
-		if more = more || found; found {
+		more = more || found
+		if found {
 			s.sleep(time.Since(start))
 		}
 	}
@@ -249,7 +254,12 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	if id := paramsID(&params); l.paramsID != id || l.records != open.Records {
 		l.restart(id, open.Records)
 	}
-	position, reusePosition, reused, done, fullySigned, validation := l.position, l.reusePosition, l.reused, l.done, l.fullySigned, l.validation
+	position := l.position
+	reusePosition := l.reusePosition
+	reused := l.reused
+	done := l.done
+	fullySigned := l.fullySigned
+	validation := l.validation
 	s.mu.Unlock()
 	switch {
 	case done:
@@ -360,7 +370,8 @@ func toLoadOps(ops []record.Op, id record.LoadID) []record.Op {
 				t = record.TypeRRSIG
 			}
 		}
-		out = append(out, record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: op.Owner, Type: t, TTL: op.TTL, Data: op.Data, Load: id})
+		out = append(out,
+			record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: op.Owner, Type: t, TTL: op.TTL, Data: op.Data, Load: id})
 	}
 	return out
 }

@@ -161,10 +161,12 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 			return false, err
 		}
 	}
-	if p.position = next; next != nil {
+	p.position = next
+	if next != nil {
 		return true, nil
 	}
-	if p.fullySigned = !p.foundDue; p.fullySigned {
+	p.fullySigned = !p.foundDue
+	if p.fullySigned {
 		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
 	}
 	p.foundDue = false

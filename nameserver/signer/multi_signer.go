@@ -19,15 +19,22 @@ import (
 
 // joinOtherSigners returns the initial state of a zone that others sign already: their published
 // keys and new ones of this cluster, with the same algorithm.
-func (s *Signer) joinOtherSigners(z *store.PreviewedZone, p Policy, published [][]byte, now int64) (state State, ops []record.Op, err error) {
+func (s *Signer) joinOtherSigners(
+	z *store.PreviewedZone, p Policy, published [][]byte, now int64,
+) (state State, ops []record.Op, err error) {
 	algorithm := dnssec.KeyAlgorithm(published[0])
 	for _, d := range published {
 		if dnssec.KeyAlgorithm(d) != algorithm {
-			return state, nil, refusalf("%v has keys of two algorithms, %d and %d; wait until its signers have finished changing the algorithm", z.Apex, algorithm, dnssec.KeyAlgorithm(d))
+			return state, nil,
+				refusalf("%v has keys of two algorithms, %d and %d; wait until its signers have finished changing the algorithm",
+					z.Apex, algorithm, dnssec.KeyAlgorithm(d))
 		}
 	}
-	if !slices.ContainsFunc(algorithms, func(a algorithmOption) bool { return a.number == algorithm }) || p.Algorithm != 0 && p.Algorithm != algorithm {
-		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first", z.Apex, algorithm)
+	if !slices.ContainsFunc(algorithms, func(a algorithmOption) bool { return a.number == algorithm }) ||
+		p.Algorithm != 0 && p.Algorithm != algorithm {
+		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: "+
+			"ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first",
+			z.Apex, algorithm)
 	}
 	p.Algorithm = algorithm
 	if state, ops, err = s.initialState(z, p, &State{}, now); err != nil {
@@ -62,7 +69,9 @@ func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *Sta
 		state.Roll, changed = state.Roll.Join(f.Now, false), true
 	case p.Others == "" && isMultiSigner:
 		if st := state.withParentDS(f); !p.Off && !st.Roll.Trusted(f) {
-			return nil, refusalf("resolvers would reject responses for %v without its other signers; `eider dnssec status %v` shows what is missing, and dnssec=off,force disables signing anyway", z.Apex, z.Apex)
+			return nil, refusalf("resolvers would reject responses for %v without its other signers; "+
+				"`eider dnssec status %v` shows what is missing, and dnssec=off,force disables signing anyway",
+				z.Apex, z.Apex)
 		}
 		view := s.options.View()
 		nsTTL := nsCacheTTL(z, view, z.Apex, removedTTLs(view, z.Apex, f.Now))
@@ -105,20 +114,28 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 		}
 	}
 	if len(newKeys) > 0 && p.Others == "" {
-		return nil, false, refusalf("the keys of %v are managed by the cluster; if another provider signs the zone, too, specify its name server first: eider zone set %v dnssec=%v,%s=ADDR", z.Apex, z.Apex, p, multiSignerOption)
+		return nil, false, refusalf("the keys of %v are managed by the cluster; "+
+			"if another provider signs the zone, too, specify its name server first: eider zone set %v dnssec=%v,%s=ADDR",
+			z.Apex, z.Apex, p, multiSignerOption)
 	}
 	for _, d := range newKeys {
-		if sameAlgorithm := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }; !slices.ContainsFunc(s.Roll.Keys, sameAlgorithm) {
-			return nil, false, refusalf("key %d has algorithm %d, but the cluster signs %v with another one; all signers of a zone must use the same algorithm", dnssec.KeyTag(d), dnssec.KeyAlgorithm(d), z.Apex)
+		sameAlgorithm := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }
+		if !slices.ContainsFunc(s.Roll.Keys, sameAlgorithm) {
+			return nil, false, refusalf("key %d has algorithm %d, but the cluster signs %v with another one; "+
+				"all signers of a zone must use the same algorithm",
+				dnssec.KeyTag(d), dnssec.KeyAlgorithm(d), z.Apex)
 		}
 	}
 	ops, added, err := s.addOtherKeys(z.Apex, newKeys, f.Now*1e9)
-	if after |= added; err != nil || after == before {
+	after |= added
+	if err != nil || after == before {
 		return nil, false, err
 	}
 	var ok bool
 	if s.Roll, ok = s.withParentDS(f).Roll.PublishExternal(after, f); !ok {
-		return nil, false, refusalf("resolvers still need one of the DNSKEY records removed from %v; to remove the other signers, run `eider zone set %v dnssec=` without %s", z.Apex, z.Apex, multiSignerOption)
+		return nil, false, refusalf("resolvers still need one of the DNSKEY records removed from %v; "+
+			"to remove the other signers, run `eider zone set %v dnssec=` without %s",
+			z.Apex, z.Apex, multiSignerOption)
 	}
 	return ops, true, nil
 }
@@ -158,7 +175,8 @@ func (s *Signer) pollOtherSigners(term context.Context, apex record.Name) error 
 			}
 		}
 		before := string(cfg.state.encode())
-		if cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, hasUnknown, ttl); string(cfg.state.encode()) == before {
+		cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, hasUnknown, ttl)
+		if string(cfg.state.encode()) == before {
 			return nil, errUnchanged
 		}
 		return nil, nil

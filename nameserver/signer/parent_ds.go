@@ -166,7 +166,9 @@ func (s *Signer) updateParentDS(term context.Context, apex record.Name) (done bo
 	if err != nil || !isLocal || !cfg.state.publishesKeys() || cfg.state.Ending {
 		return true, nil //nolint:nilerr // maintainZone reports the error
 	}
-	unchanged := []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}}}
+	unchanged := []record.Precondition{
+		{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}},
+	}
 	if ops := cfg.dsOps(&d); len(ops) > 0 {
 		if err := s.validateDS(view, apex, &d, ops); err != nil {
 			return false, err
@@ -177,14 +179,17 @@ func (s *Signer) updateParentDS(term context.Context, apex record.Name) (done bo
 			return false, nil
 		}
 		if err == nil {
-			s.options.Log.Info("updated the DS in the parent zone", slog.String("zone", apex.String()), slog.String("above", d.zone.Apex.String()))
+			s.options.Log.Info("updated the DS in the parent zone",
+				slog.String("zone", apex.String()), slog.String("above", d.zone.Apex.String()))
 		}
 		return false, err
 	}
 	seen := ObservedDS{TTL: d.dsTTL}
 	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
 	requestedAt := cfg.state.Roll.AskedAt
-	if p := cfg.state.Parent; p != nil && !p.Early && p.Keys == seen.Keys && p.Strange == seen.Strange && p.TTL == seen.TTL && p.At >= requestedAt {
+	p := cfg.state.Parent
+	isUnchanged := p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange && p.TTL == seen.TTL
+	if isUnchanged && !p.Early && p.At >= requestedAt {
 		return true, nil
 	}
 	if !s.options.Applied(term, view.Index()) {
@@ -192,7 +197,9 @@ func (s *Signer) updateParentDS(term context.Context, apex record.Name) (done bo
 	}
 	seen.At = max(s.now().Unix(), requestedAt)
 	cfg.recordParentDS(seen)
-	err = s.propose(term, record.Change{By: stepAuthor, Pre: unchanged, Ops: []record.Op{settingOp(apex, record.ZoneSigning, cfg.state.encode())}}) // no served data changes, so the serial stays
+	// No served data changes, so the serial stays.
+	err = s.propose(term,
+		record.Change{By: stepAuthor, Pre: unchanged, Ops: []record.Op{settingOp(apex, record.ZoneSigning, cfg.state.encode())}})
 	if errors.Is(err, errConcurrentChange) {
 		err = nil
 	}

@@ -19,7 +19,9 @@ import (
 )
 
 // ParentHelp describes the text of the setting ZoneParent.
-const ParentHelp = "name servers to query for the DS in the parent zone, so that key rollovers proceed automatically: ADDR[@PORT],...; auto: look them up with the system's resolver; off: none, see `eider dnssec ds-seen`. If unset or auto, the DS is added automatically to a parent zone on this cluster"
+const ParentHelp = "name servers to query for the DS in the parent zone, so that key rollovers proceed automatically: " +
+	"ADDR[@PORT],...; auto: look them up with the system's resolver; off: none, see `eider dnssec ds-seen`. " +
+	"If unset or auto, the DS is added automatically to a parent zone on this cluster"
 
 // maxParentServers limits the number of addresses in the setting.
 const maxParentServers = 16
@@ -38,7 +40,8 @@ func ParseParent(text string) (servers []netip.AddrPort, err error) {
 			number, err = strconv.ParseUint(port, 10, 16)
 		}
 		if err != nil || number == 0 || addr.IsUnspecified() || addr.IsMulticast() {
-			return nil, fmt.Errorf("invalid address %.60q: expected ADDR[@PORT], for example 192.0.2.53,2001:db8::53, or auto, or off", word)
+			return nil,
+				fmt.Errorf("invalid address %.60q: expected ADDR[@PORT], for example 192.0.2.53,2001:db8::53, or auto, or off", word)
 		}
 		servers = append(servers, netip.AddrPortFrom(addr.Unmap(), uint16(number)))
 	}
@@ -136,10 +139,12 @@ func (s *Signer) pollServers(term context.Context) {
 				defer func() { <-slots }()
 				if target.otherSigners {
 					if err := s.pollOtherSigners(term, target.apex); err != nil && term.Err() == nil {
-						s.options.Log.Info("failed to query the DNSKEY records of other signers", slog.String("zone", target.apex.String()), slog.Any("err", err))
+						s.options.Log.Info("failed to query the DNSKEY records of other signers",
+							slog.String("zone", target.apex.String()), slog.Any("err", err))
 					}
 				} else if err := s.pollParent(term, target.apex); err != nil && term.Err() == nil {
-					s.options.Log.Info("failed to query the DS in the parent zone", slog.String("zone", target.apex.String()), slog.Any("err", err))
+					s.options.Log.Info("failed to query the DS in the parent zone",
+						slog.String("zone", target.apex.String()), slog.Any("err", err))
 				}
 			})
 		}
@@ -177,7 +182,9 @@ func (s *Signer) pollParent(term context.Context, apex record.Name) error {
 		seen := ObservedDS{TTL: answer.TTL, At: at.Unix()}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
 		before := cfg.state.Roll.DS[len(cfg.state.Roll.DS)-1]
-		if p := cfg.state.Parent; p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange && seen.TTL <= before.TTL && !cfg.awaitsParent() {
+		p := cfg.state.Parent
+		sameKeys := p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange
+		if sameKeys && seen.TTL <= before.TTL && !cfg.awaitsParent() {
 			return nil, errUnchanged
 		}
 		if before.Keys != 0 && before.Keys != seen.Keys && before.TTL == 0 {

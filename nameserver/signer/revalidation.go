@@ -47,7 +47,8 @@ type revalidation struct {
 func (s *Signer) revalidateZones() {
 	r, faulty := revalidation{}, revalidation{invalidOnly: true}
 	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
-		if wait = time.Second; s.options.Leading() && !(s.options.Alone != nil && s.options.Alone()) {
+		wait = time.Second
+		if s.options.Leading() && !(s.options.Alone != nil && s.options.Alone()) {
 			continue
 		}
 		start := time.Now()
@@ -80,7 +81,13 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 		return true
 	}
 	type version struct{ content, serial uint32 }
-	check := validator.Zone{Content: view.Content(cfg.zone.ID), Apex: apex, Now: s.nowOrLocal().UnixNano(), DS: parentDS(view, apex), Lost: hasBrokenDS(view)}
+	check := validator.Zone{
+		Content: view.Content(cfg.zone.ID),
+		Apex:    apex,
+		Now:     s.nowOrLocal().UnixNano(),
+		DS:      parentDS(view, apex),
+		Lost:    hasBrokenDS(view),
+	}
 	good, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
 	s.revalidated.Add(uint64(good))
 	for _, f := range problems {
@@ -135,11 +142,14 @@ func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
 	if r.moreProblems > 0 {
 		summary = fmt.Sprintf("%s, and %d more", r.problems[0], len(r.problems)-1+r.moreProblems)
 	}
-	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ", apex, summary, apex)
+	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ",
+		apex, summary, apex)
 	if ds := r.problems[0]; ds.IsUnmatchedDS() {
 		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", ds.Owner)
 	} else {
-		text += fmt.Sprintf("If only one node reports this, empty its data directory and start it again; if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again", apex)
+		text += fmt.Sprintf("If only one node reports this, empty its data directory and start it again; "+
+			"if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again",
+			apex)
 	}
 	if s.alarms.raise(alarmInvalid, apex, text) {
 		s.options.Log.Error("signed zone failed validation", slog.String("zone", apex.String()), slog.String("err", summary))

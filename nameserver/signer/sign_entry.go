@@ -30,7 +30,8 @@ var maxSignatures = MaxSignatures
 // leader. Complete is called only by the goroutine that creates entries.
 func (s *Signer) Complete(changes [][]byte, now int64) (n int, more [][]byte, err error) {
 	at, reason := s.findUnsignedCommit(changes)
-	if changes = changes[:at]; at == 0 {
+	changes = changes[:at]
+	if at == 0 {
 		return 0, nil, reason
 	}
 	for {
@@ -62,7 +63,12 @@ const TooManySignatures = "it would need too many signatures at once"
 // toRefusal converts an error to a refusal for the client, if the change itself is the cause.
 func toRefusal(err error) error {
 	if errors.Is(err, dnssec.ErrTooMany) {
-		return &record.Refusal{Cause: record.CauseSignatures, Reason: fmt.Sprintf("%s, more than %d; split the change, as `eider record add --split` does, or replace the whole zone with `eider zone replace`", TooManySignatures, maxSignatures)}
+		return &record.Refusal{
+			Cause: record.CauseSignatures,
+			Reason: fmt.Sprintf("%s, more than %d; split the change, as `eider record add --split` does, "+
+				"or replace the whole zone with `eider zone replace`",
+				TooManySignatures, maxSignatures),
+		}
 	}
 	if errors.Is(err, dnssec.ErrLongName) {
 		return refusalf("%v", err)
@@ -140,11 +146,16 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 			for _, d := range ops[n].Data {
 				more += len(d) + 4
 			}
-			if size += more; n > 0 && size > record.MaxChange-opOverhead {
+			size += more
+			if n > 0 && size > record.MaxChange-opOverhead {
 				break
 			}
 		}
-		c := record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}}, Ops: ops[:n]}
+		c := record.Change{
+			By:  record.SignedBy,
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+			Ops: ops[:n],
+		}
 		encoded, err := c.AppendBinary(nil)
 		if err != nil {
 			return nil, fmt.Errorf("cannot encode the signatures of %v: %w", z.Apex, err)
@@ -202,7 +213,8 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 		return nil, dnssec.ErrTooMany
 	case (z.Whole || z.Was == nil) && state.publishesKeys(): // restored from a backup or undeleted
 		var ok bool
-		if due, ok = findDue(&params, z, now, limit); !ok { // it was deleted for long: keep the old signatures, which the leader renews in steps
+		// It was deleted for long: keep the old signatures, which the leader renews in steps.
+		if due, ok = findDue(&params, z, now, limit); !ok {
 			late := params
 			late.Late = true
 			if due, ok = findDue(&late, z, now, limit); !ok {
@@ -225,7 +237,8 @@ func (s *Signer) unsignZone(z *store.PreviewedZone, state *State, limit int) ([]
 	}
 	ops, next := params.Unsign(z, nil, limit)
 	if !slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpSign }) {
-		ops = append(ops, record.Op{Kind: record.OpSign, Zone: z.Apex, Owner: z.Apex, Type: record.TypeSOA}) // a signing change must contain at least one OpSign
+		// A signing change must contain at least one OpSign.
+		ops = append(ops, record.Op{Kind: record.OpSign, Zone: z.Apex, Owner: z.Apex, Type: record.TypeSOA})
 	}
 	if next != nil {
 		state.Ending = true

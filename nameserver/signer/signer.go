@@ -63,7 +63,7 @@ type Signer struct {
 
 	clock              atomic.Pointer[clockReading] // nil until the clocks have been compared
 	clocksCompared     chan struct{}                // closed when signatures no longer wait for that comparison
-	markClocksCompared func()                       // closes compared
+	markClocksCompared func()                       // closes clocksCompared
 
 	signatureCount     atomic.Uint64 // created since the start
 	signingTime        atomic.Int64  // spent on them, in nanoseconds
@@ -93,7 +93,14 @@ func Open(o Options) *Signer {
 	if o.Preview == nil {
 		o.Preview = o.Plan
 	}
-	s := &Signer{options: o, keyring: keyring{sealer: o.Secret}, dueRRsets: make(map[record.Name][]dnssec.Touched), loads: make(map[record.LoadID]*loadProgress), zoneScans: make(map[record.Name]zoneScan), clocksCompared: make(chan struct{})}
+	s := &Signer{
+		options:        o,
+		keyring:        keyring{sealer: o.Secret},
+		dueRRsets:      make(map[record.Name][]dnssec.Touched),
+		loads:          make(map[record.LoadID]*loadProgress),
+		zoneScans:      make(map[record.Name]zoneScan),
+		clocksCompared: make(chan struct{}),
+	}
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(s.maintainZones)
@@ -159,7 +166,8 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 	cfg.setting = func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
 	zone, ok := view.FindZone(apex)
 	value := cfg.setting(record.ZoneDNSSEC)
-	if cfg.zone = zone; !ok || value == nil {
+	cfg.zone = zone
+	if !ok || value == nil {
 		return cfg, ErrNotSigned
 	}
 	if cfg.policy, err = DecodePolicy(value); err != nil {

@@ -189,7 +189,8 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	if ok && code != noError && a.sig != nil && a.sig.Good() && s.options.CatchUp != nil { // this node may lack a new zone or rule
 		view.Close()
 		s.options.CatchUp()
-		if view = s.options.View(); view == nil {
+		view = s.options.View()
+		if view == nil {
 			return errAborted
 		}
 		code, ok = a.authorize(view, from, wellFormed)
@@ -207,12 +208,14 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	if s.options.CatchUp != nil && (a.sig != nil || !view.Resident()) {
 		view.Close()
 		s.options.CatchUp()
-		if view = s.options.View(); view == nil {
+		view = s.options.View()
+		if view == nil {
 			return errAborted
 		}
 	}
 	zone, ok := view.FindZone(a.req.apex)
-	if !ok || !view.Resident() || s.options.Down != nil && s.options.Down(zone.ID) { // a transfer from the file would block the reuse of its old pages
+	// A transfer from the file would block the reuse of its old pages.
+	if !ok || !view.Resident() || s.options.Down != nil && s.options.Down(zone.ID) {
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
@@ -259,7 +262,8 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 // logRefusal logs which client was refused, and why.
 func (a *session) logRefusal(from netip.AddrPort, key record.Name, why string) {
 	if a.server.refusalLog.Allow(a.server.options.Now()) {
-		a.server.options.Log.Info("transfer refused", slog.String("zone", a.req.apex.String()), slog.String("from", from.Addr().String()), slog.String("key", keyText(key)), slog.String("why", why))
+		a.server.options.Log.Info("transfer refused", slog.String("zone", a.req.apex.String()),
+			slog.String("from", from.Addr().String()), slog.String("key", keyText(key)), slog.String("why", why))
 	}
 }
 
@@ -292,7 +296,8 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 		}
 		diffs, _ = view.Journal(zone.Apex, a.req.serial)
 	}
-	if a.viewName = rules.ViewFor(a.client, zone.Apex); a.viewName != "" {
+	a.viewName = rules.ViewFor(a.client, zone.Apex)
+	if a.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}
 	if a.transport == access.UDP {
@@ -323,11 +328,13 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 	}
 	if err != nil {
 		a.server.counters.failed.Add(1)
-		a.server.options.Log.Info("transfer aborted", slog.String("zone", zone.Apex.String()), slog.Int("records", a.records), slog.Any("err", err))
+		a.server.options.Log.Info("transfer aborted",
+			slog.String("zone", zone.Apex.String()), slog.Int("records", a.records), slog.Any("err", err))
 		return err
 	}
 	counter.Add(1)
-	a.server.options.Log.Debug("transfer sent", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
+	a.server.options.Log.Debug("transfer sent",
+		slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
 		slog.Int("records", a.records), slog.Int("octets", a.bytesSent), slog.Duration("took", a.server.options.Now().Sub(a.started)))
 	return nil
 }
@@ -366,7 +373,8 @@ func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) 
 	done := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if c.requests--; c.requests == 0 {
+		c.requests--
+		if c.requests == 0 {
 			delete(s.clients, name)
 		}
 	}

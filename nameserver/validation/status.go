@@ -53,22 +53,31 @@ func (v *Validator) Findings() (list []signer.Finding) {
 			list = append(list, signer.Finding{Zone: z.apex.String(), Text: fmt.Sprintf(format, args...)})
 		}
 		if z.Problem != "" {
-			add("serial %d of %v is served although it failed DNSSEC validation: %s; correct the zone at its signer", z.Serial, z.apex, z.Problem)
+			add("serial %d of %v is served although it failed DNSSEC validation: %s; correct the zone at its signer",
+				z.Serial, z.apex, z.Problem)
 		}
 		if z.Refused != nil {
-			add("new versions are refused since %s: %s; correct the zone at its signer", time.Unix(z.Refused.Since, 0).UTC().Format(time.RFC3339), z.describeRefusal(z.apex, time.Now()))
+			add("new versions are refused since %s: %s; correct the zone at its signer",
+				time.Unix(z.Refused.Since, 0).UTC().Format(time.RFC3339), z.describeRefusal(z.apex, time.Now()))
 		}
 	}
 	if more := len(zones) - maxFindings; more > 0 {
-		list = append(list, signer.Finding{Zone: zones[maxFindings].apex.String(), Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more)})
+		list = append(list, signer.Finding{
+			Zone: zones[maxFindings].apex.String(),
+			Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more),
+		})
 	}
 	if len(unverified) > 0 {
 		names := unverified[0].String()
 		if len(unverified) > 1 {
 			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
 		}
-		list = append(list, signer.Finding{Zone: unverified[0].String(), Text: "DNSSEC validation cannot detect wrong signatures in " + names +
-			": a key has an unsupported algorithm or size, such as DSA or GOST; change the algorithm at the signer, or set dnssec-validation=off"})
+		list = append(list, signer.Finding{
+			Zone: unverified[0].String(),
+			Text: "DNSSEC validation cannot detect wrong signatures in " + names +
+				": a key has an unsupported algorithm or size, such as DSA or GOST; " +
+				"change the algorithm at the signer, or set dnssec-validation=off",
+		})
 	}
 	return list
 }
@@ -87,7 +96,13 @@ type Stats struct {
 
 // Stats returns the current statistics.
 func (v *Validator) Stats() Stats {
-	s := Stats{Valid: v.valid.Load(), Invalid: v.invalid.Load(), Unverified: v.unverifiable.Load(), Signatures: v.signatures.Load(), Took: time.Duration(v.nanoseconds.Load())}
+	s := Stats{
+		Valid:      v.valid.Load(),
+		Invalid:    v.invalid.Load(),
+		Unverified: v.unverifiable.Load(),
+		Signatures: v.signatures.Load(),
+		Took:       time.Duration(v.nanoseconds.Load()),
+	}
 	var expires int64
 	zones, _ := v.failedZones()
 	for _, z := range zones {

@@ -11,7 +11,12 @@ import (
 func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, err *failedRun) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = &failedRun{at: b.at, panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r), stack: debug.Stack(), expected: b.reproducesOldBug}
+			err = &failedRun{
+				at:         b.at,
+				panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r),
+				stack:      debug.Stack(),
+				expected:   b.reproducesOldBug,
+			}
 		}
 	}()
 	b.reproducesOldBug = false
@@ -97,7 +102,8 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 		ch.overridden = record.OverrideAll
 	}
 	within := c.ConfirmWithin()
-	if ch.unconfirmed = within > 0; ch.unconfirmed {
+	ch.unconfirmed = within > 0
+	if ch.unconfirmed {
 		b.by.setTrial(record.TrialID(c.ID))
 	}
 	if len(b.unsignable) > 0 || within > 0 {

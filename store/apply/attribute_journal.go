@@ -14,8 +14,8 @@ import (
 // with limits of its own, so that it never displaces a diff that an IXFR needs. Both journals share
 // the sequence numbers, and the second never reaches back further than the first.
 
-// MaxAttributeJournal is the size in bytes of the attribute journals of all zones.
-const MaxAttributeJournal = MaxJournal / 4
+// maxAttributeJournal is the size in bytes of the attribute journals of all zones.
+const maxAttributeJournal = MaxJournal / 4
 
 // addWrittenAttributes adds the attributes that the change has modified in a zone to d.
 func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
@@ -34,7 +34,8 @@ func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 func (b *batchState) appendAttributeDiff(z *zoneState) {
 	d := &b.diff
 	d.Reset()
-	if b.addWrittenAttributes(d, z); len(d.Attributes) == 0 {
+	b.addWrittenAttributes(d, z)
+	if len(d.Attributes) == 0 {
 		return
 	}
 	d.From, d.To, z.hasAttributeDiff = z.serial, z.serial, true
@@ -55,7 +56,7 @@ func (b *batchState) appendAttributeDiff(z *zoneState) {
 	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) {
 		h = b.dropOldestAttributeDiff(z.id, true)
 	}
-	for b.counters.AttributeBytes > MaxAttributeJournal {
+	for b.counters.AttributeBytes > maxAttributeJournal {
 		zone, ok := b.zoneOfOldestAttributeDiff()
 		if !ok {
 			return
@@ -149,7 +150,8 @@ func (b *batchState) numberPart(d *journal.Writer, zone uint32, seq uint64) *jou
 		return d
 	}
 	ch := &b.ch
-	if d.Part = ch.diffs; d.Part > 0 {
+	d.Part = ch.diffs
+	if d.Part > 0 {
 		for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 			key := layout.AppendDiff(nil, space, ch.lastDiffZone, seq-1)
 			if val, ok := b.tree.Get(key); ok {

@@ -121,7 +121,8 @@ func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 	var before journal.AttributeSource // nothing is protected in a zone that did not exist
 	var content uint32
 	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
-	if before.Root = current.Root; z.replacesPrevious {
+	before.Root = current.Root
+	if z.replacesPrevious {
 		before, content = b.previousAttributes(z), z.previousContent
 	}
 	seen := map[string]bool{}

@@ -97,7 +97,8 @@ type batchState struct {
 
 // reset prepares b for a new batch after the position at, and keeps its buffers.
 func (b *batchState) reset(m *Machine, at *file.Meta, excluded exclusions) *batchState {
-	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters, excluded, 0, false, sourcesUnknown
+	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters,
+		excluded, 0, false, sourcesUnknown
 	b.chain, b.format, b.level, b.noClaims = at.Chain, at.Format, at.Level, false
 	return b
 }

@@ -26,7 +26,8 @@ const memberLabelBytes = 8
 func (b *batchState) producedCatalog(catalog record.Name) *zoneState {
 	key := catalog.Key()
 	z := b.zoneAt(key)
-	if z == nil || string(b.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer || b.zoneSettingValue(key, record.ZoneSecondary) != nil {
+	if z == nil || string(b.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer ||
+		b.zoneSettingValue(key, record.ZoneSecondary) != nil {
 		return nil
 	}
 	return z
@@ -74,7 +75,8 @@ var catalogNames = [2][]byte{record.Name("\x05zones\x00").Key(), record.Name("\x
 // catalog no longer lists.
 func (b *batchState) checkCatalog(z *zoneState, name []byte) error {
 	below := bytes.TrimPrefix(name, z.apexKey)
-	if !bytes.HasPrefix(below, catalogNames[0]) && !bytes.HasPrefix(below, catalogNames[1]) || z.isLoad || b.producedCatalog(z.apex) == nil {
+	isCatalogName := bytes.HasPrefix(below, catalogNames[0]) || bytes.HasPrefix(below, catalogNames[1])
+	if !isCatalogName || z.isLoad || b.producedCatalog(z.apex) == nil {
 		return nil
 	}
 	return refuse(record.ReasonCatalogRecords, z.apex)

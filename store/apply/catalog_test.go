@@ -109,7 +109,9 @@ func TestCatalogFollowsItsMembers(t *testing.T) {
 		}
 	}
 	s.Must(zoneSet("b.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
-	if res := s.Apply(record.Change{Ops: []record.Op{zoneSet("b.test.", record.ZoneCatalog, "producer")}})[0]; res.Status != record.Refused {
+	if res := s.Apply(record.Change{
+		Ops: []record.Op{zoneSet("b.test.", record.ZoneCatalog, "producer")},
+	})[0]; res.Status != record.Refused {
 		t.Errorf("a secondary zone that lists members: %v", res.Status)
 	}
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})

@@ -16,7 +16,11 @@ func BenchmarkChain(b *testing.B) {
 			size := 0
 			for i := range e.Changes {
 				e.Changes[i] = encode(b, addA(fmt.Sprintf("host%07d.example.org.", i), i))
-				results[i] = record.Result{Status: record.OK, Index: 1, Zones: []record.ZoneSerial{{Zone: record.MustName("example.org."), Serial: 1}}}
+				results[i] = record.Result{
+					Status: record.OK,
+					Index:  1,
+					Zones:  []record.ZoneSerial{{Zone: record.MustName("example.org."), Serial: 1}},
+				}
 				size += len(e.Changes[i])
 			}
 			var state batchState

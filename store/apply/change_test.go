@@ -29,7 +29,8 @@ func TestPreviousValuesAreStoredOnce(t *testing.T) {
 			}
 		}
 		ch.reset()
-		if ch.recordPrevious([]byte("key 0"), nil, false); len(ch.undo) != 1 {
+		ch.recordPrevious([]byte("key 0"), nil, false)
+		if len(ch.undo) != 1 {
 			t.Error("the next change stores nothing")
 		}
 	}

@@ -318,7 +318,10 @@ func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
 	for _, u := range writes {
 		if _, name, t, _ := layout.SplitSet(u.key); t.IsAddressSource() { // it may generate the addresses that the name had
 			for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-				writes = append(writes, undo{key: layout.AppendSet(nil, layout.RRset, z.id, name, t), old: bytes.Clone(names.SetIn(b.tree.Root, z.id, name, t))})
+				writes = append(writes, undo{
+					key: layout.AppendSet(nil, layout.RRset, z.id, name, t),
+					old: bytes.Clone(names.SetIn(b.tree.Root, z.id, name, t)),
+				})
 			}
 		}
 	}
@@ -423,10 +426,12 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 			if len(added) == 0 {
 				continue
 			}
-			if count++; count > maxLoadedClaims {
+			count++
+			if count > maxLoadedClaims {
 				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedClaims)
 			}
-			if err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readClaims(s)); err != nil {
+			err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readClaims(s))
+			if err != nil {
 				return err
 			}
 		}
@@ -442,7 +447,8 @@ func (b *batchState) claimFormerlyGenerated(s claimedSet) error {
 		if len(data) == 0 || b.isGenerated(s) {
 			continue
 		}
-		if err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readClaims(s)); err != nil {
+		err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readClaims(s))
+		if err != nil {
 			return err
 		}
 	}

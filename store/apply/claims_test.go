@@ -104,7 +104,8 @@ func loadOps(t *testing.T, id byte, lines ...string) []record.Op {
 	t.Helper()
 	load := record.LoadID{id, 1}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(claimedApex), Load: load}}
-	for _, line := range append([]string{"@ 300 SOA ns1.example.org. admin.example.org. 1 1 1 1 1", "@ 300 NS ns1.example.org."}, lines...) {
+	for _, line := range append([]string{"@ 300 SOA ns1.example.org. admin.example.org. 1 1 1 1 1", "@ 300 NS ns1.example.org."},
+		lines...) {
 		op := claimOps(t, "add "+line)[0]
 		op.Kind, op.Load = record.OpLoadAdd, load
 		ops = append(ops, op)
@@ -138,44 +139,125 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		cause  record.Cause
 		want   map[string]claimedRecord // the differences; zero: removed
 	}{
-		{"a new record gets the owner", git, "add n 60 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"n A 192.0.2.9": {60, "git", 0}}},
-		{"a record without an owner is adopted", git, "add www 300 A 192.0.2.10", nil, record.OK, 0, map[string]claimedRecord{"www A 192.0.2.10": {300, "git", 0}}},
+		{
+			"a new record gets the owner", git, "add n 60 A 192.0.2.9", nil, record.OK, 0,
+			map[string]claimedRecord{"n A 192.0.2.9": {60, "git", 0}},
+		},
+		{
+			"a record without an owner is adopted", git, "add www 300 A 192.0.2.10", nil, record.OK, 0,
+			map[string]claimedRecord{"www A 192.0.2.10": {300, "git", 0}},
+		},
 		{"the owner removes its record", git, "clear g", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
 		{"others cannot remove it", record.Writer{}, "add n 60 A 192.0.2.9; clear g", nil, record.Refused, record.CauseGuard, nil},
 		{"others cannot change its TTL", record.Writer{}, "replace g 99 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
 		{"others cannot give it a lease", leased, "add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
 		{"adding it again does not take it over", record.Writer{ID: "other"}, "add g 60 A 192.0.2.1", nil, record.Unchanged, 0, nil},
 		{"only the net effect counts", record.Writer{}, "clear g; add g 60 A 192.0.2.1", nil, record.Unchanged, 0, nil},
-		{"a record next to it keeps the TTL", record.Writer{}, "add g 99 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"g A 192.0.2.9": {ttl: 60}}},
+		{
+			"a record next to it keeps the TTL",
+			record.Writer{},
+			"add g 99 A 192.0.2.9", nil, record.OK, 0,
+			map[string]claimedRecord{"g A 192.0.2.9": {ttl: 60}},
+		},
 		{"an override removes it", record.Writer{}, "clear g; force", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
-		{"reassigning needs an override", record.Writer{ID: "new", Reassign: true}, "add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
-		{"a record is released", record.Writer{Reassign: true}, "add g 60 A 192.0.2.1; force", nil, record.OK, 0, map[string]claimedRecord{ofGit: {ttl: 60}}},
-		{"reassigning keeps the lease", record.Writer{ID: "new", Reassign: true}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "new", 1100}}},
-		{"automatic records need no override", record.Writer{}, "clear p", nil, record.OK, 0, map[string]claimedRecord{"p PTR a.test.": {}}},
-		{"the name servers of the apex get no owner", git, "add @ 300 NS ns2.example.org.", nil, record.OK, 0, map[string]claimedRecord{"example.org. NS ns2.example.org.": {ttl: 300}}},
-		{"a pool cannot replace addresses of others", record.Writer{}, "replace g 60 POOL 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
+		{
+			"reassigning needs an override",
+			record.Writer{ID: "new", Reassign: true},
+			"add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil,
+		},
+		{
+			"a record is released",
+			record.Writer{Reassign: true},
+			"add g 60 A 192.0.2.1; force", nil, record.OK, 0,
+			map[string]claimedRecord{ofGit: {ttl: 60}},
+		},
+		{
+			"reassigning keeps the lease",
+			record.Writer{ID: "new", Reassign: true},
+			"add l 60 A 192.0.2.3", nil, record.OK, 0,
+			map[string]claimedRecord{lease: {60, "new", 1100}},
+		},
+		{
+			"automatic records need no override",
+			record.Writer{},
+			"clear p", nil, record.OK, 0,
+			map[string]claimedRecord{"p PTR a.test.": {}},
+		},
+		{
+			"the name servers of the apex get no owner", git, "add @ 300 NS ns2.example.org.", nil, record.OK, 0,
+			map[string]claimedRecord{"example.org. NS ns2.example.org.": {ttl: 300}},
+		},
+		{
+			"a pool cannot replace addresses of others",
+			record.Writer{},
+			"replace g 60 POOL 192.0.2.1", nil, record.Refused, record.CauseGuard, nil,
+		},
 		{"an invalid owner is refused", record.Writer{ID: "a b"}, "add n 60 A 192.0.2.9", nil, record.Refused, record.CauseRule, nil},
 
-		{"a limited writer uses a free name", k8s, "add n 60 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}}},
+		{
+			"a limited writer uses a free name", k8s, "add n 60 A 192.0.2.9", nil, record.OK, 0,
+			map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
+		},
 		{"it cannot use a name of others", k8s, "add www 60 TXT x", nil, record.Refused, record.CauseOwner, nil},
 		{"it cannot override", k8s, "clear g; force", nil, record.Refused, record.CauseOwner, nil},
-		{"the rest of its request is applied", k8s, "clear www A; add n 60 A 192.0.2.9", nil, record.OK, record.CauseOwner, map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}}},
+		{
+			"the rest of its request is applied", k8s, "clear www A; add n 60 A 192.0.2.9", nil, record.OK, record.CauseOwner,
+			map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
+		},
 		{"it cannot remove a record by another spelling", k8s, "remove k 60 MX 10 MAIL.test.", nil, record.Refused, record.CauseOwner, nil},
-		{"it removes only its part of a name", k8s, "clear k", nil, record.OK, 0, map[string]claimedRecord{ofK8s: {}, "k MX 20 own.test.": {}}},
+		{
+			"it removes only its part of a name", k8s, "clear k", nil, record.OK, 0,
+			map[string]claimedRecord{ofK8s: {}, "k MX 20 own.test.": {}},
+		},
 		{"it removes only its part of an RRset", k8s, "clear k MX", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}}},
-		{"it replaces only its part of an RRset", k8s, "replace k 99 MX 30 new.test.", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}}},
-		{"it replaces its record at a shared name in two ops", k8s, "remove k 60 A 192.0.2.2; add k 99 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}}},
+		{
+			"it replaces only its part of an RRset", k8s, "replace k 99 MX 30 new.test.", nil, record.OK, 0,
+			map[string]claimedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}},
+		},
+		{
+			"it replaces its record at a shared name in two ops", k8s, "remove k 60 A 192.0.2.2; add k 99 A 192.0.2.9", nil, record.OK, 0,
+			map[string]claimedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}},
+		},
 		{"it cannot hide names of others by a delegation", k8s, "add ent 60 NS ns.test.", nil, record.Refused, record.CauseOwner, nil},
-		{"it uses an apex without other records", k8s, "add @ 60 TXT x", nil, record.OK, 0, map[string]claimedRecord{`example.org. TXT "x"`: {60, "key:k8s", 0}}},
+		{
+			"it uses an apex without other records", k8s, "add @ 60 TXT x", nil, record.OK, 0,
+			map[string]claimedRecord{`example.org. TXT "x"`: {60, "key:k8s", 0}},
+		},
 		{"it cannot load the zone", k8s, "", loadOps(t, 1), record.Refused, record.CauseOwner, nil},
-		{"it cannot delete the zone", k8s, "", []record.Op{{Kind: record.OpZoneDelete, Owner: name(claimedApex)}}, record.Refused, record.CauseOwner, nil},
+		{
+			"it cannot delete the zone", k8s, "",
+			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(claimedApex)}},
+			record.Refused, record.CauseOwner, nil,
+		},
 
 		{"a lease is renewed", leased, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "", 2050}}},
-		{"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0, map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}}},
-		{"adding without a lease makes a record permanent", record.Writer{}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {ttl: 60}}},
-		{"replacing the RRset keeps the lease", record.Writer{}, "replace l 99 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {99, "", 1100}}},
-		{"replacing the RRset in several ops keeps the lease", record.Writer{}, "replace l 60 A 192.0.2.9; add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{"l A 192.0.2.9": {ttl: 60}}},
-		{"an unconfirmed change cannot lease a permanent record", leased, "", append(claimOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)), record.Refused, record.CauseRule, nil},
+		{
+			"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0,
+			map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}},
+		},
+		{
+			"adding without a lease makes a record permanent",
+			record.Writer{},
+			"add l 60 A 192.0.2.3", nil, record.OK, 0,
+			map[string]claimedRecord{lease: {ttl: 60}},
+		},
+		{
+			"replacing the RRset keeps the lease",
+			record.Writer{},
+			"replace l 99 A 192.0.2.3", nil, record.OK, 0,
+			map[string]claimedRecord{lease: {99, "", 1100}},
+		},
+		{
+			"replacing the RRset in several ops keeps the lease",
+			record.Writer{},
+			"replace l 60 A 192.0.2.9; add l 60 A 192.0.2.3", nil, record.OK, 0,
+			map[string]claimedRecord{"l A 192.0.2.9": {ttl: 60}},
+		},
+		{
+			"an unconfirmed change cannot lease a permanent record", leased, "",
+			append(claimOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)),
+			record.Refused, record.CauseRule, nil,
+		},
 		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
 		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]claimedRecord{lease: {}}},
 		{"name servers of the apex get no lease", leased, "add @ 300 NS ns2.example.org.", nil, record.Refused, record.CauseRule, nil},
@@ -195,7 +277,8 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 			if tt.ops == nil {
 				tt.ops = claimOps(t, tt.steps)
 			}
-			if res := applyAs(s, tt.writer, tt.ops); res.Status != tt.status || res.Cause != tt.cause || res.Cause != 0 && res.Reason == "" {
+			res := applyAs(s, tt.writer, tt.ops)
+			if res.Status != tt.status || res.Cause != tt.cause || res.Cause != 0 && res.Reason == "" {
 				t.Errorf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, tt.status, tt.cause)
 			}
 			if got := claimedRecords(t, s); !maps.Equal(got, want) {
@@ -208,7 +291,11 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 func TestClaimsSurviveLoadsAndDeletion(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 86400, Octets: 1 << 20}.Append(nil)}})
+	s.Must(record.Op{
+		Kind: record.OpSetting,
+		Type: record.SettingKept,
+		Data: [][]byte{record.KeptBounds{Age: 86400, Octets: 1 << 20}.Append(nil)},
+	})
 	applyAs(s, record.Writer{ID: "dhcp", Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
 	applyAs(s, record.Writer{ID: "git"}, loadOps(t, 1, "l 60 A 192.0.2.3", "www 300 A 192.0.2.10", "n 60 A 192.0.2.9"))
 	want := map[string]claimedRecord{
@@ -263,7 +350,8 @@ func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
 		{record.Writer{}, claimOps(t, "clear g A; force"), record.OK},
 		{leased, claimOps(t, "replace g 60 AAAA 2001:db8::2"), record.OK}, // it has no permanent record to lose
 	} {
-		if res := applyAs(s, step.writer, step.ops); res.Status != step.status || res.Status == record.Refused && res.Cause != record.CauseGuard {
+		res := applyAs(s, step.writer, step.ops)
+		if res.Status != step.status || res.Status == record.Refused && res.Cause != record.CauseGuard {
 			t.Errorf("%v: got %v (%s), want %v", step.ops, res.Status, res.Reason, step.status)
 		}
 	}
@@ -289,7 +377,11 @@ func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
 	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
-	for steps, warns := range map[string]bool{"add g 60 A 192.0.2.1": true, "replace g 60 A 192.0.2.1": true, "replace g 60 A 192.0.2.1; add n 60 TXT x; force": false} {
+	for steps, warns := range map[string]bool{
+		"add g 60 A 192.0.2.1":                            true,
+		"replace g 60 A 192.0.2.1":                        true,
+		"replace g 60 A 192.0.2.1; add n 60 TXT x; force": false,
+	} {
 		if res := applyAs(s, record.Writer{}, claimOps(t, steps)); strings.Contains(res.Reason, `belongs to "git"`) != warns {
 			t.Errorf("%s: %v %q", steps, res.Status, res.Reason)
 		}
@@ -325,7 +417,8 @@ func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
 	if res := applyAs(s, k8s, replace); res.Status != record.Refused || res.Cause != record.CauseOwner {
 		t.Errorf("a name with a disabled record: %v %s", res.Status, res.Reason)
 	}
-	if res := applyAs(s, k8s, append(claimOps(t, "add k 60 A 192.0.2.2"), disable("k 60 A 192.0.2.3"))); res.Status != record.OK || res.HasConflict() {
+	res := applyAs(s, k8s, append(claimOps(t, "add k 60 A 192.0.2.2"), disable("k 60 A 192.0.2.3")))
+	if res.Status != record.OK || res.HasConflict() {
 		t.Errorf("disabling a part of its RRset: %v %s", res.Status, res.Reason)
 	}
 	if res := applyAs(s, k8s, append(claimOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
@@ -349,7 +442,10 @@ func TestTheFirstClaimRaisesTheFileFormat(t *testing.T) {
 // Nodes apply the same entries in different batches.
 func TestResultsDoNotDependOnRemovedClaims(t *testing.T) {
 	release := record.Change{Ops: claimOps(t, "clear g; force")}
-	invalid := record.Change{Each: true, Ops: []record.Op{{Kind: record.OpAdd, Owner: name("n." + claimedApex), Type: record.TypeA, Data: [][]byte{{1}}}}}
+	invalid := record.Change{
+		Each: true,
+		Ops:  []record.Op{{Kind: record.OpAdd, Owner: name("n." + claimedApex), Type: record.TypeA, Data: [][]byte{{1}}}},
+	}
 	var zones [2][]record.ZoneSerial
 	for i := range zones {
 		s := storetest.Open(t)
@@ -375,7 +471,8 @@ func TestClaimsAgainstModel(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 46))
 		pick := func(list ...string) string { return list[rng.IntN(len(list))] }
 		line := func() string {
-			return pick("a", "b", "c.b", "d") + pick(" 60 ", " 60 ", " 90 ") + pick("A 192.0.2.1", "A 192.0.2.2", "A 192.0.2.3", "MX 1 m.test.", "MX 1 M.test.", "MX 2 n.test.", "CNAME c.test.")
+			return pick("a", "b", "c.b", "d") + pick(" 60 ", " 60 ", " 90 ") +
+				pick("A 192.0.2.1", "A 192.0.2.2", "A 192.0.2.3", "MX 1 m.test.", "MX 1 M.test.", "MX 2 n.test.", "CNAME c.test.")
 		}
 		s := storetest.Open(t)
 		s.LoadText(exampleZone)
@@ -390,7 +487,8 @@ func TestClaimsAgainstModel(t *testing.T) {
 			var steps []string
 			for range 1 + rng.IntN(3) {
 				l := strings.Fields(line())
-				steps = append(steps, pick("add "+line(), "add "+line(), "replace "+line(), "remove "+line(), "clear "+l[0]+" "+l[2], "clear "+l[0]))
+				steps = append(steps,
+					pick("add "+line(), "add "+line(), "replace "+line(), "remove "+line(), "clear "+l[0]+" "+l[2], "clear "+l[0]))
 			}
 			c := record.Change{Ops: claimOps(t, strings.Join(steps, ";"))}
 			expiring, isLoad := "", false
@@ -418,7 +516,8 @@ func TestClaimsAgainstModel(t *testing.T) {
 			after := claimedRecords(t, s)
 			outcomes[fmt.Sprint(res.Status, res.Cause)]++
 			fail := func(rule, key string) {
-				t.Fatalf("seed %d, step %d: %s: %s\n%+v %q: %v %s\nbefore %v\nafter  %v", seed, i, rule, key, w, steps, res.Status, res.Reason, before, after)
+				t.Fatalf("seed %d, step %d: %s: %s\n%+v %q: %v %s\nbefore %v\nafter  %v",
+					seed, i, rule, key, w, steps, res.Status, res.Reason, before, after)
 			}
 			for key, was := range before {
 				is, exists := after[key]
@@ -437,8 +536,10 @@ func TestClaimsAgainstModel(t *testing.T) {
 				}
 			}
 			sameRecords := maps.EqualFunc(before, after, func(a, b claimedRecord) bool { return a.ttl == b.ttl })
-			onlyAdds := !slices.ContainsFunc(steps, func(s string) bool { return !strings.HasPrefix(s, "add") }) // others may change the case
-			if moved := serialOfClaimed(s) != serial; !sameRecords && !moved || sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1 {
+			// Others may change the case.
+			onlyAdds := !slices.ContainsFunc(steps, func(s string) bool { return !strings.HasPrefix(s, "add") })
+			moved := serialOfClaimed(s) != serial
+			if !sameRecords && !moved || sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1 {
 				fail("the serial follows the records", "")
 			}
 			if res.Status == record.Refused && !maps.Equal(before, after) {

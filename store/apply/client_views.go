@@ -132,7 +132,8 @@ func (b *batchState) hasView(name string) bool {
 	quoted := []byte(`"` + name + `"`)
 	from, end := codec.AppendSettingKey(nil, record.SettingView), codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
 	for ok := c.Seek(b.tree.Root, from); ok; ok = c.Next() {
-		if b.key = c.AppendKey(b.key[:0]); bytes.Compare(b.key, end) >= 0 {
+		b.key = c.AppendKey(b.key[:0])
+		if bytes.Compare(b.key, end) >= 0 {
 			return false
 		}
 		if !bytes.Contains(c.Val(), quoted) {
@@ -293,7 +294,9 @@ func cloneRData(set record.Set) (list [][]byte) {
 
 // generateForView generates the addresses of a POOL or an ALIAS in a view. If there are none of an
 // address family, the view gets an empty RRset, which hides the common one.
-func (b *batchState) generateForView(z *zoneState, name []byte, v *record.InView, put func(v *record.InView, t record.Type, data [][]byte)) {
+func (b *batchState) generateForView(
+	z *zoneState, name []byte, v *record.InView, put func(v *record.InView, t record.Type, data [][]byte),
+) {
 	m, known := addresses.Generate(b.source(z, v.View, v.Type, v.RData), b.observed)
 	switch {
 	case known:

@@ -19,7 +19,11 @@ import (
 // clientViews returns the ops that create the views.
 func clientViews(names ...string) (ops []record.Op) {
 	for i, name := range names {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(`{"name":"` + name + `"}`)}})
+		ops = append(ops, record.Op{
+			Kind: record.OpSetting,
+			Type: record.SettingView + record.Setting(i),
+			Data: [][]byte{[]byte(`{"name":"` + name + `"}`)},
+		})
 	}
 	return ops
 }
@@ -42,10 +46,22 @@ func TestWhatViewsRefuse(t *testing.T) {
 		ops  []record.Op
 		says string
 	}{
-		{"an unknown view", storetest.Add(t, "www.z.test.@offce A 10.0.0.1"), "there is no view offce; make it first: eider view set offce PREFIX"},
-		{"a CNAME next to another record", storetest.Add(t, "www.z.test.@office A 10.0.0.1", "www.z.test.@office CNAME a.test."), "a CNAME must stand alone"},
-		{"two CNAMEs", storetest.Add(t, "www.z.test.@office CNAME b.test.", "www.z.test.@office CNAME a.test."), "a CNAME must stand alone"},
-		{"an address next to a POOL", storetest.Add(t, "www.z.test.@office POOL 10.0.0.1", "www.z.test.@office A 10.0.0.1"), "it makes all of them"},
+		{
+			"an unknown view", storetest.Add(t, "www.z.test.@offce A 10.0.0.1"),
+			"there is no view offce; make it first: eider view set offce PREFIX",
+		},
+		{
+			"a CNAME next to another record",
+			storetest.Add(t, "www.z.test.@office A 10.0.0.1", "www.z.test.@office CNAME a.test."), "a CNAME must stand alone",
+		},
+		{
+			"two CNAMEs", storetest.Add(t, "www.z.test.@office CNAME b.test.", "www.z.test.@office CNAME a.test."),
+			"a CNAME must stand alone",
+		},
+		{
+			"an address next to a POOL",
+			storetest.Add(t, "www.z.test.@office POOL 10.0.0.1", "www.z.test.@office A 10.0.0.1"), "it makes all of them",
+		},
 		{"more records than an RRset can have", storetest.Add(t, many...), "at most 1000 are allowed"},
 	} {
 		s := storetest.Open(t)
@@ -73,19 +89,32 @@ func TestRecordsOfViews(t *testing.T) {
 		op   record.Op
 		want string
 	}{
-		{"one more", storetest.Add(t, "www.z.test.@office 60 A 10.0.0.3")[0], "home 60 A 10.1.0.1, office 60 A 10.0.0.1, office 60 A 10.0.0.2, office 60 A 10.0.0.3, office 60 MX 5 a."},
-		{"another record with another TTL changes that of its view and type", storetest.Add(t, "www.z.test.@office 30 A 10.0.0.2")[0], "home 60 A 10.1.0.1, office 30 A 10.0.0.1, office 30 A 10.0.0.2, office 60 MX 5 a."},
-		{"replaces those of its view and type", replace("www.z.test.@office 60 A 10.0.0.9"), "home 60 A 10.1.0.1, office 60 A 10.0.0.9, office 60 MX 5 a."},
+		{
+			"one more", storetest.Add(t, "www.z.test.@office 60 A 10.0.0.3")[0],
+			"home 60 A 10.1.0.1, office 60 A 10.0.0.1, office 60 A 10.0.0.2, office 60 A 10.0.0.3, office 60 MX 5 a.",
+		},
+		{
+			"another record with another TTL changes that of its view and type", storetest.Add(t, "www.z.test.@office 30 A 10.0.0.2")[0],
+			"home 60 A 10.1.0.1, office 30 A 10.0.0.1, office 30 A 10.0.0.2, office 60 MX 5 a.",
+		},
+		{
+			"replaces those of its view and type", replace("www.z.test.@office 60 A 10.0.0.9"),
+			"home 60 A 10.1.0.1, office 60 A 10.0.0.9, office 60 MX 5 a.",
+		},
 		{"one less", remove("www.z.test.@office A 10.0.0.1"), "home 60 A 10.1.0.1, office 60 A 10.0.0.2, office 60 MX 5 a."},
 		{"all of a type", remove("www.z.test.@office A"), "home 60 A 10.1.0.1, office 60 MX 5 a."},
 		{"all of a view", remove("www.z.test.@office"), "home 60 A 10.1.0.1"},
-		{"a missing record", remove("www.z.test.@home MX"), "home 60 A 10.1.0.1, office 60 A 10.0.0.1, office 60 A 10.0.0.2, office 60 MX 5 a."},
+		{
+			"a missing record", remove("www.z.test.@home MX"),
+			"home 60 A 10.1.0.1, office 60 A 10.0.0.1, office 60 A 10.0.0.2, office 60 MX 5 a.",
+		},
 		{"all of the name", record.Op{Kind: record.OpRemoveName, Owner: name("www.z.test.")}, ""},
 	} {
 		s := storetest.Open(t)
 		s.LoadText(viewedZone)
 		s.Must(clientViews("office", "home")...)
-		s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1", "www.z.test.@office 60 A 10.0.0.2", "www.z.test.@office 60 MX 5 a.", "www.z.test.@home 60 A 10.1.0.1")...)
+		s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1", "www.z.test.@office 60 A 10.0.0.2",
+			"www.z.test.@office 60 MX 5 a.", "www.z.test.@home 60 A 10.1.0.1")...)
 		s.Apply(record.Change{Ops: []record.Op{tt.op}})
 		v := s.View()
 		var got []string
@@ -110,12 +139,17 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 		owners := []string{"z.test.", "www.z.test.", "a.b.z.test.", "*.w.z.test."}
 		for range rapid.IntRange(1, 12).Draw(rt, "changes") {
 			owner, view := rapid.SampledFrom(owners).Draw(rt, "owner"), rapid.SampledFrom([]string{"office", "home"}).Draw(rt, "view")
-			data := rapid.SampledFrom([]string{"A 10.0.0.1", "A 10.0.0.2", "TXT a", "POOL 10.0.0.4 2001:db8::1", "POOL 10.0.0.3*1 10.0.0.4*9 2001:db8::1*1", "NOTHING", "CNAME a.test.", "NS ns.test."}).Draw(rt, "data")
+			data := rapid.SampledFrom([]string{
+				"A 10.0.0.1", "A 10.0.0.2", "TXT a", "POOL 10.0.0.4 2001:db8::1",
+				"POOL 10.0.0.3*1 10.0.0.4*9 2001:db8::1*1", "NOTHING", "CNAME a.test.", "NS ns.test.",
+			}).Draw(rt, "data")
 			if owner[0] == '*' && data[0] == 'N' {
 				data = "TXT b"
 			}
 			line := fmt.Sprintf("%s@%s %d %s", owner, view, rapid.IntRange(1, 3).Draw(rt, "ttl"), data)
-			kind := rapid.SampledFrom([]record.OpKind{record.OpAdd, record.OpAdd, record.OpReplaceRRset, record.OpRemove, record.OpRemoveName, record.OpZoneDelete}).Draw(rt, "kind")
+			kind := rapid.SampledFrom([]record.OpKind{
+				record.OpAdd, record.OpAdd, record.OpReplaceRRset, record.OpRemove, record.OpRemoveName, record.OpZoneDelete,
+			}).Draw(rt, "kind")
 			op := storetest.Op(t, kind, line)
 			switch kind {
 			case record.OpRemoveName:
@@ -176,7 +210,8 @@ func checkViewConflicts(t *rapid.T, s *store.Store) {
 					got = append(got, fmt.Sprint(set.Set.TTL(), " ", record.NothingText))
 				}
 				for it := set.Set.Data(); it.Next(); {
-					got = append(got, fmt.Sprint(set.Set.TTL(), " ", zonefile.TypeString(set.Type), " ", zonefile.FormatRData(set.Type, it.RData())))
+					got = append(got,
+						fmt.Sprint(set.Set.TTL(), " ", zonefile.TypeString(set.Type), " ", zonefile.FormatRData(set.Type, it.RData())))
 				}
 			}
 			slices.Sort(got)

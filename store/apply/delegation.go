@@ -55,7 +55,8 @@ func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
 // that zone. The change is applied, since the keys may be added next, or the zone may move to
 // another server. Additional DS records for future keys are fine.
 func (b *batchState) warnAboutDS(op *record.Op) {
-	if op.Type != record.TypeDS || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || b.level < level5 || b.ch.warning != nil {
+	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
+	if op.Type != record.TypeDS || !addsRecords || b.level < level5 || b.ch.warning != nil {
 		return
 	}
 	key := op.Owner.AppendKey(nil)

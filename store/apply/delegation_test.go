@@ -17,7 +17,8 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 	s.LoadText("$ORIGIN test.\n@"+apexData+"kid 60 NS ns.test.\nelsewhere 60 NS ns.test.\n", "$ORIGIN kid.test.\n@"+apexData)
 	key := append([]byte{1, 1, 3, dnssec.ECDSAP256SHA256}, make([]byte, 64)...)
 	s.Must(record.Op{Kind: record.OpAdd, Owner: name("kid.test."), Type: record.TypeDNSKEY, TTL: 60, Data: [][]byte{key}})
-	good, coming := dnssec.DS(name("kid.test."), key, dnssec.DigestSHA256), append([]byte{0, 1, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
+	good := dnssec.DS(name("kid.test."), key, dnssec.DigestSHA256)
+	coming := append([]byte{0, 1, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
 	ds := func(kind record.OpKind, owner string, data ...[]byte) record.Op {
 		return record.Op{Kind: kind, Zone: name("test."), Owner: name(owner), Type: record.TypeDS, TTL: 60, Data: data}
 	}

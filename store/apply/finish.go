@@ -111,7 +111,8 @@ func (b *batchState) finishZone(z *zoneState) bool {
 		digested = true // the digest of the previous serial is removed
 	}
 	if digested {
-		if writes = b.includeDigest(z, writes, algorithm); len(writes) == 0 && !z.needsSerial {
+		writes = b.includeDigest(z, writes, algorithm)
+		if len(writes) == 0 && !z.needsSerial {
 			return false
 		}
 	} else if len(writes) == 0 && !z.needsSerial {
@@ -165,7 +166,8 @@ func (b *batchState) finishZone(z *zoneState) bool {
 func (b *batchState) fillDiff(d *journal.Writer, z *zoneState, writes []undo, skip []byte) {
 	maxBytes := math.MaxInt
 	if len(writes) > maxLinearSearch {
-		maxBytes = int(b.extendIfUnconfirmed(b.journalBounds(z.apexKey)).Bytes) // the same limit as in appendDiff, so that no partial diff is stored
+		// The same limit as in appendDiff, so that no partial diff is stored.
+		maxBytes = int(b.extendIfUnconfirmed(b.journalBounds(z.apexKey)).Bytes)
 	}
 	for i := range writes {
 		if len(d.Removed)+len(d.Added) > maxBytes {

@@ -40,7 +40,8 @@ func (b *batchState) sourceAt(z *zoneState, name []byte) (kind record.Type, set 
 	var c tree.Cursor
 	if b.sources == sourcesUnknown {
 		space := [1]byte{layout.Maker}
-		if b.sources = hasSources; !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
+		b.sources = hasSources
+		if !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
 			b.sources = noSources
 		}
 	}
@@ -52,7 +53,8 @@ func (b *batchState) sourceAt(z *zoneState, name []byte) (kind record.Type, set 
 		return 0, nil
 	}
 	b.key = c.AppendKey(b.key[:0])
-	if _, _, kind, _ = layout.SplitSet(b.key); !kind.IsAddressSource() { // VIEW records sort after them
+	_, _, kind, _ = layout.SplitSet(b.key)
+	if !kind.IsAddressSource() { // VIEW records sort after them
 		return 0, nil
 	}
 	return kind, c.Val()
@@ -77,7 +79,8 @@ func (b *batchState) hasSourceOf(tg *target) bool {
 func (b *batchState) checkGenerated(tg *target, op *record.Op) error {
 	t := tg.t
 	if t == record.TypeRRSIG && len(tg.data) > 0 {
-		if t = b.coveredType(tg.data); t == 0 {
+		t = b.coveredType(tg.data)
+		if t == 0 {
 			return nil
 		}
 	}
@@ -269,7 +272,8 @@ func (b *batchState) ensureNameExists(z *zoneState, owner record.Name, name []by
 			return nil
 		}
 	}
-	return b.writeRRset(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true}, [][]byte{record.NoAddressData}, nil, false)
+	return b.writeRRset(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true},
+		[][]byte{record.NoAddressData}, nil, false)
 }
 
 // restoreAddresses restores the addresses that a name had before this change, if it has none.
@@ -325,7 +329,8 @@ func (b *batchState) regenerate(op *record.Op) error {
 		if b.generateInViews(z, op.Owner, b.name) {
 			b.markViewsChanged(z, b.name)
 		}
-		if source, set = b.sourceAt(z, b.name); source == 0 {
+		source, set = b.sourceAt(z, b.name)
+		if source == 0 {
 			return nil
 		}
 	}

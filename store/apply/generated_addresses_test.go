@@ -33,10 +33,16 @@ func TestConflictsWithAddressSources(t *testing.T) {
 		ops  []record.Op
 		says string
 	}{
-		{"an address next to a POOL", storetest.Add(t, "www.z.test. 60 A 192.0.2.9"), "eider record set www.z.test. POOL 192.0.2.1 192.0.2.2 check=tcp:443"},
+		{
+			"an address next to a POOL", storetest.Add(t, "www.z.test. 60 A 192.0.2.9"),
+			"eider record set www.z.test. POOL 192.0.2.1 192.0.2.2 check=tcp:443",
+		},
 		{"an address of another family", storetest.Add(t, "www.z.test. 60 AAAA 2001:db8::1"), "eider record remove www.z.test. POOL"},
 		{"one of the generated addresses is removed", storetest.Remove(t, "www.z.test. 60 A 192.0.2.1"), "made from its POOL"},
-		{"an address next to an unresolved ALIAS", storetest.Add(t, "lb.z.test. 60 A 192.0.2.9"), "eider record set lb.z.test. ALIAS lb.example."},
+		{
+			"an address next to an unresolved ALIAS", storetest.Add(t, "lb.z.test. 60 A 192.0.2.9"),
+			"eider record set lb.z.test. ALIAS lb.example.",
+		},
 		{"a CNAME beside it", storetest.Add(t, "lb.z.test. 60 CNAME a.example."), "made from its ALIAS"},
 		{"a POOL beside a CNAME", storetest.Add(t, "alias.z.test. 60 POOL 192.0.2.9"), "eider record remove alias.z.test. CNAME"},
 		{"an ALIAS beside a POOL", storetest.Add(t, "www.z.test. 60 ALIAS a.example."), "eider record remove www.z.test. POOL"},
@@ -44,7 +50,11 @@ func TestConflictsWithAddressSources(t *testing.T) {
 		{"a name server with a POOL", storetest.Add(t, "z.test. 60 NS www.z.test."), "a name server needs addresses that stay"},
 		{"a POOL for a name server", storetest.Add(t, "ns.z.test. 60 POOL 192.0.2.9"), "ns.z.test. is a name server of z.test."},
 		{"a POOL below a delegation", storetest.Add(t, "a.sub.z.test. 60 POOL 192.0.2.9"), "sub.z.test. is delegated"},
-		{"primaries for a zone with a POOL", []record.Op{zoneSet("z.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`)}, "no primary sends"},
+		{
+			"primaries for a zone with a POOL",
+			[]record.Op{zoneSet("z.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`)},
+			"no primary sends",
+		},
 		{"an ALIAS below a DNAME", storetest.Add(t, "a.tree.z.test. 60 ALIAS a.example."), "below the DNAME"},
 	} {
 		s := storetest.Open(t)
@@ -82,7 +92,8 @@ func TestAliasReplacesAddresses(t *testing.T) {
 	if n := has(); n != 2 {
 		t.Errorf("the apex has %d addresses while its ALIAS is unresolved, want the previous 2", n)
 	}
-	s.Must(record.Observe("lb.example.", nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}), record.Remake(apex, apex))
+	s.Must(record.Observe("lb.example.", nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}),
+		record.Remake(apex, apex))
 	if n := has(); n != 1 {
 		t.Errorf("after resolving the ALIAS, the apex has %d addresses, want that of the target", n)
 	}
@@ -109,7 +120,8 @@ func TestUpdateKeepsAddressSources(t *testing.T) {
 // An externally signed zone cannot have generated addresses, since these would have no signatures.
 func TestNoAddressSourcesInExternallySignedZones(t *testing.T) {
 	s := storetest.Open(t)
-	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ RRSIG SOA 13 2 60 20300101000000 20200101000000 1 z.test. AAAA\n@ NS ns\nns A 192.0.2.53\n")
+	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n" +
+		"@ RRSIG SOA 13 2 60 20300101000000 20200101000000 1 z.test. AAAA\n@ NS ns\nns A 192.0.2.53\n")
 	res := s.Apply(record.Change{Ops: storetest.Add(t, "www.z.test. 60 POOL 192.0.2.9")})[0]
 	if res.Status != record.Refused || !strings.Contains(res.Reason, "signed elsewhere") {
 		t.Errorf("got %+v", res)
@@ -165,10 +177,12 @@ func TestObserveAndRemake(t *testing.T) {
 	defer v.Close()
 	z, _ := v.FindZone(name("z.test."))
 	a := v.Get(z.ID, name("www.z.test.").Key(), record.TypeA)
-	if o, ok := v.Observation(subject); !ok || o.By != down.By || a.Count() != 1 || v.Get(z.ID, name("www.z.test.").Key(), record.TypePool) != nil {
+	o, ok := v.Observation(subject)
+	if !ok || o.By != down.By || a.Count() != 1 || v.Get(z.ID, name("www.z.test.").Key(), record.TypePool) != nil {
 		t.Errorf("from the file: %+v, %v, %d addresses", o, ok, a.Count())
 	}
-	if m := slices.Collect(v.AddressSourcesAt(z, name("lb.z.test."))); len(m) != 1 || m[0].Type != record.TypeAlias || !v.HasCurrentAddresses(&m[0]) {
+	m := slices.Collect(v.AddressSourcesAt(z, name("lb.z.test.")))
+	if len(m) != 1 || m[0].Type != record.TypeAlias || !v.HasCurrentAddresses(&m[0]) {
 		t.Errorf("from the file the ALIAS is %+v", m)
 	}
 }
@@ -208,14 +222,38 @@ func TestNameWithoutAddressExists(t *testing.T) {
 		view    string
 		was, is lookup.Outcome // below level 6 and from it on
 	}{
-		{"an ALIAS with an unresolved target", [][]record.Op{storetest.Add(t, "www.z.test. 60 ALIAS lb.example.")}, "", lookup.Success, lookup.NoData},
+		{
+			"an ALIAS with an unresolved target",
+			[][]record.Op{storetest.Add(t, "www.z.test. 60 ALIAS lb.example.")},
+			"", lookup.Success, lookup.NoData,
+		},
 		{"a POOL with unhealthy addresses", [][]record.Op{{down}, storetest.Add(t, pool)}, "", lookup.Success, lookup.NoData},
-		{"a POOL whose addresses became unhealthy", [][]record.Op{storetest.Add(t, pool), {down, record.Remake(apex, www)}}, "", lookup.Success, lookup.NoData},
-		{"a POOL whose addresses are healthy again", [][]record.Op{{down}, storetest.Add(t, pool), {up, record.Remake(apex, www)}}, "", lookup.Success, lookup.Success},
+		{
+			"a POOL whose addresses became unhealthy",
+			[][]record.Op{storetest.Add(t, pool), {down, record.Remake(apex, www)}},
+			"", lookup.Success, lookup.NoData,
+		},
+		{
+			"a POOL whose addresses are healthy again",
+			[][]record.Op{{down}, storetest.Add(t, pool), {up, record.Remake(apex, www)}},
+			"", lookup.Success, lookup.Success,
+		},
 		{"a removed POOL", [][]record.Op{{down}, storetest.Add(t, pool), storetest.Remove(t, pool)}, "", lookup.Success, lookup.Success},
-		{"a removed name with a POOL", [][]record.Op{{down}, storetest.Add(t, pool), {{Kind: record.OpRemoveName, Owner: www}}}, "", lookup.Success, lookup.Success},
-		{"a POOL in a view, for clients of the view", [][]record.Op{{down, view}, storetest.Add(t, "www.z.test.@office 60 POOL 192.0.2.1 else nothing")}, "office", lookup.NoData, lookup.NoData},
-		{"a POOL in a view, for other clients", [][]record.Op{{down, view}, storetest.Add(t, "www.z.test.@office 60 POOL 192.0.2.1 else nothing")}, "", lookup.Success, lookup.Success},
+		{
+			"a removed name with a POOL",
+			[][]record.Op{{down}, storetest.Add(t, pool), {{Kind: record.OpRemoveName, Owner: www}}},
+			"", lookup.Success, lookup.Success,
+		},
+		{
+			"a POOL in a view, for clients of the view",
+			[][]record.Op{{down, view}, storetest.Add(t, "www.z.test.@office 60 POOL 192.0.2.1 else nothing")},
+			"office", lookup.NoData, lookup.NoData,
+		},
+		{
+			"a POOL in a view, for other clients",
+			[][]record.Op{{down, view}, storetest.Add(t, "www.z.test.@office 60 POOL 192.0.2.1 else nothing")},
+			"", lookup.Success, lookup.Success,
+		},
 	} {
 		for level, want := range map[byte]lookup.Outcome{5: tt.was, 6: tt.is} {
 			s := storetest.Open(t)
@@ -270,7 +308,8 @@ func TestLoadOfNameWithoutAddress(t *testing.T) {
 			s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" + strings.Join(lines, ""))
 			v := s.View()
 			id, key := zoneID(v, name("z.test.")), name("www.z.test.").Key()
-			if address, none := v.Get(id, key, record.TypeA) != nil, v.Get(id, key, record.TypeNoAddress) != nil; address == none || address != strings.Contains(marker, " A ") {
+			address, none := v.Get(id, key, record.TypeA) != nil, v.Get(id, key, record.TypeNoAddress) != nil
+			if address == none || address != strings.Contains(marker, " A ") {
 				t.Errorf("%q, ALIAS first: %v: an address: %v, the record for none: %v", marker, first, address, none)
 			}
 			v.Close()

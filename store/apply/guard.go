@@ -48,7 +48,8 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 			return bytes.Clone(b.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
 		}
 		next.By = b.by.asciiText()
-		if value = next.Encode(); len(value) > record.MaxSetting {
+		value = next.Encode()
+		if len(value) > record.MaxSetting {
 			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
 		}
 		z.guardSet = true
@@ -181,7 +182,8 @@ func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *r
 	window.minRRsets = 0
 	for key := range scan.SetsIn(b.tree.Root, layout.RRset, z.id) {
 		if countsAsRemoval(z, key) && !leases.isCountedAsRemoved(key, window) {
-			if window.minRRsets++; window.minRRsets >= 2*enough { // so that the next change need not count
+			window.minRRsets++
+			if window.minRRsets >= 2*enough { // so that the next change need not count
 				break
 			}
 		}

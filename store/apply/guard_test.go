@@ -42,7 +42,8 @@ func TestZonesKeepTheirRules(t *testing.T) {
 	load := func(lines ...string) []record.Op {
 		id := record.LoadID{7}
 		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(apex), Load: id}}
-		for _, line := range append([]string{"example.org. 3600 SOA ns1 admin 4000000 1 1 1 1", "example.org. 3600 NS ns1.example.org."}, lines...) {
+		for _, line := range append([]string{"example.org. 3600 SOA ns1 admin 4000000 1 1 1 1", "example.org. 3600 NS ns1.example.org."},
+			lines...) {
 			op := storetest.Op(t, record.OpLoadAdd, line)
 			op.Load = id
 			ops = append(ops, op)
@@ -53,33 +54,77 @@ func TestZonesKeepTheirRules(t *testing.T) {
 	const a, aaaa = "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 300 IN AAAA 2001:db8::10"
 	www := []record.Op{guard(apex, 0, "www A|AAAA")}
 	most := []record.Op{guard(apex, 30)} // of 11 RRsets
-	kept := []string{a, aaaa, "ns1.example.org. 60 A 192.0.2.1", "mixed.example.org. 60 TXT x", "alias.example.org. 60 CNAME www.example.org.", "d.example.org. 60 DNAME a.", "a.b.c.ent.example.org. 60 A 192.0.2.20", "child.example.org. 60 NS ns.child.example.org."}
+	kept := []string{
+		a, aaaa, "ns1.example.org. 60 A 192.0.2.1", "mixed.example.org. 60 TXT x", "alias.example.org. 60 CNAME www.example.org.",
+		"d.example.org. 60 DNAME a.", "a.b.c.ent.example.org. 60 A 192.0.2.20", "child.example.org. 60 NS ns.child.example.org.",
+	}
 	runOps(t, []opsRow{
 		{rule: "one of two types is removed", before: www, ops: remove(a), status: record.OK},
 		{rule: "both go", before: www, ops: remove(a, aaaa), status: record.Refused, cause: record.CauseGuard},
-		{rule: "the whole name is removed", before: www, ops: []record.Op{{Kind: record.OpRemoveName, Owner: name("www.example.org.")}}, status: record.Refused, cause: record.CauseGuard},
-		{rule: "both are removed and another one is added", before: www, ops: join(remove(a, aaaa), add("www.example.org. 60 A 192.0.2.99")), status: record.OK},
-		{rule: "by an UPDATE", before: www, ops: []record.Op{{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("www.example.org.")}}, status: record.Refused, cause: record.CauseGuard},
+		{
+			rule: "the whole name is removed", before: www, ops: []record.Op{{Kind: record.OpRemoveName, Owner: name("www.example.org.")}},
+			status: record.Refused, cause: record.CauseGuard,
+		},
+		{
+			rule: "both are removed and another one is added", before: www,
+			ops: join(remove(a, aaaa), add("www.example.org. 60 A 192.0.2.99")), status: record.OK,
+		},
+		{
+			rule: "by an UPDATE", before: www,
+			ops:    []record.Op{{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("www.example.org.")}},
+			status: record.Refused, cause: record.CauseGuard,
+		},
 		{rule: "a load without it", before: www, ops: load(), status: record.Refused, cause: record.CauseGuard},
 		{rule: "a load with it", before: www, ops: load(a), status: record.OK, has: a},
-		{rule: "the zone is deleted", before: www, ops: []record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, status: record.Refused, cause: record.CauseGuard},
+		{
+			rule: "the zone is deleted", before: www, ops: []record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}},
+			status: record.Refused, cause: record.CauseGuard,
+		},
 		{rule: "a user overrides it", before: www, ops: join(remove(a, aaaa), over), status: record.OK, hasNot: a},
 		{rule: "a load overrides it", before: www, ops: join(load(), over), status: record.OK, hasNot: a},
-		{rule: "a deletion overrides it", before: www, ops: join([]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, over), status: record.OK},
-		{rule: "an RRset that was missing before does not affect others", before: join(www, remove(a, aaaa), over), ops: remove("d.example.org. 60 DNAME target.example.net."), status: record.OK},
-		{rule: "a guard that is not met cannot be set", ops: []record.Op{guard(apex, 0, "@ MX")}, status: record.Refused, cause: record.CauseGuard},
-		{rule: "set together with the required record", ops: join([]record.Op{guard(apex, 0, "@ MX")}, add("example.org. 60 MX 5 mail.example.net.")), status: record.OK},
+		{
+			rule: "a deletion overrides it", before: www,
+			ops: join([]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, over), status: record.OK,
+		},
+		{
+			rule: "an RRset that was missing before does not affect others", before: join(www, remove(a, aaaa), over),
+			ops: remove("d.example.org. 60 DNAME target.example.net."), status: record.OK,
+		},
+		{
+			rule: "a guard that is not met cannot be set", ops: []record.Op{guard(apex, 0, "@ MX")},
+			status: record.Refused, cause: record.CauseGuard,
+		},
+		{
+			rule: "set together with the required record",
+			ops:  join([]record.Op{guard(apex, 0, "@ MX")}, add("example.org. 60 MX 5 mail.example.net.")), status: record.OK,
+		},
 		{rule: "an option op before the others", ops: join(over, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
-		{rule: "an option op with a name", ops: []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}}, status: record.Refused, cause: record.CauseFormat},
+		{
+			rule: "an option op with a name", ops: []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}},
+			status: record.Refused, cause: record.CauseFormat,
+		},
 
 		{rule: "three of eleven", before: most, ops: remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\""), status: record.OK},
-		{rule: "four of eleven", before: most, ops: remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\"", "alias.example.org. 300 CNAME www.example.org."), status: record.Refused, cause: record.CauseGuard},
+		{
+			rule: "four of eleven", before: most,
+			ops:    remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\"", "alias.example.org. 300 CNAME www.example.org."),
+			status: record.Refused, cause: record.CauseGuard,
+		},
 		{rule: "a load with eight of eleven", before: most, ops: load(kept[:7]...), status: record.OK},
 		{rule: "a load with seven of eleven", before: most, ops: load(kept[:6]...), status: record.Refused, cause: record.CauseGuard},
 		{rule: "a load without these RRsets", before: most, ops: load(), status: record.Refused, cause: record.CauseGuard},
-		{rule: "a load of as many other RRsets", before: most, ops: load("a.example.org. 60 A 192.0.2.1", "b.example.org. 60 A 192.0.2.1", "c.example.org. 60 A 192.0.2.1", "d.example.org. 60 A 192.0.2.1", "e.example.org. 60 A 192.0.2.1",
-			"f.example.org. 60 A 192.0.2.1", "g.example.org. 60 A 192.0.2.1", "h.example.org. 60 A 192.0.2.1", "i.example.org. 60 A 192.0.2.1", "j.example.org. 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseGuard},
-		{rule: "recent removals cannot be set", ops: []record.Op{zoneSet(apex, record.ZoneRemovals, "x")}, status: record.Refused, cause: record.CauseRule},
+		{
+			rule: "a load of as many other RRsets", before: most,
+			ops: load("a.example.org. 60 A 192.0.2.1", "b.example.org. 60 A 192.0.2.1",
+				"c.example.org. 60 A 192.0.2.1", "d.example.org. 60 A 192.0.2.1", "e.example.org. 60 A 192.0.2.1",
+				"f.example.org. 60 A 192.0.2.1", "g.example.org. 60 A 192.0.2.1", "h.example.org. 60 A 192.0.2.1",
+				"i.example.org. 60 A 192.0.2.1", "j.example.org. 60 A 192.0.2.1"),
+			status: record.Refused, cause: record.CauseGuard,
+		},
+		{
+			rule: "recent removals cannot be set", ops: []record.Op{zoneSet(apex, record.ZoneRemovals, "x")},
+			status: record.Refused, cause: record.CauseRule,
+		},
 	})
 }
 
@@ -97,7 +142,9 @@ func (s *guarded) do(each bool, ops ...record.Op) record.Result {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return s.Store.Store.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Time: int64(1e18) + int64(s.now), Level: record.Level(encoded), Changes: [][]byte{encoded}}})[0][0]
+	return s.Store.Store.Apply([]store.Entry{
+		{Index: s.Applied() + 1, Term: 1, Time: int64(1e18) + int64(s.now), Level: record.Level(encoded), Changes: [][]byte{encoded}},
+	})[0][0]
 }
 
 func host(n int) string { return fmt.Sprintf("h%d.big.test. 60 A 192.0.2.1", n) }
@@ -126,7 +173,8 @@ func TestRemovalsCountOverAnHour(t *testing.T) {
 		}
 	}
 	refused := s.do(false, storetest.Remove(t, host(299))...)
-	if want := `big.test. keeps the rule "removals<30%", set by token dhcp, and 300 of its 1000 RRsets would have gone within an hour.`; refused.Cause != record.CauseGuard || !strings.HasPrefix(refused.Reason, want) {
+	want := `big.test. keeps the rule "removals<30%", set by token dhcp, and 300 of its 1000 RRsets would have gone within an hour.`
+	if refused.Cause != record.CauseGuard || !strings.HasPrefix(refused.Reason, want) {
 		t.Errorf("got %v, want %s", refused, want)
 	}
 	for n := range 3 {
@@ -137,7 +185,8 @@ func TestRemovalsCountOverAnHour(t *testing.T) {
 			}
 		}
 	}
-	if s.do(false, storetest.Add(t, host(298))...); s.do(false, storetest.Remove(t, host(299))...).Status != record.OK {
+	s.do(false, storetest.Add(t, host(298))...)
+	if s.do(false, storetest.Remove(t, host(299))...).Status != record.OK {
 		t.Error("after one was added again, no other can be removed instead")
 	}
 	s.now += 30 * time.Minute

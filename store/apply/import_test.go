@@ -13,7 +13,11 @@ import (
 // imported returns a zone with two name servers and a number of hosts.
 func imported(t *testing.T, apex string, hosts int) record.Op {
 	t.Helper()
-	lines := []string{apex + " 60 SOA ns." + apex + " admin." + apex + " 7 1 1 1 1", apex + " 60 NS ns." + apex, apex + " 60 NS ns2." + apex}
+	lines := []string{
+		apex + " 60 SOA ns." + apex + " admin." + apex + " 7 1 1 1 1",
+		apex + " 60 NS ns." + apex,
+		apex + " 60 NS ns2." + apex,
+	}
 	for i := range hosts {
 		lines = append(lines, fmt.Sprintf("Host%d.%s 60 A 192.0.2.%d", i, apex, i))
 	}
@@ -35,7 +39,8 @@ func TestImportRefusesAlone(t *testing.T) {
 	bare := imported(t, "bare.test.", 1)
 	bare.Data = append(bare.Data[:1:1], bare.Data[2:]...) // without its SOA
 	ops := []record.Op{
-		imported(t, "a.test.", 2), there, imported(t, "b.test.", 2), gone, ifAbsent, bare, storetest.Add(t, "x.there.test. 60 A 192.0.2.1")[0],
+		imported(t, "a.test.", 2), there, imported(t, "b.test.", 2), gone, ifAbsent, bare,
+		storetest.Add(t, "x.there.test. 60 A 192.0.2.1")[0],
 		imported(t, "below.b.test.", 2), imported(t, "a.test.", 1),
 	}
 	c := record.Change{ID: record.RequestID{1}, Each: true, By: "who: ", Ops: ops}
@@ -51,7 +56,8 @@ func TestImportRefusesAlone(t *testing.T) {
 		{Status: record.OK},
 		{Status: record.Refused, Cause: record.CauseExists},
 	} {
-		if got := res.ForOp(i, &ops[i]); got.Status != want.Status || got.Cause != want.Cause || got.Status != record.OK && got.Reason == "" {
+		got := res.ForOp(i, &ops[i])
+		if got.Status != want.Status || got.Cause != want.Cause || got.Status != record.OK && got.Reason == "" {
 			t.Errorf("op %d has the result %+v when sent again, before %+v", i, got, want)
 		}
 	}
@@ -84,7 +90,8 @@ func TestDamagedImports(t *testing.T) {
 	for i := range 400 {
 		bad := imported(t, fmt.Sprintf("bad%d.test.", i), 5)
 		at := 1 + r.IntN(len(bad.Data)-1)
-		switch bad.Data[at] = bytes.Clone(bad.Data[at]); r.IntN(5) {
+		bad.Data[at] = bytes.Clone(bad.Data[at])
+		switch r.IntN(5) {
 		case 0:
 			bad.Data[at] = bad.Data[at][:r.IntN(len(bad.Data[at]))]
 		case 1:

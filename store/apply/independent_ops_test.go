@@ -39,8 +39,16 @@ func randomOp(r *rand.Rand) record.Op {
 		owner = "x.nowhere.example."
 	}
 	types := []record.Type{record.TypeA, record.TypeA, record.TypeTXT, record.TypeNS, record.TypeCNAME, record.TypeDNAME, record.TypeDS}
-	kinds := []record.OpKind{record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset}
-	op := record.Op{Kind: kinds[r.IntN(len(kinds))], Owner: name(owner), Type: types[r.IntN(len(types))], TTL: []uint32{60, 60, 300, 1 << 31}[min(r.IntN(40), 3)]}
+	kinds := []record.OpKind{
+		record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset,
+		record.OpRemoveName, record.OpReplaceRRset,
+	}
+	op := record.Op{
+		Kind:  kinds[r.IntN(len(kinds))],
+		Owner: name(owner),
+		Type:  types[r.IntN(len(types))],
+		TTL:   []uint32{60, 60, 300, 1 << 31}[min(r.IntN(40), 3)],
+	}
 	if op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset {
 		op.Flags = []uint8{0, record.OpKeepTTL}[r.IntN(2)]
 	}
@@ -102,7 +110,8 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 						}
 						return out
 					}
-					if got.Status != want.Status || got.Cause != want.Cause || got.Reason != want.Reason || !slices.Equal(zones(got.Zones), zones(want.Zones)) {
+					if got.Status != want.Status || got.Cause != want.Cause || got.Reason != want.Reason ||
+						!slices.Equal(zones(got.Zones), zones(want.Zones)) {
 						t.Fatalf("op %d %v %v %v: got %+v, alone %+v", i, op.Kind, op.Owner, op.Type, got, want)
 					}
 				}
@@ -131,7 +140,9 @@ func TestIndependentOpsKeepHistory(t *testing.T) {
 		c := record.Change{Each: true}
 		for n := range 200 {
 			text := append([]byte{250}, make([]byte, 250)...)
-			c.Ops = append(c.Ops, record.Op{Kind: record.OpAdd, Owner: name(fmt.Sprintf("n%d-%d.a.test.", i, n)), Type: record.TypeTXT, TTL: 60, Data: [][]byte{text}})
+			c.Ops = append(c.Ops, record.Op{
+				Kind: record.OpAdd, Owner: name(fmt.Sprintf("n%d-%d.a.test.", i, n)), Type: record.TypeTXT, TTL: 60, Data: [][]byte{text},
+			})
 		}
 		before := first.Zones[0].Serial
 		res := s.Apply(c)[0]
@@ -159,7 +170,10 @@ func TestIndependentOpsAreLimited(t *testing.T) {
 	s := openEach(t)
 	add := storetest.Add(t, "x.a.test. 60 A 192.0.2.1")[0]
 	soa := record.Op{Kind: record.OpRemoveRRset, Owner: name("a.test."), Type: record.TypeSOA}
-	res := s.Apply(record.Change{Each: true, Ops: []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, soa, {Kind: record.OpZoneDelete, Owner: name("a.test.")}, add}})[0]
+	res := s.Apply(record.Change{
+		Each: true,
+		Ops:  []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, soa, {Kind: record.OpZoneDelete, Owner: name("a.test.")}, add},
+	})[0]
 	var got []record.Status
 	for i := range 5 {
 		got = append(got, res.ForOp(i, &add).Status)

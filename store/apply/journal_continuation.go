@@ -159,7 +159,14 @@ func (b *batchState) moveDiffs(space byte, from, to uint32) {
 // returns false if the difference exceeds the journal or maxCompared.
 func (b *batchState) compareContents(z *zoneState) bool {
 	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0]}
-	c := journal.Comparison{Root: b.tree.Root, PreviousID: z.previousContent, CurrentID: z.id, MaxBytes: int(b.journalBounds(z.apexKey).Bytes), MaxRRsets: maxCompared, Diff: &b.diff}
+	c := journal.Comparison{
+		Root:       b.tree.Root,
+		PreviousID: z.previousContent,
+		CurrentID:  z.id,
+		MaxBytes:   int(b.journalBounds(z.apexKey).Bytes),
+		MaxRRsets:  maxCompared,
+		Diff:       &b.diff,
+	}
 	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
 		touched := b.signingScope.zone(z.apexKey)
 		c.Differs = func(key []byte) {

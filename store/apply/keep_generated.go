@@ -34,7 +34,8 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 		return nil
 	}
 	k.root = b.tree.Freeze()
-	hasOwnDigest := !k.classifier.GeneratesRRset(z.apex, record.TypeZONEMD) && names.SetIn(k.root, z.id, z.apexKey, record.TypeZONEMD) != nil
+	hasOwnDigest := !k.classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
+		names.SetIn(k.root, z.id, z.apexKey, record.TypeZONEMD) != nil
 	switch {
 	case hasOwnDigest || b.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
 		k.room = 0 // any further record would invalidate the zone

@@ -36,7 +36,12 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 		s := storetest.Open(t)
 		s.Must(loadOps(t, 1)...)
 		if !tt.off {
-			s.Must(record.Op{Kind: record.OpZoneSetting, Owner: name(claimedApex), Type: record.ZoneReverse, Data: [][]byte{[]byte("auto")}})
+			s.Must(record.Op{
+				Kind:  record.OpZoneSetting,
+				Owner: name(claimedApex),
+				Type:  record.ZoneReverse,
+				Data:  [][]byte{[]byte("auto")},
+			})
 		}
 		applyAs(s, record.Writer{ID: record.OwnerReverse}, claimOps(t, "add 1.n 60 PTR a.test.; add 2.n 60 PTR b.test."))
 		change := record.Change{Ops: tt.ops, Level: tt.level}
@@ -48,7 +53,8 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 				got = append(got, fmt.Sprint(key, " ", r.owner))
 			}
 		}
-		if slices.Sort(got); res.Status != record.OK || !slices.Equal(got, tt.want) {
+		slices.Sort(got)
+		if res.Status != record.OK || !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %v %s: got %q, want %q", tt.rule, res.Status, res.Reason, got, tt.want)
 		}
 	}

@@ -54,10 +54,16 @@ func TestRulesOfLevelThree(t *testing.T) {
 			s.Must(newZone(t, record.OpZoneCreate, "cat.test.", 1))
 			s.Must(setting("cat.test.", record.ZoneCatalog, record.CatalogProducer))
 			s.Must(newZone(t, record.OpZoneCreate, "m.test.", 1))
-			s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("m.test."), Type: record.ZoneMember, Data: [][]byte{record.Member{Catalog: record.MustName("cat.test.")}.Encode()}})
+			s.Must(record.Op{
+				Kind:  record.OpZoneSetting,
+				Owner: record.MustName("m.test."),
+				Type:  record.ZoneMember,
+				Data:  [][]byte{record.Member{Catalog: record.MustName("cat.test.")}.Encode()},
+			})
 			res := s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("cat.test.")}}})[0]
 			if res.Status != record.OK {
-				s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("m.test.")}, record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("cat.test.")})
+				s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("m.test.")},
+					record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("cat.test.")})
 			}
 			return res.Status == record.OK
 		}},
@@ -78,7 +84,8 @@ func TestRulesOfLevelThree(t *testing.T) {
 			var ops []record.Op
 			s.LoadText(exampleZone)
 			for i := range 40 {
-				ops = append(ops[:0], storetest.Add(t, "t"+string(rune('a'+i%26))+string(rune('a'+i/26))+".example.org. 60 TXT"+strings.Repeat(" "+strings.Repeat("x", 250), 200))...)
+				ops = append(ops[:0], storetest.Add(t, "t"+string(rune('a'+i%26))+string(rune('a'+i/26))+
+					".example.org. 60 TXT"+strings.Repeat(" "+strings.Repeat("x", 250), 200))...)
 				s.Must(ops...)
 			}
 			s.Must(setting("example.org.", record.ZoneZONEMD, "sha384"))

@@ -101,7 +101,8 @@ func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
 		}
 		data = data[1:]
 	case record.OpAttributes:
-		if data = nil; p.Type == 0 {
+		data = nil
+		if p.Type == 0 {
 			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
 		}
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:

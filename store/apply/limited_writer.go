@@ -164,7 +164,8 @@ func (b *batchState) disabledRemovals(at claimedSet, op *record.Op) (ops []recor
 			return claims.Of(s.t, d).Owner != b.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
 		})
 		if len(data) > 0 {
-			ops = append(ops, record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: data})
+			ops = append(ops,
+				record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: data})
 		}
 	}
 	return ops

@@ -305,7 +305,8 @@ func TestLimitedWritersNeverChangeOthers(t *testing.T) {
 		host := pick("a", "b", "c.b", "h")
 		var steps []string
 		for range 1 + rng.IntN(3) {
-			data := pick("A 192.0.2.1", "A 192.0.2.2", "MX 1 m.test.", "MX 1 M.test.", "TXT x", "CNAME c.test.", "NS ns.test.", "POOL 192.0.2.3")
+			data := pick("A 192.0.2.1", "A 192.0.2.2", "MX 1 m.test.", "MX 1 M.test.", "TXT x", "CNAME c.test.",
+				"NS ns.test.", "POOL 192.0.2.3")
 			line := host + pick(" 60 ", " 90 ") + data
 			rrset := host + " " + strings.Fields(data)[0]
 			steps = append(steps, pick("add "+line, "add "+line, "replace "+line, "remove "+line, "clear "+rrset, "clear "+host))

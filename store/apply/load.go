@@ -166,7 +166,8 @@ func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) erro
 		return b.setSignatures(z, op.Owner, op.Type, nil)
 	}
 	if len(data) > 0 {
-		return b.writeRRset(target{z: z, owner: op.Owner, name: b.name, t: op.Type, data: data, ttl: op.TTL, lenient: true}, data, nil, false)
+		return b.writeRRset(target{z: z, owner: op.Owner, name: b.name, t: op.Type, data: data, ttl: op.TTL, lenient: true},
+			data, nil, false)
 	}
 	if _, had, _ := b.findRRset(z, b.name, op.Type); had {
 		b.deleteRRset(z, b.name, bytes.Clone(b.key))
@@ -236,7 +237,16 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones
 		b.savepoint()
 	}
-	next := zoneState{id: load.id, apex: load.apex, apexKey: load.apexKey, previousSerial: last, serial: serial, created: true, loaded: true, changed: true}
+	next := zoneState{
+		id:             load.id,
+		apex:           load.apex,
+		apexKey:        load.apexKey,
+		previousSerial: last,
+		serial:         serial,
+		created:        true,
+		loaded:         true,
+		changed:        true,
+	}
 	switch old := b.zoneAt(load.apexKey); {
 	case old != nil && b.level >= level4:
 		b.replaceContent(&next, old)

@@ -79,7 +79,8 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 		for _, part := range parts {
 			adds, load := []record.Op(nil), record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}
 			for _, set := range part {
-				adds = append(adds, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+				adds = append(adds,
+					record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
 				d, ok := record.AppendImportedSet(nil, name(apex), &set)
 				if !ok {
 					t.Fatalf("%v %v", set.Owner, set.Type)
@@ -117,11 +118,17 @@ func TestDamagedLoadSets(t *testing.T) {
 	for i := range 600 {
 		op := record.Op{Kind: record.OpLoadSets, Owner: apex, Load: id}
 		for j := range 20 {
-			set := record.RRset{Owner: name(fmt.Sprintf("h%03d-%d.a.test.", i, j)), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(apex), []byte(name("b.test."))}}
+			set := record.RRset{
+				Owner: name(fmt.Sprintf("h%03d-%d.a.test.", i, j)),
+				Type:  record.TypeNS,
+				TTL:   60,
+				Data:  [][]byte{[]byte(apex), []byte(name("b.test."))},
+			}
 			d, _ := record.AppendImportedSet(nil, apex, &set)
 			op.Data = append(op.Data, d)
 		}
-		switch at := r.IntN(len(op.Data)); r.IntN(6) {
+		at := r.IntN(len(op.Data))
+		switch r.IntN(6) {
 		case 0:
 			op.Data[at] = op.Data[at][:r.IntN(len(op.Data[at]))]
 		case 1:

@@ -55,7 +55,8 @@ func TestPanicRefusesOneChange(t *testing.T) {
 		bomb := addA("boom.a.test.", 1)
 		bomb.ID = record.RequestID{1}
 		if i == 0 {
-			bomb.Ops = append(bomb.Ops, record.Op{Kind: record.OpAdd, Owner: record.MustName("bomb.a.test."), Type: record.TypeA, Data: [][]byte{{1, 2, 3, 4}}})
+			bomb.Ops = append(bomb.Ops,
+				record.Op{Kind: record.OpAdd, Owner: record.MustName("bomb.a.test."), Type: record.TypeA, Data: [][]byte{{1, 2, 3, 4}}})
 			m.BeforeOp = func(op *record.Op) {
 				if strings.HasPrefix(op.Owner.String(), "bomb.") {
 					panic("boom")
@@ -114,7 +115,8 @@ func TestPanicRefusesOneOp(t *testing.T) {
 	}
 	for i := range c.Ops {
 		got := res.ForOp(i, &c.Ops[i])
-		if bomb := i%2 == 1; bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || !bomb && got.Status != record.OK {
+		bomb := i%2 == 1
+		if bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || !bomb && got.Status != record.OK {
 			t.Errorf("op %d: %+v", i, got)
 		}
 	}
@@ -129,12 +131,20 @@ func FuzzApply(f *testing.F) {
 	f.Add(encode(f, record.Change{ID: load, Ops: []record.Op{
 		{Kind: record.OpLoadBegin, Owner: record.MustName("a.test."), Load: load},
 		{Kind: record.OpLoadAdd, Owner: record.MustName("a.test."), Type: record.TypeSOA, Data: [][]byte{soaOf("a.test.", 5)}, Load: load},
-		{Kind: record.OpLoadAdd, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns."))}, Load: load},
+		{
+			Kind: record.OpLoadAdd, Owner: record.MustName("a.test."), Type: record.TypeNS,
+			Data: [][]byte{[]byte(record.MustName("ns."))}, Load: load,
+		},
 		{Kind: record.OpLoadCommit, Load: load},
 	}}))
 	f.Add(encode(f, record.Change{
-		Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{{0}}}},
-		Ops: []record.Op{{Kind: record.OpReplaceRRset, Owner: record.MustName("a.test."), Type: record.TypeRRSIG, Data: [][]byte{append(make([]byte, 18), 0)}}},
+		Pre: []record.Precondition{
+			{Kind: record.PreRRsetEquals, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{{0}}},
+		},
+		Ops: []record.Op{{
+			Kind: record.OpReplaceRRset, Owner: record.MustName("a.test."), Type: record.TypeRRSIG,
+			Data: [][]byte{append(make([]byte, 18), 0)},
+		}},
 	}))
 	apex := record.MustName("a.test.")
 	set := func(n record.ZoneSetting, value string) record.Op {
@@ -156,7 +166,11 @@ func FuzzApply(f *testing.F) {
 		{set(record.ZoneSecondary, "{}"), pulled, soa},
 		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpPulled, Load: load}},
 	} {
-		c := record.Change{By: "someone", Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneNotify}}, Ops: ops}
+		c := record.Change{
+			By:  "someone",
+			Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneNotify}},
+			Ops: ops,
+		}
 		f.Add(encode(f, c))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

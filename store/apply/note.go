@@ -24,7 +24,8 @@ func (b *batchState) notesID(z *zoneState) uint32 {
 
 // ensureNotesID is like notesID, but allocates an id for a zone without one.
 func (b *batchState) ensureNotesID(z *zoneState) (id uint32, err error) {
-	if id = b.notesID(z); id != 0 {
+	id = b.notesID(z)
+	if id != 0 {
 		return id, nil
 	}
 	if id, err = b.newContentID(); err == nil {

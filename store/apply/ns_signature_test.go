@@ -35,8 +35,14 @@ func TestSignaturesCoveringNS(t *testing.T) {
 		{rule: "replaced", before: add(first), ops: replace(second), status: record.OK, has: second, hasNot: first},
 		{rule: "removed", before: add(first, second), ops: storetest.Remove(t, first), status: record.OK, has: second, hasNot: first},
 		{rule: "removed but absent", ops: storetest.Remove(t, first), status: record.NotFound},
-		{rule: "re-signed by a primary", before: secondary, ops: next(first, second), status: record.OK, serial: 4000000, has: second + "|" + sig("SOA", "BBBB"), hasNot: first},
-		{rule: "a primary removes one that does not exist", before: secondary, ops: next(second, first), status: record.Refused, cause: record.CauseRule},
+		{
+			rule: "re-signed by a primary", before: secondary, ops: next(first, second), status: record.OK,
+			serial: 4000000, has: second + "|" + sig("SOA", "BBBB"), hasNot: first,
+		},
+		{
+			rule: "a primary removes one that does not exist", before: secondary, ops: next(second, first),
+			status: record.Refused, cause: record.CauseRule,
+		},
 	})
 }
 
@@ -84,7 +90,9 @@ func TestSignatureCoveringNSDuringUpgrade(t *testing.T) {
 			s := storetest.Open(t)
 			s.LoadText(exampleZone)
 			s.Must(tt.settings...)
-			c := record.Change{Ops: storetest.Add(t, "example.org. 300 IN RRSIG NS 13 2 300 20300101000000 20200101000000 12345 example.org. AAAA")}
+			c := record.Change{
+				Ops: storetest.Add(t, "example.org. 300 IN RRSIG NS 13 2 300 20300101000000 20200101000000 12345 example.org. AAAA"),
+			}
 			encoded, err := c.AppendBinary(nil) // as the earlier releases propose it
 			if err != nil {
 				t.Fatal(err)

@@ -162,7 +162,10 @@ func TestOps(t *testing.T) {
 			rule: "ADD: an existing record changes nothing", ops: add("www.example.org 300 A 192.0.2.10"),
 			status: record.Unchanged, serial: 100,
 		},
-		{rule: "ADD: the case of the owner does not matter", ops: add("WWW.Example.Org 300 A 192.0.2.10"), status: record.Unchanged, serial: 100},
+		{
+			rule: "ADD: the case of the owner does not matter", ops: add("WWW.Example.Org 300 A 192.0.2.10"),
+			status: record.Unchanged, serial: 100,
+		},
 		{
 			rule: "ADD: joins the RRset and sets the TTL of all of it (RFC 2181 5.2)", ops: add("www.example.org 60 A 192.0.2.11"),
 			status: record.OK, serial: 101, has: "www.example.org. 60 IN A 192.0.2.10|www.example.org. 60 IN A 192.0.2.11",
@@ -172,14 +175,18 @@ func TestOps(t *testing.T) {
 			has: "www.example.org. 60 IN A 192.0.2.10",
 		},
 		{
-			rule: "ADD: OpKeepTTL keeps the TTL of an RRset that exists", ops: with(add("www.example.org 60 A 192.0.2.11"), flag(record.OpKeepTTL)),
+			rule:   "ADD: OpKeepTTL keeps the TTL of an RRset that exists",
+			ops:    with(add("www.example.org 60 A 192.0.2.11"), flag(record.OpKeepTTL)),
 			status: record.OK, has: "www.example.org. 300 IN A 192.0.2.11",
 		},
 		{
 			rule: "ADD: OpKeepTTL gives its TTL to a new RRset", ops: with(add("n.example.org 60 A 192.0.2.11"), flag(record.OpKeepTTL)),
 			status: record.OK, has: "n.example.org. 60 IN A 192.0.2.11",
 		},
-		{rule: "ADD: the case of a new owner is kept", ops: add("NeW.example.org 60 A 192.0.2.11"), status: record.OK, has: "NeW.example.org. 60 IN A 192.0.2.11"},
+		{
+			rule: "ADD: the case of a new owner is kept", ops: add("NeW.example.org 60 A 192.0.2.11"),
+			status: record.OK, has: "NeW.example.org. 60 IN A 192.0.2.11",
+		},
 		{
 			rule: "ADD: an existing owner keeps its case", ops: add("MIXED.example.org 300 TXT \"more\""), status: record.OK,
 			has: "Mixed.example.org. 300 IN TXT \"more\"|Mixed.example.org. 300 IN TXT \"kept as written\"",
@@ -190,95 +197,222 @@ func TestOps(t *testing.T) {
 			status: record.Unchanged, serial: 100, has: "Mixed.example.org. 300 IN TXT \"kept as written\"",
 		},
 		{
-			rule:   "RFC 4343 3: nor does it change with other records",
-			ops:    slices.Concat(remove("mixed.example.org TXT \"kept as written\""), add("MIXED.example.org 300 TXT \"kept as written\"", "x.example.org 60 A 192.0.2.1")),
+			rule: "RFC 4343 3: nor does it change with other records",
+			ops: slices.Concat(remove("mixed.example.org TXT \"kept as written\""),
+				add("MIXED.example.org 300 TXT \"kept as written\"", "x.example.org 60 A 192.0.2.1")),
 			status: record.OK, serial: 101, has: "Mixed.example.org. 300 IN TXT \"kept as written\"|x.example.org. 60 IN A 192.0.2.1",
 		},
-		{rule: "several records increment the serial once", ops: add("x.example.org 60 A 192.0.2.11", "y.example.org 60 A 192.0.2.11"), status: record.OK, serial: 101},
 		{
-			rule: "a record that is added and removed again changes nothing", ops: append(add("x.example.org 60 A 192.0.2.11"), remove("x.example.org A 192.0.2.11")...),
+			rule: "several records increment the serial once",
+			ops:  add("x.example.org 60 A 192.0.2.11", "y.example.org 60 A 192.0.2.11"), status: record.OK, serial: 101,
+		},
+		{
+			rule:   "a record that is added and removed again changes nothing",
+			ops:    append(add("x.example.org 60 A 192.0.2.11"), remove("x.example.org A 192.0.2.11")...),
 			status: record.Unchanged, serial: 100,
 		},
 		{
-			rule: "a change is applied completely or not at all", ops: append(add("x.example.org 60 A 192.0.2.11"), add("alias.example.org 60 A 192.0.2.1")...),
+			rule:   "a change is applied completely or not at all",
+			ops:    append(add("x.example.org 60 A 192.0.2.11"), add("alias.example.org 60 A 192.0.2.1")...),
 			status: record.Refused, cause: record.CauseRule, hasNot: "x.example.org. 60 IN A 192.0.2.11",
 		},
-		{rule: "an op without data is refused", ops: rrset(record.OpAdd, "x.example.org", record.TypeA), status: record.Refused, cause: record.CauseFormat},
 		{
-			rule: "rdata that does not fit its type is refused", ops: []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeA, Data: [][]byte{{1, 2, 3}}}},
+			rule: "an op without data is refused", ops: rrset(record.OpAdd, "x.example.org", record.TypeA),
+			status: record.Refused, cause: record.CauseFormat,
+		},
+		{
+			rule:   "rdata that does not fit its type is refused",
+			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeA, Data: [][]byte{{1, 2, 3}}}},
 			status: record.Refused, cause: record.CauseFormat,
 		},
 		{rule: "rdata is made canonical (RFC 4034 6.2)", ops: add("example.org 300 NS NS1.EXAMPLE.org."), status: record.Unchanged},
 		{
-			rule: "RFC 6895 3.1: a meta-type is no data", ops: []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeANY, Data: [][]byte{{1}}}},
+			rule:   "RFC 6895 3.1: a meta-type is no data",
+			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeANY, Data: [][]byte{{1}}}},
 			status: record.Refused, cause: record.CauseRule,
 		},
 		{
-			rule: "RFC 2181 8: a TTL over 2^31-1 is refused", ops: with(add("x.example.org 60 A 192.0.2.1"), func(o *record.Op) { o.TTL = 1 << 31 }),
+			rule:   "RFC 2181 8: a TTL over 2^31-1 is refused",
+			ops:    with(add("x.example.org 60 A 192.0.2.1"), func(o *record.Op) { o.TTL = 1 << 31 }),
 			status: record.Refused, cause: record.CauseRule,
 		},
 
-		{rule: "a name outside of all zones is refused", ops: add("www.example.com 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseNoZone},
-		{rule: "an unknown zone is refused", ops: with(add("www.example.org 60 A 192.0.2.1"), zone("example.com")), status: record.Refused, cause: record.CauseNoZone},
-		{rule: "a name outside of the given zone is refused", ops: with(add("www.example.com 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone},
-		{rule: "a name with the same last characters is outside", ops: with(add("wwwexample.org 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone},
-		{rule: "the zone with the longest matching apex is used", ops: add("x.kid.example.org 60 A 192.0.2.1"), status: record.OK, serial: 8},
-		{rule: "the parent zone can be given", ops: with(add("x.kid.example.org 60 A 192.0.2.1"), zone("example.org")), status: record.OK, serial: 101},
-		{rule: "RFC 4035 2.4: a DS at a child apex goes to the parent zone", ops: add("kid.example.org 60 DS 1 13 240 00"), status: record.OK, serial: 101},
-		{rule: "RFC 4035 2.4: no DS at the apex of its own zone", ops: with(add("example.org 60 DS 1 13 240 00"), zone("example.org")), status: record.Refused, cause: record.CauseRule},
-
-		{rule: "RFC 1034 3.6.2: no CNAME beside other data", ops: add("www.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 1034 3.6.2: no other data beside a CNAME", ops: add("alias.example.org 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 2181 10.1: a CNAME RRset holds one record", ops: add("alias.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 4034 3: RRSIG and NSEC can exist next to a CNAME", ops: append(add("alias.example.org 300 NSEC b.example.org. CNAME RRSIG NSEC"),
-			add("alias.example.org 300 RRSIG CNAME 13 3 300 20300101000000 20200101000000 12345 example.org. AAAA")...), status: record.OK},
-		{rule: "RFC 4034 4: a CNAME can be added next to an NSEC", before: add("n.example.org 300 NSEC b.example.org. CNAME"), ops: add("n.example.org 60 CNAME www.example.org."), status: record.OK},
-		{rule: "REMOVE CNAME and ADD other data in one change", ops: append(remove("alias.example.org CNAME www.example.org."), add("alias.example.org 60 A 192.0.2.1")...), status: record.OK},
 		{
-			rule: "OpLenient keeps a CNAME next to other data", ops: with(add("www.example.org 60 CNAME x.example.org."), flag(record.OpLenient)), status: record.OK,
+			rule: "a name outside of all zones is refused", ops: add("www.example.com 60 A 192.0.2.1"),
+			status: record.Refused, cause: record.CauseNoZone,
+		},
+		{
+			rule: "an unknown zone is refused", ops: with(add("www.example.org 60 A 192.0.2.1"), zone("example.com")),
+			status: record.Refused, cause: record.CauseNoZone,
+		},
+		{
+			rule: "a name outside of the given zone is refused",
+			ops:  with(add("www.example.com 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone,
+		},
+		{
+			rule: "a name with the same last characters is outside",
+			ops:  with(add("wwwexample.org 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone,
+		},
+		{
+			rule: "the zone with the longest matching apex is used", ops: add("x.kid.example.org 60 A 192.0.2.1"),
+			status: record.OK, serial: 8,
+		},
+		{
+			rule: "the parent zone can be given",
+			ops:  with(add("x.kid.example.org 60 A 192.0.2.1"), zone("example.org")), status: record.OK, serial: 101,
+		},
+		{
+			rule: "RFC 4035 2.4: a DS at a child apex goes to the parent zone",
+			ops:  add("kid.example.org 60 DS 1 13 240 00"), status: record.OK, serial: 101,
+		},
+		{
+			rule: "RFC 4035 2.4: no DS at the apex of its own zone",
+			ops:  with(add("example.org 60 DS 1 13 240 00"), zone("example.org")), status: record.Refused, cause: record.CauseRule,
+		},
+
+		{
+			rule: "RFC 1034 3.6.2: no CNAME beside other data",
+			ops:  add("www.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 1034 3.6.2: no other data beside a CNAME", ops: add("alias.example.org 60 A 192.0.2.1"),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 2181 10.1: a CNAME RRset holds one record",
+			ops:  add("alias.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 4034 3: RRSIG and NSEC can exist next to a CNAME",
+			ops: append(add("alias.example.org 300 NSEC b.example.org. CNAME RRSIG NSEC"),
+				add("alias.example.org 300 RRSIG CNAME 13 3 300 20300101000000 20200101000000 12345 example.org. AAAA")...),
+			status: record.OK,
+		},
+		{
+			rule: "RFC 4034 4: a CNAME can be added next to an NSEC", before: add("n.example.org 300 NSEC b.example.org. CNAME"),
+			ops: add("n.example.org 60 CNAME www.example.org."), status: record.OK,
+		},
+		{
+			rule: "REMOVE CNAME and ADD other data in one change",
+			ops:  append(remove("alias.example.org CNAME www.example.org."), add("alias.example.org 60 A 192.0.2.1")...), status: record.OK,
+		},
+		{
+			rule: "OpLenient keeps a CNAME next to other data",
+			ops:  with(add("www.example.org 60 CNAME x.example.org."), flag(record.OpLenient)), status: record.OK,
 			has: "www.example.org. 300 IN A 192.0.2.10|www.example.org. 60 IN CNAME x.example.org.",
 		},
-		{rule: "RFC 6672 2.4: one DNAME at a name", ops: add("d.example.org 60 DNAME other.example.net."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.4: no data below a DNAME", ops: add("x.y.d.example.org 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.4: no DNAME above data", ops: add("b.c.ent.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.3: a DNAME may exist next to other data", ops: add("www.example.org 60 DNAME x.example.net."), status: record.OK},
-		{rule: "RFC 6672 2.3: no DNAME beside a CNAME", ops: add("alias.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.3: no DNAME beside NS below the apex", ops: add("child.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.3: no NS beside DNAME below the apex", ops: add("d.example.org 60 NS x.example.net."), status: record.Refused, cause: record.CauseRule},
+		{
+			rule: "RFC 6672 2.4: one DNAME at a name", ops: add("d.example.org 60 DNAME other.example.net."),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 6672 2.4: no data below a DNAME", ops: add("x.y.d.example.org 60 A 192.0.2.1"),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 6672 2.4: no DNAME above data", ops: add("b.c.ent.example.org 60 DNAME x.example.net."),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 6672 2.3: a DNAME may exist next to other data",
+			ops:  add("www.example.org 60 DNAME x.example.net."), status: record.OK,
+		},
+		{
+			rule: "RFC 6672 2.3: no DNAME beside a CNAME", ops: add("alias.example.org 60 DNAME x.example.net."),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 6672 2.3: no DNAME beside NS below the apex",
+			ops:  add("child.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "RFC 6672 2.3: no NS beside DNAME below the apex",
+			ops:  add("d.example.org 60 NS x.example.net."), status: record.Refused, cause: record.CauseRule,
+		},
 
 		{rule: "an RRset holds MaxSetRecords", ops: many("x.example.org", store.MaxSetRecords), status: record.OK},
 		{rule: "and no more", ops: many("x.example.org", store.MaxSetRecords+1), status: record.Refused, cause: record.CauseRule},
 		{rule: "OpLenient keeps more", ops: with(many("x.example.org", store.MaxSetRecords+1), flag(record.OpLenient)), status: record.OK},
 		{
-			rule: "an RRset fits a message", ops: []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: 65400, Data: [][]byte{make([]byte, 65200)}}},
+			rule:   "an RRset fits a message",
+			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: 65400, Data: [][]byte{make([]byte, 65200)}}},
 			status: record.Refused, cause: record.CauseRule,
 		},
 		{rule: "a name owns MaxNameTypes types", ops: types("x.example.org", 1000, store.MaxNameTypes), status: record.OK},
-		{rule: "and no more types", ops: types("x.example.org", 1000, store.MaxNameTypes+1), status: record.Refused, cause: record.CauseRule},
+		{
+			rule: "and no more types", ops: types("x.example.org", 1000, store.MaxNameTypes+1),
+			status: record.Refused, cause: record.CauseRule,
+		},
 
 		{rule: "SOA: a later serial is used", ops: add(soa("500", soaRest)), status: record.OK, serial: 500},
-		{rule: "SOA: with an earlier serial and other changes, the serial is incremented", ops: add(soa("50", "1 2 3 4")), status: record.OK, serial: 101},
-		{rule: "RFC 2136 3.4.2.2: an SOA with an earlier serial alone changes nothing", ops: add(soa("50", soaRest)), status: record.Unchanged, serial: 100},
-		{rule: "RFC 1982: later is modulo 2^32", ops: add(soa("2147483700", soaRest)), status: record.OK, serial: 2147483700},
-		{rule: "RFC 1982: a serial more than half the range ahead is earlier", ops: add(soa("2147483800", soaRest)), status: record.Unchanged},
-		{rule: "SOA: only at the apex", ops: add("www.example.org 300 SOA a.example.org. b.example.org. 1 1 1 1 1"), status: record.Refused, cause: record.CauseRule},
-		{rule: "SOA: cannot be removed", ops: remove("example.org SOA ns1.example.org. admin.example.org. 100 " + soaRest), status: record.Refused, cause: record.CauseRule},
-		{rule: "SOA: its RRset cannot be removed", ops: rrset(record.OpRemoveRRset, "example.org", record.TypeSOA), status: record.Refused, cause: record.CauseRule},
-		{rule: "SOA: REMOVE of another one finds nothing", ops: remove("example.org SOA ns1.example.org. admin.example.org. 99 " + soaRest), status: record.NotFound, serial: 100},
-		{rule: "SOA: a later serial applies to all ops of the change", ops: append(add("x.example.org 60 A 192.0.2.1"), add(soa("700", soaRest))...), status: record.OK, serial: 700},
-		{rule: "NS: the last at the apex cannot be removed", ops: remove("example.org NS ns1.example.org."), status: record.Refused, cause: record.CauseRule},
-		{rule: "NS: the RRset at the apex cannot be removed", ops: rrset(record.OpRemoveRRset, "example.org", record.TypeNS), status: record.Refused, cause: record.CauseRule},
 		{
-			rule: "NS: can be replaced in one change", ops: append(remove("example.org NS ns1.example.org."), add("example.org 300 NS ns2.example.org.")...),
+			rule: "SOA: with an earlier serial and other changes, the serial is incremented",
+			ops:  add(soa("50", "1 2 3 4")), status: record.OK, serial: 101,
+		},
+		{
+			rule: "RFC 2136 3.4.2.2: an SOA with an earlier serial alone changes nothing",
+			ops:  add(soa("50", soaRest)), status: record.Unchanged, serial: 100,
+		},
+		{rule: "RFC 1982: later is modulo 2^32", ops: add(soa("2147483700", soaRest)), status: record.OK, serial: 2147483700},
+		{
+			rule: "RFC 1982: a serial more than half the range ahead is earlier",
+			ops:  add(soa("2147483800", soaRest)), status: record.Unchanged,
+		},
+		{
+			rule: "SOA: only at the apex", ops: add("www.example.org 300 SOA a.example.org. b.example.org. 1 1 1 1 1"),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "SOA: cannot be removed", ops: remove("example.org SOA ns1.example.org. admin.example.org. 100 " + soaRest),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "SOA: its RRset cannot be removed", ops: rrset(record.OpRemoveRRset, "example.org", record.TypeSOA),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "SOA: REMOVE of another one finds nothing",
+			ops:  remove("example.org SOA ns1.example.org. admin.example.org. 99 " + soaRest), status: record.NotFound, serial: 100,
+		},
+		{
+			rule: "SOA: a later serial applies to all ops of the change",
+			ops:  append(add("x.example.org 60 A 192.0.2.1"), add(soa("700", soaRest))...), status: record.OK, serial: 700,
+		},
+		{
+			rule: "NS: the last at the apex cannot be removed", ops: remove("example.org NS ns1.example.org."),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "NS: the RRset at the apex cannot be removed",
+			ops:  rrset(record.OpRemoveRRset, "example.org", record.TypeNS), status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule:   "NS: can be replaced in one change",
+			ops:    append(remove("example.org NS ns1.example.org."), add("example.org 300 NS ns2.example.org.")...),
 			status: record.OK, has: "example.org. 300 IN NS ns2.example.org.", hasNot: "example.org. 300 IN NS ns1.example.org.",
 		},
-		{rule: "NS: below the apex, the last one can be removed", ops: rrset(record.OpRemoveRRset, "child.example.org", record.TypeNS), status: record.OK},
+		{
+			rule: "NS: below the apex, the last one can be removed",
+			ops:  rrset(record.OpRemoveRRset, "child.example.org", record.TypeNS), status: record.OK,
+		},
 
-		{rule: "REMOVE: a record", ops: remove("www.example.org A 192.0.2.10"), status: record.OK, serial: 101, hasNot: "www.example.org. 300 IN A 192.0.2.10"},
+		{
+			rule: "REMOVE: a record", ops: remove("www.example.org A 192.0.2.10"), status: record.OK, serial: 101,
+			hasNot: "www.example.org. 300 IN A 192.0.2.10",
+		},
 		{rule: "REMOVE: a missing record is NotFound", ops: remove("www.example.org A 192.0.2.77"), status: record.NotFound, serial: 100},
-		{rule: "REMOVE: a missing RRset is NotFound", ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeMX), status: record.NotFound, serial: 100},
-		{rule: "REMOVE: a missing name is NotFound", ops: rrset(record.OpRemoveName, "nix.example.org", 0), status: record.NotFound, serial: 100},
-		{rule: "REMOVE: one of several records is OK", ops: append(remove("www.example.org A 192.0.2.77"), remove("www.example.org A 192.0.2.10")...), status: record.OK},
+		{
+			rule: "REMOVE: a missing RRset is NotFound",
+			ops:  rrset(record.OpRemoveRRset, "www.example.org", record.TypeMX), status: record.NotFound, serial: 100,
+		},
+		{
+			rule: "REMOVE: a missing name is NotFound", ops: rrset(record.OpRemoveName, "nix.example.org", 0),
+			status: record.NotFound, serial: 100,
+		},
+		{
+			rule: "REMOVE: one of several records is OK",
+			ops:  append(remove("www.example.org A 192.0.2.77"), remove("www.example.org A 192.0.2.10")...), status: record.OK,
+		},
 		{
 			rule: "REMOVE RRset", ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeA), status: record.OK,
 			has: "www.example.org. 300 IN AAAA 2001:db8::10", hasNot: "www.example.org. 300 IN A 192.0.2.10",
@@ -288,49 +422,79 @@ func TestOps(t *testing.T) {
 			hasNot: "www.example.org. 300 IN AAAA 2001:db8::10|www.example.org. 300 IN A 192.0.2.10",
 		},
 		{
-			rule: "REMOVE of a name keeps the names below", before: add("ent.example.org 60 A 192.0.2.1"), ops: rrset(record.OpRemoveName, "ent.example.org", 0), status: record.OK,
+			rule: "REMOVE of a name keeps the names below", before: add("ent.example.org 60 A 192.0.2.1"),
+			ops: rrset(record.OpRemoveName, "ent.example.org", 0), status: record.OK,
 			has: "a.b.c.ent.example.org. 300 IN A 192.0.2.20",
 		},
 		{
-			rule: "RFC 2136 3.4.2.3: REMOVE name at the apex keeps SOA and NS", before: add("example.org 60 MX 5 mail.example.org."), ops: rrset(record.OpRemoveName, "example.org", 0),
+			rule:   "RFC 2136 3.4.2.3: REMOVE name at the apex keeps SOA and NS",
+			before: add("example.org 60 MX 5 mail.example.org."), ops: rrset(record.OpRemoveName, "example.org", 0),
 			status: record.OK, has: "example.org. 300 IN NS ns1.example.org.", hasNot: "example.org. 60 IN MX 5 mail.example.org.",
 		},
 
 		{
-			rule: "REPLACE: the RRset has exactly the given data", ops: with(add("www.example.org 60 A 192.0.2.77"), kind(record.OpReplaceRRset)), status: record.OK,
+			rule: "REPLACE: the RRset has exactly the given data",
+			ops:  with(add("www.example.org 60 A 192.0.2.77"), kind(record.OpReplaceRRset)), status: record.OK,
 			has: "www.example.org. 60 IN A 192.0.2.77", hasNot: "www.example.org. 300 IN A 192.0.2.10",
 		},
-		{rule: "REPLACE: the same data changes nothing", ops: with(add("www.example.org 300 A 192.0.2.10"), kind(record.OpReplaceRRset)), status: record.Unchanged},
 		{
-			rule: "REPLACE: of a CNAME by another", ops: with(add("alias.example.org 60 CNAME x.example.org."), kind(record.OpReplaceRRset)), status: record.OK,
+			rule: "REPLACE: the same data changes nothing",
+			ops:  with(add("www.example.org 300 A 192.0.2.10"), kind(record.OpReplaceRRset)), status: record.Unchanged,
+		},
+		{
+			rule: "REPLACE: of a CNAME by another",
+			ops:  with(add("alias.example.org 60 CNAME x.example.org."), kind(record.OpReplaceRRset)), status: record.OK,
 			has: "alias.example.org. 60 IN CNAME x.example.org.",
 		},
-		{rule: "REPLACE: follows the CNAME rule", ops: with(add("alias.example.org 60 A 192.0.2.1"), kind(record.OpReplaceRRset)), status: record.Refused, cause: record.CauseRule},
-		{rule: "REPLACE: without data removes the RRset", ops: rrset(record.OpReplaceRRset, "www.example.org", record.TypeA), status: record.OK, hasNot: "www.example.org. 300 IN A 192.0.2.10"},
+		{
+			rule: "REPLACE: follows the CNAME rule", ops: with(add("alias.example.org 60 A 192.0.2.1"), kind(record.OpReplaceRRset)),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "REPLACE: without data removes the RRset", ops: rrset(record.OpReplaceRRset, "www.example.org", record.TypeA),
+			status: record.OK, hasNot: "www.example.org. 300 IN A 192.0.2.10",
+		},
 
 		{rule: "RRSIG: is added to the RRset that it covers", ops: add("www.example.org " + signature), status: record.OK},
 		{
-			rule: "RRSIG: the TTL is that of the RRset (RFC 4034 3)", before: add("www.example.org 60 A 192.0.2.10"), ops: add("www.example.org " + signature), status: record.OK,
+			rule: "RRSIG: the TTL is that of the RRset (RFC 4034 3)", before: add("www.example.org 60 A 192.0.2.10"),
+			ops: add("www.example.org " + signature), status: record.OK,
 			has: "www.example.org. 60 IN A 192.0.2.10",
 		},
-		{rule: "RRSIG: twice is unchanged", before: add("www.example.org " + signature), ops: add("www.example.org " + signature), status: record.Unchanged},
-		{rule: "RRSIG: REMOVE", before: add("www.example.org " + signature), ops: remove("www.example.org " + signature), status: record.OK, hasNot: "www.example.org. IN RRSIG A"},
 		{
-			rule: "RRSIG: can be added before the RRset that it covers", before: add("x.example.org " + signature), ops: add("x.example.org 60 A 192.0.2.1"), status: record.OK,
+			rule: "RRSIG: twice is unchanged", before: add("www.example.org " + signature),
+			ops: add("www.example.org " + signature), status: record.Unchanged,
+		},
+		{
+			rule: "RRSIG: REMOVE", before: add("www.example.org " + signature),
+			ops: remove("www.example.org " + signature), status: record.OK, hasNot: "www.example.org. IN RRSIG A",
+		},
+		{
+			rule: "RRSIG: can be added before the RRset that it covers", before: add("x.example.org " + signature),
+			ops: add("x.example.org 60 A 192.0.2.1"), status: record.OK,
 			has: "x.example.org. 60 IN A 192.0.2.1",
 		},
-		{rule: "RRSIG: can be removed without an RRset", before: add("x.example.org " + signature), ops: remove("x.example.org " + signature), status: record.OK},
 		{
-			rule: "RRSIG: no RRSIG covers RRSIGs (RFC 4035 2.2)", ops: []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeRRSIG, Data: [][]byte{append(append([]byte{0, 46}, make([]byte, 16)...), 0)}}},
+			rule: "RRSIG: can be removed without an RRset", before: add("x.example.org " + signature),
+			ops: remove("x.example.org " + signature), status: record.OK,
+		},
+		{
+			rule: "RRSIG: no RRSIG covers RRSIGs (RFC 4035 2.2)",
+			ops: []record.Op{{
+				Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeRRSIG,
+				Data: [][]byte{append(append([]byte{0, 46}, make([]byte, 16)...), 0)},
+			}},
 			status: record.Refused, cause: record.CauseFormat,
 		},
 		{
-			rule: "RRSIG: removing them all", before: add("www.example.org "+signature, "x.example.org "+signature), ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeRRSIG), status: record.OK,
+			rule: "RRSIG: removing them all", before: add("www.example.org "+signature, "x.example.org "+signature),
+			ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeRRSIG), status: record.OK,
 			has: "www.example.org. 300 IN A 192.0.2.10",
 		},
 
 		{
-			rule: "a change of several zones increments each serial", ops: add("x.example.org 60 A 192.0.2.1", "x.kid.example.org 60 A 192.0.2.1"), status: record.OK, serial: 101,
+			rule: "a change of several zones increments each serial",
+			ops:  add("x.example.org 60 A 192.0.2.1", "x.kid.example.org 60 A 192.0.2.1"), status: record.OK, serial: 101,
 			has: "x.example.org. 60 IN A 192.0.2.1|x.kid.example.org. 60 IN A 192.0.2.1",
 		},
 	})
@@ -363,10 +527,12 @@ func TestPreconditions(t *testing.T) {
 		signed("RFC 2136 2.4.3: signatures absent", "ns1.example.org", record.PreRRsetAbsent, record.CauseNone),
 		signed("RFC 2136 2.4.3: signatures absent, and are there", "www.example.org", record.PreRRsetAbsent, record.CauseYXRRset),
 		row("RFC 2136 2.4.1: RRset exists", pre(record.PreRRsetExists, "www.example.org", record.TypeA), record.CauseNone),
-		row("RFC 2136 2.4.1: RRset exists, and does not", pre(record.PreRRsetExists, "www.example.org", record.TypeMX), record.CauseNXRRset),
+		row("RFC 2136 2.4.1: RRset exists, and does not",
+			pre(record.PreRRsetExists, "www.example.org", record.TypeMX), record.CauseNXRRset),
 		row("RFC 2136 2.4.2: RRset equals", equals("www.example.org", []byte{192, 0, 2, 10}), record.CauseNone),
 		row("RFC 2136 2.4.2: RRset equals, and holds more", equals("www.example.org"), record.CauseNXRRset),
-		row("RFC 2136 2.4.2: RRset equals, and holds less", equals("www.example.org", []byte{192, 0, 2, 10}, []byte{1, 1, 1, 1}), record.CauseNXRRset),
+		row("RFC 2136 2.4.2: RRset equals, and holds less",
+			equals("www.example.org", []byte{192, 0, 2, 10}, []byte{1, 1, 1, 1}), record.CauseNXRRset),
 		row("RFC 2136 2.4.3: RRset absent", pre(record.PreRRsetAbsent, "www.example.org", record.TypeMX), record.CauseNone),
 		row("RFC 2136 2.4.3: RRset absent, and is there", pre(record.PreRRsetAbsent, "www.example.org", record.TypeA), record.CauseYXRRset),
 		row("RFC 2136 2.4.4: name in use", pre(record.PreNameExists, "www.example.org", 0), record.CauseNone),
@@ -379,8 +545,11 @@ func TestPreconditions(t *testing.T) {
 		row("zone absent", pre(record.PreZoneAbsent, "www.example.org", 0), record.CauseNone),
 		row("zone absent, but it exists", pre(record.PreZoneAbsent, "example.org", 0), record.CauseExists),
 		row("serial is", []record.Precondition{{Kind: record.PreSerialIs, Owner: name("example.org"), Serial: 100}}, record.CauseNone),
-		row("another serial", []record.Precondition{{Kind: record.PreSerialIs, Owner: name("example.org"), Serial: 99}}, record.CauseSerial),
-		row("all preconditions must be met", append(pre(record.PreZoneExists, "example.org", 0), pre(record.PreRRsetAbsent, "www.example.org", record.TypeA)...), record.CauseYXRRset),
+		row("another serial", []record.Precondition{{Kind: record.PreSerialIs, Owner: name("example.org"), Serial: 99}},
+			record.CauseSerial),
+		row("all preconditions must be met",
+			append(pre(record.PreZoneExists, "example.org", 0), pre(record.PreRRsetAbsent, "www.example.org", record.TypeA)...),
+			record.CauseYXRRset),
 	})
 }
 

@@ -183,7 +183,8 @@ func (b *batchState) unchangedSince(z *zoneState, serial uint32) bool {
 			continue
 		}
 		d, ok := val.Decode()
-		if d.DropSignatures(); !ok || d.Start || d.Deleted || !changesOnlySerial(&d) {
+		d.DropSignatures()
+		if !ok || d.Start || d.Deleted || !changesOnlySerial(&d) {
 			return false
 		}
 		if val.From() == serial {

@@ -144,7 +144,8 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
 	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
-	attributesFit := r.at.Level < level7 || !has || w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2)
+	attributesFit := r.at.Level < level7 || !has ||
+		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2)
 	sameRecords := previous.ID == current.ID && previous.Serial == current.Serial
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
@@ -159,7 +160,15 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	case previous.ID == current.ID:
 		out.Cut = !r.diffContent(current.ID, apexKey, maxBytes, &w)
 	default:
-		c := journal.Comparison{Root: after, PreviousRoot: before, PreviousID: previous.ID, CurrentID: current.ID, MaxBytes: maxBytes, MaxRRsets: math.MaxInt, Diff: &w}
+		c := journal.Comparison{
+			Root:         after,
+			PreviousRoot: before,
+			PreviousID:   previous.ID,
+			CurrentID:    current.ID,
+			MaxBytes:     maxBytes,
+			MaxRRsets:    math.MaxInt,
+			Diff:         &w,
+		}
 		out.Cut = !c.Run(apexKey)
 	}
 	out.Cut = out.Cut || !attributesFit
@@ -224,7 +233,8 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 	}
 	z.Zone = record.Zone{ID: current.ID, Apex: current.Apex, Serial: current.Serial}
 	z.Content = scan.Reader{Root: after}.Content(current.ID)
-	if z.Replaced = previous.ID != current.ID; z.Replaced {
+	z.Replaced = previous.ID != current.ID
+	if z.Replaced {
 		return z, true
 	}
 	_ = tree.Diff(r.base, after, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does

@@ -65,7 +65,11 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 	b := z.fork
 	root, entries := b.tree.Freeze(), b.tree.Entries
 	defer func() { b.tree.Back(root, entries); b.zoneSettings.valid = false }()
-	c := record.Change{By: record.SignedBy, Ops: ops, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}}}
+	c := record.Change{
+		By:  record.SignedBy,
+		Ops: ops,
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+	}
 	b.ch.reset()
 	if res := b.signingChange(&c); res.Status == record.Refused {
 		return nil, fmt.Errorf("invalid signatures for %v: %s", z.Apex, record.FormatReasons([]record.Result{res})[0].Reason)
@@ -147,7 +151,16 @@ func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 		apexKey := p.signedChanged[i].apexKey
 		v, _ := codec.ReadZone(after, []byte(apexKey))
 		recorded := p.zone([]byte(apexKey))
-		z := PreviewedZone{Apex: v.Apex, ID: v.ID, Serial: v.Serial, First: recorded.first, Whole: recorded.allTouched, root: after, key: []byte(apexKey), fork: fork}
+		z := PreviewedZone{
+			Apex:   v.Apex,
+			ID:     v.ID,
+			Serial: v.Serial,
+			First:  recorded.first,
+			Whole:  recorded.allTouched,
+			root:   after,
+			key:    []byte(apexKey),
+			fork:   fork,
+		}
 		z.Content = scan.Reader{Root: after}.Content(v.ID)
 		z.Setting = z.ZoneSetting(record.ZoneDNSSEC)
 		z.Was, _ = before.Get(codec.AppendZoneSettingKey(nil, z.key, record.ZoneDNSSEC))
@@ -182,7 +195,8 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 		return false
 	}
 	switch op.Kind {
-	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort, record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpObserve:
+	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort,
+		record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpObserve:
 		return false
 	case record.OpAttributes, record.OpRestoring:
 		return false

@@ -39,23 +39,71 @@ func TestCaseOfRData(t *testing.T) {
 	rows := []opsRow{
 		{rule: "their case is kept", before: there[:1], ops: op(record.OpAdd, mx), has: mx},
 		{rule: "ADD of an existing record changes nothing", before: there, ops: op(record.OpAdd, other), status: record.Unchanged, has: mx},
-		{rule: "the same together with other records", before: there, ops: op(record.OpAdd, other, "example.org. 300 MX 7 x."), has: mx, hasNot: other},
-		{rule: "another TTL is a change, but the case stays", before: there, ops: op(record.OpAdd, "example.org. 60 MX 5 MAIL.example.org."), has: "example.org. 60 IN MX 5 Mail.example.org."},
+		{
+			rule: "the same together with other records", before: there,
+			ops: op(record.OpAdd, other, "example.org. 300 MX 7 x."), has: mx, hasNot: other,
+		},
+		{
+			rule: "another TTL is a change, but the case stays", before: there,
+			ops: op(record.OpAdd, "example.org. 60 MX 5 MAIL.example.org."), has: "example.org. 60 IN MX 5 Mail.example.org.",
+		},
 		{rule: "REMOVE ignores case", before: there, ops: op(record.OpRemove, other), hasNot: mx},
 		{rule: "REPLACE changes the case", before: there, ops: op(record.OpReplaceRRset, other), has: other, hasNot: mx},
-		{rule: "REPLACE with the same case changes nothing", before: there, ops: op(record.OpReplaceRRset, mx), status: record.Unchanged, has: mx},
-		{rule: "RFC 4034 6.2: a signature is as good for other letters", before: withSig, ops: op(record.OpReplaceRRset, other), has: other + "|" + signed},
-		{rule: "the case changes with other data", before: withSig, ops: op(record.OpReplaceRRset, "example.org. 300 MX 6 Mail.example.org."), hasNot: signed},
-		{rule: "a signature whose signer only differs in case is the same", before: withSig, ops: op(record.OpRemove, strings.Replace(signed, "example.org. AAAA", "Example.org. AAAA", 1)), hasNot: signed},
-		{rule: "RFC 2136 3.2.3: a prerequisite of an RRset", before: there, pre: pre(other), ops: op(record.OpAdd, "x.example.org. 60 A 192.0.2.1"), has: mx},
-		{rule: "RFC 2136 3.4.2.2: an UPDATE that adds an existing record", before: there, ops: update(op(record.OpAdd, other)), status: record.Unchanged, has: mx},
-		{rule: "the same for a CNAME", before: there, ops: update(op(record.OpAdd, "alias2.example.org. 300 CNAME WWW.example.org.")), status: record.Unchanged, has: "alias2.example.org. 300 IN CNAME Www.example.org."},
-		{rule: "RFC 2136 3.4.2.4: the last NS is kept, however it is written", before: there, ops: update(op(record.OpRemove, "example.org. NS NS1.example.org.")), status: record.NotFound, has: "example.org. 300 IN NS ns1.example.org."},
-		{rule: "a CNAME that only differs in case is not a second one", before: there, ops: op(record.OpAdd, "alias2.example.org. 300 CNAME WWW.Example.org."), status: record.Unchanged},
-		{rule: "the SOA in other letters and with its serial changes nothing", before: there[:1], ops: op(record.OpAdd, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"), status: record.Unchanged},
-		{rule: "REPLACE of the SOA takes them", before: there[:1], ops: op(record.OpReplaceRRset, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"), has: "example.org. 300 IN SOA NS1.example.org. admin.example.org. 101 3600 600 86400 60"},
-		{rule: "below feature level 4, names are converted to lower case, as in earlier releases", ops: op(record.OpAdd, mx), has: "example.org. 300 IN MX 5 mail.example.org."},
-		{rule: "below it, REPLACE with another case changes nothing", before: op(record.OpAdd, mx), ops: op(record.OpReplaceRRset, other), status: record.Unchanged},
+		{
+			rule: "REPLACE with the same case changes nothing", before: there, ops: op(record.OpReplaceRRset, mx),
+			status: record.Unchanged, has: mx,
+		},
+		{
+			rule: "RFC 4034 6.2: a signature is as good for other letters", before: withSig,
+			ops: op(record.OpReplaceRRset, other), has: other + "|" + signed,
+		},
+		{
+			rule: "the case changes with other data", before: withSig,
+			ops: op(record.OpReplaceRRset, "example.org. 300 MX 6 Mail.example.org."), hasNot: signed,
+		},
+		{
+			rule: "a signature whose signer only differs in case is the same", before: withSig,
+			ops: op(record.OpRemove, strings.Replace(signed, "example.org. AAAA", "Example.org. AAAA", 1)), hasNot: signed,
+		},
+		{
+			rule: "RFC 2136 3.2.3: a prerequisite of an RRset", before: there, pre: pre(other),
+			ops: op(record.OpAdd, "x.example.org. 60 A 192.0.2.1"), has: mx,
+		},
+		{
+			rule: "RFC 2136 3.4.2.2: an UPDATE that adds an existing record", before: there,
+			ops: update(op(record.OpAdd, other)), status: record.Unchanged, has: mx,
+		},
+		{
+			rule: "the same for a CNAME", before: there, ops: update(op(record.OpAdd, "alias2.example.org. 300 CNAME WWW.example.org.")),
+			status: record.Unchanged, has: "alias2.example.org. 300 IN CNAME Www.example.org.",
+		},
+		{
+			rule: "RFC 2136 3.4.2.4: the last NS is kept, however it is written", before: there,
+			ops: update(op(record.OpRemove, "example.org. NS NS1.example.org.")), status: record.NotFound,
+			has: "example.org. 300 IN NS ns1.example.org.",
+		},
+		{
+			rule: "a CNAME that only differs in case is not a second one", before: there,
+			ops: op(record.OpAdd, "alias2.example.org. 300 CNAME WWW.Example.org."), status: record.Unchanged,
+		},
+		{
+			rule: "the SOA in other letters and with its serial changes nothing", before: there[:1],
+			ops:    op(record.OpAdd, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"),
+			status: record.Unchanged,
+		},
+		{
+			rule: "REPLACE of the SOA takes them", before: there[:1],
+			ops: op(record.OpReplaceRRset, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"),
+			has: "example.org. 300 IN SOA NS1.example.org. admin.example.org. 101 3600 600 86400 60",
+		},
+		{
+			rule: "below feature level 4, names are converted to lower case, as in earlier releases",
+			ops:  op(record.OpAdd, mx), has: "example.org. 300 IN MX 5 mail.example.org.",
+		},
+		{
+			rule: "below it, REPLACE with another case changes nothing", before: op(record.OpAdd, mx),
+			ops: op(record.OpReplaceRRset, other), status: record.Unchanged,
+		},
 	}
 	for i := range rows {
 		if rows[i].status == 0 {
@@ -72,7 +120,8 @@ func TestChangedCaseIsADiff(t *testing.T) {
 	s.LoadText(exampleZone)
 	s.Must(storetest.Add(t, "example.org. 300 MX 5 Mail.example.org.", "example.org. 300 MX 7 x.")...)
 	s.Must(raiseTo(4))
-	res := s.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 300 MX 5 Mail.example.org."), storetest.Op(t, record.OpAdd, "example.org. 300 MX 7 X."))
+	res := s.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 300 MX 5 Mail.example.org."),
+		storetest.Op(t, record.OpAdd, "example.org. 300 MX 7 X."))
 	v := s.View()
 	defer v.Close()
 	diffs, ok := v.Journal(name("example.org"), res.Zones[0].Serial-1)
@@ -88,7 +137,8 @@ func TestChangedCaseIsADiff(t *testing.T) {
 			got = append(got, lines("+", set)...)
 		}
 	}
-	want := "-example.org. 300 IN MX 5 mail.example.org.|-example.org. 300 IN MX 7 x.|+example.org. 300 IN MX 5 Mail.example.org.|+example.org. 300 IN MX 7 X."
+	want := "-example.org. 300 IN MX 5 mail.example.org.|-example.org. 300 IN MX 7 x.|+example.org. " +
+		"300 IN MX 5 Mail.example.org.|+example.org. 300 IN MX 7 X."
 	if strings.Join(got, "|") != want {
 		t.Errorf("got  %s\nwant %s", strings.Join(got, "|"), want)
 	}

@@ -50,7 +50,8 @@ func (b *batchState) applyLimited(op *record.Op) error {
 	}
 	c := &b.ch.conflicts
 	if conflict {
-		if c.skipped++; c.first == nil {
+		c.skipped++
+		if c.first == nil {
 			c.first = op
 		}
 	} else if len(ops) == 0 {
@@ -124,7 +125,8 @@ func (b *batchState) removalsOfOwn(s claimedSet, op *record.Op) (ops []record.Op
 	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
 		if own := b.readClaims(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
-			ops = append(ops, record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
+			ops = append(ops,
+				record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
 		}
 	}
 	return ops, len(ops) == 0

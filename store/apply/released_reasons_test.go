@@ -42,7 +42,8 @@ func TestReasonsFitTheirArguments(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if files = append(files, file); filepath.Base(path) != "reason_texts.go" {
+			files = append(files, file)
+			if filepath.Base(path) != "reason_texts.go" {
 				continue
 			}
 			for _, spec := range file.Decls[0].(*ast.GenDecl).Specs {
@@ -88,7 +89,8 @@ func checkArguments(t *testing.T, name string, number record.ReasonNumber, count
 		return
 	}
 	for _, level := range []uint16{1, 5} {
-		if text := apply.ReleasedText(level, reason); strings.Contains(text, "%!(EXTRA") || strings.Contains(text, "(MISSING)") || strings.Contains(text, "(BADINDEX)") {
+		text := apply.ReleasedText(level, reason)
+		if strings.Contains(text, "%!(EXTRA") || strings.Contains(text, "(MISSING)") || strings.Contains(text, "(BADINDEX)") {
 			t.Errorf("%s with %d arguments at level %d: %s", name, count, level, text)
 		}
 	}

@@ -18,7 +18,8 @@ func (b *batchState) storedResult(id record.RequestID) (record.Result, bool) {
 	}
 	seq, ok := b.m.requests.find(id)
 	if !ok {
-		if id, _ = b.equivalentIDs(id); id != (record.RequestID{}) {
+		id, _ = b.equivalentIDs(id)
+		if id != (record.RequestID{}) {
 			seq, ok = b.m.requests.find(id)
 		}
 		if !ok {
@@ -52,7 +53,8 @@ func (b *batchState) storeResult(id record.RequestID, res *record.Result) {
 		return
 	}
 	if _, first := b.equivalentIDs(id); first != (record.RequestID{}) && first != id {
-		if seq, known := b.m.requests.find(first); !known || seq < b.counters.FirstRequest { // an id dropped in this batch is still found until the batch ends
+		// An id dropped in this batch is still found until the batch ends.
+		if seq, known := b.m.requests.find(first); !known || seq < b.counters.FirstRequest {
 			b.storeResult(first, res)
 		}
 	}

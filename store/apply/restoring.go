@@ -160,7 +160,8 @@ func (b *batchState) checkNamesUnchanged(p *record.Precondition, z *zoneState) e
 		c.Seek(b.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
 		for c.Prev() && c.HasPrefix(prefix) && c.KeyLen() > len(prefix) && journal.Encoded(c.Val()).Index() > index {
 			d, ok := journal.Encoded(c.Val()).Decode()
-			if budget--; budget < 0 || !ok || scope.isAffectedBy(&d) {
+			budget--
+			if budget < 0 || !ok || scope.isAffectedBy(&d) {
 				return refuse(record.ReasonNamesChanged, p.Owner)
 			}
 			if space == layout.Journal {

@@ -25,7 +25,13 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 		{"the owner is the writer", git, false, unowned, record.Claim{Owner: "key:k8s"}, record.Refused},
 		{"records of others stay theirs", git, false, foreign, record.Claim{Owner: "git"}, record.Refused},
 		{"a guard prevents new leases", git, true, unowned, record.Claim{Expires: 500}, record.Refused},
-		{"limited writers are refused", record.Writer{ID: "git", Limited: true}, false, unowned, record.Claim{Owner: "git"}, record.Refused},
+		{
+			"limited writers are refused",
+			record.Writer{ID: "git", Limited: true},
+			false, unowned,
+			record.Claim{Owner: "git"},
+			record.Refused,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
@@ -34,8 +40,15 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 			applyAs(s, record.Writer{ID: "git", Lease: 100, Start: 1000}, claimOps(t, "add h 60 A 192.0.2.2"))
 			applyAs(s, record.Writer{ID: "other"}, claimOps(t, "add h 60 A 192.0.2.3"))
 			if tt.guarded {
-				guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "www A", Name: name("www."), Types: []record.Type{record.TypeA}}}}
-				s.Must(record.Op{Kind: record.OpZoneSetting, Owner: name(claimedApex), Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}})
+				guard := record.Guard{
+					Keeps: []record.RequiredRRset{{Text: "www A", Name: name("www."), Types: []record.Type{record.TypeA}}},
+				}
+				s.Must(record.Op{
+					Kind:  record.OpZoneSetting,
+					Owner: name(claimedApex),
+					Type:  record.ZoneGuard,
+					Data:  [][]byte{guard.Encode()},
+				})
 			}
 			want := claimedRecords(t, s)
 			if tt.status == record.OK {

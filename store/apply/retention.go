@@ -58,7 +58,8 @@ func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 		maxBytes = bounds.Octets
 	}
 	var fits bool
-	if k.Records, k.Bytes, fits = b.measureContent(k.ID, maxBytes); fits && k.NotesID() != 0 {
+	k.Records, k.Bytes, fits = b.measureContent(k.ID, maxBytes)
+	if fits && k.NotesID() != 0 {
 		var notesBytes uint64
 		_, notesBytes, fits = b.measureContent(k.NotesID(), maxBytes-k.Bytes)
 		k.Bytes += notesBytes
@@ -100,7 +101,8 @@ func (b *batchState) measureContent(id uint32, maxBytes uint64) (records, size u
 				set := record.Set(c.Val())
 				records += uint64(set.Count() + set.SigCount())
 			}
-			if size += uint64(c.KeyLen() + len(c.Val())); size > maxBytes {
+			size += uint64(c.KeyLen() + len(c.Val()))
+			if size > maxBytes {
 				return records, size, false
 			}
 		}

@@ -92,13 +92,15 @@ func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
 	for key, set := range scan.SetsFrom(before, layout.RRset, z.id, from) {
 		_, name, t, _ := layout.SplitSet(key)
 		if !bytes.Equal(name, last) {
-			if n--; n < 0 {
+			n--
+			if n < 0 {
 				return
 			}
 			b.reuseDenials(before, ref.ID, z, name, last, param)
 			last = append(last[:0], name...)
 		}
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return
 		}
 		if signed := names.SetIn(before, ref.ID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
@@ -117,7 +119,8 @@ func (b *batchState) reuseDenials(before *tree.Node, previousID uint32, z *zoneS
 		}
 	}
 	copyRRset(name, record.TypeNSEC)
-	for at := name; param != nil && len(at) >= len(z.apexKey) && (len(at) == len(name) || !bytes.HasPrefix(last, at)); at = record.ParentKey(at) {
+	isPending := func(at []byte) bool { return len(at) == len(name) || !bytes.HasPrefix(last, at) }
+	for at := name; param != nil && len(at) >= len(z.apexKey) && isPending(at); at = record.ParentKey(at) {
 		if key := dnssec.NSEC3Key(z.apexKey, at, param); key != nil {
 			copyRRset(key, record.TypeNSEC3)
 		}
@@ -144,7 +147,8 @@ func sameRecords(t record.Type, a, b record.Set) bool {
 	}
 	other := b.Data()
 	for it := a.Data(); it.Next(); {
-		if other.Next(); !bytes.Equal(it.RData(), other.RData()) && !record.EqualRData(t, it.RData(), other.RData()) {
+		other.Next()
+		if !bytes.Equal(it.RData(), other.RData()) && !record.EqualRData(t, it.RData(), other.RData()) {
 			return false
 		}
 	}

@@ -42,18 +42,47 @@ func TestSecondaryZones(t *testing.T) {
 	new1 := "new.example.org. 60 IN A 192.0.2.1"
 	runOps(t, []opsRow{
 		{rule: "a user adds a record", before: turn, ops: add(new1), status: record.Refused, cause: record.CauseRule},
-		{rule: "a user removes a name", before: turn, ops: []record.Op{{Kind: record.OpRemoveName, Owner: name("www.example.org.")}}, status: record.Refused, cause: record.CauseRule},
+		{
+			rule: "a user removes a name", before: turn, ops: []record.Op{{Kind: record.OpRemoveName, Owner: name("www.example.org.")}},
+			status: record.Refused, cause: record.CauseRule,
+		},
 		{rule: "a user loads the zone", before: turn, ops: load("4000000"), status: record.Refused, cause: record.CauseRule},
-		{rule: "an UPDATE without effect", before: turn, ops: []record.Op{{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("none.example.org.")}}, status: record.Refused, cause: record.CauseRule},
-		{rule: "converted to a primary zone and changed in the same change", before: turn, ops: join([]record.Op{zoneSet(apex, record.ZoneSecondary)}, add(new1)), status: record.OK, has: new1},
+		{
+			rule: "an UPDATE without effect", before: turn,
+			ops:    []record.Op{{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("none.example.org.")}},
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "converted to a primary zone and changed in the same change", before: turn,
+			ops: join([]record.Op{zoneSet(apex, record.ZoneSecondary)}, add(new1)), status: record.OK, has: new1,
+		},
 		{rule: "its child zone is not affected", before: turn, ops: add("new.kid.example.org. 60 A 192.0.2.1"), status: record.OK},
-		{rule: "transferred, with the serial of the primary", before: turn, ops: pulled(add(soa("4000000"), new1)...), status: record.OK, serial: 4000000, has: new1},
-		{rule: "transferred, regardless of the serial policy", before: join(turn, []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")}), ops: pulled(add(soa("4000000"), new1)...), status: record.OK, serial: 4000000},
-		{rule: "transferred without a later serial", before: turn, ops: pulled(add(soa("1"), new1)...), status: record.Refused, cause: record.CauseSerial},
+		{
+			rule: "transferred, with the serial of the primary", before: turn,
+			ops: pulled(add(soa("4000000"), new1)...), status: record.OK, serial: 4000000, has: new1,
+		},
+		{
+			rule:   "transferred, regardless of the serial policy",
+			before: join(turn, []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")}),
+			ops:    pulled(add(soa("4000000"), new1)...), status: record.OK, serial: 4000000,
+		},
+		{
+			rule: "transferred without a later serial", before: turn, ops: pulled(add(soa("1"), new1)...),
+			status: record.Refused, cause: record.CauseSerial,
+		},
 		{rule: "transferred without an SOA", before: turn, ops: pulled(add(new1)...), status: record.Refused, cause: record.CauseSerial},
-		{rule: "a transfer removes a missing record", before: turn, ops: join(pulled(remove(new1)...), pulled(add(soa("4000000"))...)), status: record.Refused, cause: record.CauseRule},
-		{rule: "a transfer into a primary zone", ops: pulled(add(soa("4000000"), new1)...), status: record.Refused, cause: record.CauseRule},
-		{rule: "a load uses the serial of the primary, even if it is earlier", before: turn, ops: pulled(load("1")...), status: record.OK, serial: 1},
+		{
+			rule: "a transfer removes a missing record", before: turn,
+			ops: join(pulled(remove(new1)...), pulled(add(soa("4000000"))...)), status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "a transfer into a primary zone", ops: pulled(add(soa("4000000"), new1)...),
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "a load uses the serial of the primary, even if it is earlier", before: turn,
+			ops: pulled(load("1")...), status: record.OK, serial: 1,
+		},
 		{rule: "a load into a primary zone", ops: pulled(load("4000000")...), status: record.Refused, cause: record.CauseRule},
 		{rule: "it can be deleted", before: turn, ops: []record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, status: record.OK},
 	})
@@ -87,7 +116,11 @@ func TestJournalOfTransferredContent(t *testing.T) {
 			ops = append(ops, op)
 		}
 		ops = append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(apex), Load: id})
-		for _, change := range [][]record.Op{ops, storetest.Add(t, soa(tt.loaded+1), "x.z.test. 60 A 192.0.2.1"), storetest.Add(t, soa(tt.loaded+2), "y.z.test. 60 A 192.0.2.1")} {
+		for _, change := range [][]record.Op{
+			ops,
+			storetest.Add(t, soa(tt.loaded+1), "x.z.test. 60 A 192.0.2.1"),
+			storetest.Add(t, soa(tt.loaded+2), "y.z.test. 60 A 192.0.2.1"),
+		} {
 			if res := s.Apply(record.Change{By: "primary 192.0.2.1", Ops: pulled(change...)})[0]; res.Status != record.OK {
 				t.Fatalf("%+v", res)
 			}
@@ -132,7 +165,8 @@ func TestRefreshStateIsReset(t *testing.T) {
 	defer w.Close()
 	n := 0
 	for z, value := range w.ZoneSettings(record.ZoneSecondary) {
-		if n++; !z.Apex.Equal(name(apex)) || string(value) != "c" {
+		n++
+		if !z.Apex.Equal(name(apex)) || string(value) != "c" {
 			t.Errorf("listed: %v %q", z, value)
 		}
 	}

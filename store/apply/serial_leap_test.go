@@ -24,7 +24,12 @@ func TestSerialsLeap(t *testing.T) {
 			s := storetest.Open(t)
 			s.LoadText(zone)
 			if tt.policy != "" {
-				s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("z.test."), Type: record.ZoneSerialPolicy, Data: [][]byte{[]byte(tt.policy)}})
+				s.Must(record.Op{
+					Kind:  record.OpZoneSetting,
+					Owner: record.MustName("z.test."),
+					Type:  record.ZoneSerialPolicy,
+					Data:  [][]byte{[]byte(tt.policy)},
+				})
 			}
 			add := func(label string) uint32 {
 				return s.Must(storetest.Add(t, label+".z.test. 60 A 192.0.2.1")...).Zones[0].Serial
@@ -63,7 +68,10 @@ func TestWhereSerialsLeap(t *testing.T) {
 		does func(s *storetest.Store)
 		want uint32
 	}{
-		{"deleted afterwards and created again", func(s *storetest.Store) { s.Must(leap); s.Must(remove); s.LoadText(zone) }, 4 + 1<<16 + 1},
+		{
+			"deleted afterwards and created again",
+			func(s *storetest.Store) { s.Must(leap); s.Must(remove); s.LoadText(zone) }, 4 + 1<<16 + 1,
+		},
 		{"deleted before and created again", func(s *storetest.Store) { s.Must(remove); s.Must(leap); s.LoadText(zone) }, 4 + 1<<16 + 1},
 		{"signed again under a later serial", func(s *storetest.Store) {
 			s.Must(leap)
@@ -75,8 +83,14 @@ func TestWhereSerialsLeap(t *testing.T) {
 		}, 4 + 1<<16},
 		{"made secondary and transferred", func(s *storetest.Store) {
 			s.Must(leap)
-			s.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)}})
-			ops := append(storetest.Add(t, "z.test. 300 SOA ns.z.test. admin.z.test. 6 2 3 4 5"), storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
+			s.Must(record.Op{
+				Kind:  record.OpZoneSetting,
+				Owner: apex,
+				Type:  record.ZoneSecondary,
+				Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
+			})
+			ops := append(storetest.Add(t, "z.test. 300 SOA ns.z.test. admin.z.test. 6 2 3 4 5"),
+				storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
 			ops[0].Kind = record.OpReplaceRRset
 			for i := range ops {
 				ops[i].Flags |= record.OpPulled
@@ -113,7 +127,12 @@ func TestSerialsLeapOverCurrentDay(t *testing.T) {
 		s := storetest.Open(t)
 		s.LoadText(zone)
 		s.Must(raiseTo(tt.level))
-		s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("z.test."), Type: record.ZoneSerialPolicy, Data: [][]byte{[]byte(tt.policy)}})
+		s.Must(record.Op{
+			Kind:  record.OpZoneSetting,
+			Owner: record.MustName("z.test."),
+			Type:  record.ZoneSerialPolicy,
+			Data:  [][]byte{[]byte(tt.policy)},
+		})
 		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}})
 		if got := s.Must(storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...).Zones[0].Serial; got != tt.want {
 			t.Errorf("%s: serial %d, want %d", tt.rule, got, tt.want)

@@ -52,10 +52,13 @@ func (b *batchState) setting(op *record.Op) error {
 func (b *batchState) setOrDelete(key, value []byte) (changed bool) {
 	if value != nil {
 		changed = b.put(key, value)
-	} else if changed = b.delete(key); changed {
-		b.ch.removed++
 	} else {
-		b.ch.absentTargets++
+		changed = b.delete(key)
+		if changed {
+			b.ch.removed++
+		} else {
+			b.ch.absentTargets++
+		}
 	}
 	b.ch.changed = b.ch.changed || changed
 	return changed

@@ -28,17 +28,38 @@ func TestSettings(t *testing.T) {
 		{rule: "taken away", before: []record.Op{set(a)}, ops: []record.Op{set()}, status: record.OK},
 		{rule: "no value to remove", ops: []record.Op{set()}, status: record.NotFound},
 		{rule: "no value yet, as expected", pre: settingIs(), ops: []record.Op{set(a)}, status: record.OK},
-		{rule: "a value already", before: []record.Op{set(a)}, pre: settingIs(), ops: []record.Op{set(b)}, status: record.Refused, cause: record.CauseSetting},
+		{
+			rule: "a value already", before: []record.Op{set(a)}, pre: settingIs(), ops: []record.Op{set(b)},
+			status: record.Refused, cause: record.CauseSetting,
+		},
 		{rule: "the expected value", before: []record.Op{set(a)}, pre: settingIs(a), ops: []record.Op{set(b)}, status: record.OK},
-		{rule: "another value than expected", before: []record.Op{set(b)}, pre: settingIs(a), ops: []record.Op{set(a)}, status: record.Refused, cause: record.CauseSetting},
-		{rule: "no value, but one was expected", pre: settingIs(a), ops: []record.Op{set(b)}, status: record.Refused, cause: record.CauseSetting},
+		{
+			rule: "another value than expected", before: []record.Op{set(b)}, pre: settingIs(a),
+			ops: []record.Op{set(a)}, status: record.Refused, cause: record.CauseSetting,
+		},
+		{
+			rule: "no value, but one was expected", pre: settingIs(a), ops: []record.Op{set(b)},
+			status: record.Refused, cause: record.CauseSetting,
+		},
 		{rule: "two values", ops: []record.Op{set(a, b)}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "an empty value", ops: []record.Op{set([]byte{})}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "the longest value", ops: []record.Op{set(make([]byte, record.MaxSetting))}, status: record.OK},
-		{rule: "too long a value", ops: []record.Op{set(make([]byte, record.MaxSetting+1))}, status: record.Refused, cause: record.CauseFormat},
-		{rule: "a precondition with two values", pre: settingIs(a, b), ops: []record.Op{set(a)}, status: record.Refused, cause: record.CauseFormat},
-		{rule: "an owner", ops: []record.Op{{Kind: record.OpSetting, Owner: record.Root, Type: testSetting, Data: [][]byte{a}}}, status: record.Refused, cause: record.CauseFormat},
-		{rule: "reverted with a refused change", ops: []record.Op{set(a), {Kind: record.OpRemoveName, Owner: name("else.where.")}}, status: record.Refused, cause: record.CauseNoZone},
+		{
+			rule: "too long a value", ops: []record.Op{set(make([]byte, record.MaxSetting+1))},
+			status: record.Refused, cause: record.CauseFormat,
+		},
+		{
+			rule: "a precondition with two values", pre: settingIs(a, b), ops: []record.Op{set(a)},
+			status: record.Refused, cause: record.CauseFormat,
+		},
+		{
+			rule: "an owner", ops: []record.Op{{Kind: record.OpSetting, Owner: record.Root, Type: testSetting, Data: [][]byte{a}}},
+			status: record.Refused, cause: record.CauseFormat,
+		},
+		{
+			rule: "reverted with a refused change", ops: []record.Op{set(a), {Kind: record.OpRemoveName, Owner: name("else.where.")}},
+			status: record.Refused, cause: record.CauseNoZone,
+		},
 	})
 }
 

@@ -52,7 +52,8 @@ func (b *batchState) setSigning(z *zoneState, value []byte) {
 // This is so if the cluster signs the zone, or did until a change of the current entry, or if this
 // change restored the zone and restoreContent restores its signatures.
 func (b *batchState) hasClusterSignatures(apexKey []byte) bool {
-	return b.clusterSigns(apexKey) || b.changedSignedZone(apexKey) != nil || slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signingEnded || z.signedRoot != nil) && z.isApex(apexKey) })
+	return b.clusterSigns(apexKey) || b.changedSignedZone(apexKey) != nil ||
+		slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signingEnded || z.signedRoot != nil) && z.isApex(apexKey) })
 }
 
 // removeSignatures removes all records that the cluster's signing has generated from some content.
@@ -252,18 +253,22 @@ func (b *batchState) checkValidated(z *zoneState) error {
 	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || z.deleted || z.isLoad || z.signingEnded {
 		return nil
 	}
-	if policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation); policy == nil || string(policy) == record.ValidationLog || b.clusterSigns(z.apexKey) {
+	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	if policy == nil || string(policy) == record.ValidationLog || b.clusterSigns(z.apexKey) {
 		return nil
 	}
 	writes := b.ch.touchedIn(z.id)
-	if len(writes) == 0 && !z.created && !z.needsSerial && !z.digestChanged || slices.ContainsFunc(b.ch.preconditions, func(p record.Precondition) bool {
+	isModified := len(writes) > 0 || z.created || z.needsSerial || z.digestChanged
+	exempts := func(p record.Precondition) bool {
 		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
-	}) {
+	}
+	if !isModified || slices.ContainsFunc(b.ch.preconditions, exempts) {
 		return nil
 	}
 	hasKeys := func(id uint32) bool { return names.SetIn(b.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
 	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
-	if hasKeys(z.id) || z.replacesPrevious && hasKeys(z.previousContent) || slices.ContainsFunc(writes, func(u undo) bool { return bytes.Equal(u.key, keys) }) {
+	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
+	if hasKeys(z.id) || z.replacesPrevious && hasKeys(z.previousContent) || slices.ContainsFunc(writes, writesKeys) {
 		return refuse(record.ReasonNotValidated, z.apex)
 	}
 	return nil

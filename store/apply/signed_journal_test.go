@@ -15,11 +15,16 @@ import (
 // Secondaries of the signed version get correct diffs, or transfer the whole zone.
 func TestJournalWhenSigningEnds(t *testing.T) {
 	const apex = "example.org."
-	off, remove, back := zoneSet(apex, record.ZoneDNSSEC), record.Op{Kind: record.OpZoneDelete, Owner: name(apex)}, record.Op{Kind: record.OpZoneUndelete, Owner: name(apex)}
+	off := zoneSet(apex, record.ZoneDNSSEC)
+	remove := record.Op{Kind: record.OpZoneDelete, Owner: name(apex)}
+	back := record.Op{Kind: record.OpZoneUndelete, Owner: name(apex)}
 	one := func(ops ...record.Op) []record.Op { return ops }
 	add := storetest.Add(t, "more.example.org. 60 A 192.0.2.1")
 	load := []record.Op{{Kind: record.OpLoadBegin, Owner: name(apex), Load: record.LoadID{7}}}
-	for _, line := range []string{"example.org. 3600 SOA ns.example.org. admin.example.org. 1 1 1 1 1", "example.org. 3600 NS ns.example.org."} {
+	for _, line := range []string{
+		"example.org. 3600 SOA ns.example.org. admin.example.org. 1 1 1 1 1",
+		"example.org. 3600 NS ns.example.org.",
+	} {
 		op := storetest.Op(t, record.OpLoadAdd, line)
 		op.Load = record.LoadID{7}
 		load = append(load, op)
@@ -176,7 +181,8 @@ func patchDiff(records map[string]bool, d *store.Diff) {
 func patchRecords(records map[string]bool, set record.RRset, add bool) {
 	for what, list := range map[string][][]byte{"record": set.Data, "signature": set.Sigs} {
 		for _, d := range list {
-			if r := fmt.Sprintf("%v %d %v %s %x", set.Owner.Lower(), set.TTL, set.Type, what, d); add {
+			r := fmt.Sprintf("%v %d %v %s %x", set.Owner.Lower(), set.TTL, set.Type, what, d)
+			if add {
 				records[r] = true
 			} else {
 				delete(records, r)

@@ -43,13 +43,18 @@ func TestHistoryOfSignedZone(t *testing.T) {
 	if len(list) != 1 || list[0].From != z.Serial || list[0].To != z.Serial+2 {
 		t.Fatalf("differences are %+v", list)
 	}
-	if sets := list[0].Added; sets[0].Type != record.TypeSOA || len(sets[0].Sigs) != 1 || len(sets) != 3 || sets[2].Type != record.TypeNSEC || len(sets[1].Data) != 2 || len(sets[1].Sigs) != 1 {
+	sets := list[0].Added
+	if sets[0].Type != record.TypeSOA || len(sets[0].Sigs) != 1 || len(sets) != 3 ||
+		sets[2].Type != record.TypeNSEC || len(sets[1].Data) != 2 || len(sets[1].Sigs) != 1 {
 		t.Errorf("added is %+v", sets)
 	}
 	if _, ok := v.Journal(apex, z.Serial+1); ok {
 		t.Error("a diff starts at a serial that was never visible")
 	}
-	for rule, history := range map[string][]store.Diff{"data": slices.Collect(v.History(apex)), "with signatures": slices.Collect(v.SignedHistory(apex))} {
+	for rule, history := range map[string][]store.Diff{
+		"data":            slices.Collect(v.History(apex)),
+		"with signatures": slices.Collect(v.SignedHistory(apex)),
+	} {
 		last := history[len(history)-2:]
 		if last[0].By != "ann" || last[1].By != "bob" || last[1].To != z.Serial+2 {
 			t.Errorf("%s: %+v", rule, last)
@@ -72,7 +77,10 @@ func TestSerialOfSignedZone(t *testing.T) {
 	v := s.View()
 	z, _ := v.FindZone(apex)
 	v.Close()
-	edit := record.Change{Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial}}, Ops: storetest.Add(t, "new.example.org. 60 A 192.0.2.7")}
+	edit := record.Change{
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial}},
+		Ops: storetest.Add(t, "new.example.org. 60 A 192.0.2.7"),
+	}
 	touch := record.Op{Kind: record.OpTouch, Owner: apex}
 	s.Must(touch)
 	s.Must(touch)
@@ -90,7 +98,12 @@ func TestOpsOnSignedZone(t *testing.T) {
 	s := openSigned(t)
 	own := []byte{1, 1, 3, 13, 7, 7, 7}
 	apex := name("example.org.")
-	key := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneKey, Data: [][]byte{record.AppendZoneKey(nil, own, []byte("sealed"))}}
+	key := record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: apex,
+		Type:  record.ZoneKey,
+		Data:  [][]byte{record.AppendZoneKey(nil, own, []byte("sealed"))},
+	}
 	wantRefused(t, s, "belongs to who signs it", key)
 	key.Flags = record.OpSigner
 	s.Must(key)
@@ -102,12 +115,21 @@ func TestOpsOnSignedZone(t *testing.T) {
 		rule, want string
 		op         record.Op
 	}{
-		{"RRSIG by hand", "makes its RRSIG records itself", at(record.OpAdd, "www.example.org.", record.TypeRRSIG, append([]byte{0, 1}, make([]byte, 30)...))},
+		{
+			"RRSIG by hand", "makes its RRSIG records itself",
+			at(record.OpAdd, "www.example.org.", record.TypeRRSIG, append([]byte{0, 1}, make([]byte, 30)...)),
+		},
 		{"NSEC taken away", "makes its NSEC records itself", at(record.OpRemoveRRset, "www.example.org.", record.TypeNSEC)},
 		{"a key of the cluster is removed", "signs example.org. with", at(record.OpRemove, "example.org.", record.TypeDNSKEY, own)},
 		{"a key of the cluster is removed with its RRset", "signs it with", at(record.OpRemoveRRset, "example.org.", record.TypeDNSKEY)},
-		{"a signature outside a signing change", "stands in no signing change", record.Op{Kind: record.OpSign, Owner: name("www.example.org."), Type: record.TypeA}},
-		{"the same by the flag", "stands in no signing change", record.Op{Kind: record.OpRemoveRRset, Flags: record.OpSigner, Owner: name("www.example.org."), Type: record.TypeNSEC}},
+		{
+			"a signature outside a signing change", "stands in no signing change",
+			record.Op{Kind: record.OpSign, Owner: name("www.example.org."), Type: record.TypeA},
+		},
+		{
+			"the same by the flag", "stands in no signing change",
+			record.Op{Kind: record.OpRemoveRRset, Flags: record.OpSigner, Owner: name("www.example.org."), Type: record.TypeNSEC},
+		},
 		{"made a catalog", "the cluster signs example.org.", zoneSet("example.org.", record.ZoneCatalog, record.CatalogConsumer)},
 	} {
 		t.Run(tt.rule, func(t *testing.T) { wantRefused(t, s, tt.want, tt.op) })
@@ -187,10 +209,14 @@ func TestLoadOfSignedZone(t *testing.T) {
 	for _, set := range sets {
 		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: load})
 		if len(set.Sigs) > 0 {
-			ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL, Data: set.Sigs, Load: load})
+			ops = append(ops, record.Op{
+				Kind: record.OpLoadAdd, Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL, Data: set.Sigs, Load: load,
+			})
 		}
 	}
-	ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: name("more.example.org."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}, Load: load})
+	ops = append(ops, record.Op{
+		Kind: record.OpLoadAdd, Owner: name("more.example.org."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}, Load: load,
+	})
 	s.Must(ops...)
 	commit := record.Change{Ops: []record.Op{{Kind: record.OpLoadCommit, Owner: apex, Load: load}}}
 	encoded, err := commit.AppendBinary(nil)
@@ -219,7 +245,9 @@ func TestSignedLoadAfterSigningEnded(t *testing.T) {
 	apex, load := name("example.org."), record.LoadID{9}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: load}}
 	for i, t := range []record.Type{record.TypeSOA, record.TypeNS} {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: apex, Type: t, TTL: 60, Data: apexData("example.org.", 9)[i : i+1], Load: load})
+		ops = append(ops, record.Op{
+			Kind: record.OpLoadAdd, Owner: apex, Type: t, TTL: 60, Data: apexData("example.org.", 9)[i : i+1], Load: load,
+		})
 	}
 	s.Must(ops...)
 	v := s.View()
@@ -314,7 +342,8 @@ func TestLoadOfSignedZoneWithPool(t *testing.T) {
 	for _, level := range []byte{5, 6} {
 		from := storetest.Open(t)
 		from.Must(levelled(level))
-		from.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 192.0.2.1 192.0.2.2\n")
+		from.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
+			"www POOL 192.0.2.1 192.0.2.2\n")
 		from.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
 		v := from.View()
 		sets := slices.Collect(v.RRsets(zoneID(v, name("z.test.")), ""))

@@ -43,7 +43,8 @@ func (b *batchState) signingChange(c *record.Change) record.Result {
 func checkSigning(c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		allowed := op.Kind == record.OpSign || op.Flags&record.OpSigner != 0 && (op.Kind.ChangesRecords() && op.Kind != record.OpRemoveName || op.Kind == record.OpZoneSetting)
+		allowed := op.Kind == record.OpSign ||
+			op.Flags&record.OpSigner != 0 && (op.Kind.ChangesRecords() && op.Kind != record.OpRemoveName || op.Kind == record.OpZoneSetting)
 		if !allowed {
 			return refuse(record.ReasonSigningOp, op.Kind)
 		}

@@ -61,7 +61,13 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	if within > uint32(record.MaxTrial/time.Second) {
 		return refuse(record.ReasonTrialTime, record.MaxTrial)
 	}
-	t := record.Trial{ID: record.TrialID(c.ID), By: c.By, Owner: b.ch.writer.ID, Index: b.index, Until: b.time + int64(within)*int64(time.Second)}
+	t := record.Trial{
+		ID:    record.TrialID(c.ID),
+		By:    c.By,
+		Owner: b.ch.writer.ID,
+		Index: b.index,
+		Until: b.time + int64(within)*int64(time.Second),
+	}
 	if b.by.inFields {
 		t.By, t.Author = record.Shorten(b.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
 	}

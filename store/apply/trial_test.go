@@ -36,15 +36,50 @@ func TestChangesOnTrial(t *testing.T) {
 		want record.TrialZone // without a zone: it is refused, or needs no confirmation
 		says string
 	}{
-		{"a record", []record.Op{add("x.example.org. 60 A 192.0.2.1")}, record.TrialZone{Zone: apex, From: 100, To: 101}, "it is undone at 1970-01-01T00:0"},
-		{"a zone is created", []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)}, record.TrialZone{Zone: "new.test.", To: 5, Made: true}, "eider confirm 01020304"},
-		{"a secondary zone is created", []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")}, record.TrialZone{}, "its primaries bring another content"},
-		{"a zone goes", []record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, record.TrialZone{Zone: apex, From: 100, Deleted: true}, ""},
-		{"a setting", []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")}, record.TrialZone{Zone: apex, From: 100, To: 100}, ""},
+		{
+			"a record",
+			[]record.Op{add("x.example.org. 60 A 192.0.2.1")},
+			record.TrialZone{Zone: apex, From: 100, To: 101},
+			"it is undone at 1970-01-01T00:0",
+		},
+		{
+			"a zone is created",
+			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)},
+			record.TrialZone{Zone: "new.test.", To: 5, Made: true},
+			"eider confirm 01020304",
+		},
+		{
+			"a secondary zone is created",
+			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
+			record.TrialZone{},
+			"its primaries bring another content",
+		},
+		{
+			"a zone goes",
+			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}},
+			record.TrialZone{Zone: apex, From: 100, Deleted: true},
+			"",
+		},
+		{
+			"a setting",
+			[]record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")},
+			record.TrialZone{Zone: apex, From: 100, To: 100},
+			"",
+		},
 		{"nothing changes", []record.Op{add("www.example.org. 300 A 192.0.2.10")}, record.TrialZone{}, ""},
 		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.TrialZone{}, "cannot be undone by itself"},
-		{"a member of a catalog is deleted", []record.Op{{Kind: record.OpZoneDelete, Owner: name("member.test.")}}, record.TrialZone{}, "follow a catalog at once"},
-		{"a setting without a zone", []record.Op{{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 5}.Append(nil)}}}, record.TrialZone{}, "only a change of zones"},
+		{
+			"a member of a catalog is deleted",
+			[]record.Op{{Kind: record.OpZoneDelete, Owner: name("member.test.")}},
+			record.TrialZone{},
+			"follow a catalog at once",
+		},
+		{
+			"a setting without a zone",
+			[]record.Op{{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 5}.Append(nil)}}},
+			record.TrialZone{},
+			"only a change of zones",
+		},
 	} {
 		s := storetest.Open(t)
 		s.LoadText(exampleZone)
@@ -56,13 +91,16 @@ func TestChangesOnTrial(t *testing.T) {
 		before := digest(s.Store)
 		res := s.Apply(record.Change{ID: record.RequestID{1, 2, 3, 4}, By: "user ann", Ops: append(tt.ops, confirm)})[0]
 		trial, open := trialIn(t, s)
-		if !strings.Contains(res.Reason, tt.says) || open != (tt.want.Zone != "") || res.Status == record.Refused && before != digest(s.Store) && open {
+		if !strings.Contains(res.Reason, tt.says) || open != (tt.want.Zone != "") ||
+			res.Status == record.Refused && before != digest(s.Store) && open {
 			t.Errorf("%s: %v, on trial: %v", tt.rule, res, open)
 		}
 		if !open {
 			continue
 		}
-		if z := trial.Zones; len(z) != 1 || z[0].Zone != tt.want.Zone || z[0].From != tt.want.From || z[0].To != tt.want.To || z[0].Made != tt.want.Made || z[0].Deleted != tt.want.Deleted || trial.By != "user ann" {
+		z := trial.Zones
+		if len(z) != 1 || z[0].Zone != tt.want.Zone || z[0].From != tt.want.From || z[0].To != tt.want.To ||
+			z[0].Made != tt.want.Made || z[0].Deleted != tt.want.Deleted || trial.By != "user ann" {
 			t.Errorf("%s: %+v, want %+v", tt.rule, trial, tt.want)
 		}
 	}
@@ -81,7 +119,10 @@ func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
 		}
 		return n
 	}
-	s.Apply(record.Change{ID: record.RequestID{1}, Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute))})
+	s.Apply(record.Change{
+		ID:  record.RequestID{1},
+		Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute)),
+	})
 	for _, line := range []string{"b", "c", "d", "e"} {
 		s.Must(storetest.Add(t, line+".example.org. 60 A 192.0.2.1")...)
 	}
@@ -104,7 +145,10 @@ func TestLargeUnconfirmedChange(t *testing.T) {
 	s.Must(zoneSet(apex, record.ZoneJournal, string(record.JournalBounds{Bytes: 400}.Append(nil))))
 	seen := map[uint32]map[string]bool{}
 	first := lookAt(t, s, apex, seen)
-	s.Apply(record.Change{ID: record.RequestID{1}, Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute))})
+	s.Apply(record.Change{
+		ID:  record.RequestID{1},
+		Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute)),
+	})
 	var ops []record.Op
 	for i := range 40 {
 		ops = append(ops, storetest.Add(t, fmt.Sprintf("h%d.example.org. 60 A 192.0.2.1", i))...)

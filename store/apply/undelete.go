@@ -17,7 +17,14 @@ import (
 // retainDeleted stores the content and settings of a deleted zone as a retained version. Call
 // savepoint before. last is the last serial of the content.
 func (b *batchState) retainDeleted(z *zoneState, last uint32) {
-	k := codec.Retained{ID: z.id, Serial: last, Deleted: true, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex, Settings: b.encodeSettings(z.apexKey)}
+	k := codec.Retained{
+		ID:       z.id,
+		Serial:   last,
+		Deleted:  true,
+		Signed:   b.hasClusterSignatures(z.apexKey),
+		Apex:     z.apex,
+		Settings: b.encodeSettings(z.apexKey),
+	}
 	bounds := b.journalBounds(z.apexKey)
 	b.dropZoneSettings(z.apexKey)
 	if z.created { // by this change, so it was never visible
@@ -95,7 +102,8 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	}
 	at := len(list) - 1
 	if op.Serial() != 0 {
-		if at = slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() }); at < 0 {
+		at = slices.IndexFunc(list, func(k codec.Retained) bool { return k.Serial == op.Serial() })
+		if at < 0 {
 			return refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
 		}
 	}
@@ -107,14 +115,16 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	member := b.restoreSettings(apexKey, &k)
 	var signedRoot *tree.Node
 	if k.Signed && !b.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
-		if signedRoot = b.removeSignatures(k.ID, apexKey); b.level < level5 {
+		signedRoot = b.removeSignatures(k.ID, apexKey)
+		if b.level < level5 {
 			signedRoot = nil
 		}
 	}
 	ownSerials := b.assignsSerials(apexKey)
 	soa := names.SetIn(b.tree.Root, k.ID, apexKey, record.TypeSOA)
 	serial := k.Serial
-	if ownSerials && (last != serial || !b.externallySigned(apexKey, soa)) { // an externally signed zone keeps its serial if there is no later one
+	// An externally signed zone keeps its serial if there is no later one.
+	if ownSerials && (last != serial || !b.externallySigned(apexKey, soa)) {
 		serial = b.nextSerial(apexKey, last, serial, b.externallySigned(apexKey, soa))
 	}
 	if b.signingScope != nil && b.clusterSigns(apexKey) {

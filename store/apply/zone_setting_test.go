@@ -43,19 +43,37 @@ func TestZoneSettings(t *testing.T) {
 		{rule: "taken away", before: []record.Op{a}, ops: []record.Op{none}, status: record.OK},
 		{rule: "no value to remove", ops: []record.Op{none}, status: record.NotFound},
 		{rule: "no such zone", ops: []record.Op{elsewhere}, status: record.Refused, cause: record.CauseNoZone},
-		{rule: "a name in a zone that is not an apex", ops: []record.Op{zoneSet("www.example.org.", record.ZoneNotify, "a")}, status: record.Refused, cause: record.CauseNoZone},
+		{
+			rule: "a name in a zone that is not an apex", ops: []record.Op{zoneSet("www.example.org.", record.ZoneNotify, "a")},
+			status: record.Refused, cause: record.CauseNoZone,
+		},
 		{rule: "no value yet, as expected", pre: is(), ops: []record.Op{a}, status: record.OK},
-		{rule: "a value already", before: []record.Op{a}, pre: is(), ops: []record.Op{b}, status: record.Refused, cause: record.CauseSetting},
+		{
+			rule: "a value already", before: []record.Op{a}, pre: is(), ops: []record.Op{b},
+			status: record.Refused, cause: record.CauseSetting,
+		},
 		{rule: "the expected value", before: []record.Op{a}, pre: is("a"), ops: []record.Op{b}, status: record.OK},
 		{rule: "a precondition for an unknown zone", pre: noZone, ops: []record.Op{a}, status: record.Refused, cause: record.CauseNoZone},
-		{rule: "two values", ops: []record.Op{zoneSet(apex, record.ZoneNotify, "a", "b")}, status: record.Refused, cause: record.CauseFormat},
+		{
+			rule: "two values", ops: []record.Op{zoneSet(apex, record.ZoneNotify, "a", "b")},
+			status: record.Refused, cause: record.CauseFormat,
+		},
 		{rule: "an empty value", ops: []record.Op{zoneSet(apex, record.ZoneNotify, "")}, status: record.Refused, cause: record.CauseFormat},
-		{rule: "too long a value", ops: []record.Op{zoneSet(apex, record.ZoneNotify, string(make([]byte, record.MaxSetting+1)))}, status: record.Refused, cause: record.CauseFormat},
+		{
+			rule: "too long a value", ops: []record.Op{zoneSet(apex, record.ZoneNotify, string(make([]byte, record.MaxSetting+1)))},
+			status: record.Refused, cause: record.CauseFormat,
+		},
 		{rule: "flags", ops: []record.Op{withFlags}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "no number", ops: []record.Op{withoutNumber}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "no owner", ops: []record.Op{withoutOwner}, status: record.Refused, cause: record.CauseFormat},
-		{rule: "an unknown policy", ops: []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "lunar")}, status: record.Refused, cause: record.CauseRule},
-		{rule: "reverted with a refused change", ops: []record.Op{a, {Kind: record.OpRemoveName, Owner: name("else.where.")}}, status: record.Refused, cause: record.CauseNoZone},
+		{
+			rule: "an unknown policy", ops: []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "lunar")},
+			status: record.Refused, cause: record.CauseRule,
+		},
+		{
+			rule: "reverted with a refused change", ops: []record.Op{a, {Kind: record.OpRemoveName, Owner: name("else.where.")}},
+			status: record.Refused, cause: record.CauseNoZone,
+		},
 	})
 }
 
@@ -77,7 +95,8 @@ func TestAttachedValues(t *testing.T) {
 		if (v.Settings() != last) != moves {
 			t.Errorf("%s: the number went from %d to %d", rule, last, v.Settings())
 		}
-		if last = v.Settings(); v.Attached() != v.Index() {
+		last = v.Settings()
+		if v.Attached() != v.Index() {
 			t.Errorf("%s: at index %d with %v", rule, v.Index(), v.Attached())
 		}
 	}
@@ -100,7 +119,8 @@ func TestAttachedValues(t *testing.T) {
 	}
 	check("in memory", true)
 	soa := append([]byte("\x00\x00"), make([]byte, 20)...)
-	apply("a zone without settings", false, record.Op{Kind: record.OpZoneCreate, Owner: name("example.org."), Data: [][]byte{soa, []byte("\x00")}})
+	apply("a zone without settings", false,
+		record.Op{Kind: record.OpZoneCreate, Owner: name("example.org."), Data: [][]byte{soa, []byte("\x00")}})
 	apply("a setting", true, zoneSet("example.org.", record.ZoneNotify, "a"))
 	apply("a record", false, storetest.Add(t, "www.example.org. 60 A 192.0.2.1")...)
 	apply("another value", true, zoneSet("example.org.", record.ZoneNotify, "b"))
@@ -166,11 +186,16 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 	load := record.LoadID{9}
 	soa, ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 3 1 1 1 1"), storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
 	soa.Load, ns.Load = load, load
-	s.Must(record.Op{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}, soa, ns, record.Op{Kind: record.OpLoadCommit, Load: load})
+	s.Must(record.Op{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}, soa, ns,
+		record.Op{Kind: record.OpLoadCommit, Load: load})
 	check(s.View(), "after a load")
 
 	before := digest(s.Store)
-	refused := s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: name("z.test.")}, {Kind: record.OpRemoveName, Owner: name("else.where.")}, {Kind: record.OpZoneCreate, Owner: name("q.")}}})[0]
+	refused := s.Apply(record.Change{Ops: []record.Op{
+		{Kind: record.OpZoneDelete, Owner: name("z.test.")},
+		{Kind: record.OpRemoveName, Owner: name("else.where.")},
+		{Kind: record.OpZoneCreate, Owner: name("q.")},
+	}})[0]
 	if refused.Status != record.Refused || digest(s.Store) != before {
 		t.Errorf("a refused delete: %v, or something changed", refused.Status)
 	}
@@ -232,7 +257,8 @@ func TestSerialPolicy(t *testing.T) {
 	soa := storetest.Op(t, record.OpAdd, "z.test. 300 SOA ns.z.test. admin.z.test. 2030010100 3600 600 86400 60")
 	load := func(serial string) []record.Op {
 		id := record.LoadID{byte(index + 1)}
-		soa, ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. "+serial+" 1 1 1 1"), storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
+		soa := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. "+serial+" 1 1 1 1")
+		ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
 		soa.Load, ns.Load = id, id
 		return []record.Op{{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: id}, soa, ns, {Kind: record.OpLoadCommit, Load: id}}
 	}
@@ -249,8 +275,15 @@ func TestSerialPolicy(t *testing.T) {
 		{"a load with an older serial", 48 * time.Hour, load("7"), 2026112300},
 		{"an SOA with a later serial is taken", 48 * time.Hour, []record.Op{soa}, 2030010100},
 		{"and goes on from there", 48 * time.Hour, add("e"), 2030010101},
-		{"another policy whose serial is earlier", 48 * time.Hour, append(add("f"), zoneSet("z.test.", record.ZoneSerialPolicy, "unixtime")), 2030010102},
-		{"deleted and created again, without the policy", 48 * time.Hour, []record.Op{{Kind: record.OpZoneDelete, Owner: name("z.test.")}, newZone(t, record.OpZoneCreate, "z.test.", 1)}, 2030010103},
+		{
+			"another policy whose serial is earlier", 48 * time.Hour,
+			append(add("f"), zoneSet("z.test.", record.ZoneSerialPolicy, "unixtime")), 2030010102,
+		},
+		{
+			"deleted and created again, without the policy", 48 * time.Hour,
+			[]record.Op{{Kind: record.OpZoneDelete, Owner: name("z.test.")}, newZone(t, record.OpZoneCreate, "z.test.", 1)},
+			2030010103,
+		},
 	} {
 		if got := apply(tt.after, tt.ops...); got != tt.want {
 			t.Errorf("%s: got %d, want %d", tt.rule, got, tt.want)

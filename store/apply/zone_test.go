@@ -62,16 +62,31 @@ func TestZones(t *testing.T) {
 		{"create, then add in the next change", []step{{create(5), record.OK, 0, 5}, {add, record.OK, 0, 6}}},
 		{"delete", []step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {add, record.Refused, record.CauseNoZone, 0}}},
 		{"delete: no such zone", []step{{remove, record.NotFound, 0, 0}}},
-		{"create again: continues after the tombstone", []step{{create(5), record.OK, 0, 5}, {add, record.OK, 0, 6}, {remove, record.OK, 0, 6}, {create(3), record.OK, 0, 7}}},
-		{"create again: a later serial is used", []step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {create(90), record.OK, 0, 90}}},
+		{
+			"create again: continues after the tombstone",
+			[]step{{create(5), record.OK, 0, 5}, {add, record.OK, 0, 6}, {remove, record.OK, 0, 6}, {create(3), record.OK, 0, 7}},
+		},
+		{
+			"create again: a later serial is used",
+			[]step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {create(90), record.OK, 0, 90}},
+		},
 		{"RFC 1982: the increment skips 0", []step{{create(0xffffffff), record.OK, 0, 0xffffffff}, {add, record.OK, 0, 1}}},
-		{"delete and create in one change", []step{{create(5), record.OK, 0, 5}, {append(remove[:1:1], create(1)...), record.OK, 0, 6}, {add, record.OK, 0, 7}}},
+		{
+			"delete and create in one change",
+			[]step{{create(5), record.OK, 0, 5}, {append(remove[:1:1], create(1)...), record.OK, 0, 6}, {add, record.OK, 0, 7}},
+		},
 		{"OpIfAbsent: creates", []step{{absent(5), record.OK, 0, 5}}},
 		{"OpIfAbsent: the zone exists", []step{{create(5), record.OK, 0, 5}, {absent(9), record.Unchanged, 0, 5}}},
-		{"OpIfAbsent: the zone was deleted", []step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {absent(9), record.Unchanged, 0, 5}}},
+		{
+			"OpIfAbsent: the zone was deleted",
+			[]step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {absent(9), record.Unchanged, 0, 5}},
+		},
 		{"OpIfAbsent ends the change", []step{{create(5), record.OK, 0, 5}, {append(add[:1:1], absent(9)...), record.Unchanged, 0, 5}}},
 		{"ensure: creates the zone for the next ADD", []step{{append(one(ensure("x.z.test.")), add...), record.OK, 0, 1}}},
-		{"ensure: does nothing if a zone contains the name", []step{{create(5), record.OK, 0, 5}, {append(one(ensure("x.z.test.")), add...), record.OK, 0, 6}}},
+		{
+			"ensure: does nothing if a zone contains the name",
+			[]step{{create(5), record.OK, 0, 5}, {append(one(ensure("x.z.test.")), add...), record.OK, 0, 6}},
+		},
 		{"ensure: the owner must be in the zone", []step{{one(ensure("x.y.test.")), record.Refused, record.CauseNotZone, 0}}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -237,7 +252,10 @@ func TestEntriesAppliedAreSkipped(t *testing.T) {
 	s.LoadText(exampleZone)
 	before := digest(s.Store)
 	c, _ := (&record.Change{Ops: storetest.Add(t, "x.example.org 60 A 192.0.2.1")}).AppendBinary(nil)
-	out := s.Store.Apply([]store.Entry{{Index: s.Applied(), Changes: [][]byte{c}}, {Index: s.Applied() + 2, Term: 3, Changes: [][]byte{[]byte("no change"), c}}})
+	out := s.Store.Apply([]store.Entry{
+		{Index: s.Applied(), Changes: [][]byte{c}},
+		{Index: s.Applied() + 2, Term: 3, Changes: [][]byte{[]byte("no change"), c}},
+	})
 	if out[0] != nil {
 		t.Errorf("an entry applied already has results %v", out[0])
 	}

@@ -53,7 +53,8 @@ func (b *batchState) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	if set != nil && b.clusterSigns(z.apexKey) {
 		return true // the signer generates a new one
 	}
-	if set == nil || b.level < level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+	if set == nil || b.level < level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
+		names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		return false
 	}
 	for it := set.Data(); it.Next(); {

@@ -59,13 +59,29 @@ func TestZONEMDIsGenerated(t *testing.T) {
 		{"a change of the SOA", storetest.Add(t, "z.test. 60 SOA x. y. 20 1 1 1 1"), zonemd.Verified, 20, record.OK},
 		{"the other algorithm", []record.Op{zoneSet(apex, record.ZoneZONEMD, "sha512")}, zonemd.Verified, 21, record.OK},
 		{"a user's ZONEMD record is replaced", []record.Op{wrong}, zonemd.Verified, 22, record.OK},
-		{"removed by a user: generated again", []record.Op{{Kind: record.OpRemoveRRset, Owner: name(apex), Type: record.TypeZONEMD}}, zonemd.Verified, 23, record.OK},
+		{
+			"removed by a user: generated again",
+			[]record.Op{{Kind: record.OpRemoveRRset, Owner: name(apex), Type: record.TypeZONEMD}},
+			zonemd.Verified, 23, record.OK,
+		},
 		{"a load", load("90", "c.z.test. 60 A 192.0.2.1"), zonemd.Verified, 90, record.OK},
-		{"with another setting in one change", append(storetest.Add(t, "d.z.test. 60 A 192.0.2.1"), zoneSet(apex, record.ZoneJournal, string(record.JournalBounds{Count: 50}.Append(nil)))), zonemd.Verified, 91, record.OK},
+		{
+			"with another setting in one change",
+			append(storetest.Add(t, "d.z.test. 60 A 192.0.2.1"),
+				zoneSet(apex, record.ZoneJournal, string(record.JournalBounds{Count: 50}.Append(nil)))),
+			zonemd.Verified, 91, record.OK,
+		},
 		{"disabled: removed", []record.Op{zoneSet(apex, record.ZoneZONEMD)}, zonemd.Absent, 92, record.OK},
 		{"and no longer generated", storetest.Add(t, "e.z.test. 60 A 192.0.2.1"), zonemd.Absent, 93, record.OK},
-		{"not generated for a signed zone", append(storetest.Add(t, key), zoneSet(apex, record.ZoneZONEMD, "sha384")), zonemd.Absent, 94, record.OK},
-		{"until signing has ended", []record.Op{{Kind: record.OpRemoveRRset, Owner: name(apex), Type: record.TypeDNSKEY}}, zonemd.Verified, 95, record.OK},
+		{
+			"not generated for a signed zone",
+			append(storetest.Add(t, key), zoneSet(apex, record.ZoneZONEMD, "sha384")), zonemd.Absent, 94, record.OK,
+		},
+		{
+			"until signing has ended",
+			[]record.Op{{Kind: record.OpRemoveRRset, Owner: name(apex), Type: record.TypeDNSKEY}},
+			zonemd.Verified, 95, record.OK,
+		},
 	} {
 		if res := s.Apply(record.Change{Ops: tt.ops})[0]; res.Status != tt.status {
 			t.Fatalf("%s: %v %s", tt.rule, res.Status, res.Reason)
@@ -136,7 +152,8 @@ func TestZONEMDOverRandomChanges(t *testing.T) {
 		case 0:
 			op = record.Op{Kind: record.OpRemoveName, Owner: op.Owner}
 		case 1:
-			op = storetest.Op(t, record.OpAdd, fmt.Sprintf("n%d.z.test. 60 RRSIG TXT 13 3 300 20300101000000 20200101000000 %d z.test. AAAA", r.IntN(9), r.IntN(3)))
+			op = storetest.Op(t, record.OpAdd,
+				fmt.Sprintf("n%d.z.test. 60 RRSIG TXT 13 3 300 20300101000000 20200101000000 %d z.test. AAAA", r.IntN(9), r.IntN(3)))
 		}
 		s.Apply(record.Change{Ops: []record.Op{op}})
 		if got, serial := verify(t, s, "z.test."); got != zonemd.Verified {
@@ -185,7 +202,13 @@ func BenchmarkZONEMD(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				n++
-				s.Must(record.Op{Kind: record.OpReplaceRRset, Owner: name("x.z.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{10, byte(n >> 16), byte(n >> 8), byte(n)}}})
+				s.Must(record.Op{
+					Kind:  record.OpReplaceRRset,
+					Owner: name("x.z.test."),
+					Type:  record.TypeA,
+					TTL:   60,
+					Data:  [][]byte{{10, byte(n >> 16), byte(n >> 8), byte(n)}},
+				})
 			}
 		})
 	}

@@ -68,7 +68,8 @@ func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return h, err
 	}
-	h.Index, h.Term, h.Keys, h.Size, h.SHA256 = file.Meta.Index, file.Meta.Term, file.Meta.Entries, file.Size, hex.EncodeToString(sum.Sum(nil))
+	h.Index, h.Term, h.Keys, h.Size, h.SHA256 = file.Meta.Index, file.Meta.Term, file.Meta.Entries, file.Size,
+		hex.EncodeToString(sum.Sum(nil))
 	line, err := json.Marshal(h)
 	if err != nil {
 		return h, err
@@ -101,7 +102,8 @@ func Open(path, dir string) (f *File, err error) {
 	}
 	defer in.Close()
 	if info, err := in.Stat(); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: eider cluster recover %s", path, path)
+		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: eider cluster recover %s",
+			path, path)
 	}
 	f = &File{}
 	if f.dir, err = os.MkdirTemp(dir, "eider-backup-"); err != nil {
@@ -122,7 +124,8 @@ func Open(path, dir string) (f *File, err error) {
 		return f, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if meta.Index != f.Index || meta.Term != f.Term || meta.Entries != f.Keys || zones != f.Zones {
-		return f, fmt.Errorf("%w: the header declares %d entries and %d zones at index %d, but the store has %d and %d at %d", ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
+		return f, fmt.Errorf("%w: the header declares %d entries and %d zones at index %d, but the store has %d and %d at %d",
+			ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
 	}
 	if f.Store, err = store.Open(copied, store.Options{NoSync: true}); err != nil {
 		return f, err
@@ -176,7 +179,8 @@ func copyBody(r io.Reader, to string, h Header, all hash.Hash) error {
 	}
 	sum := sha256.New()
 	_, err = io.CopyN(io.MultiWriter(out, all, sum), r, h.Size)
-	if closeErr := out.Close(); err == nil {
+	closeErr := out.Close()
+	if err == nil {
 		err = closeErr
 	}
 	switch {

@@ -46,7 +46,8 @@ type Zone struct {
 
 // finish records the outcome of a zone that was proposed at start, and calls Done.
 func (z *Zone) finish(start time.Time, err error) error {
-	if z.Took = time.Since(start); z.Result.Status == 0 {
+	z.Took = time.Since(start)
+	if z.Result.Status == 0 {
 		z.Err = err
 	}
 	if z.Done == nil {
@@ -139,7 +140,8 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		for _, d := range op.Data {
 			n += 2 + len(d)
 		}
-		if size += n + opOverhead + len(op.Owner); size > importSize {
+		size += n + opOverhead + len(op.Owner)
+		if size > importSize {
 			changes, zonesOf = append(changes, record.Change{ID: newID(), By: by, Each: true}), append(zonesOf, nil)
 			size = n
 		}

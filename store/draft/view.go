@@ -17,7 +17,13 @@ type View interface {
 // the view is open.
 func GeneratedIn(view View, apex record.Name) Generated {
 	classes := ClassesIn(view, apex)
-	return Generated{Digest: classes.Digest, Signatures: classes.Signed, Catalog: classes.Catalog, Reverse: classes.Reverse, Records: classes}
+	return Generated{
+		Digest:     classes.Digest,
+		Signatures: classes.Signed,
+		Catalog:    classes.Catalog,
+		Reverse:    classes.Reverse,
+		Records:    classes,
+	}
 }
 
 // On returns a draft that replaces the content of a zone in view with next. ok is false if the zone

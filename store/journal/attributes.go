@@ -66,7 +66,9 @@ func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttrib
 		}
 		old.Note, val.Note = nil, nil
 	}
-	for _, field := range [attributeFields][]byte{record.AppendTypeKey(bytes.Clone(name), t), removed.Append(nil), old.Note, added.Append(nil), val.Note} {
+	for _, field := range [attributeFields][]byte{
+		record.AppendTypeKey(bytes.Clone(name), t), removed.Append(nil), old.Note, added.Append(nil), val.Note,
+	} {
 		d.Attributes = append(binary.AppendUvarint(d.Attributes, uint64(len(field))), field...)
 	}
 }

@@ -28,7 +28,8 @@ func (c *Comparison) Run(apexKey []byte) bool {
 		c.PreviousRoot = c.Root
 	}
 	soa := layout.AppendSet(nil, layout.RRset, c.CurrentID, apexKey, record.TypeSOA)
-	old, val := names.SetIn(c.PreviousRoot, c.PreviousID, apexKey, record.TypeSOA), names.SetIn(c.Root, c.CurrentID, apexKey, record.TypeSOA)
+	old := names.SetIn(c.PreviousRoot, c.PreviousID, apexKey, record.TypeSOA)
+	val := names.SetIn(c.Root, c.CurrentID, apexKey, record.TypeSOA)
 	c.Diff.AddRRset(soa, old, val, old != nil, val != nil)
 	for _, space := range layout.OfContent {
 		if layout.HoldsSet(space) && !c.compareSpace(space, soa) {
@@ -42,7 +43,8 @@ func (c *Comparison) Run(apexKey []byte) bool {
 func (c *Comparison) compareSpace(space byte, soa []byte) bool {
 	full := func() bool { return len(c.Diff.Removed)+len(c.Diff.Added) > c.MaxBytes }
 	for p := range scan.Pairs(c.PreviousRoot, c.PreviousID, c.Root, c.CurrentID, space) {
-		if c.MaxRRsets--; c.MaxRRsets < 0 || full() {
+		c.MaxRRsets--
+		if c.MaxRRsets < 0 || full() {
 			return false
 		}
 		switch {

@@ -12,14 +12,16 @@ import (
 // the SOA. An RRset in them only contains the affected records. If only the TTL has changed, the
 // records are in both.
 type Diff struct {
-	From, To       uint32 // serials
-	Index          uint64 // of the log entry
-	Time           int64  // the leader's clock when the change was proposed, Unix nanoseconds
-	By             string // the author and the reason of the change, for display
-	Start          bool   // the zone was created or loaded, and there is no diff from the previous content
-	Like           uint32 // with Start: the serial of the restored version, and Removed and Added are further effects of the change; 0: the content is new
-	Deleted        bool   // the zone was deleted
-	Signed         bool   // the cluster signs the zone, so the signer generates its DNSSEC records
+	From, To uint32 // serials
+	Index    uint64 // of the log entry
+	Time     int64  // the leader's clock when the change was proposed, Unix nanoseconds
+	By       string // the author and the reason of the change, for display
+	Start    bool   // the zone was created or loaded, and there is no diff from the previous content
+	// With Start: the serial of the restored version, and Removed and Added are further effects of
+	// the change; 0: the content is new.
+	Like           uint32
+	Deleted        bool // the zone was deleted
+	Signed         bool // the cluster signs the zone, so the signer generates its DNSSEC records
 	Removed, Added []record.RRset
 
 	Attribution record.Attribution

@@ -56,7 +56,8 @@ func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 		owner, _ := record.NameFromKey(name)
 		removed, added := record.Set(old).RRset(owner, t), record.Set(val).RRset(owner, t)
 		removed.Data, added.Data = record.WithoutRData(t, removed.Data, added.Data), record.WithoutRData(t, added.Data, removed.Data)
-		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, removed.Sigs, added.Sigs), record.WithoutRData(record.TypeRRSIG, added.Sigs, removed.Sigs)
+		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, removed.Sigs, added.Sigs),
+			record.WithoutRData(record.TypeRRSIG, added.Sigs, removed.Sigs)
 		d.Removed = appendDiffSet(d.Removed, &removed)
 		d.Added = appendDiffSet(d.Added, &added)
 		return
@@ -268,7 +269,8 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 // decodeExtension decodes the part and the attributes at the start of v, and returns the rest.
 func (d *Diff) decodeExtension(v []byte) (rest []byte, ok bool) {
 	var n int
-	if d.Part, n = binary.Uvarint(v); n <= 0 {
+	d.Part, n = binary.Uvarint(v)
+	if n <= 0 {
 		return nil, false
 	}
 	attributes, rest, ok := cutField(v[n:])

@@ -39,7 +39,8 @@ func TestDiffs(t *testing.T) {
 			"-x" + sig[3:] + "|+x.example.org. 300 IN A 192.0.2.1|+x" + sig[3:],
 		},
 		{
-			"changes that cancel out are omitted", nil, append(add("y.example.org 60 A 192.0.2.1", "x.example.org 60 A 192.0.2.1"), remove("y.example.org A 192.0.2.1")...),
+			"changes that cancel out are omitted", nil,
+			append(add("y.example.org 60 A 192.0.2.1", "x.example.org 60 A 192.0.2.1"), remove("y.example.org A 192.0.2.1")...),
 			"+x.example.org. 60 IN A 192.0.2.1",
 		},
 	} {

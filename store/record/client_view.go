@@ -214,7 +214,10 @@ func WithoutInViews(existing, removed [][]byte) [][]byte {
 		}
 		out = slices.DeleteFunc(out, func(d []byte) bool {
 			existing, _ := SplitInView(d)
-			return existing.View == v.View && (v.Type == AllInView || v.Type == existing.Type && (len(v.RData) == 0 || EqualRData(v.Type, existing.RData, v.RData)))
+			if existing.View != v.View {
+				return false
+			}
+			return v.Type == AllInView || v.Type == existing.Type && (len(v.RData) == 0 || EqualRData(v.Type, existing.RData, v.RData))
 		})
 	}
 	return out

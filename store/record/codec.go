@@ -436,7 +436,8 @@ func (r *reader) reason(coded bool) (text, code string) {
 	if n > MaxReason {
 		r.fail(fmt.Sprintf("a reason of %d bytes, at most %d are allowed", n, MaxReason))
 	}
-	if text = string(r.next(n)); coded {
+	text = string(r.next(n))
+	if coded {
 		return "", text
 	}
 	return text, ""

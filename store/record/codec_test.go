@@ -17,7 +17,10 @@ var fullChange = Change{
 		{Kind: PreSettingIs, Type: SettingCookies, Data: [][]byte{{1}}},
 	},
 	Ops: []Op{
-		{Kind: OpAdd, Flags: OpKeepTTL, Zone: MustName("Example.org"), Owner: MustName("WWW.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{192, 0, 2, 1}}},
+		{
+			Kind: OpAdd, Flags: OpKeepTTL, Zone: MustName("Example.org"), Owner: MustName("WWW.example.org"),
+			Type: TypeA, TTL: 300, Data: [][]byte{{192, 0, 2, 1}},
+		},
 		{Kind: OpLoadCommit, Load: LoadID{9}, TTL: 12},
 		{Kind: OpSetting, Type: SettingCookies, Data: [][]byte{{1, 2}}},
 	},
@@ -73,15 +76,35 @@ func TestChangeVersions(t *testing.T) {
 		{"an ALIAS in independent ops", Change{Each: true, Ops: []Op{{Kind: OpRemoveRRset, Owner: Root, Type: TypeAlias}}}, 5},
 		{"an observation", Change{Ops: []Op{Observe("192.0.2.1", nil, &Observation{State: Down})}}, 5},
 		{"regenerating addresses", Change{Ops: []Op{Remake(Root, Root)}}, 5},
-		{"an administrator", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"admin"}`)}}}}, 4},
-		{"a user with access rules", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"rules"}`)}}}}, 5},
+		{
+			"an administrator",
+			Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"admin"}`)}}}},
+			4,
+		},
+		{
+			"a user with access rules",
+			Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"rules"}`)}}}},
+			5,
+		},
 		{"a second factor", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","factor":{}}`)}}}}, 5},
-		{"an access rule for a user", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","person":"a"}`)}}}}, 5},
-		{"an access rule for a group", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","group":"a"}`)}}}}, 5},
+		{
+			"an access rule for a user",
+			Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","person":"a"}`)}}}},
+			5,
+		},
+		{
+			"an access rule for a group",
+			Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","group":"a"}`)}}}},
+			5,
+		},
 		{"a primary in plain text", Change{Ops: []Op{primaries(`{"primaries":["192.0.2.1%[\\"tls://"]}`)}}, 2},
 		{"a primary over TLS", Change{Ops: []Op{primaries(`{"primaries":["tls://192.0.2.1"]}`)}}, 3},
 		{"one of several primaries over TLS", Change{Ops: []Op{primaries(`{"primaries":["192.0.2.1","tls://192.0.2.1"]}`)}}, 3},
-		{"many RRsets in a load op", Change{Ops: []Op{{Kind: OpLoadSets, Owner: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}}, 4},
+		{
+			"many RRsets in a load op",
+			Change{Ops: []Op{{Kind: OpLoadSets, Owner: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}},
+			4,
+		},
 		{"independent ops", Change{Each: true, Ops: fullChange.Ops}, 4},
 		{"the longest author", Change{By: strings.Repeat("x", MaxBy)}, 2},
 	} {
@@ -117,7 +140,10 @@ func TestChangeLimits(t *testing.T) {
 		rule   string
 		change Change
 	}{
-		{"over MaxChange", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535)}}}}},
+		{"over MaxChange", Change{Ops: []Op{{
+			Kind: OpAdd,
+			Data: [][]byte{make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535)},
+		}}}},
 		{"a long reason", Change{Reason: strings.Repeat("x", MaxChangeReason+1)}},
 		{"a reason that is not UTF-8", Change{Reason: "B\xfcro"}},
 		{"an invalid ID of an undone change", Change{Undoes: "yesterday"}},
@@ -144,7 +170,8 @@ func TestEntryRoundTrip(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := DecodeEntry(b)
-	if err != nil || got.Cluster != e.Cluster || got.Time != e.Time || got.Level != e.Level || len(got.Changes) != 3 || string(got.Changes[2]) != "three" {
+	if err != nil || got.Cluster != e.Cluster || got.Time != e.Time || got.Level != e.Level ||
+		len(got.Changes) != 3 || string(got.Changes[2]) != "three" {
 		t.Fatalf("got %+v, %v", got, err)
 	}
 	for i := range b {
@@ -170,7 +197,8 @@ func TestResultRoundTrip(t *testing.T) {
 	if got, err := DecodeResult(b); err != nil || len(got.Reason) != MaxReason || len(got.Zones) != MaxResultZones {
 		t.Fatalf("the result was not truncated to its limits: %v", err)
 	}
-	many := append([]byte{resultVersion, byte(OK), 0, 0, 0, 0, 0, 0, 0, 0, 0, MaxResultZones + 1}, bytes.Repeat([]byte{1, 0, 0, 0, 0, 0}, MaxResultZones+1)...)
+	many := append([]byte{resultVersion, byte(OK), 0, 0, 0, 0, 0, 0, 0, 0, 0, MaxResultZones + 1},
+		bytes.Repeat([]byte{1, 0, 0, 0, 0, 0}, MaxResultZones+1)...)
 	if _, err := DecodeResult(append(many, 0, 0)); !errors.Is(err, ErrEncoding) {
 		t.Errorf("too many zones were accepted: %v", err)
 	}
@@ -239,7 +267,10 @@ func FuzzDecodeResult(f *testing.F) {
 	f.Add(b)
 	b, _ = (&Result{Status: OK, Each: []OpOutcome{{0, 2, Unchanged, 0, "", ""}, {7, 1, Refused, CauseRule, "why", ""}}}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&Result{Status: OK, Each: []OpOutcome{{0, 2, Refused, CauseRule, "", EncodeReason(NewReason(ReasonNoZone, Root))}}}).AppendBinary(nil)
+	b, _ = (&Result{
+		Status: OK,
+		Each:   []OpOutcome{{0, 2, Refused, CauseRule, "", EncodeReason(NewReason(ReasonNoZone, Root))}},
+	}).AppendBinary(nil)
 	f.Add(b)
 	b, _ = (&Result{Status: Refused, Coded: EncodeReason(NewReason(ReasonNoZone, Root))}).AppendBinary(nil)
 	f.Add(b)

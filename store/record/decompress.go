@@ -49,7 +49,8 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 		n := int(msg[at])
 		switch {
 		case n == 0:
-			if dst = append(dst, 0); end == 0 {
+			dst = append(dst, 0)
+			if end == 0 {
 				end = at + 1
 			}
 			if len(dst)-start > MaxName {

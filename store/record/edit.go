@@ -16,7 +16,10 @@ const editTries = 16
 //
 // plan may fail because this node lags behind. After its first error, Edit therefore calls catchUp
 // and retries. catchUp may be nil if plan always sees the latest state.
-func Edit(ctx context.Context, what string, propose func(context.Context, []Change) ([]Result, error), catchUp func(context.Context), plan func() (Change, error)) (Result, error) {
+func Edit(
+	ctx context.Context, what string, propose func(context.Context, []Change) ([]Result, error),
+	catchUp func(context.Context), plan func() (Change, error),
+) (Result, error) {
 	for range editTries {
 		change, err := plan()
 		if err != nil && catchUp != nil {

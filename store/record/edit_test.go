@@ -39,7 +39,8 @@ func TestEdit(t *testing.T) {
 				planned++
 				return Change{}, tt.plan
 			})
-			if proposed != tt.proposed || planned != max(1, tt.proposed) || res.Status != tt.want || (err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+			if proposed != tt.proposed || planned != max(1, tt.proposed) || res.Status != tt.want ||
+				(err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("planned %d times, proposed %d, %v, %v", planned, proposed, res.Status, err)
 			}
 		})
@@ -70,7 +71,9 @@ func TestEditCatchesUp(t *testing.T) {
 			t.Errorf("%s: waited %d times, %v, %v", tt.rule, waits, res.Status, err)
 		}
 	}
-	if _, err := Edit(t.Context(), "things", propose, func(context.Context) { t.Error("caught up without an error") }, func() (Change, error) { return Change{}, nil }); err != nil {
+	_, err := Edit(t.Context(), "things", propose, func(context.Context) { t.Error("caught up without an error") },
+		func() (Change, error) { return Change{}, nil })
+	if err != nil {
 		t.Error(err)
 	}
 }

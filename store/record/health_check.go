@@ -145,7 +145,8 @@ func (c *Check) parseOption(key, value string) error {
 		if errA != nil || errB != nil || a < 100 || b < a || b > 599 {
 			return NewReason(ReasonCheckStatus, value)
 		}
-		if c.From, c.To = a, b; a == 200 && b == 299 {
+		c.From, c.To = a, b
+		if a == 200 && b == 299 {
 			c.From, c.To = 0, 0
 		}
 	case "word":
@@ -164,7 +165,8 @@ func (c *Check) parseOption(key, value string) error {
 		if err != nil || d < MinEvery || d > MaxEvery || d%time.Second != 0 {
 			return NewReason(ReasonCheckEvery, value, MinEvery, MaxEvery)
 		}
-		if c.EveryOther = d; d == DefaultEvery {
+		c.EveryOther = d
+		if d == DefaultEvery {
 			c.EveryOther = 0
 		}
 	default:

@@ -62,7 +62,8 @@ func (res *Result) AddOutcome(i int, e OpOutcome) {
 	}
 	if n := len(res.Each); n > 0 {
 		last := &res.Each[n-1]
-		if last.First+last.Count == i && last.Status == e.Status && last.Cause == e.Cause && last.Reason == e.Reason && last.Coded == e.Coded {
+		if last.First+last.Count == i && last.Status == e.Status && last.Cause == e.Cause &&
+			last.Reason == e.Reason && last.Coded == e.Coded {
 			last.Count++
 			return
 		}

@@ -9,7 +9,14 @@ import (
 func TestResultForOp(t *testing.T) {
 	org, com := ZoneSerial{MustName("example.org"), 5}, ZoneSerial{MustName("sub.example.org"), 7}
 	res := Result{Status: OK, Index: 9, Zones: []ZoneSerial{com, org}, Reason: "odd"}
-	outcomes := []OpOutcome{{Status: OK}, {Status: Unchanged}, {Status: Unchanged}, {Status: OK}, {Status: Refused, Cause: CauseRule, Reason: "no"}, {Status: OK, Reason: "well"}}
+	outcomes := []OpOutcome{
+		{Status: OK},
+		{Status: Unchanged},
+		{Status: Unchanged},
+		{Status: OK},
+		{Status: Refused, Cause: CauseRule, Reason: "no"},
+		{Status: OK, Reason: "well"},
+	}
 	for i, e := range outcomes {
 		res.AddOutcome(i, e)
 	}
@@ -29,7 +36,10 @@ func TestResultForOp(t *testing.T) {
 		{Status: Refused, Cause: CauseRule, Index: 9, Reason: "no"},
 		{Status: OK, Index: 9, Zones: []ZoneSerial{org}, Reason: "well"},
 	} {
-		target := []*Op{op("www.example.org", TypeA), op("www.sub.example.org", TypeA), op("sub.example.org", TypeDS), op("sub.example.org", TypeA), op("x", TypeA), op("Example.org", TypeNS)}[i]
+		target := []*Op{
+			op("www.example.org", TypeA), op("www.sub.example.org", TypeA), op("sub.example.org", TypeDS),
+			op("sub.example.org", TypeA), op("x", TypeA), op("Example.org", TypeNS),
+		}[i]
 		if got := res.ForOp(i, target); !reflect.DeepEqual(got, want) {
 			t.Errorf("op %d: got %+v, want %+v", i, got, want)
 		}

@@ -34,7 +34,8 @@ func AppendWireKey(dst, wire []byte) []byte {
 		length := int(wire[at])
 		to := dst[start+size-at-length-1:][:length+1]
 		for i, c := range wire[at+1 : at+1+length] {
-			if to[i] = KeyOctet(c); to[i] == 0 {
+			to[i] = KeyOctet(c)
+			if to[i] == 0 {
 				return appendEscapedKey(dst[:start], wire)
 			}
 		}
@@ -103,7 +104,8 @@ func AppendKeyName(dst, key []byte) ([]byte, error) {
 		label := key[:end]
 		if end < len(key) && key[end] == keyEscape {
 			var err error
-			if end = bytes.IndexByte(key, keyEnd); end > 0 {
+			end = bytes.IndexByte(key, keyEnd)
+			if end > 0 {
 				if label, err = unescapeLabel(key[:end]); err != nil {
 					return dst[:0], err
 				}
@@ -133,7 +135,8 @@ func unescapeLabel(label []byte) ([]byte, error) {
 	for i := 0; i < len(label); i++ {
 		c := label[i]
 		if c == keyEscape {
-			if i++; i == len(label) || label[i] > keyEscape+1 {
+			i++
+			if i == len(label) || label[i] > keyEscape+1 {
 				return nil, fmt.Errorf("%w: key has an invalid escape", ErrName)
 			}
 			c = label[i] - 1

@@ -121,7 +121,8 @@ func TestKeys(t *testing.T) {
 	if string(key) != "org\x00example\x00a\x00" {
 		t.Errorf("key %q", key)
 	}
-	if got := ParentKey(key); string(got) != "org\x00example\x00" || len(ParentKey(MustName("org").Key())) != 0 || len(ParentKey(nil)) != 0 {
+	got := ParentKey(key)
+	if string(got) != "org\x00example\x00" || len(ParentKey(MustName("org").Key())) != 0 || len(ParentKey(nil)) != 0 {
 		t.Errorf("parent %q", got)
 	}
 	if KeyLabels(key) != 3 || KeyLabels(nil) != 0 {
@@ -135,7 +136,9 @@ func TestKeys(t *testing.T) {
 	if n := len(longest.Key()); n > MaxKey {
 		t.Errorf("the longest key has %d bytes, MaxKey is %d", n, MaxKey)
 	}
-	for _, bad := range []string{"a", "\x00", "a\x00\x00", "\x01", "\x01\x00", "\x01\x03\x00", strings.Repeat("a", 64) + "\x00", strings.Repeat("a\x00", 128)} {
+	for _, bad := range []string{
+		"a", "\x00", "a\x00\x00", "\x01", "\x01\x00", "\x01\x03\x00", strings.Repeat("a", 64) + "\x00", strings.Repeat("a\x00", 128),
+	} {
 		if n, err := NameFromKey([]byte(bad)); err == nil {
 			t.Errorf("key %q: got %v", bad, n)
 		}

@@ -10,10 +10,16 @@ import (
 func TestParsePool(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{"addresses", "192.0.2.10 192.0.2.11 2001:DB8:0::10", "192.0.2.10 192.0.2.11 2001:db8::10"},
-		{"a fallback group and a check", "192.0.2.10  192.0.2.11 ELSE 198.51.100.7 check=https:/health", "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health"},
+		{
+			"a fallback group and a check", "192.0.2.10  192.0.2.11 ELSE 198.51.100.7 check=https:/health",
+			"192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health",
+		},
 		{"else nothing", "192.0.2.10 else nothing check=tcp:443", "192.0.2.10 else nothing check=tcp:443"},
 		{"defaults are omitted", "192.0.2.10 check=https:443 status=200-299 every=10s", "192.0.2.10 check=https:/"},
-		{"options in canonical order", "192.0.2.10 check=HTTP:8080/x?a=b every=5s word=ok status=204 name=WWW.example.org.", "192.0.2.10 check=http:8080/x?a=b name=www.example.org status=204 word=ok every=5s"},
+		{
+			"options in canonical order", "192.0.2.10 check=HTTP:8080/x?a=b every=5s word=ok status=204 name=WWW.example.org.",
+			"192.0.2.10 check=http:8080/x?a=b name=www.example.org status=204 word=ok every=5s",
+		},
 		{"weights", "192.0.2.10*9 192.0.2.11*1 2001:db8::10*0 check=tcp:443", "192.0.2.10*9 192.0.2.11*1 2001:db8::10*0 check=tcp:443"},
 		{"the default weight is 1", "192.0.2.10*9 192.0.2.11 else 198.51.100.7", "192.0.2.10*9 192.0.2.11*1 else 198.51.100.7*1"},
 		{"a loopback address, which the configuration may allow", "127.0.0.1 check=http:/", "127.0.0.1 check=http:/"},

@@ -177,11 +177,22 @@ func (res *Result) formatReasons() {
 
 // causeTexts describes the causes, for reasons of newer releases.
 var causeTexts = [causes]string{
-	CauseRule: "a rule of DNS data", CauseNoZone: "an unknown zone", CauseNotZone: "a name outside the zone",
-	CauseYXDomain: "an existing name", CauseYXRRset: "an existing RRset", CauseNXDomain: "a missing name", CauseNXRRset: "a missing RRset",
-	CauseSerial: "another serial", CauseExists: "an existing zone or load", CauseFormat: "an invalid change", CauseSetting: "a changed setting",
-	CauseSigning: "missing signatures", CauseSignatures: "too many signatures", CauseGuard: "a guard of the zone",
-	CauseOwner: "records of other owners", CauseKey: "a key that cannot be decrypted",
+	CauseRule:       "a rule of DNS data",
+	CauseNoZone:     "an unknown zone",
+	CauseNotZone:    "a name outside the zone",
+	CauseYXDomain:   "an existing name",
+	CauseYXRRset:    "an existing RRset",
+	CauseNXDomain:   "a missing name",
+	CauseNXRRset:    "a missing RRset",
+	CauseSerial:     "another serial",
+	CauseExists:     "an existing zone or load",
+	CauseFormat:     "an invalid change",
+	CauseSetting:    "a changed setting",
+	CauseSigning:    "missing signatures",
+	CauseSignatures: "too many signatures",
+	CauseGuard:      "a guard of the zone",
+	CauseOwner:      "records of other owners",
+	CauseKey:        "a key that cannot be decrypted",
 }
 
 func message(cause Cause, coded string) string {

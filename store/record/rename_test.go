@@ -19,8 +19,14 @@ func TestRDataUnder(t *testing.T) {
 		{"a name outside", TypeNS, join(outside), join(outside)},
 		{"after a number", TypeMX, join("\x00\x05", inside), join("\x00\x05", moved)},
 		{"both names of an SOA", TypeSOA, join(inside, inside, strings.Repeat("\x01", 20)), join(moved, moved, strings.Repeat("\x01", 20))},
-		{"before parameters", TypeSVCB, join("\x00\x01", inside, "\x00\x03\x00\x02\x01\xbb"), join("\x00\x01", moved, "\x00\x03\x00\x02\x01\xbb")},
-		{"after strings", TypeNAPTR, join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", inside), join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", moved)},
+		{
+			"before parameters", TypeSVCB, join("\x00\x01", inside, "\x00\x03\x00\x02\x01\xbb"),
+			join("\x00\x01", moved, "\x00\x03\x00\x02\x01\xbb"),
+		},
+		{
+			"after strings", TypeNAPTR, join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", inside),
+			join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", moved),
+		},
 		{"no names", TypeA, join("\x01\x02\x03\x04"), join("\x01\x02\x03\x04")},
 		{"invalid rdata", TypeMX, join("\x00"), nil},
 	} {

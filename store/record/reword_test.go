@@ -21,7 +21,8 @@ func TestWordingIsNotReplicated(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range uint64(2) { // the second result is the stored one
-			results = append(results, s.Store.Apply([]store.Entry{{Index: i + 1, Term: 1, Level: record.CorrectedLevel, Changes: [][]byte{encoded}}})[0])
+			results = append(results,
+				s.Store.Apply([]store.Entry{{Index: i + 1, Term: 1, Level: record.CorrectedLevel, Changes: [][]byte{encoded}}})[0])
 		}
 		if results[0][0].Coded == "" || results[0][0].Reason != "" {
 			t.Fatalf("a result with text: %+v", results[0][0])

@@ -14,7 +14,10 @@ func TestSetRoundTrip(t *testing.T) {
 	}{
 		{"lower case owner", RRset{Owner: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}}},
 		{"the owner's case is kept", RRset{Owner: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}}},
-		{"records and signatures", RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}}},
+		{
+			"records and signatures",
+			RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}},
+		},
 		{"only signatures", RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
 		{"empty rdata (RFC 3597 5)", RRset{Owner: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
 	} {
@@ -102,7 +105,10 @@ func TestCanonicalRData(t *testing.T) {
 	}{
 		{"RFC 4034 6.2: NS folds", TypeNS, upper, lower},
 		{"RFC 4034 6.2: MX folds after the preference", TypeMX, "\x00\x41" + upper, "\x00\x41" + lower},
-		{"RFC 4034 6.2: SOA folds both names and leaves the numbers", TypeSOA, upper + upper + "ABCDEFGHIJKLMNOPQRST", lower + lower + "ABCDEFGHIJKLMNOPQRST"},
+		{
+			"RFC 4034 6.2: SOA folds both names and leaves the numbers", TypeSOA,
+			upper + upper + "ABCDEFGHIJKLMNOPQRST", lower + lower + "ABCDEFGHIJKLMNOPQRST",
+		},
 		{"SRV folds after three numbers", TypeSRV, "ABCDEF" + upper, "ABCDEF" + lower},
 		{"NAPTR folds after three strings", TypeNAPTR, "ABCD\x01S\x00\x02XY" + upper, "ABCD\x01S\x00\x02XY" + lower},
 		{"RRSIG folds the signer", TypeRRSIG, "ABCDEFGHIJKLMNOPQR" + upper + "SIG", "ABCDEFGHIJKLMNOPQR" + lower + "SIG"},

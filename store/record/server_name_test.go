@@ -18,7 +18,10 @@ func TestServerNameOfNewPools(t *testing.T) {
 		stored      []string
 	}{
 		{"an HTTPS check requests the owner", "WWW.example.org.", TypePool, bare, named, []string{named, bare}},
-		{"an explicit name is kept", "www.example.org.", TypePool, "192.0.2.1 check=https:/ name=example.org", "192.0.2.1 check=https:/ name=example.org", nil},
+		{
+			"an explicit name is kept", "www.example.org.", TypePool, "192.0.2.1 check=https:/ name=example.org",
+			"192.0.2.1 check=https:/ name=example.org", nil,
+		},
 		{"the owner as an explicit name", "www.example.org.", TypePool, named, named, []string{named, bare}},
 		{"an HTTP check gets no name", "www.example.org.", TypePool, "192.0.2.1 check=http:/", "192.0.2.1 check=http:/", nil},
 		{"a pool without a check", "www.example.org.", TypePool, "192.0.2.1", "192.0.2.1", nil},
@@ -56,9 +59,20 @@ func TestRedirectsNeedLevelSix(t *testing.T) {
 		want uint16
 	}{
 		{"a pool", Change{Ops: []Op{{Kind: OpReplaceRRset, Owner: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},
-		{"one of several independent ops", Change{Each: true, Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeA}, {Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},
+		{
+			"one of several independent ops",
+			Change{
+				Each: true,
+				Ops:  []Op{{Kind: OpAdd, Owner: Root, Type: TypeA}, {Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{pool}}},
+			},
+			6,
+		},
 		{"a pool in a view", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeView, Data: [][]byte{v.RDataOf()}}}}, 6},
-		{"a pool without redirects", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1 check=http:/redirects")}}}}, 5},
+		{
+			"a pool without redirects",
+			Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1 check=http:/redirects")}}}},
+			5,
+		},
 		{"independent ops without any", Change{Each: true, Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool}}}, 5},
 		{"a text", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeTXT, Data: [][]byte{pool}}}}, 1},
 	} {

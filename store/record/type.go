@@ -64,7 +64,8 @@ var typeNames = map[Type]string{
 	TypeDNAME: "DNAME", TypeOPT: "OPT", TypeDS: "DS", TypeRRSIG: "RRSIG", TypeNSEC: "NSEC",
 	TypeDNSKEY: "DNSKEY", TypeNSEC3: "NSEC3", TypeNSEC3PARAM: "NSEC3PARAM", TypeCDS: "CDS",
 	TypeCDNSKEY: "CDNSKEY", TypeZONEMD: "ZONEMD", TypeSVCB: "SVCB", TypeHTTPS: "HTTPS",
-	TypeNXNAME: "NXNAME", TypePool: "POOL", TypeAlias: "ALIAS", TypeView: "VIEW", TypeTKEY: "TKEY", TypeTSIG: "TSIG", TypeIXFR: "IXFR", TypeAXFR: "AXFR",
+	TypeNXNAME: "NXNAME", TypePool: "POOL", TypeAlias: "ALIAS", TypeView: "VIEW", TypeTKEY: "TKEY",
+	TypeTSIG: "TSIG", TypeIXFR: "IXFR", TypeAXFR: "AXFR",
 	TypeMAILB: "MAILB", TypeMAILA: "MAILA", TypeANY: "ANY",
 }
 

@@ -33,7 +33,8 @@ func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
 			continue
 		}
 		if !slices.Contains(types, v.Type) {
-			if types = append(types, v.Type); v.Type != Nothing {
+			types = append(types, v.Type)
+			if v.Type != Nothing {
 				sets = append(sets, RRset{Type: v.Type, TTL: v.TTL})
 			}
 		}
@@ -95,7 +96,10 @@ func indexOfType(sets []RRset, t Type) int {
 
 // sameData reports whether two RRsets of one type have the same TTL and records.
 func (s *RRset) sameData(other *RRset) bool {
-	return s.TTL == other.TTL && slices.EqualFunc(SortRData(s.Type, s.Data), SortRData(s.Type, other.Data), func(a, b []byte) bool { return EqualRData(s.Type, a, b) })
+	return s.TTL == other.TTL &&
+		slices.EqualFunc(SortRData(s.Type, s.Data), SortRData(s.Type, other.Data), func(a, b []byte) bool {
+			return EqualRData(s.Type, a, b)
+		})
 }
 
 // overridden is like HiddenInView for types as users write them.

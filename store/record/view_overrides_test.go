@@ -27,7 +27,10 @@ func TestSplitVariant(t *testing.T) {
 // setsOf returns an RRset for each word, TYPE/DATA or TYPE.
 func setsOf(text string) (sets []RRset) {
 	data := map[string][]byte{"1": {1}, "2": {2}}
-	types := map[string]Type{"A": TypeA, "AAAA": TypeAAAA, "CNAME": TypeCNAME, "TXT": TypeTXT, "POOL": TypePool, "ALIAS": TypeAlias, "DS": TypeDS, "SOA": TypeSOA}
+	types := map[string]Type{
+		"A": TypeA, "AAAA": TypeAAAA, "CNAME": TypeCNAME, "TXT": TypeTXT, "POOL": TypePool, "ALIAS": TypeAlias,
+		"DS": TypeDS, "SOA": TypeSOA,
+	}
 	for word := range strings.FieldsSeq(text) {
 		typ, which, _ := strings.Cut(word, "/")
 		sets = append(sets, RRset{Type: types[typ], TTL: 60, Data: [][]byte{data[which]}})
@@ -54,7 +57,8 @@ func TestViewOverrides(t *testing.T) {
 	for _, defaults := range contents {
 		for _, want := range contents {
 			records, unsupported := ViewOverrides("office", setsOf(defaults), setsOf(want))
-			if got := textOf(RRsetsInView("office", setsOf(defaults), append(records, other))); got != textOf(setsOf(want)) || len(unsupported) > 0 {
+			got := textOf(RRsetsInView("office", setsOf(defaults), append(records, other)))
+			if got != textOf(setsOf(want)) || len(unsupported) > 0 {
 				t.Errorf("default %q: the view gets %q, want %q", defaults, got, want)
 			}
 			if defaults == want && len(records) > 0 {
@@ -75,8 +79,10 @@ func TestViewOverrides(t *testing.T) {
 		{"DS/1", "DS/2", 0, 1},
 		{"DS/1 A/1", "DS/1", 1, 1},
 	} {
-		if records, unsupported := ViewOverrides("office", setsOf(tt.defaults), setsOf(tt.want)); len(records) != tt.records || len(unsupported) != tt.unsupported {
-			t.Errorf("%q instead of %q needs %d records, with %d unsupported, want %d and %d", tt.want, tt.defaults, len(records), len(unsupported), tt.records, tt.unsupported)
+		records, unsupported := ViewOverrides("office", setsOf(tt.defaults), setsOf(tt.want))
+		if len(records) != tt.records || len(unsupported) != tt.unsupported {
+			t.Errorf("%q instead of %q needs %d records, with %d unsupported, want %d and %d",
+				tt.want, tt.defaults, len(records), len(unsupported), tt.records, tt.unsupported)
 		}
 	}
 }

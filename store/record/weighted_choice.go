@@ -72,7 +72,8 @@ var log2s = func() (table [1<<logSteps + 1]uint64) {
 		for range logBits {
 			high, low := bits.Mul64(x, x)
 			table[i] <<= 1
-			if x = high<<1 | low>>63; high>>63 != 0 {
+			x = high<<1 | low>>63
+			if high>>63 != 0 {
 				x = high
 				table[i]++
 			}

@@ -72,7 +72,8 @@ func TestOnlyAffectedClientsMove(t *testing.T) {
 			if prev == next {
 				continue
 			}
-			if moved++; prev != tt.changed && next != tt.changed {
+			moved++
+			if prev != tt.changed && next != tt.changed {
 				t.Errorf("%s: %v moved from %s to %s", tt.rule, from, prev, next)
 			}
 		}
@@ -104,7 +105,8 @@ func TestScoresAreStable(t *testing.T) {
 	got := ""
 	for _, from := range []string{"192.0.2.1", "198.51.100.200", "2001:db8:1:2::3"} {
 		c := ClientOf(netip.MustParseAddr(from))
-		got += fmt.Sprint(c.Lot(SeedOf(netip.MustParseAddr("192.0.2.10")), 9), " ", c.Lot(SeedOf(netip.MustParseAddr("2001:db8::1")), 1), "\n")
+		got += fmt.Sprint(c.Lot(SeedOf(netip.MustParseAddr("192.0.2.10")), 9), " ",
+			c.Lot(SeedOf(netip.MustParseAddr("2001:db8::1")), 1), "\n")
 	}
 	if want := "164357427167232 12805454014971904\n604721317179847 5589549344358400\n192457994141696 12834632078721024\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -94,7 +94,13 @@ func (c *Change) Writer() (Writer, error) {
 	}
 	r := reader{b: op.Data[0]}
 	flags := r.u8()
-	w := Writer{Limited: flags&writerLimited != 0, Reassign: flags&writerReassign != 0, Lease: r.u32(), KeyLease: r.u32(), Start: int64(r.u64())}
+	w := Writer{
+		Limited:  flags&writerLimited != 0,
+		Reassign: flags&writerReassign != 0,
+		Lease:    r.u32(),
+		KeyLease: r.u32(),
+		Start:    int64(r.u64()),
+	}
 	w.ID = OwnerID(r.b)
 	if hasGrants {
 		w.Grants = Grants(op.Data[1])
@@ -131,7 +137,8 @@ func (c *Change) HasLease() bool {
 
 // StartLeases sets the start of the leases of c. It rounds up, so that no lease ends early.
 func (c *Change) StartLeases(now time.Time) {
-	if w, _ := c.Writer(); c.HasLease() {
+	w, _ := c.Writer()
+	if c.HasLease() {
 		w.Start = now.Add(time.Second - 1).Unix()
 		c.SetWriter(w)
 	}

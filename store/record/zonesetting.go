@@ -159,7 +159,8 @@ func (p SerialPolicy) Restored(last uint32, created, now time.Time) uint32 {
 // nextSerial increments a serial (RFC 1982 section 3.1). It skips 0, which some secondaries treat
 // as no serial.
 func nextSerial(s uint32) uint32 {
-	if s++; s == 0 {
+	s++
+	if s == 0 {
 		s = 1
 	}
 	return s

@@ -59,7 +59,9 @@ func TestRestoredSerial(t *testing.T) {
 	created := time.Date(2026, 11, 21, 23, 30, 0, 0, time.UTC)
 	for _, p := range []SerialPolicy{"", SerialIncrement, SerialUnixTime, SerialDate} {
 		for _, last := range []uint32{7, 2026112103, uint32(created.Unix()) - 5, 0x7fffffff, 0xffffffff} {
-			for _, age := range []time.Duration{-time.Hour, 0, 20 * time.Minute, 26 * time.Hour, 40 * 24 * time.Hour, 400 * 24 * time.Hour} {
+			for _, age := range []time.Duration{
+				-time.Hour, 0, 20 * time.Minute, 26 * time.Hour, 40 * 24 * time.Hour, 400 * 24 * time.Hour,
+			} {
 				served := last
 				for i := range 300 { // changes spread over the period, then a burst
 					at := created.Add(max(0, age) * time.Duration(min(i, 200)) / 200)

@@ -45,7 +45,8 @@ func (v *View) sources(prefix []byte) iter.Seq[AddressSource] {
 				}
 				continue
 			}
-			if src.RData = set.Data[0]; !yield(src) {
+			src.RData = set.Data[0]
+			if !yield(src) {
 				return
 			}
 		}
@@ -85,7 +86,12 @@ func (v *View) HasCurrentAddresses(src *AddressSource) bool {
 	if src.View == "" && !v.nameExists(src, key) {
 		return false
 	}
-	source := addresses.Source{Audience: record.Audience{View: src.View, Zone: src.Zone.Apex}, Type: src.Type, RData: src.RData, Level: v.level}
+	source := addresses.Source{
+		Audience: record.Audience{View: src.View, Zone: src.Zone.Apex},
+		Type:     src.Type,
+		RData:    src.RData,
+		Level:    v.level,
+	}
 	generated, known := addresses.Generate(source, v.Observation)
 	if !known {
 		return true

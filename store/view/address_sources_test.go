@@ -22,7 +22,14 @@ func TestSameAddressSources(t *testing.T) {
 		sources, observed bool // expected to be the same
 	}{
 		{"a new pool", pool(record.OpAdd, "192.0.2.1 192.0.2.2 check=tcp:443"), false, true},
-		{"another record", record.Op{Kind: record.OpAdd, Zone: zone, Owner: record.MustName("a.example.org."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 3}}}, true, true},
+		{
+			"another record",
+			record.Op{
+				Kind: record.OpAdd, Zone: zone, Owner: record.MustName("a.example.org."), Type: record.TypeA,
+				TTL: 60, Data: [][]byte{{192, 0, 2, 3}},
+			},
+			true, true,
+		},
 		{"an observation", record.Observe("192.0.2.1 tcp:443", nil, down), true, false},
 		{"the addresses that follow from it", record.Remake(zone, www), true, true},
 		{"another pool replaces it", pool(record.OpReplaceRRset, "192.0.2.1 check=tcp:443"), false, true},
@@ -31,8 +38,10 @@ func TestSameAddressSources(t *testing.T) {
 		before := s.View()
 		s.Must(tt.op)
 		after := s.View()
-		if sources, observed := after.SameAddressSources(before), after.SameObservations(before); sources != tt.sources || observed != tt.observed {
-			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t", tt.rule, sources, tt.sources, observed, tt.observed)
+		sources, observed := after.SameAddressSources(before), after.SameObservations(before)
+		if sources != tt.sources || observed != tt.observed {
+			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t",
+				tt.rule, sources, tt.sources, observed, tt.observed)
 		}
 		before.Close()
 		after.Close()

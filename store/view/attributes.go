@@ -63,7 +63,8 @@ func (a VersionAttributes) DifferingNames(other VersionAttributes) (names []reco
 		return nil
 	}
 	root := a.view.data.Root
-	for _, key := range journal.DifferingAttributes(journal.AttributeSource{Root: root, ID: a.id}, journal.AttributeSource{Root: root, ID: other.id}) {
+	for _, key := range journal.DifferingAttributes(journal.AttributeSource{Root: root, ID: a.id},
+		journal.AttributeSource{Root: root, ID: other.id}) {
 		_, nameKey, _, _ := layout.SplitSet(key)
 		if name, err := record.NameFromKey(nameKey); err == nil {
 			names = append(names, name)

@@ -44,7 +44,8 @@ func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet
 func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var names [][]byte // names with records of the view
 	for key := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
-		if _, name, viewName, _, ok := layout.SplitInView(key); ok && viewName == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
+		_, name, viewName, _, ok := layout.SplitInView(key)
+		if ok && viewName == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
 			names = append(names, bytes.Clone(name))
 		}
 	}
@@ -135,7 +136,8 @@ func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
 	for ok := c.Seek(v.data.Root, append(above, 1)); ok && c.HasPrefix(above); {
 		at := c.AppendKey(here[:0])
 		_, name, _, _ := layout.SplitSet(at)
-		if n++; n > maxNamesBelow || !v.isHidden(zone, name, view) {
+		n++
+		if n > maxNamesBelow || !v.isHidden(zone, name, view) {
 			return true
 		}
 		at = at[:layout.IDLen+len(name)+1] // prefix of all RRsets of the name
@@ -173,7 +175,8 @@ func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 	name = name[:len(name)-1]
 	n := 0
 	for ok := c.Seek(v.data.Root, append(name, 1)); ok && c.HasPrefix(name); ok = c.Next() {
-		if n++; n > maxNamesBelow {
+		n++
+		if n > maxNamesBelow {
 			return true
 		}
 		if t, ok := layout.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {

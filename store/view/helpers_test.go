@@ -89,7 +89,11 @@ $TTL 300
 // clientViews returns the ops that create the views.
 func clientViews(names ...string) (ops []record.Op) {
 	for i, name := range names {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(`{"name":"` + name + `"}`)}})
+		ops = append(ops, record.Op{
+			Kind: record.OpSetting,
+			Type: record.SettingView + record.Setting(i),
+			Data: [][]byte{[]byte(`{"name":"` + name + `"}`)},
+		})
 	}
 	return ops
 }

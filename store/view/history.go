@@ -210,7 +210,8 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 			d.SetSequence(seq)
 			return d, ok
 		}
-		if limit = seq; limit == 0 {
+		limit = seq
+		if limit == 0 {
 			break
 		}
 	}

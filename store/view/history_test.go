@@ -113,7 +113,8 @@ func TestJournalBounds(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(at), Changes: [][]byte{b}}})[0][0]; res.Status != record.OK {
+				res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(at), Changes: [][]byte{b}}})[0][0]
+				if res.Status != record.OK {
 					t.Fatalf("%v: %s", res.Status, res.Reason)
 				}
 			}
@@ -142,7 +143,11 @@ func TestJournalBounds(t *testing.T) {
 	}
 	s := storetest.Open(t)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
-	for _, bad := range []record.JournalBounds{{Count: record.MaxJournalCount + 1}, {Age: record.MaxJournalAge + 1}, {Bytes: record.MaxJournalBytes + 1}} {
+	for _, bad := range []record.JournalBounds{
+		{Count: record.MaxJournalCount + 1},
+		{Age: record.MaxJournalAge + 1},
+		{Bytes: record.MaxJournalBytes + 1},
+	} {
 		if res := s.Apply(record.Change{Ops: []record.Op{bound(bad)}})[0]; res.Status != record.Refused || res.Cause != record.CauseRule {
 			t.Errorf("%+v: %v", bad, res)
 		}

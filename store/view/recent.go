@@ -56,7 +56,8 @@ func (v *View) ChangeParts(number uint64) (parts []JournalEntry, complete bool) 
 		if !ok || d.Change != number || entry.Zone == "" {
 			return parts, false
 		}
-		if parts = append(parts, entry); !d.Continued {
+		parts = append(parts, entry)
+		if !d.Continued {
 			return parts, true
 		}
 	}
@@ -80,7 +81,8 @@ func (v *View) Recent(apex record.Name) iter.Seq[JournalEntry] {
 			if _, known := apexes[zone]; !known {
 				apexes[zone] = v.apexOf(zone)
 			}
-			if val != nil && !val.IsSigning() && apexes[zone] != "" && !yield(journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq))) || seq == 0 {
+			isListed := val != nil && !val.IsSigning() && apexes[zone] != ""
+			if isListed && !yield(journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq))) || seq == 0 {
 				return
 			}
 		}
@@ -118,7 +120,17 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 func journalEntry(apex record.Name, seq uint64, val, before journal.Encoded) JournalEntry {
 	again := before != nil && before.IsDeleted() && !val.IsDeleted()
 	by, a := val.Attribution()
-	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: by, Attribution: a, val: val, seq: seq, Again: again}
+	return JournalEntry{
+		Zone:        apex,
+		Index:       val.Index(),
+		To:          val.To(),
+		Time:        val.Time(),
+		By:          by,
+		Attribution: a,
+		val:         val,
+		seq:         seq,
+		Again:       again,
+	}
 }
 
 // diffBefore returns the previous diff in the journal of a zone, or nil.
@@ -187,7 +199,8 @@ func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
 		if apexes[zone] != "" && !val.IsSigning() {
 			list = append(list, journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq)))
 		}
-		if last = seq; last == 0 {
+		last = seq
+		if last == 0 {
 			break // the first diff ever
 		}
 	}

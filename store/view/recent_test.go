@@ -70,7 +70,13 @@ func TestSince(t *testing.T) {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
 	set := func(zone string, i int) record.Result {
-		return s.Must(record.Op{Kind: record.OpReplaceRRset, Owner: name("www." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, byte(i >> 8), byte(i)}}})
+		return s.Must(record.Op{
+			Kind:  record.OpReplaceRRset,
+			Owner: name("www." + zone),
+			Type:  record.TypeA,
+			TTL:   60,
+			Data:  [][]byte{{192, 0, byte(i >> 8), byte(i)}},
+		})
 	}
 	var made []record.Result
 	for i := range 20 {
@@ -127,7 +133,9 @@ func TestSinceWithoutDeletedZone(t *testing.T) {
 	for _, zone := range []string{"a.test.", "b.test."} {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
-	before := s.Must(record.Op{Kind: record.OpReplaceRRset, Owner: name("www.a.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+	before := s.Must(record.Op{
+		Kind: record.OpReplaceRRset, Owner: name("www.a.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
+	})
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("b.test.")})
 	v := s.View()
 	defer v.Close()
@@ -143,9 +151,16 @@ func TestSinceWithDroppedDiff(t *testing.T) {
 	for _, zone := range []string{"a.test.", "b.test."} {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
-	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: name("a.test."), Type: record.ZoneJournal, Data: [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)}})
+	s.Must(record.Op{
+		Kind:  record.OpZoneSetting,
+		Owner: name("a.test."),
+		Type:  record.ZoneJournal,
+		Data:  [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)},
+	})
 	set := func(zone string) record.Result {
-		return s.Must(record.Op{Kind: record.OpAdd, Owner: name("www." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+		return s.Must(record.Op{
+			Kind: record.OpAdd, Owner: name("www." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
+		})
 	}
 	before := set("b.test.")
 	lost := set("a.test.")
@@ -207,7 +222,8 @@ func TestChangeBefore(t *testing.T) {
 			if at >= seq || index > before {
 				t.Fatalf("%s: position %d of entry %d after position %d of entry %d", how, at, index, seq, before)
 			}
-			if seq, before = at, index; zone.Apex == "" {
+			seq, before = at, index
+			if zone.Apex == "" {
 				continue
 			}
 			got = append(got, zone.Apex.String())

@@ -100,11 +100,19 @@ func (v *View) Difference(apex record.Name, from, to uint32) (d journal.Diff, ok
 		return d, false
 	}
 	w := journal.Writer{}
-	c := journal.Comparison{Root: v.data.Root, PreviousID: from, CurrentID: to, MaxBytes: maxDifferenceBytes, MaxRRsets: math.MaxInt, Diff: &w}
+	c := journal.Comparison{
+		Root:       v.data.Root,
+		PreviousID: from,
+		CurrentID:  to,
+		MaxBytes:   maxDifferenceBytes,
+		MaxRRsets:  math.MaxInt,
+		Diff:       &w,
+	}
 	if !c.Run(apex.Key()) {
 		return d, false
 	}
-	if d, ok = w.Append(nil).Decode(); v.isSignedVersion(apex, from) || v.isSignedVersion(apex, to) {
+	d, ok = w.Append(nil).Decode()
+	if v.isSignedVersion(apex, from) || v.isSignedVersion(apex, to) {
 		d.Signed = true
 		d.DropSignatures()
 		ofKeys := func(s record.RRset) bool { return s.Type.IsKey() && s.Owner.Equal(apex) }

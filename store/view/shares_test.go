@@ -59,15 +59,30 @@ func TestShares(t *testing.T) {
 		{"the common address has the largest weight", "192.0.2.1*1 192.0.2.2*9", "", "192.0.2.2, 192.0.2.1:1, 192.0.2.2:9", "none"},
 		{"with equal weights, it is the first one", "192.0.2.2*5 192.0.2.1*5", "", "192.0.2.2, 192.0.2.1:5, 192.0.2.2:5", "none"},
 		{"the last healthy address gets all clients", "192.0.2.1*1 192.0.2.2*9", "192.0.2.2", "192.0.2.1", "none"},
-		{"the others continue with their weights", "192.0.2.1*1 192.0.2.2*9 192.0.2.3*4", "192.0.2.2", "192.0.2.3, 192.0.2.1:2, 192.0.2.3:8", "none"},
-		{"an address with weight 0 gets no clients", "192.0.2.1*0 192.0.2.2*5 192.0.2.3*5", "", "192.0.2.2, 192.0.2.2:5, 192.0.2.3:5", "none"},
+		{
+			"the others continue with their weights", "192.0.2.1*1 192.0.2.2*9 192.0.2.3*4", "192.0.2.2",
+			"192.0.2.3, 192.0.2.1:2, 192.0.2.3:8", "none",
+		},
+		{
+			"an address with weight 0 gets no clients", "192.0.2.1*0 192.0.2.2*5 192.0.2.3*5", "",
+			"192.0.2.2, 192.0.2.2:5, 192.0.2.3:5", "none",
+		},
 		{"unless no other address is healthy", "192.0.2.1*0 192.0.2.2*5", "192.0.2.2", "192.0.2.1", "none"},
 		{"nor only by IPv6", "192.0.2.1*1 2001:db8::2*0", "", "192.0.2.1", "none"},
-		{"a fallback group precedes an address with weight 0", "192.0.2.1*0 192.0.2.2*5 else 192.0.2.3*1", "192.0.2.2", "192.0.2.3", "none"},
+		{
+			"a fallback group precedes an address with weight 0", "192.0.2.1*0 192.0.2.2*5 else 192.0.2.3*1",
+			"192.0.2.2", "192.0.2.3", "none",
+		},
 		{"which is served if there is no other", "192.0.2.1*0 192.0.2.2*5 else nothing", "192.0.2.2", "192.0.2.1", "none"},
 		{"all are unhealthy", "192.0.2.1*0 192.0.2.2*5", "192.0.2.1 192.0.2.2", "192.0.2.2", "none"},
-		{"address families are separate", "192.0.2.1*9 192.0.2.2*1 2001:db8::1*1", "", "192.0.2.1, 192.0.2.1:9, 192.0.2.2:1", "2001:db8::1"},
-		{"shares apply within a group", "192.0.2.1*1 else 192.0.2.2*1 192.0.2.3*1", "192.0.2.1", "192.0.2.2, 192.0.2.2:5, 192.0.2.3:5", "none"},
+		{
+			"address families are separate", "192.0.2.1*9 192.0.2.2*1 2001:db8::1*1", "",
+			"192.0.2.1, 192.0.2.1:9, 192.0.2.2:1", "2001:db8::1",
+		},
+		{
+			"shares apply within a group", "192.0.2.1*1 else 192.0.2.2*1 192.0.2.3*1", "192.0.2.1",
+			"192.0.2.2, 192.0.2.2:5, 192.0.2.3:5", "none",
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
@@ -167,7 +182,8 @@ func TestHasShares(t *testing.T) {
 // A client gets IPv4 and IPv6 addresses of the same server, if both are in the same order.
 func TestSharesOfBothFamilies(t *testing.T) {
 	s := storetest.Open(t)
-	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 2001:db8::1*6 2001:db8::2*3 192.0.2.1*6 192.0.2.2*3 192.0.2.3*1 2001:db8::3*1\n")
+	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
+		"www POOL 2001:db8::1*6 2001:db8::2*3 192.0.2.1*6 192.0.2.2*3 192.0.2.3*1 2001:db8::3*1\n")
 	v := s.View()
 	defer v.Close()
 	z, _ := v.FindZone(name("z.test."))
@@ -184,7 +200,8 @@ func TestSharesOfBothFamilies(t *testing.T) {
 // If a view has addresses of its own, its clients do not get a share of the common ones.
 func TestSharesOfViews(t *testing.T) {
 	s := storetest.Open(t)
-	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 192.0.2.1*5 192.0.2.2*5\n*.w POOL 192.0.2.1*5 192.0.2.2*5\n")
+	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
+		"www POOL 192.0.2.1*5 192.0.2.2*5\n*.w POOL 192.0.2.1*5 192.0.2.2*5\n")
 	s.Must(clientViews("office", "home", "other")...)
 	s.Must(storetest.Add(t, "www.z.test.@office 60 POOL 10.0.0.1*9 10.0.0.2*1", "www.z.test.@home 60 A 10.0.0.3")...)
 	check := func(when string, want map[string]string) {
@@ -201,9 +218,21 @@ func TestSharesOfViews(t *testing.T) {
 	check("at first", map[string]string{"": plain, "other": plain, "home": "10.0.0.3", "office": "10.0.0.1, 10.0.0.1:9, 10.0.0.2:1"})
 	s.Must(storetest.Remove(t, "www.z.test.@office 60 POOL 10.0.0.1*9 10.0.0.2*1")...)
 	check("without that of the view", map[string]string{"": plain, "office": plain, "home": "10.0.0.3"})
-	s.Must(record.Op{Kind: record.OpReplaceRRset, Owner: name("www.z.test."), Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte("192.0.2.1 192.0.2.2")}})
+	s.Must(record.Op{
+		Kind:  record.OpReplaceRRset,
+		Owner: name("www.z.test."),
+		Type:  record.TypePool,
+		TTL:   60,
+		Data:  [][]byte{[]byte("192.0.2.1 192.0.2.2")},
+	})
 	check("without weights", map[string]string{"": "192.0.2.1 192.0.2.2", "office": "192.0.2.1 192.0.2.2", "home": "10.0.0.3"})
-	s.Must(record.Op{Kind: record.OpReplaceRRset, Owner: name("www.z.test."), Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte("192.0.2.1*5 192.0.2.2*5")}})
+	s.Must(record.Op{
+		Kind:  record.OpReplaceRRset,
+		Owner: name("www.z.test."),
+		Type:  record.TypePool,
+		TTL:   60,
+		Data:  [][]byte{[]byte("192.0.2.1*5 192.0.2.2*5")},
+	})
 	s.Must(record.Op{Kind: record.OpRemoveName, Owner: name("www.z.test.")})
 	check("without the name", map[string]string{"": "none", "office": "none", "home": "none"})
 }
@@ -212,7 +241,8 @@ func TestSharesOfViews(t *testing.T) {
 // each serial identifies one version with all its shares.
 func TestSharesChangeSerial(t *testing.T) {
 	s := storetest.Open(t)
-	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 192.0.2.1*5 192.0.2.2*1 192.0.2.3*1\n")
+	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
+		"www POOL 192.0.2.1*5 192.0.2.2*1 192.0.2.3*1\n")
 	before := serialOf(s)
 	s.Must(record.Observe("192.0.2.2", nil, &record.Observation{State: record.Down, By: "ann"}))
 	remake(t, s)

@@ -66,8 +66,10 @@ func TestFileViewAnswersLikeTree(t *testing.T) {
 	}
 	names := []string{
 		".", "org.", "example.org.", "example.", "www.example.org.", "a.www.example.org.", "ent.example.org.", "c.ent.example.org.",
-		"kid.example.org.", "x.kid.example.org.", "wwwexample.org.", "zzz.", "aaa.", "signed.test.", "a.signed.test.", "b.signed.test.", "c.signed.test.",
-		"ent.signed.test.", "*.ent.signed.test.", "z.signed.test.", "zz.signed.test.", "under.z.signed.test.", "orphan.signed.test.", "test.",
+		"kid.example.org.", "x.kid.example.org.", "wwwexample.org.", "zzz.", "aaa.", "signed.test.",
+		"a.signed.test.", "b.signed.test.", "c.signed.test.",
+		"ent.signed.test.", "*.ent.signed.test.", "z.signed.test.", "zz.signed.test.", "under.z.signed.test.",
+		"orphan.signed.test.", "test.",
 	}
 	for _, text := range names {
 		key := name(text).Key()
@@ -79,7 +81,8 @@ func TestFileViewAnswersLikeTree(t *testing.T) {
 		for id := uint32(0); id < 6; id++ {
 			setsA, existsA := resident.Node(id, key, nil)
 			setsB, existsB := file.Node(id, key, nil)
-			if fmt.Sprint(setsA, existsA) != fmt.Sprint(setsB, existsB) && len(key) >= apexes[id] { // names above an apex do not belong to the zone
+			// Names above an apex do not belong to the zone.
+			if fmt.Sprint(setsA, existsA) != fmt.Sprint(setsB, existsB) && len(key) >= apexes[id] {
 				t.Errorf("Node %d %s: %v %v and %v %v", id, text, setsA, existsA, setsB, existsB)
 			}
 			for _, typ := range []record.Type{record.TypeA, record.TypeSOA, record.TypeNS, record.TypeNSEC, record.TypeNSEC3} {

@@ -107,7 +107,8 @@ func (v *View) EachZoneSince(before *View, fn func(z record.Zone, exists bool)) 
 	if v.data.File != nil || before.data.File != nil {
 		return false
 	}
-	_ = tree.DiffFrom(before.data.Root, v.data.Root, []byte{layout.Zone}, func(key, old, val []byte, _, has bool) error { // the last key space; fn returns no errors
+	// The last key space; fn returns no errors.
+	_ = tree.DiffFrom(before.data.Root, v.data.Root, []byte{layout.Zone}, func(key, old, val []byte, _, has bool) error {
 		if !has {
 			val = old
 		}

@@ -14,9 +14,13 @@ func TestListing(t *testing.T) {
 	s := storetest.Open(t)
 	for i, n := range []int{0, 3, 5000, 200} {
 		apex := fmt.Sprintf("z%d.test.", i)
-		sets := []record.RRset{{Owner: name(apex), Type: record.TypeSOA, TTL: 60, Data: apexData(apex, 1)[:1]}, {Owner: name(apex), Type: record.TypeNS, TTL: 60, Data: apexData(apex, 1)[1:]}}
+		sets := []record.RRset{
+			{Owner: name(apex), Type: record.TypeSOA, TTL: 60, Data: apexData(apex, 1)[:1]},
+			{Owner: name(apex), Type: record.TypeNS, TTL: 60, Data: apexData(apex, 1)[1:]},
+		}
 		for j := range n {
-			sets = append(sets, record.RRset{Owner: name(fmt.Sprintf("h%d.%s", j, apex)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+			sets = append(sets,
+				record.RRset{Owner: name(fmt.Sprintf("h%d.%s", j, apex)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
 		}
 		s.LoadZones(sets)
 	}

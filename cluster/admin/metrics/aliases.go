@@ -7,8 +7,10 @@ import (
 )
 
 var (
-	aliasTargetsDesc = desc("alias_targets", "Targets of ALIAS records on the leader; 0 on other nodes. missing: the last lookup found no address, and names keep their previous ones.", "state")
-	aliasDescs       = []*prometheus.Desc{aliasTargetsDesc}
+	aliasTargetsDesc = desc("alias_targets", "Targets of ALIAS records on the leader; 0 on other nodes. "+
+		"missing: the last lookup found no address, and names keep their previous ones.",
+		"state")
+	aliasDescs = []*prometheus.Desc{aliasTargetsDesc}
 )
 
 func (s sink) aliases(targets []alias.Target) {

@@ -9,17 +9,29 @@ import (
 )
 
 var (
-	dnssecZonesDesc      = desc("dnssec_zones", "Zones signed by the cluster, as served by this node.", "state")
-	dnssecExpiryDesc     = desc("dnssec_expiry_seconds", "Time until the first signature expires, as served by this node; negative: it has expired. Absent without signatures.")
-	dnssecClosedDesc     = desc("dnssec_zones_closed", "Signed zones whose keys this node cannot decrypt, because its secret_file differs.")
-	rolloverWaitsDesc    = desc("dnssec_move_waits_seconds", "Longest time that the next step of a key rollover has been waiting, by reason. caches: resolver caches must expire; parent: its DS records differ from the expected ones; others: other signers of the zone do not publish its keys yet; nodes: a node has not applied the last step; signatures: the zone is being re-signed; leader: the step is due.", "for")
-	dnssecWrongDSDesc    = desc("dnssec_zones_wrong_ds", "Signed zones whose parent has a DS record without a matching key, at the last check.")
-	dnssecFaultyDesc     = desc("dnssec_zones_faulty", "Signed zones in which this node found data that resolvers reject, or for which it refused a change with this effect, within the last hour. cluster status names them.")
-	dnssecRefusedDesc    = desc("dnssec_refused_total", "Changes refused by this node as the leader because their signatures did not validate.")
-	dnssecReviewedDesc   = desc("dnssec_reviewed_signatures_total", "Signatures in the local zones that this node verified successfully as a follower.")
+	dnssecZonesDesc  = desc("dnssec_zones", "Zones signed by the cluster, as served by this node.", "state")
+	dnssecExpiryDesc = desc("dnssec_expiry_seconds",
+		"Time until the first signature expires, as served by this node; negative: it has expired. Absent without signatures.")
+	dnssecClosedDesc  = desc("dnssec_zones_closed", "Signed zones whose keys this node cannot decrypt, because its secret_file differs.")
+	rolloverWaitsDesc = desc("dnssec_move_waits_seconds",
+		"Longest time that the next step of a key rollover has been waiting, by reason. caches: resolver caches must expire; "+
+			"parent: its DS records differ from the expected ones; others: other signers of the zone do not publish its keys yet; "+
+			"nodes: a node has not applied the last step; signatures: the zone is being re-signed; leader: the step is due.",
+		"for")
+	dnssecWrongDSDesc = desc("dnssec_zones_wrong_ds",
+		"Signed zones whose parent has a DS record without a matching key, at the last check.")
+	dnssecFaultyDesc = desc("dnssec_zones_faulty", "Signed zones in which this node found data that resolvers reject, "+
+		"or for which it refused a change with this effect, within the last hour. cluster status names them.")
+	dnssecRefusedDesc = desc("dnssec_refused_total",
+		"Changes refused by this node as the leader because their signatures did not validate.")
+	dnssecReviewedDesc = desc("dnssec_reviewed_signatures_total",
+		"Signatures in the local zones that this node verified successfully as a follower.")
 	dnssecSignaturesDesc = desc("dnssec_signatures_total", "Signatures created by this node.")
 	dnssecSigningDesc    = desc("dnssec_sign_seconds_total", "Time spent creating signatures.")
-	dnssecDescs          = []*prometheus.Desc{dnssecZonesDesc, dnssecExpiryDesc, dnssecClosedDesc, rolloverWaitsDesc, dnssecWrongDSDesc, dnssecFaultyDesc, dnssecRefusedDesc, dnssecReviewedDesc, dnssecSignaturesDesc, dnssecSigningDesc}
+	dnssecDescs          = []*prometheus.Desc{
+		dnssecZonesDesc, dnssecExpiryDesc, dnssecClosedDesc, rolloverWaitsDesc, dnssecWrongDSDesc,
+		dnssecFaultyDesc, dnssecRefusedDesc, dnssecReviewedDesc, dnssecSignaturesDesc, dnssecSigningDesc,
+	}
 )
 
 func (s sink) dnssec(t signer.Stats) {

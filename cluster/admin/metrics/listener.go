@@ -70,7 +70,8 @@ func ListenBeside(addr string, sources Sources, ready Ready, guard *Guard, handl
 	}
 	go func() {
 		defer close(listener.done)
-		_ = listener.http.Serve(guard.listener(&limitedListener{Listener: l, slots: make(chan struct{}, maxConns)})) // returns only after Close
+		// Returns only after Close.
+		_ = listener.http.Serve(guard.listener(&limitedListener{Listener: l, slots: make(chan struct{}, maxConns)}))
 	}()
 	return listener, nil
 }
@@ -127,7 +128,8 @@ func (l *Listener) Close() error {
 // Handler returns the handler for the paths of a Listener.
 func Handler(sources Sources, ready Ready) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(NewRegistry(sources), promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, EnableOpenMetrics: true}))
+	mux.Handle("GET /metrics",
+		promhttp.HandlerFor(NewRegistry(sources), promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, EnableOpenMetrics: true}))
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
 		writeText(w, http.StatusOK, "alive")
 	})
@@ -143,7 +145,8 @@ func Handler(sources Sources, ready Ready) http.Handler {
 		writeText(w, http.StatusOK, strings.Join(append([]string{"ready"}, warnings...), "\nbut "))
 	})
 	mux.HandleFunc(admin.ProfilePath, func(w http.ResponseWriter, _ *http.Request) {
-		writeText(w, http.StatusNotFound, "profiles are served at the admin socket and at operator_loc: eider api "+admin.ProfilePath+"heap > heap.pprof")
+		writeText(w, http.StatusNotFound,
+			"profiles are served at the admin socket and at operator_loc: eider api "+admin.ProfilePath+"heap > heap.pprof")
 	})
 	return mux
 }

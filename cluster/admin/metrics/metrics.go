@@ -76,21 +76,28 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	repliesDesc         = desc("dns_replies_total", "Responses to DNS queries.", "transport", "type", "rcode")
-	droppedDesc         = desc("dns_dropped_total", "Packets without a response.", "reason")
-	truncatedDesc       = desc("dns_truncated_total", "Responses with the TC bit.")
-	rateLimitedDesc     = desc("dns_rate_limited_replies_total", "Responses beyond the rate limit that were truncated, or sent unchanged if they are errors; omitted ones are counted as dropped for the reason rate.")
-	cookiesDesc         = desc("dns_valid_cookies_total", "Queries with a valid server cookie.")
-	kernelDesc          = desc("dns_kernel_dropped_total", "UDP packets dropped by the kernel because socket buffers were full.")
-	xdpQueuesDesc       = desc("dns_xdp_queues", "Receive queues of a network interface whose queries bypass the kernel.", "interface", "driver", "mode")
-	xdpDesc             = desc("dns_xdp_packets_total", "Packets at such an interface: taken, lost because buffers were full, or dropped as part of a flood.", "interface", "outcome")
+	repliesDesc     = desc("dns_replies_total", "Responses to DNS queries.", "transport", "type", "rcode")
+	droppedDesc     = desc("dns_dropped_total", "Packets without a response.", "reason")
+	truncatedDesc   = desc("dns_truncated_total", "Responses with the TC bit.")
+	rateLimitedDesc = desc("dns_rate_limited_replies_total",
+		"Responses beyond the rate limit that were truncated, or sent unchanged if they are errors; "+
+			"omitted ones are counted as dropped for the reason rate.")
+	cookiesDesc   = desc("dns_valid_cookies_total", "Queries with a valid server cookie.")
+	kernelDesc    = desc("dns_kernel_dropped_total", "UDP packets dropped by the kernel because socket buffers were full.")
+	xdpQueuesDesc = desc("dns_xdp_queues",
+		"Receive queues of a network interface whose queries bypass the kernel.", "interface", "driver", "mode")
+	xdpDesc = desc("dns_xdp_packets_total",
+		"Packets at such an interface: taken, lost because buffers were full, or dropped as part of a flood.", "interface", "outcome")
 	blockedPrefixesDesc = desc("dns_held_off_prefixes", "Client prefixes whose packets the kernel drops because of a flood.")
-	workersDesc         = desc("dns_udp_workers", "Threads that answer UDP queries, by how the scheduler prioritizes them: nice, slice, both or none.", "ahead_by")
-	updatesDesc         = desc("dns_updates_total", "UPDATE messages: accepted for processing (taken), or dropped because too many were waiting.", "event")
-	panicsDesc          = desc("dns_panics_total", "Queries whose processing caused a recovered panic.")
-	latencyDesc         = desc("dns_latency_seconds", "Time from parsing a query to its response, for a sample of the queries (1 in 1024); the sum is estimated from the buckets.")
-	tcpOpenDesc         = desc("dns_tcp_connections", "Open TCP connections.")
-	tcpDesc             = desc("dns_tcp_connections_total", "TCP connections by event.", "event")
+	workersDesc         = desc("dns_udp_workers",
+		"Threads that answer UDP queries, by how the scheduler prioritizes them: nice, slice, both or none.", "ahead_by")
+	updatesDesc = desc("dns_updates_total",
+		"UPDATE messages: accepted for processing (taken), or dropped because too many were waiting.", "event")
+	panicsDesc  = desc("dns_panics_total", "Queries whose processing caused a recovered panic.")
+	latencyDesc = desc("dns_latency_seconds",
+		"Time from parsing a query to its response, for a sample of the queries (1 in 1024); the sum is estimated from the buckets.")
+	tcpOpenDesc = desc("dns_tcp_connections", "Open TCP connections.")
+	tcpDesc     = desc("dns_tcp_connections_total", "TCP connections by event.", "event")
 
 	tlsOpenDesc = desc("dns_tls_connections", "Open TLS connections, including unfinished handshakes.")
 	tlsDesc     = desc("dns_tls_connections_total", "TLS connections by event; failed: the handshake failed.", "event")
@@ -101,20 +108,25 @@ var (
 	httpsOpenDesc = desc("dns_https_connections", "Open HTTPS connections, including unfinished handshakes.")
 	httpsDesc     = desc("dns_https_connections_total", "HTTPS connections by event; failed: the handshake failed.", "event")
 
-	leaderDesc            = desc("raft_leader", "1 if this node is the leader.")
-	leaderKnownDesc       = desc("raft_leader_known", "1 if this node knows a leader.")
-	roleDesc              = desc("raft_role", "1 for the role of this node.", "role")
-	voterDesc             = desc("raft_voter", "1 if this node is a voter.")
-	membersDesc           = desc("cluster_nodes", "Nodes of the cluster known to this node, by whether they are voters.", "vote")
-	epochDesc             = desc("cluster_epoch", "Number of times the cluster was recovered after losing its quorum.")
-	upgradeDesc           = desc("upgrade_ends_seconds", "Unix time at which the upgrade finishes automatically, with the build to which nodes can be downgraded until then; absent if no downgrade is possible.", "back_to")
-	delayedFeaturesDesc   = desc("upgrade_waits", "1 for each feature that is unavailable until the upgrade has finished.", "feature")
-	termDesc              = desc("raft_term", "Raft term.")
-	commitDesc            = desc("raft_commit_index", "Index of the last entry known to be committed.")
-	divergedDesc          = desc("diverged", "1 if this node's data differs from that of other nodes at the same index.")
-	excludedDesc          = desc("left_behind", "1 if the cluster was recovered without this node, which serves older data.")
-	configDesc            = desc("config_differs", "1 while the configuration file differs from the active configuration: it was not reloaded, is invalid, or contains changes that require a restart; cluster status shows the reason.")
-	diskErrorsDesc        = desc("disk_troubles", "Kinds of files that cannot be written to disk, while the node continues to answer queries; cluster status names them.")
+	leaderDesc      = desc("raft_leader", "1 if this node is the leader.")
+	leaderKnownDesc = desc("raft_leader_known", "1 if this node knows a leader.")
+	roleDesc        = desc("raft_role", "1 for the role of this node.", "role")
+	voterDesc       = desc("raft_voter", "1 if this node is a voter.")
+	membersDesc     = desc("cluster_nodes", "Nodes of the cluster known to this node, by whether they are voters.", "vote")
+	epochDesc       = desc("cluster_epoch", "Number of times the cluster was recovered after losing its quorum.")
+	upgradeDesc     = desc("upgrade_ends_seconds",
+		"Unix time at which the upgrade finishes automatically, with the build to which nodes can be downgraded until then; "+
+			"absent if no downgrade is possible.",
+		"back_to")
+	delayedFeaturesDesc = desc("upgrade_waits", "1 for each feature that is unavailable until the upgrade has finished.", "feature")
+	termDesc            = desc("raft_term", "Raft term.")
+	commitDesc          = desc("raft_commit_index", "Index of the last entry known to be committed.")
+	divergedDesc        = desc("diverged", "1 if this node's data differs from that of other nodes at the same index.")
+	excludedDesc        = desc("left_behind", "1 if the cluster was recovered without this node, which serves older data.")
+	configDesc          = desc("config_differs", "1 while the configuration file differs from the active configuration: "+
+		"it was not reloaded, is invalid, or contains changes that require a restart; cluster status shows the reason.")
+	diskErrorsDesc = desc("disk_troubles",
+		"Kinds of files that cannot be written to disk, while the node continues to answer queries; cluster status names them.")
 	renamedFilesDesc      = desc("files_set_aside", "Damaged or foreign files in the data directory that were renamed since the start.")
 	appliedDesc           = desc("applied_index", "Index of the last log entry included in responses.")
 	checkpointedDesc      = desc("checkpointed_index", "Index of the last log entry that is durable in the store.")
@@ -123,31 +135,44 @@ var (
 	stalenessDesc         = desc("staleness_seconds", "Time since the last contact with a leader; 0 on the leader, -1 if never.")
 	staleDesc             = desc("stale", "1 while the data of the node or of a zone is older than stale_limit.")
 	zonesDesc             = desc("zones", "Zones served by this node.")
-	incompatibleZonesDesc = desc("zones_unfit", "Zones that secondaries may refuse because of a record, as found by the leader; 0 on other nodes. cluster status names the record.")
-	deletedDesc           = desc("deleted_zones", "Deleted zones that can be restored (limits.deleted_for).")
-	retainedBytesDesc     = desc("kept_bytes", "Memory used by deleted zones and replaced content (limits.deleted_memory).")
-	answeringDesc         = desc("answering_since_seconds", "Unix time at which this node started to answer queries; 0 before that.")
+	incompatibleZonesDesc = desc("zones_unfit",
+		"Zones that secondaries may refuse because of a record, as found by the leader; 0 on other nodes. cluster status names the record.")
+	deletedDesc       = desc("deleted_zones", "Deleted zones that can be restored (limits.deleted_for).")
+	retainedBytesDesc = desc("kept_bytes", "Memory used by deleted zones and replaced content (limits.deleted_memory).")
+	answeringDesc     = desc("answering_since_seconds", "Unix time at which this node started to answer queries; 0 before that.")
 
-	entriesDesc        = desc("apply_entries_total", "Log entries applied.")
-	changesDesc        = desc("apply_changes_total", "Changes applied, including refused ones.")
-	refusedDesc        = desc("apply_refused_total", "Changes refused by the state machine.")
-	applyPanicsDesc    = desc("apply_panics_total", "Changes refused because of a bug in Eider: the code that applies them panicked.")
-	applyTimeDesc      = desc("apply_seconds_total", "Time spent applying changes.")
-	backupDesc         = desc("backup_last_success_timestamp_seconds", "Unix time of the newest scheduled backup; 0: none yet.")
-	backupFailsDesc    = desc("backup_failures_total", "Scheduled backups that failed.")
-	rewritesDesc       = desc("store_rewrites_total", "Number of times the store's file was damaged and rewritten from memory while the node was running.")
+	entriesDesc     = desc("apply_entries_total", "Log entries applied.")
+	changesDesc     = desc("apply_changes_total", "Changes applied, including refused ones.")
+	refusedDesc     = desc("apply_refused_total", "Changes refused by the state machine.")
+	applyPanicsDesc = desc("apply_panics_total", "Changes refused because of a bug in Eider: the code that applies them panicked.")
+	applyTimeDesc   = desc("apply_seconds_total", "Time spent applying changes.")
+	backupDesc      = desc("backup_last_success_timestamp_seconds", "Unix time of the newest scheduled backup; 0: none yet.")
+	backupFailsDesc = desc("backup_failures_total", "Scheduled backups that failed.")
+	rewritesDesc    = desc("store_rewrites_total",
+		"Number of times the store's file was damaged and rewritten from memory while the node was running.")
 	checkpointsDesc    = desc("checkpoint_folds_total", "Checkpoints: writes of applied changes to the store's file.", "outcome")
 	checkpointTimeDesc = desc("checkpoint_fold_seconds_total", "Time spent writing checkpoints.")
 	uncheckpointedDesc = desc("checkpoint_unfolded_changes", "Applied changes that are not in a checkpoint yet.")
 	snapshotsDesc      = desc("raft_snapshots_total", "Raft snapshots sent to (out) and received from (in) other nodes.", "direction")
 	haltedDesc         = desc("state_machine_halted", "1 if the state machine stopped because it cannot apply an entry.")
 	refusedConnsDesc   = desc("cluster_port_refused_total", "Connections refused by the cluster port.", "reason")
-	certExpiryDesc     = desc("tls_certificate_expires_seconds", "Unix time at which a certificate expires: that of the cluster port (node) and its CA (ca), of DNS over TLS, QUIC and HTTPS (query), and of http_loc (http).", "of")
-	operatorsDesc      = desc("operator_refused_total", "Connections and requests to operator_loc without valid credentials.")
-	reloadsDesc        = desc("tls_reload_failures_total", "Failed reloads of changed certificate files.")
-	buildDesc          = desc("build_info", "Always 1; the labels contain the version.", "version", "commit", "go")
-	allDescs           = []*prometheus.Desc{repliesDesc, droppedDesc, truncatedDesc, rateLimitedDesc, cookiesDesc, kernelDesc, blockedPrefixesDesc, xdpQueuesDesc, xdpDesc, workersDesc, updatesDesc, panicsDesc, latencyDesc, tcpOpenDesc, tcpDesc, tlsOpenDesc, tlsDesc, quicOpenDesc, quicDesc, httpsOpenDesc, httpsDesc, leaderDesc, leaderKnownDesc, roleDesc, voterDesc, membersDesc, epochDesc, upgradeDesc, delayedFeaturesDesc, termDesc, commitDesc, divergedDesc, excludedDesc, diskErrorsDesc, configDesc, renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, zonesDesc, incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc, applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc, backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc}
-	raftRoles          = []string{"leader", "follower", "candidate", "starting"}
+	certExpiryDesc     = desc("tls_certificate_expires_seconds", "Unix time at which a certificate expires: "+
+		"that of the cluster port (node) and its CA (ca), of DNS over TLS, QUIC and HTTPS (query), and of http_loc (http).",
+		"of")
+	operatorsDesc = desc("operator_refused_total", "Connections and requests to operator_loc without valid credentials.")
+	reloadsDesc   = desc("tls_reload_failures_total", "Failed reloads of changed certificate files.")
+	buildDesc     = desc("build_info", "Always 1; the labels contain the version.", "version", "commit", "go")
+	allDescs      = []*prometheus.Desc{
+		repliesDesc, droppedDesc, truncatedDesc, rateLimitedDesc, cookiesDesc, kernelDesc, blockedPrefixesDesc, xdpQueuesDesc, xdpDesc,
+		workersDesc, updatesDesc, panicsDesc, latencyDesc, tcpOpenDesc, tcpDesc, tlsOpenDesc, tlsDesc, quicOpenDesc,
+		quicDesc, httpsOpenDesc, httpsDesc, leaderDesc, leaderKnownDesc, roleDesc, voterDesc, membersDesc, epochDesc,
+		upgradeDesc, delayedFeaturesDesc, termDesc, commitDesc, divergedDesc, excludedDesc, diskErrorsDesc, configDesc,
+		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, zonesDesc,
+		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
+		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
+		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc,
+	}
+	raftRoles = []string{"leader", "follower", "candidate", "starting"}
 )
 
 // NewRegistry returns a registry with the metrics of the node, the Go runtime and the process.
@@ -159,7 +184,8 @@ func NewRegistry(sources Sources) *prometheus.Registry {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range slices.Concat(tapDescs, transferDescs, updateDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, reverseDescs, allDescs) {
+	for _, d := range slices.Concat(tapDescs, transferDescs, updateDescs, secondaryDescs, catalogDescs,
+		dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, reverseDescs, allDescs) {
 		ch <- d
 	}
 }

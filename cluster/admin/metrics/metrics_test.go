@@ -21,17 +21,41 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func sources() Sources {
 	q := nameserver.Stats{
-		Replies: []nameserver.ReplyCount{{Transport: 0, Type: "A", Rcode: "NOERROR", Count: 7}, {Transport: 1, Type: "MX", Rcode: "NXDOMAIN", Count: 2}},
-		Dropped: map[string]uint64{"short": 3}, Slipped: 21, Cookies: 22, KernelDropped: 23, HasKernel: true, Updates: 24, UpdatesDropped: 25, HasTLS: true, TLS: nameserver.TCPStats{Open: 27, Accepted: 28}, HandshakesFailed: 29, HasQUIC: true, QUIC: nameserver.TCPStats{Open: 31, Evicted: 32}, QUICFailed: 33, HasHTTPS: true, HTTPS: nameserver.TCPStats{Open: 34, Accepted: 35}, HTTPSFailed: 36, Workers: map[string]int{"slice": 26},
+		Replies: []nameserver.ReplyCount{
+			{Transport: 0, Type: "A", Rcode: "NOERROR", Count: 7},
+			{Transport: 1, Type: "MX", Rcode: "NXDOMAIN", Count: 2},
+		},
+		Dropped:          map[string]uint64{"short": 3},
+		Slipped:          21,
+		Cookies:          22,
+		KernelDropped:    23,
+		HasKernel:        true,
+		Updates:          24,
+		UpdatesDropped:   25,
+		HasTLS:           true,
+		TLS:              nameserver.TCPStats{Open: 27, Accepted: 28},
+		HandshakesFailed: 29,
+		HasQUIC:          true,
+		QUIC:             nameserver.TCPStats{Open: 31, Evicted: 32},
+		QUICFailed:       33,
+		HasHTTPS:         true,
+		HTTPS:            nameserver.TCPStats{Open: 34, Accepted: 35},
+		HTTPSFailed:      36,
+		Workers:          map[string]int{"slice": 26},
 	}
 	q.Latency[0], q.Latency[3] = 5, 2
 	return Sources{
 		Queries: func() nameserver.Stats { return q },
 		Status: func() monitor.NodeStatus {
-			return monitor.NodeStatus{ID: "1", Role: "follower", Leader: "0", Voter: true, Voters: 3, NonVoters: 2, Epoch: 1, Term: 4, Applied: 90, Commit: 91, Checkpointed: 80, Staleness: 0.25, Zones: 3, AnsweringSince: time.UnixMilli(1500), QueryCertExpires: time.Unix(30, 0)}
+			return monitor.NodeStatus{
+				ID: "1", Role: "follower", Leader: "0", Voter: true, Voters: 3, NonVoters: 2, Epoch: 1, Term: 4, Applied: 90, Commit: 91,
+				Checkpointed: 80, Staleness: 0.25, Zones: 3, AnsweringSince: time.UnixMilli(1500), QueryCertExpires: time.Unix(30, 0),
+			}
 		},
 		State: func() (checkpoint.Stats, bool) {
-			return checkpoint.Stats{Entries: 11, Changes: 12, Refused: 1, Folds: 6, FoldTime: 1500 * time.Millisecond, Unfolded: 4, SnapshotsIn: 1}, true
+			return checkpoint.Stats{
+				Entries: 11, Changes: 12, Refused: 1, Folds: 6, FoldTime: 1500 * time.Millisecond, Unfolded: 4, SnapshotsIn: 1,
+			}, true
 		},
 		Version: "1.2.3", Commit: "abc", Go: "go1.26",
 	}
@@ -130,7 +154,8 @@ func TestPaths(t *testing.T) {
 		{"an unknown path", "/", "127.0.0.1:1", nil, 404},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			code, body := get(t, Handler(Sources{}, func() ([]string, error) { return []string{"its disk is full"}, tt.ready }), tt.path, tt.from)
+			code, body := get(t, Handler(Sources{}, func() ([]string, error) { return []string{"its disk is full"}, tt.ready }),
+				tt.path, tt.from)
 			if code != tt.want {
 				t.Errorf("%s: %d, want %d: %s", tt.path, code, tt.want, body)
 			}

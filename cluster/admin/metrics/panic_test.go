@@ -27,7 +27,9 @@ func TestListenerLogsPanics(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Error(err)
 	}
-	if text := log.String(); res.StatusCode != http.StatusInternalServerError || !strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
+	text := log.String()
+	if res.StatusCode != http.StatusInternalServerError ||
+		!strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
 		t.Errorf("status %d, log %q", res.StatusCode, text)
 	}
 }

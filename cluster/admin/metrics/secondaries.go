@@ -7,16 +7,23 @@ import (
 )
 
 var (
-	secondaryZonesDesc        = desc("secondary_zones", "Secondary zones that this node transfers as the leader; 0 on other nodes.")
-	secondaryFailingDesc      = desc("secondary_zones_failing", "Secondary zones that could not be refreshed from any primary at the last attempt; cluster status shows the reasons.")
-	secondaryExpiredDesc      = desc("secondary_zones_expired", "Expired secondary zones, which are not served: no primary was reachable for the expiration time, or ever.")
-	secondaryRefreshesDesc    = desc("secondary_refreshes_total", "SOA queries to primaries by outcome.", "outcome")
-	secondaryTransfersDesc    = desc("secondary_transfers_total", "Incoming zone transfers, full (AXFR) or incremental (IXFR); fallback: an incremental transfer did not match the zone.", "by")
+	secondaryZonesDesc   = desc("secondary_zones", "Secondary zones that this node transfers as the leader; 0 on other nodes.")
+	secondaryFailingDesc = desc("secondary_zones_failing",
+		"Secondary zones that could not be refreshed from any primary at the last attempt; cluster status shows the reasons.")
+	secondaryExpiredDesc = desc("secondary_zones_expired",
+		"Expired secondary zones, which are not served: no primary was reachable for the expiration time, or ever.")
+	secondaryRefreshesDesc = desc("secondary_refreshes_total", "SOA queries to primaries by outcome.", "outcome")
+	secondaryTransfersDesc = desc("secondary_transfers_total",
+		"Incoming zone transfers, full (AXFR) or incremental (IXFR); fallback: an incremental transfer did not match the zone.", "by")
 	secondaryNotifiesDesc     = desc("secondary_notifies_total", "Received NOTIFY messages by outcome.", "outcome")
 	secondaryTransferringDesc = desc("secondary_pulls", "Secondary zones being transferred.")
 	secondaryMemoryDesc       = desc("secondary_memory_bytes", "Memory used by incoming transfers (limits.pull_memory).")
-	secondaryAbortedDesc      = desc("secondary_crowded_total", "Incoming transfers that used most of that memory and were aborted in favor of others.")
-	secondaryDescs            = []*prometheus.Desc{secondaryTransferringDesc, secondaryMemoryDesc, secondaryAbortedDesc, secondaryZonesDesc, secondaryFailingDesc, secondaryExpiredDesc, secondaryRefreshesDesc, secondaryTransfersDesc, secondaryNotifiesDesc}
+	secondaryAbortedDesc      = desc("secondary_crowded_total",
+		"Incoming transfers that used most of that memory and were aborted in favor of others.")
+	secondaryDescs = []*prometheus.Desc{
+		secondaryTransferringDesc, secondaryMemoryDesc, secondaryAbortedDesc, secondaryZonesDesc, secondaryFailingDesc,
+		secondaryExpiredDesc, secondaryRefreshesDesc, secondaryTransfersDesc, secondaryNotifiesDesc,
+	}
 )
 
 func (s sink) secondaries(t secondary.Stats) {

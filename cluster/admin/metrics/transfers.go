@@ -9,16 +9,24 @@ import (
 )
 
 var (
-	slowQueriesDesc     = desc("dns_asides_total", "Signed queries, transfers and NOTIFYs over UDP by outcome.", "event")
-	transfersOpenDesc   = desc("transfers_open", "Outgoing zone transfers in progress.")
-	transfersDesc       = desc("transfers_total", "Transfer requests by outcome: full (axfr) or incremental (ixfr) transfer, SOA record only (current), or the reason for a failure.", "outcome")
+	slowQueriesDesc   = desc("dns_asides_total", "Signed queries, transfers and NOTIFYs over UDP by outcome.", "event")
+	transfersOpenDesc = desc("transfers_open", "Outgoing zone transfers in progress.")
+	transfersDesc     = desc("transfers_total",
+		"Transfer requests by outcome: full (axfr) or incremental (ixfr) transfer, SOA record only (current), or the reason for a failure.",
+		"outcome")
 	transferOctetsDesc  = desc("transfer_octets_total", "Bytes sent in zone transfers.")
 	transferRecordsDesc = desc("transfer_records_total", "Records sent in zone transfers.")
 	notifiesDesc        = desc("notifies_sent_total", "NOTIFY messages sent, including retries.")
-	notifyAnswersDesc   = desc("notify_outcomes_total", "NOTIFYs by outcome: answered, refused, failed (no response) or dropped (too many at once).", "outcome")
-	notifyWaitingDesc   = desc("notifies_waiting", "NOTIFYs waiting to be sent or answered.")
-	outdatedZonesDesc   = desc("notify_behind", "Outdated zones on secondaries, counted once per secondary, by cause: silent, refused, expired, old, ahead, no-key or on-the-way. Only reported by the leader.", "cause")
-	transferDescs       = []*prometheus.Desc{outdatedZonesDesc, slowQueriesDesc, transfersOpenDesc, transfersDesc, transferOctetsDesc, transferRecordsDesc, notifiesDesc, notifyAnswersDesc, notifyWaitingDesc}
+	notifyAnswersDesc   = desc("notify_outcomes_total",
+		"NOTIFYs by outcome: answered, refused, failed (no response) or dropped (too many at once).", "outcome")
+	notifyWaitingDesc = desc("notifies_waiting", "NOTIFYs waiting to be sent or answered.")
+	outdatedZonesDesc = desc("notify_behind", "Outdated zones on secondaries, counted once per secondary, by cause: "+
+		"silent, refused, expired, old, ahead, no-key or on-the-way. Only reported by the leader.",
+		"cause")
+	transferDescs = []*prometheus.Desc{
+		outdatedZonesDesc, slowQueriesDesc, transfersOpenDesc, transfersDesc, transferOctetsDesc,
+		transferRecordsDesc, notifiesDesc, notifyAnswersDesc, notifyWaitingDesc,
+	}
 )
 
 func (s sink) slowQueries(q *nameserver.Stats) {

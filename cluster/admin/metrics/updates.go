@@ -7,10 +7,16 @@ import (
 )
 
 var (
-	updateConflictsDesc = desc("dns_update_conflicts_total", "UPDATE messages that addressed records of others: from a key with --own and answered with NOERROR after skipping updates (partial) or with REFUSED (refused), or refused because of a guard or an owner (protected).", "outcome")
-	updateLeasesDesc    = desc("dns_update_leases_total", "UPDATE messages for which a lease was granted or renewed (RFC 9664).")
-	conflictsDesc       = desc("unresolved_conflicts", "RRsets that a key, token or user with --own could not change, as found by the leader; absent without any. cluster status names them and the remedy.", "writer")
-	updateDescs         = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc, conflictsDesc}
+	updateConflictsDesc = desc("dns_update_conflicts_total",
+		"UPDATE messages that addressed records of others: from a key with --own and answered with NOERROR after "+
+			"skipping updates (partial) or with REFUSED (refused), or refused because of a guard or an owner (protected).",
+		"outcome")
+	updateLeasesDesc = desc("dns_update_leases_total", "UPDATE messages for which a lease was granted or renewed (RFC 9664).")
+	conflictsDesc    = desc("unresolved_conflicts",
+		"RRsets that a key, token or user with --own could not change, as found by the leader; "+
+			"absent without any. cluster status names them and the remedy.",
+		"writer")
+	updateDescs = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc, conflictsDesc}
 )
 
 func (s sink) updateResults(u update.Stats) {

@@ -24,7 +24,9 @@ func (s *BoundedList[T]) UnmarshalJSON(b []byte) error {
 	}
 	for *s = (BoundedList[T]{}); dec.More(); {
 		if len(*s) == record.MaxOps {
-			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; send it in parts, or load a zone by `eider zone load`", record.MaxOps)
+			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; "+
+				"send it in parts, or load a zone by `eider zone load`",
+				record.MaxOps)
 		}
 		var element T
 		if err := dec.Decode(&element); err != nil {

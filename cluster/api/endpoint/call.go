@@ -115,7 +115,8 @@ func (c *Call) ReadJSON(v any) error {
 	case errors.As(err, &httpErr):
 		return err
 	case errors.As(err, &tooLarge):
-		return Errorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes; send it in parts, or load a zone by `eider zone load`", c.bodyLimit)
+		return Errorf(http.StatusRequestEntityTooLarge,
+			"the body is longer than %d bytes; send it in parts, or load a zone by `eider zone load`", c.bodyLimit)
 	case errors.As(err, &wrongType):
 		return Invalidf("%s: unexpected JSON %s", cmp.Or(wrongType.Field, "the body"), wrongType.Value)
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):

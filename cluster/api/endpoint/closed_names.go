@@ -49,7 +49,8 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
 				claims := v.all.ClaimsOf(apex, set.Owner, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedClaim(set.Type, claims.Of(set.Type, d)) }
-				if set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil; len(set.Data) == 0 {
+				set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil
+				if len(set.Data) == 0 {
 					continue
 				}
 			}

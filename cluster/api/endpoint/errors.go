@@ -82,8 +82,10 @@ type ErrorBody struct {
 	Error  string        `json:"error"`
 	Errors []string      `json:"errors,omitempty"` // each with its position in the body, such as ops[2]
 	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
-	Rule   bool          `json:"rule,omitempty"`   // with 409: a guard of the zone or the owner of a record rejected the change; users can override it with force=1
-	Code   bool          `json:"code,omitempty"`   // a code of the second factor is required, or the code was wrong
+	// With 409: a guard of the zone or the owner of a record rejected the change; users can
+	// override it with force=1.
+	Rule bool `json:"rule,omitempty"`
+	Code bool `json:"code,omitempty"` // a code of the second factor is required, or the code was wrong
 
 	ErrorCode string    `json:"error_code,omitempty"` // the kind of the error, which unlike its text never changes
 	Message   string    `json:"message,omitempty"`    // the text without status and commands, if that differs
@@ -131,7 +133,8 @@ func ChangeError(err error) error {
 	case retryable:
 		return Errorf(http.StatusServiceUnavailable, "not done, may be repeated: %s", strings.TrimPrefix(err.Error(), "not done: "))
 	case !outcomeKnown:
-		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s", strings.TrimPrefix(err.Error(), "outcome unknown: "))
+		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s",
+			strings.TrimPrefix(err.Error(), "outcome unknown: "))
 	}
 	return Invalidf("%v", err)
 }

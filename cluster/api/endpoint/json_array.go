@@ -39,7 +39,8 @@ func (l *JSONArray) Add(v any) bool {
 		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short list
 	}
 	l.writeHeader()
-	if l.count++; l.count > 1 {
+	l.count++
+	if l.count > 1 {
 		_ = l.out.WriteByte(',')
 	}
 	if l.out.Available() < len(b) {

@@ -77,7 +77,8 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 			if v.isPastEnd(set.Owner) {
 				return
 			}
-			if set.Sigs = nil; !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
+			set.Sigs = nil
+			if !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
 				set.Data = ownedBy(id, v.all.ClaimsOf(apex, set.Owner, set.Type), set.Type, set.Data)
 			}
 			if len(set.Data) > 0 && !yield(set) {
@@ -142,7 +143,8 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 			if v.isPastEnd(set.Owner) {
 				return
 			}
-			if set.Note = v.visibleNote(apex, set.Owner, set.Type, set.Note); !set.Note.Empty() && !yield(set) {
+			set.Note = v.visibleNote(apex, set.Owner, set.Type, set.Note)
+			if !set.Note.Empty() && !yield(set) {
 				return
 			}
 		}
@@ -159,7 +161,8 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 	return func(yield func(store.ClaimedSet) bool) {
 		w := v.writerIn(apex)
 		for set := range v.all.Claims(apex, from) {
-			if set.Claims = v.visibleClaims(w, set.Type, set.Claims); len(set.Claims) > 0 && !yield(set) {
+			set.Claims = v.visibleClaims(w, set.Type, set.Claims)
+			if len(set.Claims) > 0 && !yield(set) {
 				return
 			}
 		}
@@ -226,7 +229,8 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	case limited == "":
 		return nil
 	case unlimited != "":
-		return Invalidf("%s is limited to its own records in %s, but not in %s; change these zones in separate requests", c.Caller.Who, limited, unlimited)
+		return Invalidf("%s is limited to its own records in %s, but not in %s; change these zones in separate requests",
+			c.Caller.Who, limited, unlimited)
 	case requested.ID != "" && requested.ID != operator.OwnerSelf && requested.ID != limit.ID:
 		return c.CheckUnlimited(view, limited, "choose an owner")
 	}
@@ -258,7 +262,8 @@ func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, own, pre.Data) {
 		return
 	}
-	if pre.Data = nil; pre.Kind == record.PreRRsetAbsent {
+	pre.Data = nil
+	if pre.Kind == record.PreRRsetAbsent {
 		pre.Kind = record.PreRRsetEquals
 	}
 	for _, data := range all {

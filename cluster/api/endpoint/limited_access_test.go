@@ -19,7 +19,8 @@ type countingReader struct {
 func (r *countingReader) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		for set := range r.Reader.RRsets(zone, from) {
-			if r.count++; !yield(set) {
+			r.count++
+			if !yield(set) {
 				return
 			}
 		}

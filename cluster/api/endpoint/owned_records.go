@@ -21,6 +21,7 @@ func (c *Call) WarnOwnedRecords(removed access.Client) {
 		}
 	}
 	if records > 0 {
-		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: eider owner release --from %[1]s", id, operator.Count(records, "record")))
+		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: eider owner release --from %[1]s",
+			id, operator.Count(records, "record")))
 	}
 }

@@ -13,15 +13,16 @@ import (
 
 // ChangeResult is the result of a change, or with dry_run the expected result.
 type ChangeResult struct {
-	Status   string                `json:"status"`            // OK, UNCHANGED, NOT-FOUND
-	DryRun   bool                  `json:"dry_run,omitempty"` // the change was not applied
-	Index    uint64                `json:"index"`             // log index of the change; with dry_run that of the state it was tested on
-	Zones    []zoneSerial          `json:"zones"`             // changed zones with their new serials
-	Diff     []history.ChangeEntry `json:"diff"`              // differences in each zone, if they are in the journal
-	Note     string                `json:"note,omitempty"`
-	Serving  []string              `json:"serving,omitempty"`  // with wait=all: nodes that serve the change
-	Behind   []string              `json:"behind,omitempty"`   // nodes that do not serve it yet
-	Conflict bool                  `json:"conflict,omitempty"` // steps that address records of other owners were skipped; note describes them
+	Status  string                `json:"status"`            // OK, UNCHANGED, NOT-FOUND
+	DryRun  bool                  `json:"dry_run,omitempty"` // the change was not applied
+	Index   uint64                `json:"index"`             // log index of the change; with dry_run that of the state it was tested on
+	Zones   []zoneSerial          `json:"zones"`             // changed zones with their new serials
+	Diff    []history.ChangeEntry `json:"diff"`              // differences in each zone, if they are in the journal
+	Note    string                `json:"note,omitempty"`
+	Serving []string              `json:"serving,omitempty"` // with wait=all: nodes that serve the change
+	Behind  []string              `json:"behind,omitempty"`  // nodes that do not serve it yet
+	// Steps that address records of other owners were skipped; note describes them.
+	Conflict bool `json:"conflict,omitempty"`
 
 	history.Omissions // of an undo or a rollback
 	effects.Report    // of a dry run
@@ -39,7 +40,17 @@ type zoneSerial struct {
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
 	res = c.Omissions.Annotate(res)
-	out := ChangeResult{Status: res.Status.String(), Index: res.Index, Zones: []zoneSerial{}, Diff: diff, Note: res.Reason, Conflict: res.HasConflict(), Serving: c.servingNodes, Behind: c.laggingNodes, Secondaries: c.secondaries}
+	out := ChangeResult{
+		Status:      res.Status.String(),
+		Index:       res.Index,
+		Zones:       []zoneSerial{},
+		Diff:        diff,
+		Note:        res.Reason,
+		Conflict:    res.HasConflict(),
+		Serving:     c.servingNodes,
+		Behind:      c.laggingNodes,
+		Secondaries: c.secondaries,
+	}
 	out.Omissions = c.Omissions
 	if view := c.Backend.Here(); view != nil && c.IsRestricted() {
 		defer view.Close()

@@ -37,8 +37,13 @@ type Route struct {
 type Parameter = route.Parameter
 
 // NewRoute returns a route. in and out are values of the types of the request and response body.
-func NewRoute(method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error) *Route {
-	r := &Route{Route: route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}, handle: handle}
+func NewRoute(
+	method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
+) *Route {
+	r := &Route{
+		Route:  route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status},
+		handle: handle,
+	}
 	if r.HasParameter(dryRunParam) {
 		r.Preview = ChangeResult{}
 	}
@@ -90,7 +95,8 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		case isDryRun:
 			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
 		case isStrict:
-			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed", r.Method, r.Path, name, r.parameterNames())
+			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed",
+				r.Method, r.Path, name, r.parameterNames())
 		}
 	}
 	wait := query.Get("wait")

@@ -50,7 +50,8 @@ func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatu
 	ctx, cancel := context.WithTimeout(c.R.Context(), timeout)
 	defer cancel()
 	out.Lacking, err = c.Admin.WaitForSecondaries(ctx, zones)
-	if out.Arrived = err == nil && len(out.Lacking) == 0; err != nil {
+	out.Arrived = err == nil && len(out.Lacking) == 0
+	if err != nil {
 		out.Error = err.Error()
 	}
 	c.ExtendWriteDeadline()

@@ -26,7 +26,10 @@ const maxHeaderValue = 255
 
 // ChangeParameters contains the parameters of all changes.
 var ChangeParameters = []Parameter{
-	{"wait", "all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it"},
+	{
+		"wait",
+		"all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it",
+	},
 	WithinParameter,
 	DryRunParameter,
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
@@ -211,7 +214,9 @@ func (c *Call) RequestID(key string) (id record.RequestID) {
 	q.Del("wait")
 	q.Del("within")
 	h := sha256.New()
-	for _, part := range []string{c.Caller.Who, key, c.R.Method, c.R.URL.Path, q.Encode(), string(c.bodyHash.Sum(nil)), strconv.Itoa(c.Attempt)} {
+	for _, part := range []string{
+		c.Caller.Who, key, c.R.Method, c.R.URL.Path, q.Encode(), string(c.bodyHash.Sum(nil)), strconv.Itoa(c.Attempt),
+	} {
 		fmt.Fprintf(h, "%d:%s", len(part), part)
 	}
 	copy(id[:], h.Sum(nil))

@@ -92,8 +92,9 @@ func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bo
 				hasSource[op.Owner.Lower()] = true
 			}
 		default:
-			return nil, Errorf(http.StatusForbidden, "%s can only change records that access rules allow, but change %s affects a whole zone; %s",
-				c.Caller.Who, t.ID, c.AdminContacts())
+			return nil,
+				Errorf(http.StatusForbidden, "%s can only change records that access rules allow, but change %s affects a whole zone; %s",
+					c.Caller.Who, t.ID, c.AdminContacts())
 		}
 	}
 	// A POOL or ALIAS replaces the addresses of its name without a rule for their types.

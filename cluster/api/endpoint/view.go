@@ -54,7 +54,8 @@ func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
 // changes that are evaluated when they are applied. Asking the leader took half of the time of a
 // change.
 func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) {
-	if view = c.Backend.Here(); view != nil {
+	view = c.Backend.Here()
+	if view != nil {
 		view = c.Restrict(view)
 		if z, err = c.findZone(view); err == nil {
 			return view, z, nil
@@ -86,7 +87,8 @@ func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
 	if z, err = c.findZone(view); err != nil {
 		view.Close()
 		if !confirmed {
-			err = Errorf(http.StatusServiceUnavailable, "not done, may be repeated: this node has no such zone, and no leader can confirm that it does not exist")
+			err = Errorf(http.StatusServiceUnavailable,
+				"not done, may be repeated: this node has no such zone, and no leader can confirm that it does not exist")
 		}
 	}
 	return view, z, err

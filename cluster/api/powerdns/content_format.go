@@ -51,7 +51,8 @@ func formatLOC(data []byte) string {
 	}
 	meters := func(b byte) string { return fmt.Sprintf("%.2fm", float64(b>>4)*math.Pow10(int(b&15))/100) }
 	height := float64(int64(binary.BigEndian.Uint32(data[12:]))-100000_00) / 100
-	return fmt.Sprintf("%s %s %.2fm %s %s %s", angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, meters(data[1]), meters(data[2]), meters(data[3]))
+	return fmt.Sprintf("%s %s %.2fm %s %s %s",
+		angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, meters(data[1]), meters(data[2]), meters(data[3]))
 }
 
 // unquoteSvcParams removes the quotes of the SVCB parameters (RFC 9460 section 2.1) that PowerDNS

@@ -9,13 +9,25 @@ import (
 func TestFormatContent(t *testing.T) {
 	for _, tt := range []struct{ rule, typ, text, want string }{
 		{"RFC 1876: all fields", "LOC", "52 22 23 N 4 53 32 W -2m", "52 22 23.000 N 4 53 32.000 W -2.00m 1.00m 10000.00m 10.00m"},
-		{"RFC 1876: limits", "LOC", "90 S 180 E -100000.00m 0.00m 90000000m 0.05m", "90 0 0.000 S 180 0 0.000 E -100000.00m 0.00m 90000000.00m 0.05m"},
-		{"RFC 9460: values without quotes", "HTTPS", `1 . alpn="h3,h2" port=443 ipv6hint=2001:db8::1`, "1 . alpn=h3,h2 port=443 ipv6hint=2001:db8::1"},
+		{
+			"RFC 1876: limits", "LOC", "90 S 180 E -100000.00m 0.00m 90000000m 0.05m",
+			"90 0 0.000 S 180 0 0.000 E -100000.00m 0.00m 90000000.00m 0.05m",
+		},
+		{
+			"RFC 9460: values without quotes", "HTTPS", `1 . alpn="h3,h2" port=443 ipv6hint=2001:db8::1`,
+			"1 . alpn=h3,h2 port=443 ipv6hint=2001:db8::1",
+		},
 		{"RFC 9460: parameter without a value", "SVCB", `1 a.example. alpn=h2 no-default-alpn`, "1 a.example. alpn=h2 no-default-alpn"},
-		{"RFC 9460: quotes around a space and text like a parameter", "SVCB", `1 . key65000="a port=\"1\""`, `1 . key65000="a\ port=\"1\""`},
+		{
+			"RFC 9460: quotes around a space and text like a parameter", "SVCB", `1 . key65000="a port=\"1\""`,
+			`1 . key65000="a\ port=\"1\""`,
+		},
 		{"RFC 9460: the same at the end of a value", "SVCB", `1 . key65000="a port=1"`, `1 . key65000="a\ port=1"`},
 		{"RFC 4398: type as a number", "CERT", "PGP 0 0 AQID", "3 0 0 AQID"},
-		{"RFC 4034: lower case", "DS", "1 13 2 ABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABAB", "1 13 2 abababababababababababababababababababababababababababababababab"},
+		{
+			"RFC 4034: lower case", "DS", "1 13 2 ABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABAB",
+			"1 13 2 abababababababababababababababababababababababababababababababab",
+		},
 	} {
 		typ, _ := zonefile.ParseType(tt.typ)
 		data, err := zonefile.ParseRData(typ, tt.text)

@@ -56,7 +56,8 @@ func (keyAlgorithm) Form(route.Direction) route.Object {
 
 // algorithmSettings maps the algorithms of PowerDNS to the values of the zone setting dnssec.
 var algorithmSettings = map[keyAlgorithm]string{
-	"": "", "null": "", "default": "", "ecdsa256": "ecdsa", "ecdsap256sha256": "ecdsa", "13": "ecdsa", "ed25519": "ed25519", "15": "ed25519",
+	"": "", "null": "", "default": "", "ecdsa256": "ecdsa", "ecdsap256sha256": "ecdsa", "13": "ecdsa",
+	"ed25519": "ed25519", "15": "ed25519",
 }
 
 // newKeyBits is the size of new keys.
@@ -69,7 +70,8 @@ func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 	case b.PrivateKey != "" || b.Content != "":
 		return "", endpoint.Invalidf("privatekey: keys cannot be imported by this API; use `eider dnssec import`")
 	case kind == "zsk":
-		return "", endpoint.Invalidf("keytype zsk: zones are signed with a single key (csk); to use two, run `eider zone set ZONE dnssec=ksk+zsk`")
+		return "",
+			endpoint.Invalidf("keytype zsk: zones are signed with a single key (csk); to use two, run `eider zone set ZONE dnssec=ksk+zsk`")
 	case kind != "csk" && kind != "ksk":
 		return "", endpoint.Invalidf("Invalid keytype %.40q; valid types: csk, ksk", b.KeyType)
 	case b.Active != nil && !*b.Active, b.Published != nil && !*b.Published:
@@ -157,7 +159,9 @@ func postCryptoKey(c *endpoint.Call) error {
 	}
 	err = editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
 		if isSigned(state, z.Apex) {
-			return change, endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
+			return change,
+				endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`",
+					z.Apex)
 		}
 		return setDNSSEC(state, z, policy)
 	})
@@ -192,7 +196,8 @@ func putCryptoKey(c *endpoint.Call) error {
 	case err != nil:
 		return err
 	case body.Active != nil && *body.Active != k.Active, body.Published != nil && *body.Published != k.Published:
-		return endpoint.Invalidf("keys cannot be activated or published by this API, since the cluster controls key rollovers; DELETE disables DNSSEC for the zone")
+		return endpoint.Invalidf("keys cannot be activated or published by this API, since the cluster controls key rollovers; " +
+			"DELETE disables DNSSEC for the zone")
 	}
 	return c.NoContent()
 }

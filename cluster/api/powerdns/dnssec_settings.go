@@ -60,7 +60,9 @@ func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (set
 	denial, ok := denialByParam[param]
 	switch {
 	case !ok:
-		return nil, endpoint.Invalidf("nsec3param %.80q is not supported; use `1 0 0 -`, or `1 1 0 -` for opt-out: no iterations, no salt (RFC 9276 section 3.1)", *b.NSEC3Param)
+		return nil, endpoint.Invalidf("nsec3param %.80q is not supported; "+
+			"use `1 0 0 -`, or `1 1 0 -` for opt-out: no iterations, no salt (RFC 9276 section 3.1)",
+			*b.NSEC3Param)
 	case !shouldSign && param != "":
 		return nil, endpoint.Invalidf("nsec3param: %s is not signed; also send \"dnssec\": true", apex)
 	case !shouldSign && isOn:

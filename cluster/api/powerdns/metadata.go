@@ -65,7 +65,8 @@ func inClientOrder(values, original []string, normalize func(text string) string
 
 func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	out := []metadata{}
-	kinds := slices.AppendSeq([]string{kindAllowAXFRFrom, kindAlsoNotify, kindTSIGAllowAXFR}, maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
+	kinds := slices.AppendSeq([]string{kindAllowAXFRFrom, kindAlsoNotify, kindTSIGAllowAXFR},
+		maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
 		if values := metadataOf(state, z.Apex, kind); len(values) > 0 {
@@ -133,8 +134,10 @@ func deleteMetadata(c *endpoint.Call) error {
 
 // setMetadata replaces the values of a kind by the result of update, and returns the stored values.
 func setMetadata(c *endpoint.Call, kind string, update func(existing []string) []string) (values []string, err error) {
-	if kind != kindAllowAXFRFrom && kind != kindTSIGAllowAXFR && kind != kindAlsoNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
-		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
+	isCustom := strings.HasPrefix(kind, customPrefix) && len(kind) > len(customPrefix)
+	if kind != kindAllowAXFRFrom && kind != kindTSIGAllowAXFR && kind != kindAlsoNotify && !isCustom {
+		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s",
+			kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
 	}
 	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
 		values := update(metadataOf(state, z.Apex, kind))
@@ -167,7 +170,8 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 func (data apiClientData) withMetadata(kind string, values []string) apiClientData {
 	all := map[string][]string{}
 	maps.Copy(all, data.Metadata)
-	if all[kind] = values; len(values) == 0 {
+	all[kind] = values
+	if len(values) == 0 {
 		delete(all, kind)
 	}
 	data.Metadata = all
@@ -183,7 +187,8 @@ func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (r
 	case err != nil:
 		return c, err
 	case len(value) > record.MaxSetting:
-		return c, endpoint.Invalidf("kind, account and metadata of the zone are %d bytes long; the limit is %d", len(value), record.MaxSetting)
+		return c, endpoint.Invalidf("kind, account and metadata of the zone are %d bytes long; the limit is %d",
+			len(value), record.MaxSetting)
 	case string(value) == string(state.ZoneSetting(apex, record.ZoneClient)):
 		return c, nil
 	case string(value) != "{}":

@@ -18,7 +18,8 @@ func unescapeChars(text, chars string) string {
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {
 		if text[i] == '\\' && i+1 < len(text) {
-			if i++; strings.IndexByte(chars, text[i]) < 0 {
+			i++
+			if strings.IndexByte(chars, text[i]) < 0 {
 				b.WriteByte('\\')
 			}
 		}

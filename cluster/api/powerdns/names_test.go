@@ -9,7 +9,9 @@ import (
 
 // Names are formatted without the escapes of zone files, and can be parsed again.
 func TestFormattedNamesRoundTrip(t *testing.T) {
-	for _, text := range []string{"a@b.example.", `a\.b.example.`, `a\\b.example.`, `a"b;c(d)$.example.`, `a\032b.example.`, "@.example.", `\\\\@.`, "."} {
+	for _, text := range []string{
+		"a@b.example.", `a\.b.example.`, `a\\b.example.`, `a"b;c(d)$.example.`, `a\032b.example.`, "@.example.", `\\\\@.`, ".",
+	} {
 		n, err := endpoint.ParseAbsoluteName("name", text)
 		if err != nil || formatName(n) != text {
 			t.Errorf("%s is formatted as %s: %v", text, formatName(n), err)
@@ -19,7 +21,8 @@ func TestFormattedNamesRoundTrip(t *testing.T) {
 		}
 		data, err := parseContent(record.TypeCNAME, formatContent(record.TypeCNAME, []byte(n)))
 		if err != nil || string(data) != string(n) {
-			t.Errorf("%s as record data is formatted as %s, which is parsed as %q: %v", text, formatContent(record.TypeCNAME, []byte(n)), data, err)
+			t.Errorf("%s as record data is formatted as %s, which is parsed as %q: %v",
+				text, formatContent(record.TypeCNAME, []byte(n)), data, err)
 		}
 	}
 }

@@ -126,7 +126,9 @@ func newAnnotationReader(state operator.Reader, apex record.Name) *annotationRea
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
 // existing ones if comments is nil, followed by the original texts of its records. The original
 // texts are omitted if the note would exceed record.MaxNote.
-func (z *annotationReader) commentsAfter(op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte) []record.Comment {
+func (z *annotationReader) commentsAfter(
+	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
+) []record.Comment {
 	if z == nil || changeType == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
 		return comments
 	}

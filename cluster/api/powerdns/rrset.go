@@ -22,7 +22,8 @@ type rrset struct {
 	ChangeType string                              `json:"changetype,omitempty"`
 	Records    endpoint.BoundedList[recordContent] `json:"records"`
 	Comments   endpoint.BoundedList[comment]       `json:"comments"`
-	Answered   []string                            `json:"answered,omitempty"` // of a POOL or ALIAS: the generated addresses; ignored in requests
+	// Of a POOL or ALIAS: the generated addresses; ignored in requests.
+	Answered []string `json:"answered,omitempty"`
 }
 
 // recordContent is the data of one record.
@@ -123,13 +124,15 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				}
 				if order == 0 {
 					current.note = note.Note
-				} else if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+				} else if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) &&
+					!yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
 					return
 				}
 				note, hasNote = next()
 			}
 			if current.isPlaceholderNS(z.Apex) {
-				if current.Data = nil; hasNoVisibleAnnotation(&current.note) {
+				current.Data = nil
+				if hasNoVisibleAnnotation(&current.note) {
 					continue
 				}
 			}

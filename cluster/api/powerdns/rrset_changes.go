@@ -72,7 +72,8 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 			ops, err = rrsetOps(z.Apex, body.RRsets, annotations)
 		}
 		state.Close()
-		if err != nil || confirmed || annotations == nil || !annotations.copiedExisting { // comments that are written back must be up to date, so the second attempt asks the leader
+		// Comments that are written back must be up to date, so the second attempt asks the leader.
+		if err != nil || confirmed || annotations == nil || !annotations.copiedExisting {
 			return z, ops, err
 		}
 	}
@@ -155,10 +156,12 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, changeType string,
 	}
 	changeType = strings.ToUpper(set.ChangeType)
 	if changeType != "DELETE" && changeType != "REPLACE" && changeType != "EXTEND" && changeType != "PRUNE" {
-		return op, changeType, endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
+		return op, changeType,
+			endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
 	}
 	if set.TTL.n > maxTTL {
-		return op, changeType, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
+		return op, changeType, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)",
+			set.Name, set.Type, set.TTL.n, maxTTL)
 	}
 	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, changeType, nil
 }
@@ -188,7 +191,8 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 		op.Flags = record.OpNoted
 	}
 	if changeType == "DELETE" {
-		if op.Kind = record.OpRemoveRRset; op.Type == record.TypeSOA {
+		op.Kind = record.OpRemoveRRset
+		if op.Type == record.TypeSOA {
 			return nil, nil // a zone always has a SOA
 		}
 		return []record.Op{op}, nil
@@ -208,12 +212,14 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	case changeType == "EXTEND" && len(disabled) > 0: // the record may currently be served
 		op.Kind, op.Data = record.OpRemove, disabled
 	case changeType == "EXTEND":
-		if op.Kind = record.OpAdd; !set.TTL.present {
+		op.Kind = record.OpAdd
+		if !set.TTL.present {
 			op.Flags |= record.OpKeepTTL
 		}
 	case set.Records == nil: // only comments
 	case len(set.Records) == 0:
-		if op.Kind = record.OpRemoveRRset; op.Type == record.TypeSOA {
+		op.Kind = record.OpRemoveRRset
+		if op.Type == record.TypeSOA {
 			op.Kind = 0
 		}
 	default:
@@ -229,7 +235,8 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	if err != nil {
 		return nil, err
 	}
-	if comments = annotations.commentsAfter(&op, changeType, set, comments, originals, disabled); len(disabled) == 0 && len(comments) == 0 && (comments == nil || annotations == nil) {
+	comments = annotations.commentsAfter(&op, changeType, set, comments, originals, disabled)
+	if len(disabled) == 0 && len(comments) == 0 && (comments == nil || annotations == nil) {
 		return ops, nil
 	}
 	if !set.TTL.present {
@@ -248,7 +255,9 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 	seen := make(map[string]bool, len(set.Records))
 	for _, rec := range set.Records {
 		if rec.SetPTR {
-			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset, or set reverse=auto on the reverse zone", set.Name, set.Type, rec.Content)
+			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; "+
+				"send the PTR record as a separate RRset, or set reverse=auto on the reverse zone",
+				set.Name, set.Type, rec.Content)
 		}
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && changeType != "PRUNE" { // invalid records can still be removed

@@ -131,12 +131,28 @@ func (s *search) searchRRset(id, apex string, set *annotatedRRset) {
 	nameMatches := s.match(formatted.Name)
 	for _, rec := range formatted.Records {
 		if s.records && (nameMatches || s.match(rec.Content)) {
-			s.add(searchResult{ObjectType: "record", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, TTL: new(uint32(formatted.TTL.n)), Content: rec.Content, Disabled: new(rec.Disabled)})
+			s.add(searchResult{
+				ObjectType: "record",
+				ZoneID:     id,
+				Zone:       apex,
+				Name:       formatted.Name,
+				Type:       formatted.Type,
+				TTL:        new(uint32(formatted.TTL.n)),
+				Content:    rec.Content,
+				Disabled:   new(rec.Disabled),
+			})
 		}
 	}
 	for _, comment := range formatted.Comments {
 		if s.comments && (nameMatches || s.match(comment.Content)) {
-			s.add(searchResult{ObjectType: "comment", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, Content: comment.Content})
+			s.add(searchResult{
+				ObjectType: "comment",
+				ZoneID:     id,
+				Zone:       apex,
+				Name:       formatted.Name,
+				Type:       formatted.Type,
+				Content:    comment.Content,
+			})
 		}
 	}
 }

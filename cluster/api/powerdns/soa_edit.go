@@ -10,14 +10,22 @@ import (
 
 // soaEditPolicies maps the values of soa_edit_api to serial policies.
 var soaEditPolicies = map[string]record.SerialPolicy{
-	"": "", "DEFAULT": record.SerialDate, "INCREASE": record.SerialIncrement, "EPOCH": record.SerialUnixTime,
-	"SOA-EDIT": record.SerialIncrement, "SOA-EDIT-INCREASE": record.SerialIncrement, "NONE": record.SerialIncrement, "OFF": record.SerialIncrement,
+	"":                  "",
+	"DEFAULT":           record.SerialDate,
+	"INCREASE":          record.SerialIncrement,
+	"EPOCH":             record.SerialUnixTime,
+	"SOA-EDIT":          record.SerialIncrement,
+	"SOA-EDIT-INCREASE": record.SerialIncrement,
+	"NONE":              record.SerialIncrement,
+	"OFF":               record.SerialIncrement,
 }
 
 func parseSOAEdit(name string) (record.SerialPolicy, error) {
 	policy, ok := soaEditPolicies[strings.ToUpper(name)]
 	if !ok {
-		return "", endpoint.Invalidf("invalid soa_edit_api %.40q; valid values: DEFAULT, INCREASE, EPOCH, SOA-EDIT, SOA-EDIT-INCREASE, NONE, OFF", name)
+		return "",
+			endpoint.Invalidf("invalid soa_edit_api %.40q; valid values: DEFAULT, INCREASE, EPOCH, SOA-EDIT, SOA-EDIT-INCREASE, NONE, OFF",
+				name)
 	}
 	return policy, nil
 }
@@ -30,7 +38,8 @@ var knownSOAEdits = []string{"", "NONE", "EPOCH", "INCREMENT-WEEKS", "INCEPTION-
 // the serial policy.
 func soaEditAPI(state operator.Reader, apex record.Name) string {
 	name := soaEditName(record.SerialPolicy(state.ZoneSetting(apex, record.ZoneSerialPolicy)))
-	if original := apiClientDataOf(state, apex).SOAEditAPI; original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {
+	original := apiClientDataOf(state, apex).SOAEditAPI
+	if original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {
 		return *original
 	}
 	return name

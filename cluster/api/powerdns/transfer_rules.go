@@ -17,7 +17,13 @@ import (
 // isTransferRule reports whether a rule corresponds to an entry in the list of keys (byKey) or
 // networks.
 func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
-	return r.Zone.Equal(apex) && r.Allow&access.Transfer != 0 && !r.TLS && !r.Own && (r.Key != "") == byKey && (!byKey || len(r.Prefixes) == 0)
+	if !r.Zone.Equal(apex) || r.Allow&access.Transfer == 0 || r.TLS || r.Own {
+		return false
+	}
+	if byKey {
+		return r.Key != "" && len(r.Prefixes) == 0
+	}
+	return r.Key == ""
 }
 
 // transferEntries returns the list entries that correspond to a rule.
@@ -64,7 +70,9 @@ func setTransferList(state operator.Reader, apex record.Name, byKey bool, values
 		}
 		for _, entry := range transferEntries(&r) {
 			if !missing[entry] {
-				return record.Change{}, endpoint.Invalidf("access rule %d for %s also allows other operations (%s); change it with `eider acl`", r.ID, entry, strings.Join(r.Allow.Names(), ", "))
+				return record.Change{},
+					endpoint.Invalidf("access rule %d for %s also allows other operations (%s); change it with `eider acl`",
+						r.ID, entry, strings.Join(r.Allow.Names(), ", "))
 			}
 			missing[entry] = false // an existing rule covers it
 		}

@@ -87,12 +87,14 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 	for _, op := range ops {
 		switch {
 		case op.Kind == record.OpNote:
-			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s",
+				op.Owner, op.Type, e.zone.Apex)
 		case op.Type == record.TypeSOA && !e.sameSOA(&op):
 			return nil, endpoint.Invalidf("the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
 		case op.Type == record.TypeSOA:
 		case op.Type == record.TypeView:
-			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s",
+				op.Owner, op.Type, e.zone.Apex)
 		default:
 			out[op.Owner.Lower()] = append(out[op.Owner.Lower()], op)
 		}
@@ -166,7 +168,14 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 		pre.Kind, pre.Data = record.PreRRsetEquals, append(pre.Data, bytes.Clone(d))
 	}
 	e.pre = append(e.pre, pre)
-	op := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpWhole, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView, Data: append(others, next...)}
+	op := record.Op{
+		Kind:  record.OpReplaceRRset,
+		Flags: record.OpWhole,
+		Zone:  e.zone.Apex,
+		Owner: n.owner,
+		Type:  record.TypeView,
+		Data:  append(others, next...),
+	}
 	if len(op.Data) == 0 {
 		op.Kind, op.Flags = record.OpRemoveRRset, 0
 	}

@@ -107,7 +107,8 @@ func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) er
 func (data apiClientData) withVariant(viewName string, v *variant) apiClientData {
 	all := map[string]variant{}
 	maps.Copy(all, data.Variants)
-	if delete(all, viewName); v != nil {
+	delete(all, viewName)
+	if v != nil {
 		all[viewName] = *v
 	}
 	data.Variants = all
@@ -125,7 +126,8 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
 		exists := hasVariant(state, z, viewName)
 		if exists && c.R.Header.Get("Idempotency-Key") == "" {
-			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists", variantName(apex, viewName))
+			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists",
+				variantName(apex, viewName))
 		}
 		change, err := b.createVariant(state, z, viewName)
 		if exists { // either this request created it earlier and gets the stored result, or the precondition fails

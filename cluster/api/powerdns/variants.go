@@ -49,7 +49,8 @@ func checkVariant(state operator.Reader, z record.Zone, viewName string) error {
 }
 
 func hasVariant(state operator.Reader, z record.Zone, viewName string) bool {
-	return hasView(state, viewName) && (apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
+	return hasView(state, viewName) &&
+		(apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
 }
 
 func hasView(state operator.Reader, name string) bool {
@@ -84,7 +85,8 @@ func (info *zoneInfo) setVariant(data *apiClientData, apex record.Name, viewName
 	v := data.Variants[viewName]
 	info.ID, info.Name = formatVariantID(apex, viewName), variantName(apex, viewName)
 	info.URL = zonesURL + info.ID
-	if info.Kind, info.Account = v.Kind, v.Account; info.Kind == "" {
+	info.Kind, info.Account = v.Kind, v.Account
+	if info.Kind == "" {
 		info.Kind = "Native"
 	}
 	info.Masters, info.Catalog = []string{}, ""
@@ -158,7 +160,10 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 					annotated.note.Disabled = nil
 				}
 				if set.Type.IsAddressSource() && set.Owner != "" {
-					annotated.generated = endpoint.GeneratedAddresses(state, &set, slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
+					annotated.generated = endpoint.GeneratedAddresses(state, &set,
+						slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool {
+							return s.Owner == ""
+						}))
 				}
 				if !yield(annotated) {
 					return

@@ -88,7 +88,8 @@ func postViewZone(c *endpoint.Call) error {
 	case err != nil:
 		return err
 	case variant != "" && variant != viewName:
-		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
+		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s",
+			body.Name, viewName, variantName(apex, viewName))
 	}
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (change record.Change, err error) {
 		if !hasView(state, viewName) {
@@ -104,10 +105,12 @@ func postViewZone(c *endpoint.Call) error {
 			v.Removed = false
 			data = data.withVariant(viewName, &v)
 		case zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName):
-			return change, endpoint.Invalidf("view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
+			return change, endpoint.Invalidf("view %s has its own records in %s; DELETE the zone %s first",
+				viewName, z.Apex, variantName(z.Apex, viewName))
 		default:
 			data.DefaultViews = append(data.DefaultViews, viewName)
-			if v.Removed = true; stored {
+			v.Removed = true
+			if stored {
 				data = data.withVariant(viewName, v.ifCreated())
 			}
 		}

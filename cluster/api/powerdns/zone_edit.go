@@ -16,7 +16,10 @@ func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone)
 
 // editOpenedZone is like editZone for the zone that open returns. It returns the result of the
 // change.
-func editOpenedZone(c *endpoint.Call, open func() (operator.Reader, record.Zone, error), build func(state operator.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
+func editOpenedZone(
+	c *endpoint.Call, open func() (operator.Reader, record.Zone, error),
+	build func(state operator.Reader, z record.Zone) (record.Change, error),
+) (record.Result, error) {
 	for ; ; c.Attempt++ {
 		state, z, err := open()
 		if err != nil {

@@ -34,7 +34,8 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 	case current:
 		return nil, nil
 	case "":
-		return nil, endpoint.Invalidf("the zone is a catalog of kind %s; to change that, run `eider zone set ZONE catalog=`", catalogKinds[current])
+		return nil, endpoint.Invalidf("the zone is a catalog of kind %s; to change that, run `eider zone set ZONE catalog=`",
+			catalogKinds[current])
 	}
 	return []string{"catalog=" + role}, nil
 }
@@ -99,7 +100,9 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 			continue
 		}
 		if len(ops)+len(replacements) >= record.MaxOps {
-			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; use `eider zone replace`, or POST the zone file to %s/%s/import", endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
+			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; "+
+				"use `eider zone replace`, or POST the zone file to %s/%s/import",
+				endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
 		}
 		op := record.Op{Kind: record.OpRemoveRRset, Zone: z.Apex, Owner: set.Owner, Type: set.Type}
 		if annotations != nil {

@@ -52,7 +52,8 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 			return c, err
 		}
 		settings = append(settings, "serial="+string(policy))
-		if next.SOAEditAPI = nil; *b.SOAEditAPI != soaEditName(policy) {
+		next.SOAEditAPI = nil
+		if *b.SOAEditAPI != soaEditName(policy) {
 			next.SOAEditAPI = b.SOAEditAPI
 		}
 	}
@@ -91,7 +92,9 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	}
 	if b.SOAEdit != nil {
 		if !slices.Contains(knownSOAEdits, strings.ToUpper(*b.SOAEdit)) {
-			return c, endpoint.Invalidf("invalid soa_edit %.40q; valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE", *b.SOAEdit)
+			return c, endpoint.Invalidf("invalid soa_edit %.40q; "+
+				"valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE",
+				*b.SOAEdit)
 		}
 		next.SOAEdit = *b.SOAEdit
 	}
@@ -99,7 +102,8 @@ func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew
 	if err != nil {
 		return c, err
 	}
-	if c.Ops = append(c.Ops, saved.Ops...); !isNew && len(saved.Ops) > 0 {
+	c.Ops = append(c.Ops, saved.Ops...)
+	if !isNew && len(saved.Ops) > 0 {
 		c.Pre = append(c.Pre, saved.Pre...)
 	}
 	if b.PrimaryKeys == nil {
@@ -266,7 +270,8 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	data[0] = record.WithSerial(data[0], b.firstSerial())
 	created := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: zoneconfig.DefaultTTL, Data: data}, change.Ops)
 	change.Ops = append(created, ops...)
-	hasServers := len(servers) > 0 || slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
+	hasServers := len(servers) > 0 ||
+		slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
 	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || annotations == nil {
 		return change, nil
 	}
@@ -287,7 +292,8 @@ func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []rec
 	sets = mergeRRsets(b.RRsets)
 	for i := range sets {
 		sets[i].ChangeType = "REPLACE"
-		if name, err := record.ParseName(sets[i].Name); len(servers) > 0 && err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS") {
+		name, err := record.ParseName(sets[i].Name)
+		if len(servers) > 0 && err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS") {
 			return nil, nil, endpoint.Invalidf("nameservers and rrsets both contain the name servers; send one of them")
 		}
 	}
@@ -308,17 +314,24 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 	}
 	var out []rrset
 	indexOf := map[key]int{}
-	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL}, func(rr zonefile.RR) error {
-		k := key{rr.Owner.Lower().String(), rr.Type}
-		i, ok := indexOf[k]
-		if !ok {
-			i = len(out)
-			indexOf[k] = i
-			out = append(out, rrset{Name: rr.Owner.String(), Type: zonefile.TypeString(rr.Type), TTL: numberOf(rr.TTL), ChangeType: "REPLACE"})
-		}
-		out[i].Records = append(out[i].Records, recordContent{Content: zonefile.FormatRData(rr.Type, rr.Data)})
-		return nil
-	})
+	_, err := zonefile.Read(strings.NewReader(text),
+		zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL},
+		func(rr zonefile.RR) error {
+			k := key{rr.Owner.Lower().String(), rr.Type}
+			i, ok := indexOf[k]
+			if !ok {
+				i = len(out)
+				indexOf[k] = i
+				out = append(out, rrset{
+					Name:       rr.Owner.String(),
+					Type:       zonefile.TypeString(rr.Type),
+					TTL:        numberOf(rr.TTL),
+					ChangeType: "REPLACE",
+				})
+			}
+			out[i].Records = append(out[i].Records, recordContent{Content: zonefile.FormatRData(rr.Type, rr.Data)})
+			return nil
+		})
 	if err != nil {
 		return nil, endpoint.Invalidf("%v", err)
 	}

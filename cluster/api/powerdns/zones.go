@@ -149,8 +149,14 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	q := c.R.URL.Query()
 	data := apiClientDataOf(state, z.Apex)
 	full := zoneFull{
-		zoneInfo: newZoneInfo(state, z), Type: "Zone", SOAEdit: data.SOAEdit, SOAEditAPI: soaEditAPI(state, z.Apex), APIRectify: data.APIRectify, NSEC3Param: nsec3Param(state, z.Apex),
-		PrimaryKeys: transferList(state, z.Apex, true), SecondaryKeys: primaryKeyIDs(state, z.Apex),
+		zoneInfo:      newZoneInfo(state, z),
+		Type:          "Zone",
+		SOAEdit:       data.SOAEdit,
+		SOAEditAPI:    soaEditAPI(state, z.Apex),
+		APIRectify:    data.APIRectify,
+		NSEC3Param:    nsec3Param(state, z.Apex),
+		PrimaryKeys:   transferList(state, z.Apex, true),
+		SecondaryKeys: primaryKeyIDs(state, z.Apex),
 	}
 	for i := range full.PrimaryKeys {
 		full.PrimaryKeys[i] += "." // the ID of a key ends in a dot
@@ -190,7 +196,9 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		if onlyName && !set.Owner.Equal(from) {
 			break
 		}
-		if t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView || !includeDisabled && len(set.Data) == 0 && len(set.note.Comments) == 0 {
+		otherType := t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView
+		onlyDisabled := len(set.Data) == 0 && len(set.note.Comments) == 0
+		if otherType || onlyDisabled && !includeDisabled {
 			continue
 		}
 		row := formatRRset(&set.RRset, &set.note, includeDisabled)

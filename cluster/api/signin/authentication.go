@@ -31,7 +31,8 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 		return caller, err
 	}
 	if caller.Role == tokens.FactorRequired && !target.Allows(caller.Role) {
-		return caller, endpoint.Errorf(http.StatusForbidden, "%s must set up a second factor first: open Account in the web interface", caller.Who)
+		return caller, endpoint.Errorf(http.StatusForbidden, "%s must set up a second factor first: open Account in the web interface",
+			caller.Who)
 	}
 	if !target.Allows(caller.Role) {
 		reason := fmt.Sprintf("%s has the role %s, but this requires the role %s", caller.Who, caller.Role, target.Role)
@@ -47,7 +48,8 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 // name. A token in the header takes precedence over a browser session.
 func authenticate(env *endpoint.Env, r *http.Request, noAuth bool) (operator.Caller, error) {
 	if r.TLS == nil && !env.Plaintext && !(isLoopback(r.RemoteAddr) && isLoopback(r.Host)) && !isProxied(env, r) {
-		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
+		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; "+
+			"set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
 	}
 	if noAuth {
 		return operator.Caller{From: r.RemoteAddr}, nil
@@ -85,8 +87,10 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 
 // isLoopback reports whether a host, with or without a port, is this host.
 func isLoopback(host string) bool {
-	if i := strings.LastIndexByte(host, ':'); i >= 0 && !strings.HasSuffix(host, "]") && strings.Count(host, ":") == 1 || strings.HasPrefix(host, "[") && strings.Contains(host, "]:") {
-		host = host[:i]
+	hasPort := !strings.HasSuffix(host, "]") && strings.Count(host, ":") == 1
+	isIPv6WithPort := strings.HasPrefix(host, "[") && strings.Contains(host, "]:")
+	if hasPort || isIPv6WithPort {
+		host = host[:strings.LastIndexByte(host, ':')]
 	}
 	host = strings.Trim(host, "[]")
 	if strings.EqualFold(host, "localhost") {

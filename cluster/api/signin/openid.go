@@ -29,7 +29,8 @@ type signInMethods struct {
 	OpenID string `json:"openid,omitempty"` // host name of the provider; empty: none is configured
 }
 
-var errNoOpenID = endpoint.Errorf(http.StatusNotFound, `Not Found: OpenID Connect is disabled on this node: set "openid" in the configuration`)
+var errNoOpenID = endpoint.Errorf(http.StatusNotFound,
+	`Not Found: OpenID Connect is disabled on this node: set "openid" in the configuration`)
 
 func openIDClient(env *endpoint.Env) *oidc.Client {
 	if env.OpenID == nil {
@@ -132,9 +133,14 @@ func claimAttrs(identity *oidc.Identity) []slog.Attr {
 		return nil
 	}
 	groups, claims := strings.Join(identity.Groups, ", "), strings.Join(identity.Claims, ", ")
-	out := []slog.Attr{slog.String("user", identity.Name), slog.String("groups", groups[:min(len(groups), maxLoggedClaims)]), slog.String("claims", claims[:min(len(claims), maxLoggedClaims)])}
+	out := []slog.Attr{
+		slog.String("user", identity.Name),
+		slog.String("groups", groups[:min(len(groups), maxLoggedClaims)]),
+		slog.String("claims", claims[:min(len(claims), maxLoggedClaims)]),
+	}
 	if identity.GroupsOmitted() {
-		out = append(out, slog.String("hint", "the provider omitted the groups because the user has too many; configure it to send application roles"))
+		out = append(out,
+			slog.String("hint", "the provider omitted the groups because the user has too many; configure it to send application roles"))
 	}
 	return out
 }
@@ -147,7 +153,8 @@ func redirectOpenIDError(c *endpoint.Call, err error, attrs ...slog.Attr) error 
 		reason = "nobody"
 	}
 	if c.Log != nil {
-		c.Log.LogAttrs(context.Background(), slog.LevelWarn, "failed to sign in with OpenID Connect", append([]slog.Attr{slog.String("from", c.R.RemoteAddr), slog.Any("err", err)}, attrs...)...)
+		c.Log.LogAttrs(context.Background(), slog.LevelWarn, "failed to sign in with OpenID Connect",
+			append([]slog.Attr{slog.String("from", c.R.RemoteAddr), slog.Any("err", err)}, attrs...)...)
 	}
 	http.Redirect(c.W, c.R, "/ui/#refused="+reason, http.StatusFound)
 	return nil

@@ -57,7 +57,8 @@ func isProxied(env *endpoint.Env, r *http.Request) bool {
 func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, error) {
 	cookie, err := r.Cookie(sessionCookie(env, r).Name)
 	if err != nil {
-		return accounts.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
+		return accounts.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized,
+			"Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
 	if err := checkSameOrigin(r); err != nil {
 		return accounts.SignedIn{}, err
@@ -113,7 +114,8 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	if session.Role == tokens.Admin && c.Groups != nil {
 		out.Groups = c.Groups()
 	}
-	if c.Caller = session.Caller; c.IsRestricted() {
+	c.Caller = session.Caller
+	if c.IsRestricted() {
 		view, err := c.OpenView()
 		if err != nil {
 			return err

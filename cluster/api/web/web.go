@@ -27,7 +27,8 @@ const Root = "/ui/"
 
 // contentSecurityPolicy only allows files and requests of this node, and no inline scripts or HTML
 // from strings. It limits the damage if a page does not escape record data correctly.
-const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; form-action 'self'; " +
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
+	"font-src 'self'; connect-src 'self'; form-action 'self'; " +
 	"base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 var contentTypes = map[string]string{

@@ -100,7 +100,8 @@ func (n *Node) setTopQueries(to config.TopQueries) {
 	if old := r.top.Swap(nil); old != nil {
 		old.Close()
 	}
-	if r.topConfig = to; to.Keep > 0 {
+	r.topConfig = to
+	if to.Keep > 0 {
 		r.top.Store(tail.RecordTop(n.tap(), n.adminView, to.Sample, to.Keep))
 	}
 }
@@ -108,7 +109,12 @@ func (n *Node) setTopQueries(to config.TopQueries) {
 // responseCounts returns the numbers of responses since the start.
 func (n *Node) responseCounts() statistics.Counts {
 	s := n.dns.Stats()
-	out := statistics.Counts{Rcodes: map[string]uint64{}, Types: map[string]uint64{}, Transports: map[string]uint64{}, Latency: s.Latency[:]}
+	out := statistics.Counts{
+		Rcodes:     map[string]uint64{},
+		Types:      map[string]uint64{},
+		Transports: map[string]uint64{},
+		Latency:    s.Latency[:],
+	}
 	for _, r := range s.Replies {
 		out.Rcodes[r.Rcode] += r.Count
 		out.Types[r.Type] += r.Count

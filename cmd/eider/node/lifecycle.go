@@ -102,7 +102,14 @@ type Node struct {
 
 func newNode(s *Settings) *Node {
 	secret := access.NewSecret(s.Config.SecretFile)
-	n := &Node{settings: s, stopSystemdStatus: func() {}, proposer: newDeferredProposer(), log: s.Log.With(slog.String("node", s.Node.ID)), secret: secret, access: access.NewCache(secret)}
+	n := &Node{
+		settings:          s,
+		stopSystemdStatus: func() {},
+		proposer:          newDeferredProposer(),
+		log:               s.Log.With(slog.String("node", s.Node.ID)),
+		secret:            secret,
+		access:            access.NewCache(secret),
+	}
 	n.active.Store(&activeConfig{s.Config, s.Node})
 	n.hasLegacyFile = zoneload.HasLegacyFile(s.Zones)
 	return n
@@ -186,7 +193,8 @@ func (n *Node) cleanUp(why error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	err := n.stop(ctx)
-	if s := n.settings; err == nil && errors.Is(why, context.Canceled) && !errors.Is(why, store.ErrDamaged) {
+	s := n.settings
+	if err == nil && errors.Is(why, context.Canceled) && !errors.Is(why, store.ErrDamaged) {
 		writeCleanStop(s.Node.DataDir, s.Node.LogDir(s.Node.DataDir))
 	}
 	return err
@@ -209,9 +217,18 @@ func (n *Node) serve() {
 func (n *Node) startRaft(ctx context.Context) error {
 	s := n.settings
 	c, err := cluster.Open(ctx, cluster.Options{
-		ID: s.Node.ID, Config: s.Config, Dir: s.Node.DataDir,
-		Told: n.receiveMessage, Asked: n.answerNode, Load: func(o *cluster.Options) error { return n.loadStore(ctx, o) }, Report: n.encodeStatus, Log: s.Log, Keys: n.keys, Found: n.inspection,
-		MayLead: n.canSignAsWell, AgreedTime: n.clock.Agreed,
+		ID:         s.Node.ID,
+		Config:     s.Config,
+		Dir:        s.Node.DataDir,
+		Told:       n.receiveMessage,
+		Asked:      n.answerNode,
+		Load:       func(o *cluster.Options) error { return n.loadStore(ctx, o) },
+		Report:     n.encodeStatus,
+		Log:        s.Log,
+		Keys:       n.keys,
+		Found:      n.inspection,
+		MayLead:    n.canSignAsWell,
+		AgreedTime: n.clock.Agreed,
 	})
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)

@@ -40,12 +40,33 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	})
 	change := nameserverOptions(n.activeConfig())
 	if n.dns, err = nameserver.New(nameserver.Options{
-		Addrs: s.Node.QueryLoc, TLSAddrs: s.Node.QueryTLSLoc, QUICAddrs: s.Node.QueryQUICLoc, QUICReset: n.quicResetKey(), HTTPSAddrs: s.Node.QueryHTTPSLoc, Certificate: n.queryCertificate(), View: func() nameserver.View { return n.store.View() },
-		Identity: s.Node.ID, Version: n.version(),
-		MaxUDP: s.Config.Limits.UDPSize, UDPWorkers: s.Config.Limits.Workers, WorkerNice: s.Config.Limits.WorkerNice, PlainThreads: !s.Config.Limits.TuneThreads, XDP: s.Node.QueryXDP,
-		MaxTCP: change.MaxTCP, MaxTCPPerPrefix: change.MaxTCPPerPrefix, RateLimit: change.RateLimit,
-		Allow: change.Allow, Deny: change.Deny, ProxyFrom: change.ProxyFrom, Stale: change.Stale,
-		Guards: accessGuards, Views: clientViews, Access: n.currentAccess, CatchUp: n.catchUpForQuery, Transfer: n.transfers.Handle, Update: n.updates.Handle,
+		Addrs:           s.Node.QueryLoc,
+		TLSAddrs:        s.Node.QueryTLSLoc,
+		QUICAddrs:       s.Node.QueryQUICLoc,
+		QUICReset:       n.quicResetKey(),
+		HTTPSAddrs:      s.Node.QueryHTTPSLoc,
+		Certificate:     n.queryCertificate(),
+		View:            func() nameserver.View { return n.store.View() },
+		Identity:        s.Node.ID,
+		Version:         n.version(),
+		MaxUDP:          s.Config.Limits.UDPSize,
+		UDPWorkers:      s.Config.Limits.Workers,
+		WorkerNice:      s.Config.Limits.WorkerNice,
+		PlainThreads:    !s.Config.Limits.TuneThreads,
+		XDP:             s.Node.QueryXDP,
+		MaxTCP:          change.MaxTCP,
+		MaxTCPPerPrefix: change.MaxTCPPerPrefix,
+		RateLimit:       change.RateLimit,
+		Allow:           change.Allow,
+		Deny:            change.Deny,
+		ProxyFrom:       change.ProxyFrom,
+		Stale:           change.Stale,
+		Guards:          accessGuards,
+		Views:           clientViews,
+		Access:          n.currentAccess,
+		CatchUp:         n.catchUpForQuery,
+		Transfer:        n.transfers.Handle,
+		Update:          n.updates.Handle,
 		Notify: func(packet []byte, from netip.AddrPort, t nameserver.Transport) []byte {
 			return n.puller.Notify(packet, from, t)
 		},
@@ -62,27 +83,65 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.inspector = n.newInspector()
 	n.secrets = n.newCookieKeeper()
 	n.puller = n.newPuller()
-	n.catalogs = catalog.Open(catalog.Options{View: func() catalog.View { return n.store.View() }, Propose: n.proposer.Propose, Leading: n.isLeader, Secondaries: n.countSecondaries, Log: n.log})
+	n.catalogs = catalog.Open(catalog.Options{
+		View:        func() catalog.View { return n.store.View() },
+		Propose:     n.proposer.Propose,
+		Leading:     n.isLeader,
+		Secondaries: n.countSecondaries,
+		Log:         n.log,
+	})
 	n.signer = n.newSigner()
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
 	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
-		Proposer: n.proposer, Reader: n.adminView,
-		Wait: n.proposer.WaitApplied, ReadIndex: n.proposer.ReadIndex, Local: n.status, Nodes: n.nodes, Queries: func() uint64 { s := n.dns.Stats(); return s.Total() }, Traffic: n.queryStats,
-		RotateCookies: n.secrets.Rotate, Members: n.proposer, Puller: n.puller, Catalogs: n.catalogs, Signer: n.signer, Checks: n.checks, Aliases: n.aliases, Arrivals: n.notifies, Backup: n.writeBackup,
+		Proposer:      n.proposer,
+		Reader:        n.adminView,
+		Wait:          n.proposer.WaitApplied,
+		ReadIndex:     n.proposer.ReadIndex,
+		Local:         n.status,
+		Nodes:         n.nodes,
+		Queries:       func() uint64 { s := n.dns.Stats(); return s.Total() },
+		Traffic:       n.queryStats,
+		RotateCookies: n.secrets.Rotate,
+		Members:       n.proposer,
+		Puller:        n.puller,
+		Catalogs:      n.catalogs,
+		Signer:        n.signer,
+		Checks:        n.checks,
+		Aliases:       n.aliases,
+		Arrivals:      n.notifies,
+		Backup:        n.writeBackup,
 		Tokens: &tokens.Store{
 			View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Secret: n.secret,
 			Now: n.clock.Time,
 		},
-		Sessions: tokens.NewSigner(n.secret.Derive), Keys: n.keys, WebURL: n.webURL(), NeedsFactor: n.requiresFactor, Elsewhere: n.openIDRole, Cluster: s.Config.Cluster,
-		Tap: n.tap(), Clock: n.clock.Time, DryRun: n.dryRun, AutomaticPTRs: n.previewPTRs,
+		Sessions:      tokens.NewSigner(n.secret.Derive),
+		Keys:          n.keys,
+		WebURL:        n.webURL(),
+		NeedsFactor:   n.requiresFactor,
+		Elsewhere:     n.openIDRole,
+		Cluster:       s.Config.Cluster,
+		Tap:           n.tap(),
+		Clock:         n.clock.Time,
+		DryRun:        n.dryRun,
+		AutomaticPTRs: n.previewPTRs,
 		Access: &access.Editor{
-			Secret: n.secret, View: func() access.View { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Uses: n.keyUses,
+			Secret:  n.secret,
+			View:    func() access.View { return n.store.View() },
+			Propose: n.proposer.Propose,
+			CatchUp: n.catchUpForEdit,
+			Uses:    n.keyUses,
 		},
-		Audit: n.audit, Reload: n.Reload, SandboxServer: n.newSandboxServer,
-		Version: n.settings.Version, AutoZone: n.autoZone(s.Config), Timeout: s.Config.Timeouts.Propose, Patience: n.proposer.Patience, Log: n.log,
+		Audit:         n.audit,
+		Reload:        n.Reload,
+		SandboxServer: n.newSandboxServer,
+		Version:       n.settings.Version,
+		AutoZone:      n.autoZone(s.Config),
+		Timeout:       s.Config.Timeouts.Propose,
+		Patience:      n.proposer.Patience,
+		Log:           n.log,
 	}); err != nil {
 		return err
 	}
@@ -100,8 +159,28 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
-		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Updates: n.updates.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Reverse: n.reverse.Stats, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
-		Version: n.settings.Version, Commit: n.settings.Commit, Go: runtime.Version(), Log: n.log,
+		Queries:    n.dns.Stats,
+		Transfers:  n.transfers.Stats,
+		Updates:    n.updates.Stats,
+		Notifies:   n.notifies.Stats,
+		Behind:     n.notifies.Tally,
+		Pulls:      n.puller.Stats,
+		Catalogs:   n.catalogs.Stats,
+		DNSSEC:     n.signer.Stats,
+		Validation: n.proposer.validator.Stats,
+		Checks:     n.checks.Stats,
+		Leases:     n.expirer.Stats,
+		Aliases:    n.aliases.Targets,
+		Reverse:    n.reverse.Stats,
+		Status:     n.admin.Status,
+		State:      n.checkpointStats,
+		Port:       n.connectionStats,
+		Backups:    n.backupStats,
+		Taps:       n.dnstapStats,
+		Version:    n.settings.Version,
+		Commit:     n.settings.Commit,
+		Go:         runtime.Version(),
+		Log:        n.log,
 	}, n.readiness, n.metricsGuard(), apiHandlers(more))
 	return err
 }
@@ -139,7 +218,9 @@ func (n *Node) newCookieKeeper() *secrets.Keeper {
 		},
 		Publish: func(k secrets.Keys) {
 			n.dns.SetCookieSecrets(nameserver.CookieSecrets{
-				Previous: nameserver.CookieSecret(k.Previous), Current: nameserver.CookieSecret(k.Current), Next: nameserver.CookieSecret(k.Next),
+				Previous: nameserver.CookieSecret(k.Previous),
+				Current:  nameserver.CookieSecret(k.Current),
+				Next:     nameserver.CookieSecret(k.Next),
 			})
 		},
 		Log: n.log,

@@ -191,7 +191,9 @@ func (n *Node) isOnlyNode() bool {
 // quarantineStore quarantines the store if other nodes can restore its content.
 func (n *Node) quarantineStore(why error) error {
 	if n.isOnlyNode() {
-		return fmt.Errorf("%w; this is the only node of its cluster, so no other node can restore the data: move %s away to rebuild it from the log, if that is complete, or restore the latest backup with `eider restore`", why, storeFile)
+		return fmt.Errorf("%w; this is the only node of its cluster, so no other node can restore the data: "+
+			"move %s away to rebuild it from the log, if that is complete, or restore the latest backup with `eider restore`",
+			why, storeFile)
 	}
 	a, err := datadir.Quarantine(n.settings.Node.DataDir, storeFile, why, n.log)
 	if err != nil {

@@ -84,7 +84,8 @@ func (o *ownAddresses) close() {
 func parseOwnAddresses(locs []string, lookup func(host string) []netip.Addr) *checks.NodeAddresses {
 	own := new(checks.NodeAddresses)
 	add := func(a netip.Addr) {
-		if a = a.Unmap().WithZone(""); a.IsValid() && !a.IsUnspecified() && !slices.Contains(own.Addresses, a) {
+		a = a.Unmap().WithZone("")
+		if a.IsValid() && !a.IsUnspecified() && !slices.Contains(own.Addresses, a) {
 			own.Addresses = append(own.Addresses, a)
 		}
 	}

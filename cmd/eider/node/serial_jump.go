@@ -36,7 +36,8 @@ func (l *serialJump) run(term context.Context) {
 		for i := range results {
 			if results[i].Status != record.OK {
 				apex := changes[i].Ops[0].Owner
-				l.n.log.Warn("secondaries may keep lost changes until the zone changes", slog.String("zone", apex.String()), slog.String("why", results[i].Reason))
+				l.n.log.Warn("secondaries may keep lost changes until the zone changes",
+					slog.String("zone", apex.String()), slog.String("why", results[i].Reason))
 			}
 		}
 	}
@@ -48,7 +49,8 @@ func (l *serialJump) run(term context.Context) {
 func (l *serialJump) nextChanges() (changes []record.Change, mark string) {
 	view := l.n.store.View()
 	defer view.Close()
-	if mark = string(view.Setting(record.SettingLeap)); mark == l.done {
+	mark = string(view.Setting(record.SettingLeap))
+	if mark == l.done {
 		return nil, mark
 	}
 	if mark != l.current {

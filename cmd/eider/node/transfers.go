@@ -25,10 +25,17 @@ const catchUpTimeout = time.Second
 // newTransfers returns the server for AXFR and IXFR.
 func (n *Node) newTransfers() *transfer.Server {
 	return transfer.New(transfer.Options{
-		View: func() transfer.View { return n.store.View() }, Access: n.access, CatchUp: n.catchUpForQuery,
-		Down: func(zone uint32) bool { return n.dns.IsZoneExpired(zone) }, Left: n.remainingValidity,
-		Max: n.settings.Config.Limits.Transfers, Rate: transferRate(&n.settings.Config.Limits), MaxUDP: n.settings.Config.Limits.UDPSize, PlainThreads: !n.settings.Config.Limits.TuneThreads, Log: n.log,
-		OnRequest: func(from netip.Addr) { n.notifies.TransferRequested(from) },
+		View:         func() transfer.View { return n.store.View() },
+		Access:       n.access,
+		CatchUp:      n.catchUpForQuery,
+		Down:         func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
+		Left:         n.remainingValidity,
+		Max:          n.settings.Config.Limits.Transfers,
+		Rate:         transferRate(&n.settings.Config.Limits),
+		MaxUDP:       n.settings.Config.Limits.UDPSize,
+		PlainThreads: !n.settings.Config.Limits.TuneThreads,
+		Log:          n.log,
+		OnRequest:    func(from netip.Addr) { n.notifies.TransferRequested(from) },
 	})
 }
 

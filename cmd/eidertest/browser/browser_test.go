@@ -189,7 +189,8 @@ func (p *tab) click(text string) {
 	p.wait(fmt.Sprintf(`(() => {
 		if (document.querySelector('form[aria-busy]')) return null;
 		const dialog = document.querySelector('dialog');
-		const control = [...(dialog ?? document).querySelectorAll('button, a, summary')].find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)));
+		const control = [...(dialog ?? document).querySelectorAll('button, a, summary')]
+			.find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)));
 		control?.click();
 		return control;
 	})()`, text))
@@ -219,7 +220,8 @@ func (p *tab) navigate(hash string) {
 // emulate sets the color scheme and the viewport size.
 func (p *tab) emulate(scheme string, width, height int64) {
 	p.Helper()
-	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia,
+		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 	p.check(err)
 	p.run(chromedp.EmulateViewport(width, height))
 }

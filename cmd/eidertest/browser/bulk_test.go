@@ -23,7 +23,11 @@ func TestLongBulkChanges(t *testing.T) {
 	args := []string{"zone", "load", "-c", c.Config}
 	for i := range zones {
 		file := filepath.Join(c.Dir, fmt.Sprintf("z%d.test.zone", i))
-		must(t, os.WriteFile(file, fmt.Appendf(nil, "$ORIGIN z%d.test.\n$TTL 300\n@ SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ NS ns1.zone.test.\nwww A 192.0.2.10\nnext A 192.0.2.101\n", i), 0o644))
+		must(t, os.WriteFile(file,
+			fmt.Appendf(nil, "$ORIGIN z%d.test.\n$TTL 300\n@ SOA ns1.zone.test. host 1 3600 900 1209600 300\n"+
+				"@ NS ns1.zone.test.\nwww A 192.0.2.10\nnext A 192.0.2.101\n",
+				i),
+			0o644))
 		args = append(args, file)
 	}
 	if out, err := c.Run(args...); err != nil {
@@ -33,7 +37,8 @@ func TestLongBulkChanges(t *testing.T) {
 	p.navigate("#/zones")
 	p.typeInto(".search input", "192.0.2.10")
 	p.waitForText("428 in 214 zones")
-	p.wait(`(() => { const e = document.querySelector('.found thead input'); if (!e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
+	p.wait(`(() => { const e = document.querySelector('.found thead input'); if (!e.checked) e.click(); ` +
+		`return document.querySelector('.everywhere'); })()`)
 	p.typeInto("[name=to]", "198.51.100.7")
 	p.waitForText("Stage 214 records in 214 zones")
 	p.screenshot("everywhere")
@@ -53,7 +58,8 @@ func TestLongBulkChanges(t *testing.T) {
 	p.navigate("#/zones")
 	p.typeInto(".search input", "z21")
 	p.waitForText("5 zones") // z21, z210 to z213
-	p.wait(`(() => { const e = document.querySelector('.zones thead input'); if (!e.checked) e.click(); return document.querySelector('.chosen'); })()`)
+	p.wait(`(() => { const e = document.querySelector('.zones thead input'); if (!e.checked) e.click(); ` +
+		`return document.querySelector('.chosen'); })()`)
 	p.screenshot("chosen")
 	eval[any](p, `document.querySelector('.chosen button').click()`)
 	p.waitForText("Eider creates keys")

@@ -21,7 +21,8 @@ func TestLongRapidClicks(t *testing.T) {
 	p.clickSelector(`[aria-label="Select one.test"]`)
 	p.waitForText("1 selected")
 	eval[any](p, `{
-		const click = (text) => [...document.querySelectorAll('button, input')].find((e) => e.textContent === text || e.ariaLabel === text).click();
+		const click = (text) => [...document.querySelectorAll('button, input')]
+			.find((e) => e.textContent === text || e.ariaLabel === text).click();
 		for (const text of ['Select two.test', 'Select zone.test', 'Add record']) click(text);
 	} null`)
 	p.waitForText("Add a record to 3 zones")

@@ -49,11 +49,13 @@ func TestLongForms(t *testing.T) {
 		p.clickSelector("[data-setting=notify] .items > button")
 		p.typeInto("[data-setting=notify] [name=address]", "127.0.0.1")
 		p.typeInto("[data-setting=notify] [name=port]", "1")
-		p.waitForCommand(`eider zone set zone.test 'guard=www A|AAAA, removals<30%' serial=unixtime journal=age:90m notify=only:127.0.0.1@1`)
+		p.waitForCommand(`eider zone set zone.test 'guard=www A|AAAA, ` +
+			`removals<30%' serial=unixtime journal=age:90m notify=only:127.0.0.1@1`)
 		p.inspect("settings-edited")
 		p.click("Save settings")
 		p.waitForText("Saved.")
-		wantSettings("zone.test", "* guard www A|AAAA, removals<30%", "* serial unixtime", "* journal age:1h30m0s", "* notify only:127.0.0.1@1")
+		wantSettings("zone.test", "* guard www A|AAAA, removals<30%", "* serial unixtime", "* journal age:1h30m0s",
+			"* notify only:127.0.0.1@1")
 
 		p.open(home + "/settings")
 		p.waitForValue("[data-name=age] input", "90")
@@ -95,7 +97,9 @@ func TestLongForms(t *testing.T) {
 		wantSettings("zone.test", "* journal count:100")
 		wantSettings("secondary.test", "* journal count:100", "serial increment")
 	})
-	runEider(t, c, "record", "add", "zone.test", "DNSKEY", "257 3 13 mdsswUyr3DPW132mOi8V9xESWE8jTo0dxCjjnopKl+GqJxpVXckHAeF+KkxLbxILfDLUT0rAK9iUzy1L53eKGQ==") // of the other signer
+	// Of the other signer.
+	runEider(t, c, "record", "add", "zone.test", "DNSKEY",
+		"257 3 13 mdsswUyr3DPW132mOi8V9xESWE8jTo0dxCjjnopKl+GqJxpVXckHAeF+KkxLbxILfDLUT0rAK9iUzy1L53eKGQ==")
 	p.step("DNSSEC options", home+"/dnssec", func() {
 		p.click("Signing options")
 		p.selectOption("dialog label:nth-of-type(2) select", "ksk+zsk")
@@ -169,7 +173,8 @@ func TestLongForms(t *testing.T) {
 		p.waitServed(c.Nodes, "app.split.test.", "192.0.2.21")
 		p.waitForText("192.0.2.21")
 		p.inspect("pool-of-view")
-		if dump := runEider(t, c, "zone", "dump", "split.test"); !strings.Contains(dump, "kept") || !strings.Contains(dump, "else 192.0.2.11") {
+		dump := runEider(t, c, "zone", "dump", "split.test")
+		if !strings.Contains(dump, "kept") || !strings.Contains(dump, "else 192.0.2.11") {
 			p.Errorf("other records of the name changed:\n%s", dump)
 		}
 	})
@@ -206,7 +211,8 @@ func TestLongForms(t *testing.T) {
 	must(t, err)
 	runEider(t, c, "zone", "create", "consumed.test")
 	runEider(t, primary, "acl", "add", "--zone", "consumed.test", "--prefix", "127.0.0.1/32", "--allow", "transfer")
-	loadZone(t, primary, "consumed.test", "$TTL 0\n@ SOA invalid. invalid. 9 3600 900 1209600 0\n@ NS invalid.\nversion TXT \"2\"\na.zones PTR listed.test.\n")
+	loadZone(t, primary, "consumed.test",
+		"$TTL 0\n@ SOA invalid. invalid. 9 3600 900 1209600 0\n@ NS invalid.\nversion TXT \"2\"\na.zones PTR listed.test.\n")
 	p.step("a catalog consumer", "#/zones/consumed.test./settings", func() {
 		p.selectOption("[data-setting=catalog] select", "consumer")
 		for setting, port := range map[string]string{"primaries": primaryPort, "template": "1"} {

@@ -16,7 +16,12 @@ const noGeoIP = "/eider/v1/countries"
 // writeGeoIP writes a GeoIP database with four countries.
 func writeGeoIP(t *testing.T, dir string) string {
 	t.Helper()
-	path, err := mapfile.Write(dir, [][3]string{{"127.0.0.0/8", "DE", "EU"}, {"198.51.100.0/24", "AT", "EU"}, {"203.0.113.0/24", "CH", "EU"}, {"192.0.2.0/24", "JP", "AS"}})
+	path, err := mapfile.Write(dir, [][3]string{
+		{"127.0.0.0/8", "DE", "EU"},
+		{"198.51.100.0/24", "AT", "EU"},
+		{"203.0.113.0/24", "CH", "EU"},
+		{"192.0.2.0/24", "JP", "AS"},
+	})
 	must(t, err)
 	return path
 }
@@ -48,7 +53,8 @@ func TestLongCountries(t *testing.T) {
 	p.click("Add view")
 	p.typeInto("dialog [name=name]", "dach")
 	p.typeInto("dialog [name=countries]", "Germany, at; Swizerland\n")
-	p.wait(`document.activeElement.matches('[name=countries][aria-invalid]') && document.querySelector('dialog .bad').innerText.includes('Swizerland is not a country')`)
+	p.wait(`document.activeElement.matches('[name=countries][aria-invalid]') && ` +
+		`document.querySelector('dialog .bad').innerText.includes('Swizerland is not a country')`)
 	p.typeInto("dialog [name=countries]", "Germany, at, swi")
 	p.wait(`[...document.querySelectorAll('datalist option')].some((o) => o.value === 'Germany, at, Switzerland')`)
 	p.typeInto("dialog [name=countries]", "Germany, at, Switzerland")
@@ -112,7 +118,8 @@ func TestLongCountries(t *testing.T) {
 	}
 	r.wantNoErrors()
 
-	p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); e?.click(); return e; })()`)
+	p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); ` +
+		`e?.click(); return e; })()`)
 	p.waitForText("Countries and continents of views will have no effect")
 	p.click("Remove")
 	waitClosed()

@@ -15,7 +15,9 @@ func TestLongRecordHistory(t *testing.T) {
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	for _, args := range [][]string{
-		{"record", "set", "www.zone.test", "A", "192.0.2.81"}, {"record", "add", "other.zone.test", "A", "192.0.2.9"}, {"record", "add", "www.zone.test", "TXT", "mine"},
+		{"record", "set", "www.zone.test", "A", "192.0.2.81"},
+		{"record", "add", "other.zone.test", "A", "192.0.2.9"},
+		{"record", "add", "www.zone.test", "TXT", "mine"},
 	} {
 		if out, err := c.Run(append(args, "-c", c.Config)...); err != nil {
 			t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)

@@ -26,10 +26,16 @@ func restartWithStatistics(t *testing.T, n *eidertest.Node, rate float64) {
 	for _, p := range statistics.Periods {
 		for start := p.Start(time.Now()); start.Before(time.Now()); start = start.Add(p.Step) {
 			queries := uint64(rate * p.Step.Seconds() * (2 + math.Sin(float64(start.Unix())*2*math.Pi/86400)))
-			history[p.Name] = append(history[p.Name], statistics.Interval{Start: start, Seconds: p.Step.Seconds(), Counts: statistics.Counts{
-				Rcodes: map[string]uint64{"NOERROR": queries - queries/9, "NXDOMAIN": queries / 9}, Types: map[string]uint64{"A": queries - queries/3, "AAAA": queries / 3},
-				Transports: map[string]uint64{"udp": queries}, Latency: []uint64{0, 0, 500, queries / 1024},
-			}})
+			history[p.Name] = append(history[p.Name], statistics.Interval{
+				Start:   start,
+				Seconds: p.Step.Seconds(),
+				Counts: statistics.Counts{
+					Rcodes:     map[string]uint64{"NOERROR": queries - queries/9, "NXDOMAIN": queries / 9},
+					Types:      map[string]uint64{"A": queries - queries/3, "AAAA": queries / 3},
+					Transports: map[string]uint64{"udp": queries},
+					Latency:    []uint64{0, 0, 500, queries / 1024},
+				},
+			})
 		}
 	}
 	text, err := json.Marshal(history)
@@ -110,10 +116,13 @@ func TestLongVerifyDelegation(t *testing.T) {
 	var glue atomic.Value // unset: the server refuses queries
 	parent := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
 		address, ok := glue.Load().(string)
-		if m.Authoritative = q.Qtype == dns.TypeDS; !ok {
+		m.Authoritative = q.Qtype == dns.TypeDS
+		if !ok {
 			m.Rcode = dns.RcodeRefused
 		} else if !m.Authoritative {
-			m.Ns, m.Extra = []dns.RR{resolvertest.RR("zone.test. NS ns1.zone.test.")}, []dns.RR{resolvertest.RR("ns1.zone.test. A " + address)}
+			m.Ns, m.Extra = []dns.RR{resolvertest.RR("zone.test. NS ns1.zone.test.")}, []dns.RR{
+				resolvertest.RR("ns1.zone.test. A " + address),
+			}
 		}
 	})
 	b := startBrowser(t)

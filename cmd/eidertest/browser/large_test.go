@@ -37,7 +37,10 @@ type frame struct {
 }
 
 // slowActions process all rows or wait for the server, so they must show the progress bar.
-var slowActions = []string{"open the list of zones", "find a zone", "show all zones", "select all zones", "open a zone", "find a record", "show all records", "sort by data", "sort by name", "select all records"}
+var slowActions = []string{
+	"open the list of zones", "find a zone", "show all zones", "select all zones", "open a zone", "find a record",
+	"show all records", "sort by data", "sort by name", "select all records",
+}
 
 // With 100,000 records in one zone and 20,000 zones, every action completes immediately or shows
 // its progress.
@@ -55,7 +58,9 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 	must(t, os.Mkdir(many, 0o755))
 	must(t, os.WriteFile(filepath.Join(many, "large.test.zone"), []byte(text.String()), 0o644))
 	for i := range zones {
-		must(t, os.WriteFile(filepath.Join(many, fmt.Sprintf("z%05d.test.zone", i)), fmt.Appendf(nil, "$ORIGIN z%05d.test.\n@ 300 SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ 300 NS ns1.zone.test.\n", i), 0o644))
+		must(t, os.WriteFile(filepath.Join(many, fmt.Sprintf("z%05d.test.zone", i)),
+			fmt.Appendf(nil, "$ORIGIN z%05d.test.\n@ 300 SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ 300 NS ns1.zone.test.\n", i),
+			0o644))
 	}
 	if out, err := c.Run("zone", "load", many, "-c", c.Config); err != nil {
 		t.Fatalf("%v\n%.1000s", err, out)
@@ -65,10 +70,14 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 	must(t, err)
 
 	press := func(text string) string {
-		return fmt.Sprintf(`[...(document.querySelector('dialog') ?? document).querySelectorAll('button')].find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q))).click()`, text)
+		return fmt.Sprintf(`[...(document.querySelector('dialog') ?? document).querySelectorAll('button')].find((e) `+
+			`=> !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q))).click()`,
+			text)
 	}
 	put := func(selector, text string) string {
-		return fmt.Sprintf(`{ const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input', { bubbles: true })); }`, selector, text)
+		return fmt.Sprintf(`{ const e = document.querySelector(%q); e.value = %q; `+
+			`e.dispatchEvent(new Event('input', { bubbles: true })); }`,
+			selector, text)
 	}
 	has := func(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
 	const progress = `document.querySelector('[data-busy]')`
@@ -110,7 +119,8 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		if tt.action == "" {
 			continue
 		}
-		t.Logf("%-22s first frame after %3.0f ms, progress bar: %-5v, result after %3.0f ms of CPU time", tt.action, first.Time, first.HasProgress, took)
+		t.Logf("%-22s first frame after %3.0f ms, progress bar: %-5v, result after %3.0f ms of CPU time",
+			tt.action, first.Time, first.HasProgress, took)
 		if !first.HasProgress && (took > maxCPU || slices.Contains(slowActions, tt.action)) {
 			t.Errorf("%s took %.0f ms of CPU time without a progress bar", tt.action, took)
 		}

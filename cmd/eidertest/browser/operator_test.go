@@ -94,7 +94,9 @@ func (o *operator) focus(selector string) {
 	o.Helper()
 	find := fmt.Sprintf("document.querySelector(%q)", selector)
 	o.wait(find)
-	isNext := fmt.Sprintf(`((from, to) => from === to || Boolean(to.form && from.form === to.form && from.compareDocumentPosition(to) & Node.DOCUMENT_POSITION_FOLLOWING))(document.activeElement, %s)`, find)
+	isNext := fmt.Sprintf(`((from, to) => from === to || Boolean(to.form && from.form === to.form && `+
+		`from.compareDocumentPosition(to) & Node.DOCUMENT_POSITION_FOLLOWING))(document.activeElement, %s)`,
+		find)
 	if o.useKeyboard || eval[bool](o.tab, isNext) {
 		o.tabTo(find)
 	} else {

@@ -13,7 +13,9 @@ import (
 // waitForOwner waits until the Owner column of a name has a text.
 func (p *tab) waitForOwner(name, want string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody tr')].find((tr) => tr.querySelector('th')?.innerText === %q)?.querySelector('.owner')?.innerText.replace(/\s+/g, ' ') === %q`, name, want))
+	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody tr')].find((tr) => `+
+		`tr.querySelector('th')?.innerText === %q)?.querySelector('.owner')?.innerText.replace(/\s+/g, ' ') === %q`,
+		name, want))
 }
 
 // Owners and leases are shown, and an owner is only overridden deliberately.
@@ -102,7 +104,9 @@ func TestLongOwners(t *testing.T) {
 		p.selectOption("[data-setting=reverse] select", "auto")
 		p.waitForCommand("eider zone set 2.0.192.in-addr.arpa reverse=auto")
 		p.click("Save settings")
-		p.check(eidertest.Until("the PTR record", func() bool { return len(c.Nodes[0].Data("80.2.0.192.in-addr.arpa.", dns.TypePTR)) == 1 }))
+		p.check(eidertest.Until("the PTR record", func() bool {
+			return len(c.Nodes[0].Data("80.2.0.192.in-addr.arpa.", dns.TypePTR)) == 1
+		}))
 		p.click("Records")
 		p.waitForOwner("80", "automatic")
 		p.inspect("owners-reverse")

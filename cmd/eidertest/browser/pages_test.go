@@ -227,7 +227,8 @@ func TestLongAccessible(t *testing.T) {
 		for hash, text := range pages {
 			p.navigate(hash)
 			p.waitForText(text)
-			found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': ' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)
+			found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': `+
+				`' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)
 			if len(found) > 0 {
 				t.Errorf("%s, %s, %d px: %s", hash, mode.scheme, mode.width, strings.Join(found, "\n"))
 			}

@@ -27,7 +27,8 @@ func TestLongPools(t *testing.T) {
 	p.commit()
 	p.waitServed(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
 	p.waitForText("Currently served: 192.0.2.10 192.0.2.11")
-	if rows := eval[int](p, `[...document.querySelectorAll('table.records tbody th')].filter((th) => th.innerText.trim() === 'pool').length`); rows != 1 {
+	rows := eval[int](p, `[...document.querySelectorAll('table.records tbody th')].filter((th) => th.innerText.trim() === 'pool').length`)
+	if rows != 1 {
 		t.Errorf("the pool has %d rows", rows)
 	}
 	p.screenshot("pool")

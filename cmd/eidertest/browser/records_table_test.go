@@ -14,7 +14,8 @@ import (
 // waitForColumn waits until the first cells of a column of the records table have these texts.
 func (p *tab) waitForColumn(selector string, want ...string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody %s')].slice(0, %d).map((e) => e.innerText).join() === %q`, selector, len(want), strings.Join(want, ",")))
+	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody %s')].slice(0, %d).map((e) => e.innerText).join() === %q`,
+		selector, len(want), strings.Join(want, ",")))
 }
 
 // The records table: saving, sorting, selecting, disabling and cloning.
@@ -107,7 +108,10 @@ func TestLongRecordsTable(t *testing.T) {
 		p.wait(`!document.querySelector('.disabled, dialog')`)
 	})
 	runEider(t, c, "view", "set", "office", "10.0.0.0/8")
-	for _, record := range []string{"www.zone.test A 192.0.2.80", "shop.zone.test CNAME www.zone.test.", "other.zone.test CNAME ozone.test.", "www.zone.test@office A 10.0.0.1", "pool.zone.test POOL 192.0.2.10"} {
+	for _, record := range []string{
+		"www.zone.test A 192.0.2.80", "shop.zone.test CNAME www.zone.test.", "other.zone.test CNAME ozone.test.",
+		"www.zone.test@office A 10.0.0.1", "pool.zone.test POOL 192.0.2.10",
+	} {
 		runEider(t, c, append([]string{"record", "set"}, strings.Fields(record)...)...)
 	}
 	runEider(t, c, "zone", "set", "zone.test", "dnssec=on")

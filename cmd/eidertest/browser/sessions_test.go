@@ -19,7 +19,8 @@ func TestLongSessions(t *testing.T) {
 	alice.acceptInvite()
 	bob := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "read"))
 	bob.acceptInvite()
-	r, err := http.Post("http://"+c.Nodes[2].HTTP+"/eider/v1/session", "application/json", strings.NewReader(`{"name":"alice","password":"`+password+`"}`))
+	r, err := http.Post("http://"+c.Nodes[2].HTTP+"/eider/v1/session", "application/json",
+		strings.NewReader(`{"name":"alice","password":"`+password+`"}`))
 	must(t, err)
 	r.Body.Close()
 	must(t, eidertest.Until("the sessions to be listed", func() bool {

@@ -19,7 +19,8 @@ func TestLongSigning(t *testing.T) {
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	soon := filepath.Join(c.Dir, "soon.test.zone")
-	must(t, os.WriteFile(soon, []byte("$ORIGIN soon.test.\n$TTL 1\n@ SOA ns1 host 1 3600 900 1209600 1\n@ NS ns1\nns1 A 192.0.2.1\n"), 0o644))
+	must(t,
+		os.WriteFile(soon, []byte("$ORIGIN soon.test.\n$TTL 1\n@ SOA ns1 host 1 3600 900 1209600 1\n@ NS ns1\nns1 A 192.0.2.1\n"), 0o644))
 	for _, args := range [][]string{{"zone", "load", soon}, {"zone", "set", "soon.test", "dnssec=on,propagation=1s"}} {
 		out, err := c.Run(append(args, "-c", c.Config)...)
 		if err != nil {
@@ -68,7 +69,8 @@ func TestLongSigning(t *testing.T) {
 		p.click("Signing options")
 		p.wait(`document.querySelector('dialog select')`)
 		p.screenshot("choices")
-		eval[any](p, `(() => { const s = document.querySelectorAll('dialog select')[2]; s.value = 'nsec3'; s.dispatchEvent(new Event('change')); })()`)
+		eval[any](p, `(() => { const s = document.querySelectorAll('dialog select')[2]; s.value = 'nsec3'; `+
+			`s.dispatchEvent(new Event('change')); })()`)
 		p.click("Next")
 		p.click("Save settings")
 		p.wait(`!document.querySelector('dialog')`)

@@ -23,7 +23,10 @@ func startWebServers(t *testing.T) (port string) {
 	must(t, err)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.2:"+port)
 	must(t, err)
-	failing := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: eidertest.Patience}}
+	failing := &httptest.Server{
+		Listener: listener,
+		Config:   &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: eidertest.Patience},
+	}
 	failing.Start()
 	t.Cleanup(failing.Close)
 	return port
@@ -64,7 +67,9 @@ func TestLongCommonTasks(t *testing.T) {
 		oldAddress := fmt.Sprintf("192.0.2.%d", 10+i)
 		waitForRecord := func(owner string, qtype uint16, want string) {
 			p.Helper()
-			p.check(eidertest.Until(owner+" "+want, func() bool { return strings.Contains(strings.Join(c.Nodes[1].Data(owner+".", qtype), " "), want) }))
+			p.check(eidertest.Until(owner+" "+want, func() bool {
+				return strings.Contains(strings.Join(c.Nodes[1].Data(owner+".", qtype), " "), want)
+			}))
 		}
 		for _, task := range []struct {
 			name, start string
@@ -143,7 +148,8 @@ func TestLongCommonTasks(t *testing.T) {
 				waitForRecord("www."+zone("one"), dns.TypeA, "198.51.100.7")
 			}},
 			{"sign a zone and copy its DS", records("sign"), 4, func(o *operator) {
-				eval[any](o.tab, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`) // do not touch the clipboard of the host
+				// Do not touch the clipboard of the host.
+				eval[any](o.tab, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`)
 				o.press("DNSSEC")
 				o.press("Enable DNSSEC")
 				o.waitForText("Eider creates keys")
@@ -202,7 +208,8 @@ func TestLongCommonTasks(t *testing.T) {
 				if o.useKeyboard {
 					return
 				}
-				if o.Logf("%d clicks", o.clicks()); o.clicks() > task.maxClicks {
+				o.Logf("%d clicks", o.clicks())
+				if o.clicks() > task.maxClicks {
 					o.Errorf("the task took %d clicks, want at most %d", o.clicks(), task.maxClicks)
 				}
 			})

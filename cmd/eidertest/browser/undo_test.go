@@ -36,7 +36,9 @@ func (p *tab) openEntry(n int, summary string) {
 // clickInEntry clicks a button of the opened entry.
 func (p *tab) clickInEntry(text string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`((e) => (e?.click(), e))([...document.querySelectorAll('.entry[open] button')].find((e) => e.textContent.includes(%q)))`, text))
+	p.wait(fmt.Sprintf(`((e) => (e?.click(), `+
+		`e))([...document.querySelectorAll('.entry[open] button')].find((e) => e.textContent.includes(%q)))`,
+		text))
 }
 
 // wantNoText fails the test if the page contains a text, also for screen readers.

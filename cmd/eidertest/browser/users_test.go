@@ -33,7 +33,8 @@ func (p *tab) inspect(name string) {
 	}
 	for i, mode := range displayModes {
 		p.emulate(mode.scheme, mode.width, mode.height)
-		if fullHeight := eval[int64](p, `document.querySelector('dialog') ? 0 : Math.min(document.documentElement.scrollHeight, 3000)`); fullHeight > mode.height {
+		fullHeight := eval[int64](p, `document.querySelector('dialog') ? 0 : Math.min(document.documentElement.scrollHeight, 3000)`)
+		if fullHeight > mode.height {
 			p.emulate(mode.scheme, mode.width, fullHeight) // capture the full page
 		}
 		p.screenshot(fmt.Sprintf("%s-%s-%d", name, mode.scheme, mode.width))
@@ -43,7 +44,9 @@ func (p *tab) inspect(name string) {
 		if err != nil || i == 1 || i == 2 {
 			continue // the first and last mode cover both schemes and both layouts
 		}
-		if found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': ' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`); len(found) > 0 {
+		found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': `+
+			`' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)
+		if len(found) > 0 {
 			p.Errorf("%s, %s, %d px: %s", name, mode.scheme, mode.width, strings.Join(found, "\n"))
 		}
 	}
@@ -106,7 +109,9 @@ func TestLongRestrictedUser(t *testing.T) {
 	p.waitForText("1 zone")
 	p.inspect("restricted-zones")
 	p.typeInto(".search input", "192.0.2")
-	p.wait(`document.querySelectorAll('.found tbody[role=rowgroup] tr').length === 2 && document.querySelectorAll('tbody input[type=checkbox]').length === 1`) // the search starts while typing
+	// The search starts while typing.
+	p.wait(`document.querySelectorAll('.found tbody[role=rowgroup] tr').length === 2 && ` +
+		`document.querySelectorAll('tbody input[type=checkbox]').length === 1`)
 	p.inspect("restricted-search")
 	p.navigate("#/")
 	p.waitForText("www.zone.test")
@@ -114,7 +119,8 @@ func TestLongRestrictedUser(t *testing.T) {
 	p.navigate("#/zones/zone.test.")
 	p.waitForText("192.0.2.80")
 	p.inspect("restricted-zone")
-	if got := eval[[]string](p, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`); len(got) != 1 || !strings.Contains(got[0], "www A") {
+	got := eval[[]string](p, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
+	if len(got) != 1 || !strings.Contains(got[0], "www A") {
 		t.Errorf("edit buttons: %q", got)
 	}
 	p.click("Add record")

@@ -15,7 +15,9 @@ import (
 // rows returns the records of a name in the table, as "type data [view]".
 func (p *tab) rows(name string) []string {
 	p.Helper()
-	return eval[[]string](p, fmt.Sprintf(`[...document.querySelectorAll('table.records tbody tr[data-row]')].filter((tr) => tr.querySelector('th')?.textContent === %q).map((tr) => {
+	return eval[[]string](p,
+		fmt.Sprintf(`[...document.querySelectorAll('table.records tbody tr[data-row]')]
+			.filter((tr) => tr.querySelector('th')?.textContent === %q).map((tr) => {
 		const data = tr.querySelector('.data').cloneNode(true);
 		const view = data.querySelector('.view')?.textContent;
 		data.querySelectorAll('.view, em, del, small').forEach((e) => e.remove());
@@ -60,11 +62,13 @@ func TestLongViews(t *testing.T) {
 		p.waitForText("No views yet")
 		p.click("Add view")
 		p.typeInto("dialog [name=name]", "Office\n")
-		p.wait(`document.activeElement.matches('[name=name][aria-invalid]') && document.querySelector('dialog .bad').innerText.includes('lower-case')`)
+		p.wait(`document.activeElement.matches('[name=name][aria-invalid]') && ` +
+			`document.querySelector('dialog .bad').innerText.includes('lower-case')`)
 		p.typeInto("dialog [name=name]", "office")
 		p.typeInto("dialog [name=prefixes]", "127.0.0.1 10.0.0.0/33")
 		p.click("Add view")
-		p.wait(`document.activeElement.matches('[name=prefixes][aria-invalid]') && document.querySelector('dialog .bad').innerText.includes('10.0.0.0/33 is not a valid prefix')`)
+		p.wait(`document.activeElement.matches('[name=prefixes][aria-invalid]') && ` +
+			`document.querySelector('dialog .bad').innerText.includes('10.0.0.0/33 is not a valid prefix')`)
 		p.typeInto("dialog [name=prefixes]", "127.0.0.1 10.0.0.0/8")
 		p.click("Add view")
 		p.wait(`!document.querySelector('dialog') && document.querySelector('.views')`)
@@ -87,7 +91,8 @@ func TestLongViews(t *testing.T) {
 			const realFetch = window.fetch;
 			window.fetch = async (path, init) => {
 				if (path !== '/eider/v1/views') return realFetch(path, init);
-				if (init.method === 'GET') return Response.json((await (await realFetch(path, init)).json()).map((v) => ({ ...v, newer: [v.name] })));
+				if (init.method === 'GET')
+					return Response.json((await (await realFetch(path, init)).json()).map((v) => ({ ...v, newer: [v.name] })));
 				const { newer, ...view } = JSON.parse(init.body);
 				window.sent = newer;
 				window.fetch = realFetch;
@@ -199,7 +204,10 @@ func TestLongViews(t *testing.T) {
 	step("explain the answer for a client", func(t *testing.T) {
 		p.T = t
 		p.navigate("#/views")
-		for from, want := range map[string]string{"10.1.2.3": "10.1.2.3 matches view office (10.0.0.0/8).", "203.0.113.9": "203.0.113.9 matches no view."} {
+		for from, want := range map[string]string{
+			"10.1.2.3":    "10.1.2.3 matches view office (10.0.0.0/8).",
+			"203.0.113.9": "203.0.113.9 matches no view.",
+		} {
 			p.typeInto(".client [name=name]", "www.zone.test")
 			p.typeInto(".client [name=from]", from+"\n")
 			p.waitForText(want)
@@ -213,7 +221,8 @@ func TestLongViews(t *testing.T) {
 	step("an access rule for VIEW only allows view records", func(t *testing.T) {
 		carol := openTab(t, b, c.Nodes[0], invite(t, c, "carol", "rules"))
 		carol.acceptInvite()
-		runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "VIEW")
+		runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update",
+			"--owner", "www.zone.test", "--type", "VIEW")
 		carol.run(chromedp.Reload())
 		carol.navigate("#/zones/zone.test.")
 		carol.click("Edit www A 10.0.0.10, view office")
@@ -223,7 +232,8 @@ func TestLongViews(t *testing.T) {
 		carol.waitForText("1m A 10.0.0.14 view home")
 		carol.waitForText("ready to commit")
 		carol.commit()
-		if got := eval[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`); len(got) != 3 || slices.ContainsFunc(got, func(s string) bool { return !strings.Contains(s, ", view ") }) {
+		got := eval[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
+		if len(got) != 3 || slices.ContainsFunc(got, func(s string) bool { return !strings.Contains(s, ", view ") }) {
 			t.Errorf("edit buttons: %q", got)
 		}
 		carol.wantNoErrors()
@@ -237,11 +247,14 @@ func TestLongViews(t *testing.T) {
 		p.click("Cancel")
 		p.click("for 4 names")
 		p.waitForText("5 in 1 zone")
-		p.wait(`(() => { const e = document.querySelector('.found thead input'); if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
+		p.wait(`(() => { const e = document.querySelector('.found thead input'); ` +
+			`if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
 		p.click("Remove")
 		p.commit()
 		for _, n := range c.Nodes {
-			p.check(eidertest.Until("the default answer at node "+n.ID, func() bool { return slices.Equal(n.Data("www.zone.test.", dns.TypeA), []string{"192.0.2.80"}) }))
+			p.check(eidertest.Until("the default answer at node "+n.ID, func() bool {
+				return slices.Equal(n.Data("www.zone.test.", dns.TypeA), []string{"192.0.2.80"})
+			}))
 		}
 		p.navigate("#/views")
 		p.click("Remove view office")

@@ -17,7 +17,8 @@ func TestLongWitnessIsLabeled(t *testing.T) {
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.waitForText("witness, answers no queries")
 	p.navigate("#/nodes")
-	p.wait(`((text) => /witness.*Make non-voter/s.test(text) && !text.includes('Make leader'))(document.querySelector('.members tr:nth-child(3)')?.innerText)`)
+	p.wait(`((text) => /witness.*Make non-voter/s.test(text) && ` +
+		`!text.includes('Make leader'))(document.querySelector('.members tr:nth-child(3)')?.innerText)`)
 	p.inspect("witness")
 	p.navigate("#/zones/zone.test.")
 	p.wait(`document.querySelectorAll('.nodes li').length === 2`)

@@ -242,7 +242,8 @@ func (e *episode) undoLast() bool {
 		return false
 	}
 	e.undoAs(overrider, c)
-	if got, want := describe(withoutLeaseEnds(e.zones[c.apex]), true), describe(withoutLeaseEnds(c.Before), true); !slices.Equal(got, want) {
+	got, want := describe(withoutLeaseEnds(e.zones[c.apex]), true), describe(withoutLeaseEnds(c.Before), true)
+	if !slices.Equal(got, want) {
 		failf("the undo did not restore the state:%s%s", missing("now:   ", got, want), missing("before:", want, got))
 	}
 	return true

@@ -122,7 +122,8 @@ func (c *checker) withNeighbors(names [][]byte, touched []Touched) [][]byte {
 		}
 		at := t.Key
 		for range maxDescendants {
-			if at = c.After(OfData, at, nil); at == nil || !bytes.HasPrefix(at, t.Key) {
+			at = c.After(OfData, at, nil)
+			if at == nil || !bytes.HasPrefix(at, t.Key) {
 				break
 			}
 			names = append(names, at)

@@ -79,7 +79,8 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
 
 /**
  * Columns and rows of the lists. `row` returns the cells of a row with its id and name.
- * @type {Record<Kind, {columns: string[], row: (x: any) => {id: string | number, name: string, cells: (Kid | Kid[])[], more?: Kid | Kid[]}}>}
+ * @type {Record<Kind, {columns: string[], row: (x: any) => {id: string | number, name: string, cells: (Kid | Kid[])[],
+ *   more?: Kid | Kid[]}}>}
  */
 const listColumns = {
   tokens: {

@@ -14,7 +14,9 @@ const reloadInterval = 10_000; // ms; the DS record becomes ready without an eve
 
 const view = { zone: '', read: 0, signing: /** @type {import('./signing.js').Signing | null} */ (null), why: '' };
 
-/** @typedef {{status: string, checks: {subject: string, status: string, text: string}[], servers: {name: string, error?: string}[]}} Report */
+/**
+ * @typedef {{status: string, checks: {subject: string, status: string, text: string}[], servers: {name: string, error?: string}[]}} Report
+ */
 
 const verification = { zone: '', busy: false, time: 0, why: '', report: /** @type {Report | null} */ (null) };
 

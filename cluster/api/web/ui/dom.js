@@ -92,7 +92,8 @@ function updateElement(node, old, parent) {
   for (const name in oldProps) if (!(name in props)) setProp(el, name, undefined, oldProps[name]);
   for (const name in props) if (name !== 'value' && props[name] !== oldProps[name]) setProp(el, name, props[name], oldProps[name]);
   updateChildren(el, kids);
-  if ('value' in props && props.value !== oldProps.value) setProp(el, 'value', props.value, oldProps.value); // the options of a select must exist first
+  // The options of a select must exist first.
+  if ('value' in props && props.value !== oldProps.value) setProp(el, 'value', props.value, oldProps.value);
   if (!old && props.mounted) afterPaint.push(() => props.mounted(el));
   return el;
 }

@@ -14,7 +14,8 @@ import { rollBack, undoChange } from './undo.js';
 import { loadZone as openZone } from './zone.js';
 
 /**
- * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string, owned_by?: string, to: number,
+ * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string,
+ *   owned_by?: string, to: number,
  *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number}} Entry
  */
 

@@ -56,7 +56,8 @@ function decodePunycode(label) {
     out.splice(i++, 0, n);
   }
   const said = String.fromCodePoint(...out);
-  return /[\p{C}\p{Z}]/u.test(said) || toASCII(said) !== label.toLowerCase() ? label : said; // only decode labels that encode back to the same text
+  // Only decode labels that encode back to the same text.
+  return /[\p{C}\p{Z}]/u.test(said) || toASCII(said) !== label.toLowerCase() ? label : said;
 }
 
 /** Decodes escaped bytes that are valid UTF-8. @param {string} data */

@@ -11,7 +11,8 @@ import { capitalize, capitalizeNode, nodeName, t } from './text.js';
 
 /**
  * @typedef {{section: string, owner: string, ttl: number, type: string, rdata: string}} ResponseRecord
- * @typedef {{node: string, error?: string, rcode?: string, authoritative: boolean, extended_error?: string, records: ResponseRecord[], hidden?: number}} NodeResponse
+ * @typedef {{node: string, error?: string, rcode?: string, authoritative: boolean, extended_error?: string,
+ *   records: ResponseRecord[], hidden?: number}} NodeResponse
  * @typedef {{name: string, type: string, nodes: NodeResponse[]}} Result
  */
 

@@ -91,7 +91,8 @@ async function loadRoute() {
   redrawNow();
   scrollTo(0, 0);
   document.querySelector('.tabs [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
-  /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus({ preventScroll: true }); // later, it would steal the focus from keyboard users
+  // Later, it would steal the focus from keyboard users.
+  /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus({ preventScroll: true });
 }
 
 /** Loads the data of the current page. @param {string} [find] the query of its URL */
@@ -350,7 +351,8 @@ function onRemoteChange(change) {
   reloadLater('records', () => {
     const [which, index] = [remoteChanges, newestIndex];
     [remoteChanges, newestIndex] = [[], 0];
-    if ((!which && index <= zone.index) || state.route.zone !== zone.apex) return; // a large change of this page, or another zone is open now
+    // A large change of this page, or another zone is open now.
+    if ((!which && index <= zone.index) || state.route.zone !== zone.apex) return;
     if (index < Infinity) zone.index = Math.max(zone.index, index);
     if (which)
       reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error

@@ -6,7 +6,8 @@ import { sentence, t } from './text.js';
 
 /**
  * The response to an undo or a rollback, or to its dry run.
- * @typedef {{status?: string, note?: string, conflict?: boolean, not_undone?: string[], other_owners?: number, ended_leases?: number, incomplete?: boolean}} Outcome
+ * @typedef {{status?: string, note?: string, conflict?: boolean, not_undone?: string[], other_owners?: number,
+ *   ended_leases?: number, incomplete?: boolean}} Outcome
  */
 
 const maxNamed = 20; // RRsets

@@ -12,8 +12,10 @@ import { findPosition, zone } from './zone.js';
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{id: string, set: RRset, key: string, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
- *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], isDisabled?: boolean, claim?: import('./owners.js').Claim, dataKey?: string}} Row
- * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
+ *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], isDisabled?: boolean,
+ * claim?: import('./owners.js').Claim, dataKey?: string}} Row
+ * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values
+ * (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
  * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
  * @typedef {{find: string, type: string, whom: string, onlyOwn: boolean, sort: Column, descending: boolean}} Filter

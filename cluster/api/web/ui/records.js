@@ -58,7 +58,8 @@ addEventListener('resize', () => longTable.onScroll(), { passive: true });
 
 setRevealRow((id) => {
   const position = () => currentRows().findIndex((row) => row.id === id);
-  if (position() < 0 && (view.type || view.whom)) applied = { ...Object.assign(view, { type: '', whom: '' }) }; // the search never hides staged records
+  // The search never hides staged records.
+  if (position() < 0 && (view.type || view.whom)) applied = { ...Object.assign(view, { type: '', whom: '' }) };
   if (position() >= 0) longTable.scrollToRow(position(), redrawNow);
 });
 

@@ -16,7 +16,8 @@ import { t } from './text.js';
 
 /**
  * `parse` gets an empty text for a setting with its default value, and `format` returns one.
- * @typedef {{parse: (text: string) => any, format: (draft: any) => string, controls: (draft: any, title: string) => import('./dom.js').Kid[]}} SettingForm
+ * @typedef {{parse: (text: string) => any, format: (draft: any) => string, controls: (draft: any,
+ *   title: string) => import('./dom.js').Kid[]}} SettingForm
  * @typedef {{address: string, port: string, key: string, tls: boolean, tlsName: string}} Server
  */
 

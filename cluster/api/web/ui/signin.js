@@ -172,7 +172,8 @@ const passwordDialog = () =>
   );
 
 export async function signOut() {
-  await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined); // if the node is not responding, the session ends when it expires
+  // If the node is not responding, the session ends when it expires.
+  await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined);
   clearSession(false);
   forgetStaged(all());
   redraw();

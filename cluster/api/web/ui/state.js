@@ -19,7 +19,8 @@ export const state = {
   route: { page: '', zone: '', tab: '' },
   /**
    * The signed-in user; undefined before the session is loaded, null if signed out.
-   * @type {{who: string, role: string, node: string, password?: boolean, factor?: boolean, paper_codes?: number, groups?: string[], may?: import('./access.js').Rule[], views?: string[], ask?: string} | null | undefined}
+   * @type {{who: string, role: string, node: string, password?: boolean, factor?: boolean, paper_codes?: number,
+   *   groups?: string[], may?: import('./access.js').Rule[], views?: string[], ask?: string} | null | undefined}
    */
   session: undefined,
   /** The session expired or was ended elsewhere. */

@@ -82,7 +82,8 @@ export const t = {
   stageAgain: 'Stage here again',
   noMajority: 'No majority.',
   noMajorityHelp: (/** @type {string} */ id) =>
-    `${capitalizeNode(nodeName(id))} still answers queries from its own data. You can stage changes here and commit them when more nodes are available.`,
+    `${capitalizeNode(nodeName(id))} still answers queries from its own data. ` +
+    `You can stage changes here and commit them when more nodes are available.`,
   nodesDown: (/** @type {string[]} */ ids) =>
     `${capitalizeNode(ids.map(nodeName).join(' and '))} ${ids.length === 1 ? 'is' : 'are'} not responding.`,
   nodesDownHelp: 'The other nodes still answer queries and accept changes.',
@@ -132,7 +133,8 @@ export const t = {
   importZoneFile: 'Import a zone file',
   migrate: 'Migrate from another server',
   migrateHow:
-    'Run one of these commands on the host of your current server. It lists the zones, keys and permissions that Eider can import, and changes nothing.',
+    'Run one of these commands on the host of your current server. ' +
+    'It lists the zones, keys and permissions that Eider can import, and changes nothing.',
   migrateNext: 'Then run it without --dry-run. For a hosted DNS service, export a zone file and import that.',
   migrateGuide: 'Migration guide',
   noZoneFound: 'No matching zones or records',
@@ -541,7 +543,8 @@ export const t = {
   cloneTitle: (/** @type {string} */ zone) => `Clone ${zone}`,
   cloneName: 'Name of the new zone',
   cloneHow:
-    'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. Leased and automatic records become permanent',
+    'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. ' +
+    'Leased and automatic records become permanent',
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its nameservers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
   cloneRecords: 'The new zone gets these records:',
@@ -653,7 +656,10 @@ export const t = {
   group: 'group',
   factor: 'Second factor',
   factorOn: (/** @type {number} */ left) =>
-    `On: you need a code from your authenticator app to sign in. ${left ? `${countOf(left, 'recovery code')} left.` : 'No recovery codes left: remove the second factor and set it up again to get new ones.'}`,
+    'On: you need a code from your authenticator app to sign in. ' +
+    (left
+      ? `${countOf(left, 'recovery code')} left.`
+      : 'No recovery codes left: remove the second factor and set it up again to get new ones.'),
   factorOff: 'Off: you sign in with your password only.',
   setUpFactor: 'Set up a second factor',
   scan: 'Scan this code with your authenticator app.',
@@ -862,7 +868,8 @@ export const t = {
   sign: 'Enable DNSSEC',
   signTitle: (/** @type {string} */ zone) => `Enable DNSSEC for ${zone}`,
   signText:
-    'Eider creates keys and signs all records. Resolvers validate the zone once its DS record is in the parent zone; this page shows the DS record when it can be published.',
+    'Eider creates keys and signs all records. Resolvers validate the zone once its DS record is in the parent zone; ' +
+    'this page shows the DS record when it can be published.',
   signingHow: 'Signing options',
   signingChange: 'Existing keys are kept until they are replaced. Other changes re-sign the zone.',
   signingRest: (/** @type {string} */ words) => `Other options that stay set: ${words}`,
@@ -891,12 +898,14 @@ export const t = {
   },
   otherSigners: 'Other signers',
   otherSignersHow:
-    'Servers that also sign this zone with their own keys, for example during a migration (RFC 8901). Add their DNSKEY records to the zone first.',
+    'Servers that also sign this zone with their own keys, for example during a migration (RFC 8901). ' +
+    'Add their DNSKEY records to the zone first.',
   otherSigner: 'signer',
   unsign: 'Disable DNSSEC',
   unsignTitle: (/** @type {string} */ zone) => `Disable DNSSEC for ${zone}`,
   unsignText:
-    'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; this page shows the progress.',
+    'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; ' +
+    'this page shows the progress.',
   isSecure: 'Signed and validated.',
   isSecureMore: 'The parent zone has its DS record.',
   isSigned: 'Signed.',
@@ -978,7 +987,8 @@ export const t = {
   editRecords: 'Edit records',
   delegationTest: '2. Test the delegation',
   delegationTestHow:
-    'To test that your nameservers are reachable, run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
+    'To test that your nameservers are reachable, run these commands outside your network. ' +
+    'The first must end with your nameservers; the others must return the SOA record.',
   parentZone: 'Parent zone',
   delegationDS: '3. Add the DS record',
   delegationUnsigned: 'The zone is not signed, so the registrar must have no DS record. Enable DNSSEC after the delegation works.',
@@ -1026,7 +1036,8 @@ export const t = {
   undrain: 'Undrain',
   drainHelp: {
     drain:
-      'The address is removed from all pools that have another healthy address. Wait for the TTL before you stop the server. It is used by:',
+      'The address is removed from all pools that have another healthy address. Wait for the TTL before you stop the server. ' +
+      'It is used by:',
     undrain: 'The address returns to responses while it is healthy. It is used by:',
   },
 

@@ -22,7 +22,8 @@ export const list = { views: /** @type {View[]} */ ([]), done: false, why: '' };
 export async function load() {
   if (isRestricted()) return; // restricted users cannot list views
   try {
-    const [views] = await Promise.all([get('/eider/v1/views'), state.route.page === 'views' && countrymap.load()]); // only this page needs the GeoIP database
+    // Only this page needs the GeoIP database.
+    const [views] = await Promise.all([get('/eider/v1/views'), state.route.page === 'views' && countrymap.load()]);
     Object.assign(list, { views, done: true, why: '' });
   } catch (e) {
     list.why = /** @type {Error} */ (e).message;
