@@ -94,8 +94,8 @@ func WithAttributes(view Reader, apex record.Name, set record.RRset) StoredRRset
 	return StoredRRset{set, record.Attributes{Claims: claims, Note: note}}
 }
 
-// NoVersion is the version of an RRset without records and comments.
-const NoVersion = "none"
+// noVersion is the version of an RRset without records and comments.
+const noVersion = "none"
 
 // Digest returns the record.RRsetDigest of s.
 func (s *StoredRRset) Digest() []byte {
@@ -105,7 +105,7 @@ func (s *StoredRRset) Digest() []byte {
 // Version returns a text that changes whenever s is edited.
 func (s *StoredRRset) Version() string {
 	if len(s.Data)+len(s.Note.Disabled)+len(s.Note.UserComments()) == 0 {
-		return NoVersion
+		return noVersion
 	}
 	return hex.EncodeToString(s.Digest())
 }

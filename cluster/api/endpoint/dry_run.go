@@ -73,7 +73,7 @@ func restrictLike(view, other operator.Reader) operator.Reader {
 
 func withoutCommands(list []effects.Override) []effects.Override {
 	for i := range list {
-		list[i].Text = WithoutCommands(list[i].Text)
+		list[i].Text = trimCommands(list[i].Text)
 	}
 	return list
 }

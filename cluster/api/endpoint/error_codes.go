@@ -43,15 +43,15 @@ func (e *Error) errorCode() string {
 
 // message returns the text for users of a graphical client, or "" if it is the same as Text.
 func (e *Error) message() string {
-	if text := WithoutCommands(strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")); text != e.Text {
+	if text := trimCommands(strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")); text != e.Text {
 		return text
 	}
 	return ""
 }
 
-// WithoutCommands returns a message without its last clauses, from the first one on that recommends
+// trimCommands returns a message without its last clauses, from the first one on that recommends
 // a command or a flag. It affects only what is displayed.
-func WithoutCommands(text string) string {
+func trimCommands(text string) string {
 	for _, hint := range [...]string{"`eider ", ": eider ", "--force"} {
 		before, _, found := strings.Cut(text, hint)
 		clause := max(strings.LastIndex(before, "; "), strings.LastIndex(before, ". "), strings.LastIndex(before, ", or "))
