@@ -50,7 +50,8 @@ func (b *batchState) violate(v Violation, n record.ReasonNumber, args ...any) er
 		return refuse(n, args...)
 	}
 	if b.enforces(v.Kind) {
-		v.Reason = record.NewReason(n, args...).Error()
+		coded := record.EncodeReason(record.NewReason(n, args...)) // some arguments have another text in earlier releases
+		v.Reason = record.FormatReasons([]record.Result{{Cause: n.Cause(), Coded: coded}})[0].Reason
 		b.violations.add(v)
 	}
 	return nil
