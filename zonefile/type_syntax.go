@@ -62,7 +62,7 @@ func SplitParts(t record.Type, rdata string) []string {
 }
 
 // joinParts is the inverse of SplitParts. missing is the index of the first value that is empty but
-// required, or -1.
+// required, or -1; rdata then ends before it.
 func joinParts(t record.Type, values []string) (rdata string, missing int) {
 	parts, words := partsOf(t), make([]string, len(values))
 	for i, value := range values {
@@ -71,7 +71,7 @@ func joinParts(t record.Type, values []string) (rdata string, missing int) {
 		case isTextField(t, i) && (value != "" || i < len(parts)-1) && !strings.HasPrefix(value, `"`):
 			words[i] = `"` + strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, `"`, `\"`).Replace(value) + `"` // escapes stay
 		case words[i] == "" && i < len(parts) && !parts[i].Optional:
-			return "", i
+			return strings.Join(words[:i], " "), i
 		}
 	}
 	return strings.Join(words, " "), -1

@@ -135,7 +135,7 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	parts, data := partsOf(rr.Type), f.Data
 	if f.Parts != nil {
 		var missing int
-		if data, missing = joinParts(rr.Type, f.Parts); missing >= 0 {
+		if data, missing = joinParts(rr.Type, f.Parts); missing >= 0 && p.isValidStart(rr.Type, data) {
 			p.Errors = append(p.Errors, Problem{Field: "data", Part: missing + 1, Text: "expected " + parts[missing].What})
 			return
 		}
@@ -158,6 +158,17 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	if len(parts) > 1 {
 		p.Errors[len(p.Errors)-1].Part = min(wordsBefore(tokens, err)+1, len(parts))
 	}
+}
+
+// isValidStart reports whether the words of incomplete rdata have no error.
+func (p *TypedParser) isValidStart(t record.Type, data string) bool {
+	tokens, err := splitData(data)
+	if err != nil {
+		return false
+	}
+	parser := rdataParser{origin: p.Zone, dottedIsAbsolute: true}
+	_, err = parser.parse(t, token{line: 1, column: 1}, tokens)
+	return err == nil || wordsBefore(tokens, err) == len(tokens)
 }
 
 // isPlainText reports whether data is the text of a TXT record itself, not its zone file syntax.

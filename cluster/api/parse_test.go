@@ -75,6 +75,7 @@ func TestTypedRecords(t *testing.T) {
 		{"a missing part is named", form("", "MX", "10"), "error data1"},
 		{"parts are quoted", parts("CAA", "0", "issue", "ca.test; policy=ev"), `["0" "issue" "ca.test; policy=ev"]`},
 		{"an empty part is named", parts("MX", "", "mail"), "error data0"},
+		{"an invalid part comes before an empty one", parts("SRV", "1", "x", "", ""), "error data1"},
 		{"an address is no host name", form("www", "CNAME", "192.0.2.1"), "warning data"},
 		{"a private key is reported", form("", "TXT", "-----BEGIN PRIVATE KEY-----"), "warning data 1:1 this is a private key"},
 		{"a line has a whole text", text("_dmarc 5m TXT v=DMARC1; p=reject\r\n"), `_dmarc.a.test. 300 TXT "v=DMARC1; p=reject"`},
