@@ -85,6 +85,7 @@ func TestLongInputIsKept(t *testing.T) {
 	p.step("a second replacement in an RRset keeps the first", "#/zones", func() {
 		for _, last := range []string{"11", "12"} {
 			p.typeInto(".search input", "192.0.2."+last)
+			p.wait(`document.querySelector('.found .data')?.innerText.startsWith('192.0.2.` + last + `')`)
 			p.waitForText("2 in 1 zone")
 			p.clickSelector(".found thead input")
 			p.typeInto("[name=to]", "198.51.100."+last+"\n")

@@ -134,7 +134,11 @@ func TestLongEdits(t *testing.T) {
 		p.T = t
 		p.click("Add record")
 		p.selectOption("[name=type]", "MX")
-		for data, warning := range map[string]string{"10 192.0.2.5": "a name, not an address", "10 https://www.example.org/": "looks like a URL", "10 missing": "no address in this zone"} {
+		for data, warning := range map[string]string{
+			"10 192.0.2.5":                "a name, not an address",
+			"10 https://www.example.org/": "looks like a URL",
+			"10 missing":                  "no address in this zone",
+		} {
 			p.typeInto("[name=data0]", data)
 			p.waitForText(warning)
 		}

@@ -99,7 +99,9 @@ func TestLongFeedback(t *testing.T) {
 		p.click("Add record")
 		p.selectOption("[name=type]", "CNAME")
 		p.typeInto("[name=name]", "link")
-		for data, want := range map[string]string{"192.0.2.7": "not an address", "2001:db8::7": "not an address", "https://example.net/": "a URL"} {
+		for data, want := range map[string]string{
+			"192.0.2.7": "not an address", "2001:db8::7": "not an address", "https://example.net/": "a URL",
+		} {
 			p.typeInto("[name=data]", data)
 			p.waitForHint("warning", data)
 			p.waitForHint("warning", want)

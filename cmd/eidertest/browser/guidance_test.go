@@ -50,7 +50,7 @@ func TestLongGuidance(t *testing.T) {
 		for _, tt := range []struct{ name, data, class, want string }{
 			{"@", "v=spf1 mx a:mail.example.net/24 ip4:192.0.2.0/24 ip6:2001:db8::1 include:example.net -all", "", "other senders fails"},
 			{"@", "v=spf1 ip4:192.0.2.700 -all", "warning", "ip4:192.0.2.700"},
-			{"@", "v=spf1 include=example.net -all", "warning", "is invalid"},
+			{"@", "v=spf1 include=example.net -all", "warning", "invalid term"},
 			{"@", "v=spf1 " + strings.Repeat("include:example.net ", 11) + "-all", "warning", "11 DNS lookups"},
 			{"@", "v=spf1 +all", "warning", "anyone"},
 			{"@", "v=spf1 mx", "warning", "end the record"},

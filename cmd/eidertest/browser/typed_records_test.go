@@ -168,7 +168,8 @@ func TestLongWarningsOpenTheReview(t *testing.T) {
 			tt.fill()
 			p.click("Save")
 			p.waitForText("ready to commit")
-			p.wait(fmt.Sprintf(`[...document.querySelectorAll('.review :is(.notice, .effect)')].some((e) => e.innerText.includes(%q))`, tt.want))
+			const remarks = `[...document.querySelectorAll('.review :is(.notice, .effect)')]`
+			p.wait(fmt.Sprintf(`%s.some((e) => e.innerText.includes(%q))`, remarks, tt.want))
 			p.screenshot("review-" + tt.name)
 		})
 	}
@@ -221,7 +222,7 @@ func TestLongReview(t *testing.T) {
 		p.click("Override the owner")
 		p.waitForText("This overrides the owners")
 		p.wait(`document.querySelector('dialog footer button.primary').disabled`)
-		p.wait(`((text) => text.includes('git') && text.includes('guard'))(document.querySelector('.notice.stop').innerText)`)
+		p.wait(`/"git".*guard "app A", set by "\w/s.test(document.querySelector('.notice.stop').innerText)`)
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.20")
 		p.click("Override the guard")
 		p.commit()

@@ -19,7 +19,8 @@ import { sentence, t } from './text.js';
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
- * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, overrides: import('./overrides.js').Override[], forced: string[], outdated: boolean, diff: ZoneDiff[],
+ * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, overrides: import('./overrides.js').Override[],
+ *   forced: string[], outdated: boolean, diff: ZoneDiff[],
  *   outcome: import('./omissions.js').Outcome, warnings: {line?: number, column?: number, text: string}[], key: string}} Confirmation
  * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run
  */

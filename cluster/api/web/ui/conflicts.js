@@ -20,7 +20,10 @@ export const conflictsOf = (body) =>
     return entry ? [{ entry, is: { ...is, records: is.records ?? [] } }] : [];
   });
 
-/** Combines two changes of a list, without the elements that either has removed. @param {string[]} before @param {string[]} a @param {string[]} b */
+/**
+ * Combines two changes of a list, without the elements that either has removed.
+ * @param {string[]} before @param {string[]} a @param {string[]} b
+ */
 const merge = (before, a, b) => [...new Set([...a, ...b])].filter((x) => !before.includes(x) || (a.includes(x) && b.includes(x)));
 
 /**

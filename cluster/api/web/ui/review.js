@@ -301,7 +301,7 @@ async function commitChange() {
       got = await sendPart(part);
     } catch (e) {
       showFailure(/** @type {Failure} */ (e), part);
-      commit.interrupted = true;
+      Object.assign(commit, { interrupted: true, parts: parts.slice(i) });
       commit.progress = i > 0 ? t.partlyCommitted(i, parts.length) : '';
       if (!state.dialog) showDialog(reviewDialog);
       return;

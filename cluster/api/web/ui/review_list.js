@@ -18,6 +18,7 @@ import { VIEW, parseRecord, recordKey, typeName } from './view_records.js';
 
 const maxShown = 300; // RRsets or side effects
 const maxUnchecked = 50; // RRsets, until the dry run is complete
+const maxReported = 10_000; // RRsets of a dry run; if it has fewer, all others are unchanged
 const maxUnchanged = 4; // records of an RRset
 
 /** @param {'' | '+' | '\u2212'} sign @param {...import('./dom.js').Kid} kids */
@@ -75,12 +76,9 @@ export function changeList(preview, isChecking, drop) {
     const name = toUnicode(relativeName(e.name, e.zone));
     const own = effects.get(nameOf(e)) ?? [];
     effects.delete(nameOf(e));
-    const after = preview?.rrsets.get(staged.keyOf(e.zone, e)) ?? {
-      name: e.name,
-      type: e.type,
-      ttl: e.ttl,
-      records: staged.remainingRecords(e),
-    };
+    const stored = { ttl: e.had?.ttl ?? 0, records: e.had?.records ?? [] };
+    const omitted = preview && preview.rrsets.size < maxReported ? stored : { ttl: e.ttl, records: staged.remainingRecords(e) };
+    const after = preview?.rrsets.get(staged.keyOf(e.zone, e)) ?? { name: e.name, type: e.type, ...omitted };
     return h(
       'div.rrset',
       { key: staged.keyOf(e.zone, e) },

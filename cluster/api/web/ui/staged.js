@@ -217,7 +217,10 @@ export function annotate(zone, set, had, record, note) {
   saveEntry(e);
 }
 
-/** The staged lease of a record; empty if there is none. @param {string} zone @param {{name: string, type: string}} set @param {string} key */
+/**
+ * The staged lease of a record; empty if there is none.
+ * @param {string} zone @param {{name: string, type: string}} set @param {string} key
+ */
 export function leaseOf(zone, set, key) {
   const e = entryOf(zone, set);
   return e?.notes?.[recordKey(e, e.now[positionOf(e, key)] ?? '')]?.expires ?? '';

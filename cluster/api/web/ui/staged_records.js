@@ -6,7 +6,11 @@ import { findPosition, zone } from './zone.js';
 
 /** @typedef {import('./state.js').RRset} RRset */
 
-/** The last loaded version of an RRset of the open zone. @param {{name: string, type: string}} set @param {RRset[]} [sets] an earlier state */
+/**
+ * The last loaded version of an RRset of the open zone.
+ * @param {{name: string, type: string}} set
+ * @param {RRset[]} [sets] an earlier state of the zone
+ */
 export function currentRRset(set, sets = zone.sets) {
   const at = findPosition(sets, set);
   return at.there ? sets[at.index] : null;

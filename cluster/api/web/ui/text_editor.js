@@ -11,7 +11,11 @@ import { editableData, editableName, parseText } from './typed.js';
 import { formatRecord, haveSameTTL, joinOwner, recordKey, rrsetOf } from './view_records.js';
 import { zone } from './zone.js';
 
-/** @typedef {import('./state.js').RRset} RRset @typedef {import('./record_rows.js').Row} Row @typedef {import('./typed.js').Parsed} Parsed */
+/**
+ * @typedef {import('./state.js').RRset} RRset
+ * @typedef {import('./record_rows.js').Row} Row
+ * @typedef {import('./typed.js').Parsed} Parsed
+ */
 
 const maxRows = 5000;
 /** `rows` are the records in the text; a filter may hide other records of their RRsets. `seen` is the zone at that time. */

@@ -55,7 +55,7 @@ export const haveSameTTL = (a, b) => a.view === b.view && a.type === b.type;
  * @param {string} text
  * @returns {[string, string]}
  */
-export function splitOwner(text) {
+function splitOwner(text) {
   const [, name, view] = /^(|.*[^\\])@([a-z0-9](?:[\w-]*[a-z0-9])?)$/i.exec(text) ?? [];
   return view ? [name || '@', view.toLowerCase()] : [text, ''];
 }
@@ -67,7 +67,7 @@ export const joinOwner = (name, view) => (view ? `${name === '@' ? '' : name}@${
 const splitAbsolute = (owner) => (owner.endsWith('.') ? [owner, ''] : splitOwner(owner));
 
 /** The RRset of a diff line. @param {{owner: string, type: string}} line */
-export function rrsetOfLine({ owner, type }) {
+function rrsetOfLine({ owner, type }) {
   const [name, view] = splitAbsolute(owner);
   return rrsetOf(name, type, view);
 }
