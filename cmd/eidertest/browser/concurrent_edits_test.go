@@ -46,6 +46,7 @@ func TestLongRowsKeepTheirRecords(t *testing.T) {
 
 	reset("ticked")
 	p.step("Remove stages the ticked record", home, func() {
+		other.T = p.T
 		p.clickSelector(`[aria-label="Select ticked A 192.0.2.12"]`)
 		other.removeRecord("ticked A 192.0.2.11")
 		p.waitForNoText("192.0.2.11")
@@ -55,6 +56,7 @@ func TestLongRowsKeepTheirRecords(t *testing.T) {
 	})
 	reset("open")
 	p.step("the form stays open", home, func() {
+		other.T = p.T
 		p.click("Edit open A 192.0.2.13")
 		p.typeInto("[name=data]", "192.0.2.14")
 		other.removeRecord("open A 192.0.2.11")

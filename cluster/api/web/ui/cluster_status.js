@@ -80,6 +80,7 @@ export function subscribe() {
   const on = (name, handle) =>
     source?.addEventListener(name, (e) => {
       if (!lastIndex && wasUnsubscribed) listeners.forEach((call) => call());
+      else if (!lastIndex) dispatchEvent(new Event('subscribed'));
       lastIndex = e.lastEventId || lastIndex;
       expectHeartbeat();
       handle(JSON.parse(e.data));

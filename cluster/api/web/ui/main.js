@@ -32,7 +32,7 @@ import { signOut, signInPage, loadSession } from './signin.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
 import * as statistics from './statistics.js';
 import { t, userName } from './text.js';
-import { loadZone, reloadRRsets, zone } from './zone.js';
+import { loadZone, reloadIfOutdated, reloadRRsets, zone } from './zone.js';
 import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
 import { zoneActions } from './zone_actions.js';
@@ -361,6 +361,7 @@ function onRemoteChange(change) {
 }
 
 addEventListener('hashchange', loadRoute);
+addEventListener('subscribed', reloadIfOutdated); // the first records were requested without waiting for the stream
 addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();
 redraw();

@@ -67,6 +67,14 @@ async function loadPages(apex) {
 }
 let reading = 0;
 
+/** Loads the open zone again if it has another serial by now. */
+export async function reloadIfOutdated() {
+  await loading;
+  const { apex } = zone;
+  const line = apex && zone.serial ? await get(zonePath(apex)).catch(() => null) : null;
+  if (line && apex === zone.apex && line.serial !== zone.serial) await loadZone(apex);
+}
+
 /**
  * Loads one RRset; null if it does not exist.
  * @param {string} apex
