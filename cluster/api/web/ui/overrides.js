@@ -1,9 +1,10 @@
 // The owners and guards that refuse a change, and their override by an administrator.
+import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { isAdmin, isUser } from './rights.js';
 import { sentence, t } from './text.js';
 
-/** @typedef {{kind: string, text: string}} Override */
+/** @typedef {{kind: string, zone: string, name?: string, type?: string, owner?: string, guard?: string, text: string}} Override */
 
 const maxListed = 20; // of each kind
 
@@ -29,6 +30,10 @@ export async function sendForced(kinds, send) {
   }
 }
 
+/** A rule that no longer refuses the change. @param {Override} rule */
+const describe = ({ zone, name, type, owner, guard }) =>
+  t.overriddenRule([displayName(name ?? zone), type].filter(Boolean).join(' '), owner ?? guard ?? '');
+
 /**
  * Names each rule, with a button for each kind that is not overridden yet.
  * @param {Override[]} rules
@@ -39,8 +44,10 @@ export function overridesNotice(rules, forced, override) {
   const kinds = [...new Set(rules.map((rule) => rule.kind))];
   const missing = kinds.filter((kind) => !forced.includes(kind));
   const section = (/** @type {string} */ kind) => {
-    const texts = [...new Set(rules.filter((rule) => rule.kind === kind).map((rule) => sentence(rule.text)))];
     const isMissing = missing.includes(kind);
+    const texts = [
+      ...new Set(rules.filter((rule) => rule.kind === kind).map((rule) => (isMissing ? sentence(rule.text) : describe(rule)))),
+    ];
     return h(
       'div.rules',
       { key: kind },

@@ -352,6 +352,7 @@ export const t = {
   override: { guard: 'Override the guard', owner: 'Override the owner' },
   /** @type {Record<string, string>} */
   overridden: { guard: 'This overrides the guards of the zone.', owner: 'This overrides the owners of records.' },
+  overriddenRule: (/** @type {string} */ where, /** @type {string} */ rule) => `${where}: "${rule}"`,
   colOwner: 'Owner',
   automaticPTR: 'automatic',
   asOwner: (/** @type {string} */ owner) => ` as owner ${owner}`,
