@@ -103,7 +103,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 	}
 	served, disabled := b.othersIn(s)
 	adds := len(addedData(&op)) > 0
-	if len(served)+len(disabled) == 0 && (isFree || adds || len(own) > 0 && !b.isGenerated(s)) {
+	if len(served)+len(disabled) == 0 && (isFree || adds || b.servesOwn(s, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}
@@ -144,6 +144,16 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 		part(record.OpAdd, given)
 	}
 	return ops
+}
+
+// servesOwn reports whether an RRset has the records own, or is generated from a POOL or an ALIAS of
+// the writer.
+func (b *batchState) servesOwn(s claimedSet, own [][]byte) bool {
+	if b.isGenerated(s) {
+		s.t, _ = b.sourceAt(s.z, s.name)
+		own = b.ownRecords(s)
+	}
+	return len(own) > 0
 }
 
 // disabledRemovals returns the ops that extend a removal by DNS UPDATE to the writer's disabled

@@ -129,6 +129,18 @@ func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
 	}
 }
 
+func TestLimitedWritersCannotRemoveTheAddressesOfTheirPool(t *testing.T) {
+	s := openSharedZone(t)
+	w := record.Writer{ID: limitedID}
+	applyGranted(s, w, record.Grant{}, claimOps(t, "add own 60 POOL 192.0.2.8"))
+	for _, others := range []string{"add other 60 TXT admin", "add own 60 TXT admin"} {
+		applyAs(s, record.Writer{}, claimOps(t, others))
+		if res := applyGranted(s, w, record.Grant{}, claimOps(t, "clear own A")); res.Status != record.Refused {
+			t.Errorf("after %q: %+v, want a refusal", others, res)
+		}
+	}
+}
+
 func TestRulesLimitRequestedLeases(t *testing.T) {
 	s := openSharedZone(t)
 	grant := record.Grant{Leases: []record.LeaseLimit{{Seconds: 100}}}
