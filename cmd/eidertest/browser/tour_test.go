@@ -257,7 +257,7 @@ func TestLongTour(t *testing.T) {
 		{name: "history", hash: "#/history", want: "created or imported"},
 		{name: "access", hash: "#/access", want: "ddns-key"},
 		{name: "nodes", hash: "#/nodes", want: "voter"},
-		{name: "statistics", hash: "#/statistics", want: "How to enable it"},
+		{name: "statistics", hash: "#/statistics", want: "Top names and clients"},
 		{name: "lookup", hash: "#/lookup", action: fill("[name=name]", "www.zone.test\n"), want: "NOERROR"},
 		{name: "account", hash: "#/account", want: "Change password"},
 	}

@@ -30,6 +30,8 @@ const view = {
   why: '',
   all: /** @type {Statistics | null} */ (null),
   top: /** @type {Top | null} */ (null),
+  /** Unlike the counts, the names and clients need a quorum. */
+  topWhy: '',
 };
 let currentLoad = 0;
 
@@ -37,10 +39,14 @@ export async function load() {
   const mine = ++currentLoad;
   view.read = Infinity; // no reload until this one has ended
   const query = `?period=${view.period}`;
-  const result = await Promise.all([get(`/eider/v1/statistics${query}`), isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null]).then(
-    ([all, top]) => ({ all, top, why: '' }),
-    (e) => ({ all: null, top: null, why: e.message }),
-  );
+  const [all, top] = await Promise.allSettled([
+    get(`/eider/v1/statistics${query}`),
+    isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null,
+  ]);
+  const result = {
+    ...(all.status === 'fulfilled' ? { all: all.value, why: '' } : { all: null, why: all.reason.message }),
+    ...(top.status === 'fulfilled' ? { top: top.value, topWhy: '' } : { top: null, topWhy: top.reason.message }),
+  };
   if (mine === currentLoad) Object.assign(view, result, { read: Date.now(), isLoading: false });
   redraw();
 }
@@ -170,6 +176,7 @@ function content(all) {
         ]
       : [emptyState(t.noQueriesInPeriod, t.statisticsHow)]),
     isAdmin() && view.top && topSection(view.top),
+    view.topWhy && h('section.most', null, h('h2', null, t.topQueries), loadError(view.topWhy)),
   ];
 }
 
