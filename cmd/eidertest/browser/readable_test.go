@@ -83,7 +83,8 @@ func TestLongReadableText(t *testing.T) {
 		p.waitForText("192.0.2.5")
 	})
 	p.step("the order of zones and PTR records", "#/zones", func() {
-		p.waitForTexts(".zones tbody th", "b.org", "müller.example", "mz.com", "zone.test", "2.0.192.in-addr.arpa", "10.0.192.in-addr.arpa")
+		p.waitForTexts(".zones tbody th", "b.org", "müller.example", "mz.com", "zone.test",
+			"2.0.192.in-addr.arpa", "10.0.192.in-addr.arpa")
 		p.click("2.0.192.in-addr.arpa")
 		p.waitForTexts(".records tbody th", "@", "@", "3", "20", "100")
 	})
