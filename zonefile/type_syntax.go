@@ -54,7 +54,8 @@ func SplitParts(t record.Type, rdata string) []string {
 	}
 	values := make([]string, count)
 	for i, word := range tokens[:min(len(tokens), count)] {
-		if values[i] = string(word.text); i == count-1 && (len(tokens) > count || !isTextField(t, i)) {
+		values[i] = string(word.text)
+		if i == count-1 && (len(tokens) > count || !isTextField(t, i)) {
 			values[i] = rdata[word.column-1:]
 		}
 	}

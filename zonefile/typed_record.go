@@ -135,7 +135,8 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	parts, data := partsOf(rr.Type), f.Data
 	if f.Parts != nil {
 		var missing int
-		if data, missing = joinParts(rr.Type, f.Parts); missing >= 0 && p.isValidStart(rr.Type, data) {
+		data, missing = joinParts(rr.Type, f.Parts)
+		if missing >= 0 && p.isValidStart(rr.Type, data) {
 			p.Errors = append(p.Errors, Problem{Field: "data", Part: missing + 1, Text: "expected " + parts[missing].What})
 			return
 		}

@@ -34,7 +34,10 @@ func (p *tab) waitForValue(selector, text string) {
 func (p *tab) selectOption(selector, option string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...(document.querySelector(%q)?.options ?? [])].some((o) => o.value === %q)`, selector, option))
-	eval[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input')); e.dispatchEvent(new Event('change')); })()`, selector, option))
+	eval[any](p,
+		fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.value = %q; `+
+			`e.dispatchEvent(new Event('input')); e.dispatchEvent(new Event('change')); })()`,
+			selector, option))
 }
 
 // Common edits: pasting, canceling, discarding, and concurrent changes by another user.
@@ -126,7 +129,8 @@ func TestLongEdits(t *testing.T) {
 		p.typeInto(".search input", "ANN")
 		p.wait(`document.querySelectorAll('.records tbody tr[data-row]').length === 1`)
 		p.typeInto(".search input", "\b")
-		if out, err := c.Run("record", "show", "www.zone.test", "-c", c.Config); err != nil || !strings.HasPrefix(out, "; requested by <b>Ann</b>\n") {
+		out, err := c.Run("record", "show", "www.zone.test", "-c", c.Config)
+		if err != nil || !strings.HasPrefix(out, "; requested by <b>Ann</b>\n") {
 			t.Errorf("eider record show: %v\n%s", err, out)
 		}
 	})
@@ -160,7 +164,8 @@ func TestLongEdits(t *testing.T) {
 		p.T = t
 		p.navigate("#/zones")
 		p.typeInto(".search input", "192.0.2.7")
-		p.wait(`[...document.querySelectorAll('.found a')].find((a) => a.textContent === 'many.test')?.click() ?? document.querySelector('.records')`)
+		p.wait(`[...document.querySelectorAll('.found a')].find((a) => a.textContent === 'many.test')?.click() ` +
+			`?? document.querySelector('.records')`)
 		p.waitForText("192.0.2.7")
 		p.wait(`[...document.querySelectorAll('.records tbody th')].every((e) => e.textContent === '@')`)
 	})
@@ -168,10 +173,12 @@ func TestLongEdits(t *testing.T) {
 		p.T = t
 		p.typeInto(".search input", "192.0.2.9")
 		p.waitForText("4,298")
-		p.wait(`(() => { const e = document.querySelector('thead input[type=checkbox]'); if (!e.checked) e.click(); return document.querySelector('.bulk'); })()`)
+		p.wait(`(() => { const e = document.querySelector('thead input[type=checkbox]'); ` +
+			`if (!e.checked) e.click(); return document.querySelector('.bulk'); })()`)
 		p.typeInto(".bulk input", "10m")
 		p.wait(`[...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL' && !b.disabled)`)
-		took := eval[float64](p, `(() => { const start = performance.now(); [...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL').click(); return performance.now() - start; })()`)
+		took := eval[float64](p, `(() => { const start = performance.now(); [...document.querySelectorAll('.bulk `+
+			`button')].find((b) => b.textContent === 'Set TTL').click(); return performance.now() - start; })()`)
 		p.waitForText("Review 4,298 changes")
 		p.click("Close")
 		t.Logf("4,298 TTLs staged in %.0f ms", took)

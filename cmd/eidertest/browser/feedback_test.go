@@ -44,7 +44,9 @@ func (p *tab) step(name, hash string, f func()) {
 // waitUncovered waits until an element is in the window and nothing covers its center.
 func (p *tab) waitUncovered(selector string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`((e, box = e?.getBoundingClientRect()) => e?.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2)))(document.querySelector(%q))`, selector))
+	p.wait(fmt.Sprintf(`((e, box = e?.getBoundingClientRect()) => e?.contains(document.elementFromPoint(box.x + box.width / 2, `+
+		`box.y + box.height / 2)))(document.querySelector(%q))`,
+		selector))
 }
 
 // The pages show the current state, and the result of each action where the user looks for it.
@@ -169,7 +171,8 @@ func TestLongFeedback(t *testing.T) {
 	})
 	p.step("a page that failed to load is loaded again", "#/zones", func() {
 		p.waitForText("many.test")
-		eval[any](p, `{ window.realFetch = fetch; window.fetch = async () => Response.json({ error: 'disk error' }, { status: 500 }); } null`)
+		eval[any](p,
+			`{ window.realFetch = fetch; window.fetch = async () => Response.json({ error: 'disk error' }, { status: 500 }); } null`)
 		p.navigate(home)
 		p.waitForText("Disk error")
 		eval[any](p, `void (window.fetch = realFetch)`)
@@ -183,7 +186,8 @@ func TestLongFeedback(t *testing.T) {
 		p.waitForText("created or imported")
 	})
 	p.step("charts have a scale and failed nodes stand out", "#/", func() {
-		p.wait(`document.querySelector('.plot') && [...document.querySelectorAll('.plot span:first-child')].every((e) => parseFloat(e.textContent) > 0)`)
+		p.wait(`document.querySelector('.plot') && ` +
+			`[...document.querySelectorAll('.plot span:first-child')].every((e) => parseFloat(e.textContent) > 0)`)
 		c.Nodes[2].Kill()
 		p.wait(`((e) => e && getComputedStyle(e).backgroundColor === 'rgb(252, 236, 234)')(document.querySelector('tr.down th'))`)
 		p.screenshot("failed-node")

@@ -29,7 +29,8 @@ func TestLongGuidance(t *testing.T) {
 			_, section, _ := strings.Cut(eval[string](p, `document.querySelector('a.help').href`), "/docs/")
 			file, anchor, _ := strings.Cut(section, "#")
 			page, err := os.ReadFile("../../../docs/" + file)
-			if err != nil || section == "web.md" || !strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(anchor, "-", " ")) {
+			if err != nil || section == "web.md" ||
+				!strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(anchor, "-", " ")) {
 				p.Errorf("%s links to %s: %v", hash, section, err)
 			}
 		}
@@ -66,7 +67,11 @@ func TestLongGuidance(t *testing.T) {
 			{"s", "v=DKIM1; p=" + key, "warning", "SELECTOR._domainkey"},
 			{"s._domainkey", "-----BEGIN PRIVATE KEY-----", "warning", "do not publish"},
 		} {
-			eval[any](p, fmt.Sprintf(`for (const [name, value] of [['name', %q], ['data', %q]]) Object.assign(document.querySelector('.fields').elements[name], { value }).dispatchEvent(new Event('input', { bubbles: true })); null`, tt.name, tt.data))
+			eval[any](p,
+				fmt.Sprintf(`for (const [name, value] of [['name', %q], `+
+					`['data', %q]]) Object.assign(document.querySelector('.fields').elements[name], `+
+					`{ value }).dispatchEvent(new Event('input', { bubbles: true })); null`,
+					tt.name, tt.data))
 			p.waitForHint(tt.class, tt.want)
 		}
 		p.inspect("mail-warning")

@@ -36,11 +36,13 @@ func (p *tab) tour(state string, stops []stop) {
 			p.T = t
 			defer func() { p.T = nil }()
 			if s.hash != "" {
-				eval[any](p, `void ((location.hash = '#/account') && dispatchEvent(new Event('hashchange')))`) // closes any open dialog or editor
+				// Closes any open dialog or editor.
+				eval[any](p, `void ((location.hash = '#/account') && dispatchEvent(new Event('hashchange')))`)
 				p.wait(`document.querySelector('[aria-current][href="#/account"]') && !document.querySelector('dialog')`)
 				p.navigate(s.hash)
 				if s.hash != "#/account" {
-					p.wait(`!document.querySelector('[aria-current][href="#/account"]')`) // the Account page has buttons with the same names
+					// The Account page has buttons with the same names.
+					p.wait(`!document.querySelector('[aria-current][href="#/account"]')`)
 				}
 			}
 			if s.action != nil {
@@ -84,7 +86,9 @@ var componentRegexp = regexp.MustCompile(`\b(dialog|confirmAction|pageHeader|tab
 
 // inspectedElsewhere lists the modules whose states need special nodes or a parent zone. The tests in
 // inspection_test.go, undo_test.go and connection_test.go inspect them.
-var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js", "undo.js", "omissions.js", "other_nodes.js"}
+var inspectedElsewhere = []string{
+	"statistics.js", "lookup.js", "delegation.js", "user_role.js", "undo.js", "omissions.js", "other_nodes.js",
+}
 
 // add adds the coverage of a tab since the previous call.
 func (c *coverage) add(p *tab) {
@@ -204,12 +208,22 @@ func TestLongTour(t *testing.T) {
 	reader.run(chromedp.Navigate("about:blank"))
 
 	loadZone(t, c, "zone.test", zone+strings.Join([]string{
-		`@ MX 10 mail`, `@ TXT "v=spf1 mx -all"`, `@ CAA 0 issue "letsencrypt.org"`, `mail A 192.0.2.25`, `mail AAAA 2001:db8::25`, `www AAAA 2001:db8::80`,
+		`@ MX 10 mail`,
+		`@ TXT "v=spf1 mx -all"`,
+		`@ CAA 0 issue "letsencrypt.org"`,
+		`mail A 192.0.2.25`,
+		`mail AAAA 2001:db8::25`,
+		`www AAAA 2001:db8::80`,
 		`a-rather-long-name-of-a-host-in-a-building.floor-17.office AAAA 2001:db8:1234:5678:9abc:def0:1234:5678`,
-		`_sip._tcp SRV 10 60 5060 sip.example.net.`, `mail._domainkey TXT "v=DKIM1; k=rsa; p=` + strings.Repeat("MIIBIjANBgkqhkiG9w0BAQ", 9) + `"`, `shop CNAME www`, "",
+		`_sip._tcp SRV 10 60 5060 sip.example.net.`,
+		`mail._domainkey TXT "v=DKIM1; k=rsa; p=` + strings.Repeat("MIIBIjANBgkqhkiG9w0BAQ", 9) + `"`,
+		`shop CNAME www`,
+		"",
 	}, "\n"))
-	loadZone(t, c, "xn--mnchen-sd-q9ah.example", "$TTL 1h\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 300\n@ NS ns1.zone.test.\n")
-	loadZone(t, c, "a-customer-with-a-very-long-name.and-a-branch-office.example", "$TTL 1h\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 300\n@ NS ns1.zone.test.\nwww A 192.0.2.80\n")
+	loadZone(t, c, "xn--mnchen-sd-q9ah.example",
+		"$TTL 1h\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 300\n@ NS ns1.zone.test.\n")
+	loadZone(t, c, "a-customer-with-a-very-long-name.and-a-branch-office.example",
+		"$TTL 1h\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 300\n@ NS ns1.zone.test.\nwww A 192.0.2.80\n")
 	for _, name := range []string{"old.test", "signed.test", "failed.test"} {
 		loadZone(t, c, name, "$TTL 1\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 1\n@ NS ns1.zone.test.\nwww A 192.0.2.80\n")
 	}
@@ -227,8 +241,10 @@ func TestLongTour(t *testing.T) {
 	run("template", "set", "web", writeFile(t, c, "web.template", "@ NS ns1.zone.test.\nwww A 192.0.2.80\n"))
 	run("token", "add", "acme", "--role", "rules")
 	run("key", "add", "ddns-key")
-	run("acl", "add", "--zone", "zone.test", "--key", "ddns-key", "--allow", "update", "--owner", "subtree:dyn.zone.test", "--type", "A,AAAA")
-	run("acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update", "--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT")
+	run("acl", "add", "--zone", "zone.test", "--key", "ddns-key", "--allow", "update",
+		"--owner", "subtree:dyn.zone.test", "--type", "A,AAAA")
+	run("acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update",
+		"--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT")
 	carol := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "carol", "rules"))
 	carol.acceptInvite()
 	carol.tour("no-access", []stop{
@@ -274,21 +290,33 @@ func TestLongTour(t *testing.T) {
 		{name: "edit-invalid", action: fill("[name=data]", "192.0.2.300\n"), want: "Expected an IPv4 address"},
 		{name: "add", hash: home, action: func() { p.click("Add record"); p.selectOption("[name=type]", "SRV") }, want: "Stage record"},
 		{name: "add-caa", action: func() { p.selectOption("[name=type]", "CAA") }, want: "CA that may issue"},
-		{name: "add-in-view", hash: home, action: func() { p.click("Add record"); p.selectOption("[name=view]", "office") }, want: "Stage record"},
+		{
+			name: "add-in-view", hash: home,
+			action: func() { p.click("Add record"); p.selectOption("[name=view]", "office") }, want: "Stage record",
+		},
 		{name: "add-nothing", action: func() { p.selectOption("[name=type]", "NOTHING") }, want: "no records for this view"},
 		{name: "add-fields-in-view", action: func() { p.selectOption("[name=type]", "SRV") }, want: "Port"},
-		{name: "edit-for-view", hash: home, action: func() { p.click("Edit mail A"); p.selectOption("[name=view]", "office") }, want: "All other clients lose this record"},
+		{
+			name: "edit-for-view", hash: home, action: func() { p.click("Edit mail A"); p.selectOption("[name=view]", "office") },
+			want: "All other clients lose this record",
+		},
 		{name: "view-filter", hash: home, action: func() { p.selectOption(".filter + .filter select", "office") }, want: "3 records"},
 		{name: "selected", hash: home, action: func() {
 			p.clickSelector(".records tbody input")
 		}, want: "1 selected"},
 		{name: "as-text", hash: home, action: click("Edit as text"), want: "Deleted lines remove records"},
 		{name: "as-text-invalid", action: func() { p.typeInto("dialog textarea", "www A\n"); p.click("Stage changes") }, want: "Line 1:"},
-		{name: "shortcuts", hash: home, action: func() { p.wait(`document.querySelector('.records')`); p.run(chromedp.KeyEvent("?")) }, want: "this list"},
+		{
+			name: "shortcuts", hash: home,
+			action: func() { p.wait(`document.querySelector('.records')`); p.run(chromedp.KeyEvent("?")) }, want: "this list",
+		},
 		{name: "disable", hash: home, action: click("Edit mail AAAA", "Disable"), want: "All nodes stop serving this record"},
 		{name: "disabled", action: func() { p.click("Disable"); p.wait(`document.querySelector('tr.disabled')`) }, want: "Enable"},
 		{name: "enable", action: click("Enable"), want: "All nodes serve this record again"},
-		{name: "enabled", action: func() { p.click("Enable"); p.wait(`!document.querySelector('.disabled, dialog')`) }, want: "2001:db8::25"},
+		{
+			name: "enabled", action: func() { p.click("Enable"); p.wait(`!document.querySelector('.disabled, dialog')`) },
+			want: "2001:db8::25",
+		},
 		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Which names"},
 		{name: "staged", hash: home, action: func() {
 			p.click("Remove shop CNAME")
@@ -305,7 +333,10 @@ func TestLongTour(t *testing.T) {
 			run("record", "set", "www.zone.test", "A", "192.0.2.80", "192.0.2.99")
 			p.click("Review")
 		}, want: "Someone else changed the same records"},
-		{name: "committed", action: func() { p.click("Keep both"); p.waitForText("ready to commit"); p.commit() }, want: "served by every node"},
+		{
+			name: "committed", action: func() { p.click("Keep both"); p.waitForText("ready to commit"); p.commit() },
+			want: "served by every node",
+		},
 		{name: "warning", hash: home, action: func() {
 			p.click("Add record")
 			p.selectOption("[name=type]", "MX")
@@ -347,7 +378,10 @@ func TestLongTour(t *testing.T) {
 	p.click("Close")
 	discard()
 	p.tour("zone", []stop{
-		{name: "guarded", hash: "#/zones/failed.test.", action: func() { p.click("Remove www A"); p.click("Review") }, want: "Override the guard"},
+		{
+			name: "guarded", hash: "#/zones/failed.test.",
+			action: func() { p.click("Remove www A"); p.click("Review") }, want: "Override the guard",
+		},
 	})
 	p.click("Close")
 	discard()
@@ -381,12 +415,14 @@ func TestLongTour(t *testing.T) {
 		}, want: "Undo this change"},
 	})
 	pickZones := func() {
-		p.wait(`(() => { const e = document.querySelector('.zones thead input'); if (e && !e.checked) e.click(); return document.querySelector('.chosen'); })()`)
+		p.wait(`(() => { const e = document.querySelector('.zones thead input'); ` +
+			`if (e && !e.checked) e.click(); return document.querySelector('.chosen'); })()`)
 	}
 	p.tour("zones", []stop{
 		{name: "search", hash: "#/zones", action: fill(".search input", "192.0.2"), want: "signed.test"},
 		{name: "search-selected", action: func() {
-			p.wait(`(() => { const e = document.querySelector('.found thead input'); if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
+			p.wait(`(() => { const e = document.querySelector('.found thead input'); ` +
+				`if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
 			p.typeInto("[name=from]", "192.0.2.80")
 			p.typeInto("[name=to]", "198.51.100.7")
 		}, want: "4 zones"},
@@ -409,7 +445,10 @@ func TestLongTour(t *testing.T) {
 		{name: "new", hash: "#/zones", action: click("Clear selection", "New zone"), want: "Nameservers"},
 		{name: "new-refused", action: fill("dialog input", "zone.test\n"), want: "Not committed."},
 		{name: "template", action: func() { p.selectOption("dialog select", "web"); p.click("Edit") }, want: "Save template"},
-		{name: "template-invalid", action: func() { p.typeInto("dialog textarea", "www A 192.0.2.700\n@ NS"); p.click("Save template") }, want: "Not committed."},
+		{
+			name:   "template-invalid",
+			action: func() { p.typeInto("dialog textarea", "www A 192.0.2.700\n@ NS"); p.click("Save template") }, want: "Not committed.",
+		},
 		{name: "import", hash: "#/zones", action: click("Import"), want: "You can review the changes before"},
 		{name: "import-preview", action: func() {
 			p.typeInto("dialog textarea", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1\nns1 A 192.0.2.1\nwww CNAME 192.0.2.7\n")
@@ -431,23 +470,41 @@ func TestLongTour(t *testing.T) {
 		{name: "checked", hash: "#/zones/signed.test./dnssec", action: click("Check now"), want: "signatures are valid"},
 		{name: "roll", action: click("Roll over keys"), want: "so the zone always validates"},
 		{name: "unsign", action: func() { p.click("Cancel"); p.click("Disable DNSSEC") }, want: "The zone stays signed until"},
-		{name: "ds-published", action: func() { p.click("Cancel"); p.click("DS record is published") }, want: "Older keys are then removed from the zone"},
+		{
+			name: "ds-published", action: func() { p.click("Cancel"); p.click("DS record is published") },
+			want: "Older keys are then removed from the zone",
+		},
 	})
 	p.tour("views", []stop{
-		{name: "explained", hash: "#/views", action: fill(".client [name=name]", "www.zone.test", ".client [name=from]", "198.51.100.9\n"), want: "POOL, group 1 of 2"},
+		{
+			name: "explained", hash: "#/views",
+			action: fill(".client [name=name]", "www.zone.test", ".client [name=from]", "198.51.100.9\n"), want: "POOL, group 1 of 2",
+		},
 		{name: "explained-none", action: fill(".client [name=name]", "missing.zone.test\n"), want: "no such name"},
 		{name: "explain-invalid", action: fill(".client [name=from]", "office\n"), want: "nvalid address"},
 		{name: "add", action: click("Add view"), want: "The longest matching prefix wins"},
 		{name: "add-invalid", action: fill("dialog [name=name]", "Home\n"), want: "Up to 32 lower-case letters"},
 		{name: "change", hash: "#/views", action: click("Edit view office"), want: "Save view"},
-		{name: "change-refused", action: func() { p.typeInto("dialog [name=prefixes]", "10.0.0.0/8 198.51.100.0/24"); p.click("Save view") }, want: "is already in view europe"},
-		{name: "edit-countries", hash: "#/views", action: func() { p.click("Edit view europe"); p.typeInto("dialog [name=countries]", "Germany, ja") }, want: "No GeoIP database is installed"},
+		{
+			name:   "change-refused",
+			action: func() { p.typeInto("dialog [name=prefixes]", "10.0.0.0/8 198.51.100.0/24"); p.click("Save view") },
+			want:   "is already in view europe",
+		},
+		{
+			name: "edit-countries", hash: "#/views",
+			action: func() { p.click("Edit view europe"); p.typeInto("dialog [name=countries]", "Germany, ja") },
+			want:   "No GeoIP database is installed",
+		},
 		{name: "country-invalid", action: func() { p.click("Save view") }, want: "ja is not a country"},
 		{name: "geoip", hash: "#/views", action: click("Upload database"), want: "IPinfo or another vendor"},
-		{name: "geoip-invalid", action: func() { p.selectFile(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") }, want: "Not a MaxMind DB file"},
+		{
+			name: "geoip-invalid", action: func() { p.selectFile(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") },
+			want: "Not a MaxMind DB file",
+		},
 		{name: "geoip-installed", action: func() { p.selectFile(writeGeoIP(t, c.Dir)); p.click("Upload") }, want: "4 countries"},
 		{name: "geoip-remove", action: func() {
-			p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); e?.click(); return e; })()`)
+			p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); ` +
+				`e?.click(); return e; })()`)
 		}, want: "Countries and continents of views will have no effect"},
 		{name: "remove", hash: "#/views", action: click("Remove view office"), want: "A view with records cannot be removed"},
 		{name: "remove-refused", action: click("Remove"), want: "Not committed."},
@@ -460,17 +517,26 @@ func TestLongTour(t *testing.T) {
 		{name: "drain", hash: home + "/pools", action: click("Drain"), want: "Wait for the TTL"},
 	})
 	p.tour("settings", []stop{
-		{name: "refused", hash: home + "/settings", action: func() { p.typeInto("[data-setting=guard] [name=removals]", "300"); p.click("Save settings") }, want: "Not committed."},
+		{
+			name: "refused", hash: home + "/settings",
+			action: func() { p.typeInto("[data-setting=guard] [name=removals]", "300"); p.click("Save settings") }, want: "Not committed.",
+		},
 		{name: "template", action: click("Save as template"), want: "Save template"},
 		{name: "clone", action: click("Close", "Clone zone"), want: "Name of the new zone"},
 		{name: "clone-preview", action: fill("dialog [name=name]", "copy.test\n"), want: "records added"},
-		{name: "delete", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Delete") }, want: "All nodes stop serving"},
+		{
+			name: "delete", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Delete") },
+			want: "All nodes stop serving",
+		},
 	})
 	p.tour("access", []stop{
 		{name: "who-can-change", hash: "#/access", action: fill(".may input", "www.zone.test\n"), want: "By access rule:"},
 		{name: "token", action: click("Add token"), want: "The program that uses the token"},
 		{name: "token-created", action: fill("dialog input", "dhcp\n"), want: "It is not shown again"},
-		{name: "user", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Add user") }, want: "As shown in the history"},
+		{
+			name: "user", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Add user") },
+			want: "As shown in the history",
+		},
 		{name: "user-refused", action: fill("dialog input", "carol\n"), want: "Not committed."},
 		{name: "user-created", action: fill("dialog input", "dave\n"), want: "Link for dave"},
 		{name: "reset", action: func() {
@@ -486,10 +552,17 @@ func TestLongTour(t *testing.T) {
 	})
 	p.tour("account", []stop{
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
-		{name: "password-invalid", action: fill("[name=old]", "something else", "[name=fresh]", password, "[name=again]", password, "[name=code]", "123456\n"), want: "Not committed."},
+		{
+			name:   "password-invalid",
+			action: fill("[name=old]", "something else", "[name=fresh]", password, "[name=again]", password, "[name=code]", "123456\n"),
+			want:   "Not committed.",
+		},
 		{name: "factor-on", hash: "#/account", want: "10 recovery codes left"},
 		{name: "factor-remove", action: click("Remove the second factor"), want: "with your password only"},
-		{name: "factor-remove-other", hash: "#/access", action: click("Remove the second factor of alice"), want: "until a new second factor is set up"},
+		{
+			name: "factor-remove-other", hash: "#/access", action: click("Remove the second factor of alice"),
+			want: "until a new second factor is set up",
+		},
 	})
 	restricted := []stop{
 		{name: "overview", hash: "#/", want: "What you can change"},
@@ -519,15 +592,19 @@ func TestLongTour(t *testing.T) {
 	// Invalid signatures and disk errors are simulated with mocked responses.
 	eval[any](p, `{
 		const realFetch = window.fetch;
-		window.fetch = async (path, ...more) => (path.endsWith('/dnssec/check') ? Response.json({ signatures: 8, problems: ['www.signed.test. A: signature expired'] }) : realFetch(path, ...more));
+		window.fetch = async (path, ...more) => (path.endsWith('/dnssec/check')
+			? Response.json({ signatures: 8, problems: ['www.signed.test. A: signature expired'] })
+			: realFetch(path, ...more));
 	} null`)
 	p.tour("bad", []stop{{name: "signatures", hash: "#/zones/signed.test./dnssec", action: click("Check now"), want: "1 problem found"}})
-	eval[any](p, `void (window.fetch = async (path) => Response.json(path.startsWith('/eider/v1/cluster') ? {} : { error: 'reading the store: input/output error' }, { status: 500 }))`)
+	eval[any](p, `void (window.fetch = async (path) => Response.json(path.startsWith('/eider/v1/cluster') ? {} `+
+		`: { error: 'reading the store: input/output error' }, { status: 500 }))`)
 	broken := slices.Clone(pages[:len(pages)-1]) // the Account page needs no request
 	for i := range broken {
 		broken[i].want = "input/output error"
 	}
-	p.tour("broken", append(broken, stop{name: "search", hash: "#/zones", action: fill(".search input", "nomatch"), want: "Failed to load"}))
+	p.tour("broken",
+		append(broken, stop{name: "search", hash: "#/zones", action: fill(".search input", "nomatch"), want: "Failed to load"}))
 	covered.add(p)
 	p.run(chromedp.Reload())
 	p.wait(`document.querySelector('nav.rail')`)
@@ -545,7 +622,10 @@ func TestLongTour(t *testing.T) {
 	p.waitForText("No majority.")
 	p.tour("no-majority", pages)
 	p.tour("no-majority", []stop{
-		{name: "review", hash: home, action: func() { p.click("Remove mail A"); p.click("Review") }, want: "Changes are not possible until"},
+		{
+			name: "review", hash: home, action: func() { p.click("Remove mail A"); p.click("Review") },
+			want: "Changes are not possible until",
+		},
 		{name: "new-zone", hash: "#/zones", action: click("New zone"), want: "Create zone"},
 		{name: "token", hash: "#/access", action: click("Add token"), want: "The program that uses the token"},
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},

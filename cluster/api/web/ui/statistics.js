@@ -14,9 +14,11 @@ import { capitalizeNode, formatTime, nodeName, number, t } from './text.js';
  * @typedef {Record<string, number>} Counts
  * @typedef {{start: string, seconds: number, queries: number, rcodes?: Counts, latency_p99_seconds?: number}} Interval
  * @typedef {{node: string, error?: string, queries: number, intervals: Interval[]}} NodeStatistics
- * @typedef {{start: string, step_seconds: number, steps: number, queries: number, rcodes?: Counts, types?: Counts, transports?: Counts, nodes: NodeStatistics[]}} Statistics
+ * @typedef {{start: string, step_seconds: number, steps: number, queries: number, rcodes?: Counts, types?: Counts,
+ *   transports?: Counts, nodes: NodeStatistics[]}} Statistics
  * @typedef {{of: string, queries: number}} TopEntry
- * @typedef {{since?: string, queries: number, names: TopEntry[], clients: TopEntry[], zones: TopEntry[], nodes: {node: string, enabled: boolean, error?: string}[]}} Top
+ * @typedef {{since?: string, queries: number, names: TopEntry[], clients: TopEntry[], zones: TopEntry[],
+ *   nodes: {node: string, enabled: boolean, error?: string}[]}} Top
  */
 
 const reloadInterval = 15_000; // ms
