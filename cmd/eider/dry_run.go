@@ -22,6 +22,7 @@ const dryRunStatus = "DRY-RUN"
 
 // dryRun is the state of a command that runs in a sandbox of the node.
 type dryRun struct {
+	command string          // full name
 	sandbox *client.Sandbox // nil until the command connects
 	held    []byte          // the last JSON value of the command, to which the effect is added
 }
@@ -56,7 +57,7 @@ func addDryRun(name string, cmd *cli.Command) {
 		if !c.Bool(flagDryRun) {
 			return action(c)
 		}
-		d := new(dryRun)
+		d := &dryRun{command: name}
 		c.Context = context.WithValue(c.Context, dryRunKey{}, d)
 		err := action(c)
 		if d.sandbox == nil {
@@ -87,7 +88,9 @@ func (d *dryRun) finish(c *cli.Context) error {
 	if c.Bool("json") {
 		return d.writeEffect(c, &effect)
 	}
-	printDifferences(c, &effect)
+	if d.command != "zone delete" { // scripts expect one line from it
+		printDifferences(c, &effect)
+	}
 	printConsequences(c, &effect)
 	printNotice(c, "dry run: nothing was changed")
 	return nil

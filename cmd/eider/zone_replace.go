@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
@@ -182,7 +183,7 @@ func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client
 	})
 	printErr := printDiff(c, d.Diff, out)
 	switch {
-	case out.Preview == nil && client.CannotPreview(err):
+	case out.Preview == nil && (client.CannotPreview(err) || errors.Is(err, operator.ErrNoLeader)):
 		printWarning(c, "the node has not checked the difference: %v", err)
 		err = nil
 	case out.Preview != nil && !c.Bool("json"):
