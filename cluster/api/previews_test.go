@@ -47,6 +47,12 @@ func TestPreviewReportsConsequences(t *testing.T) {
 	}
 }
 
+func TestPreviewsShowAttributesDuringAnUpgrade(t *testing.T) {
+	a := newTestAPI(t, 6)
+	a.expect(a.preview("owner=ci&expires=1h", www("add", firstAddress)), "192.0.2.1 expires at", "192.0.2.1 gets the owner")
+	a.expect(a.preview("", www("comment", `"comments":["x"]`)), "changes its comments")
+}
+
 func TestOverridesAreListedAndSeparate(t *testing.T) {
 	every := []string{`"owner":"git"`, `"owner":"dhcp"`, `"guard":"www A"`, `"guard":"removals`}
 	for _, tt := range []struct {

@@ -2,6 +2,8 @@ package effects
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -56,6 +58,11 @@ func (c *comparison) findSideEffects() {
 	if len(c.was.Note.UserComments()) > 0 && len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsClaims) == 0 {
 		c.addEffect("comments_lost", nil, "loses its comments")
 	}
+	for _, claim := range c.is.Claims {
+		if claim.Expires != 0 && claim.Expires < c.was.Claims.Of(t, claim.RData).Expires { // the differences omit renewals
+			c.addEffect("lease_shortened", claim.RData, "expires earlier, at %s", time.Unix(claim.Expires, 0).UTC().Format(time.RFC3339))
+		}
+	}
 	if c.request&setsClaims != 0 {
 		return
 	}
@@ -70,6 +77,23 @@ func (c *comparison) findSideEffects() {
 		case c.request&removesRecords == 0:
 			c.compareClaims(claim, record.Claim{})
 		}
+	}
+}
+
+// describeUnlistedAttributes describes the attributes that the differences lack below
+// record.AttributesLevel.
+func (c *comparison) describeUnlistedAttributes() {
+	for _, data := range c.is.Data {
+		was, is := c.was.Claims.Of(c.is.Type, data), c.is.Claims.Of(c.is.Type, data)
+		if was.Expires == 0 && is.Expires != 0 {
+			c.addEffect("attributes", data, "expires at %s", time.Unix(is.Expires, 0).UTC().Format(time.RFC3339))
+		}
+		if was.Owner != is.Owner && (is.Owner != "" || c.request&setsClaims != 0) {
+			c.addEffect("attributes", data, "gets the owner %q", is.Owner)
+		}
+	}
+	if c.request&setsComments != 0 && !slices.Equal(c.was.Note.UserComments(), c.is.Note.UserComments()) {
+		c.addEffect("attributes", nil, "changes its comments, and has %d afterwards", len(c.is.Note.UserComments()))
 	}
 }
 

@@ -38,7 +38,7 @@ type Subject struct {
 
 // SideEffect is a consequence of a change that its operations do not state.
 type SideEffect struct {
-	Kind string `json:"kind"` // replaced, generated, ttl, lease_lost, owner_lost or comments_lost
+	Kind string `json:"kind"` // replaced, generated, ttl, lease_lost, lease_shortened, owner_lost, comments_lost or attributes
 	Subject
 	Record string `json:"record,omitempty"`
 	Text   string `json:"text"`
@@ -159,6 +159,9 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	}
 	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails()})
 	c.findSideEffects()
+	if operator.FeatureLevel(r.After) < record.AttributesLevel {
+		c.describeUnlistedAttributes()
+	}
 	c.findWarnings()
 }
 
