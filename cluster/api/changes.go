@@ -103,6 +103,17 @@ func postChanges(c *endpoint.Call) error {
 		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", ` +
 			`"type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
+	isConditional := len(body.Expect) > 0 || c.R.Header.Get("If-Match") != ""
+	for ; ; c.Attempt++ { // some steps require that their RRset does not change until they are applied
+		err := submitTransaction(c, &body)
+		if isConditional || !c.ShouldRetry(err) {
+			return err
+		}
+	}
+}
+
+// submitTransaction builds the change of a transaction from the current state, and submits it.
+func submitTransaction(c *endpoint.Call, body *changesBody) error {
 	change := record.Change{Reason: body.Reason}
 	var view operator.Reader
 	var level uint16
@@ -125,9 +136,13 @@ func postChanges(c *endpoint.Call) error {
 		change.Pre = append(change.Pre, pre...)
 	}
 	for i := range body.Ops {
-		ops, err := body.stepOps(c, view, &body.Ops[i])
+		step := &body.Ops[i]
+		ops, err := body.stepOps(c, view, step)
 		errs.Add(endpoint.Problem{Op: &i}, err)
 		change.Ops = append(change.Ops, ops...)
+		if err == nil && (step.isDisabling() || step.Expires != "") {
+			change.Pre = append(change.Pre, step.expectUnchanged(c, view)...)
+		}
 	}
 	if err := errs.Err(); err != nil {
 		return err
@@ -163,7 +178,7 @@ func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBo
 	case step.Do == "create-zone":
 		return step.createZoneOps(view)
 	case step.isDisabling():
-		return step.disablingOps(view)
+		return step.disablingOps(c, view)
 	}
 	ops, err := step.ops()
 	if err != nil || step.Expires == "" {
@@ -185,7 +200,7 @@ func submitAndRespond(c *endpoint.Call, apex record.Name, change record.Change) 
 // zoneForIfMatch returns the zone that If-Match refers to, which must be that of all ops. Without
 // the header it returns an empty name.
 func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err error) {
-	if c.R.Header.Get("If-Match") == "" {
+	if c.R.Header.Get("If-Match") == "" || len(ops) == 0 {
 		return "", nil
 	}
 	view, err := c.OpenView()

@@ -10,7 +10,8 @@ import (
 )
 
 // disablingOps returns the ops of a step that disables or enables records, or removes disabled ones.
-func (b *opBody) disablingOps(view operator.Reader) ([]record.Op, error) {
+// The records keep their owners and leases.
+func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.Op, error) {
 	op, err := b.target()
 	if err != nil {
 		return nil, err
@@ -18,33 +19,81 @@ func (b *opBody) disablingOps(view operator.Reader) ([]record.Op, error) {
 	if op.Data, err = parseRecords(op.Owner, op.Type, b.Records, b.Do == "enable"); err != nil {
 		return nil, err
 	}
-	if len(op.Data) == 0 {
-		return nil, endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return nil, err
 	}
-	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
-	for _, data := range op.Data {
-		isServed, isDisabled := record.HasRData(op.Type, stored.Data, data), record.HasRData(op.Type, stored.Note.Disabled, data)
-		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
-		switch {
-		case b.Do == "remove-disabled" && isServed:
-			return nil, endpoint.Invalidf("%s: the record is not disabled; use remove", text)
-		case b.Do != "remove-disabled" && !isServed && !isDisabled:
-			return nil, endpoint.Invalidf("%s: cannot %s a record that does not exist", text, b.Do)
-		}
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
+	if err := b.checkDisabling(view, &op, &stored, options); err != nil {
+		return nil, err
 	}
-	op.Kind, op.Flags = record.OpRemove, record.OpNoted
-	op.TTL = stored.TTL
+	op.Kind, op.Flags, op.TTL = record.OpRemove, record.OpNoted, stored.TTL
 	if len(stored.Data) == 0 {
 		op.TTL = stored.Note.TTL
 	}
+	var ops []record.Op
 	switch b.Do {
+	case "remove-disabled":
+		return []record.Op{op}, nil
 	case "enable":
 		op.Kind, op.Flags = record.OpAdd, record.OpNoted|record.OpKeepTTL
-	case "disable":
+		op.Data = record.WithoutRDataFold(op.Type, record.SortRData(op.Type, op.Data), stored.Data)
+		if len(op.Data) > 0 {
+			ops = append(ops, op)
+		}
+	default:
 		note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, nil, op.Data)
-		return []record.Op{op, note}, err
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, op, note)
 	}
-	return []record.Op{op}, nil
+	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex) && operator.FeatureLevel(view) >= record.AttributesLevel
+	if !adopts || !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)) {
+		return ops, nil
+	}
+	for _, data := range op.Data { // the ops give unowned records to the owner of the request
+		if claim := stored.Claims.Of(op.Type, data); claim.Owner == "" {
+			claim.RData = data
+			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, claim))
+		}
+	}
+	return ops, nil
+}
+
+// checkDisabling returns an error unless the records of op are in the state that the step requires,
+// and would keep their owners and leases.
+func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *operator.StoredRRset, options operator.ChangeOptions) error {
+	switch {
+	case len(op.Data) == 0:
+		return endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
+	case options.Expires != 0 && b.Do != "remove-disabled":
+		return endpoint.Invalidf(`%s %s: %s sets no lease; use "expires" in the steps that add records instead of the parameter`,
+			b.Name, b.Type, b.Do)
+	}
+	for _, data := range op.Data {
+		isServed, isDisabled := record.HasRData(op.Type, stored.Data, data), record.HasRData(op.Type, stored.Note.Disabled, data)
+		claim := stored.Claims.Of(op.Type, data)
+		losesClaim := (claim.Owner != "" || claim.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
+		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
+		switch {
+		case b.Do == "remove-disabled" && isServed:
+			return endpoint.Invalidf("%s: the record is not disabled; use remove", text)
+		case b.Do != "remove-disabled" && !isServed && !isDisabled:
+			return endpoint.Invalidf("%s: cannot %s a record that does not exist", text, b.Do)
+		case b.Do == "disable" && losesClaim && claim.Owner != record.OwnerReverse:
+			return endpoint.Invalidf("%s: the record would lose its owner and lease; first run `eider cluster upgrade finish`", text)
+		}
+	}
+	return nil
+}
+
+// expectUnchanged returns the preconditions that the RRset of a step is as its ops were built from.
+func (b *opBody) expectUnchanged(c *endpoint.Call, view operator.Reader) []record.Precondition {
+	op, _ := b.target() // stepOps has reported the error
+	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
+	return c.ExpectVersion(view, op.Zone, op.Owner, op.Type, stored.Version())
 }
 
 // permanent is the value of expires that ends the lease of a record without removing it.
@@ -82,7 +131,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 		if !claim.Excludes(writer) {
 			claim.Owner = writer
 		}
-		isShorter := end != 0 && end < claim.Expires
+		isShorter := end != 0 && (end < claim.Expires || options.Expires != 0)
 		claim.RData, claim.Expires = data, 0
 		if isShorter { // record.SetClaim keeps a later end
 			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, claim))

@@ -32,7 +32,11 @@ func loadTestZones(t *testing.T, level byte) *storetest.Store {
 
 func newTestAPI(t *testing.T, level byte) testAPI {
 	s := loadTestZones(t, level)
-	server, err := admin.New(admin.Options{Proposer: storeProposer{s, uint16(level)}, Reader: func() operator.Reader { return s.View() }})
+	return newTestAPIOf(t, s, storeProposer{s, uint16(level)})
+}
+
+func newTestAPIOf(t *testing.T, s *storetest.Store, p operator.Proposer) testAPI {
+	server, err := admin.New(admin.Options{Proposer: p, Reader: func() operator.Reader { return s.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,6 +179,65 @@ func TestStepsChangeAttributes(t *testing.T) {
 			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), tt.want...)
 		})
 	}
+}
+
+func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
+	type request struct{ query, step string }
+	disable, enable, add := www("disable", firstAddress), www("enable", firstAddress), www("add", firstAddress)
+	for _, tt := range []struct {
+		rule     string
+		level    byte
+		requests []request
+		status   string // of the last request
+		want     string // in the RRset afterwards
+	}{
+		{"disabling gives no lease", 7, []request{{"expires=1h", disable}}, "422", "!expires"},
+		{"enabling gives no lease", 7, []request{{"", disable}, {"expires=1h", enable}}, "422", "!expires"},
+		{"disabling gives no owner", 7, []request{{"owner=ci", disable}}, "200", "!owned_by"},
+		{"enabling gives no owner", 7, []request{{"", disable}, {"owner=ci", enable}}, "200", "!owned_by"},
+		{"enabling a served record does nothing", 7, []request{{"expires=1h", add}, {"", enable}}, "200", "expires"},
+		{"enabling keeps a lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", enable}}, "200", "expires"},
+		{"adding it twice ends the lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", add}, {"", add}}, "200", "!expires"},
+		{"an unfinished upgrade loses no owner", 6, []request{{"owner=ci", add}, {"owner=ci", disable}}, "422", "owned_by"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPI(t, tt.level)
+			var response string
+			for _, r := range tt.requests {
+				response = a.send("POST", "/changes?"+r.query, `{"ops":[`+r.step+`]}`)
+			}
+			a.expect(response, tt.status+" {")
+			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), tt.want)
+		})
+	}
+}
+
+func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("expires=1h", www("add", firstAddress))
+	a.change("", www("disable", firstAddress))
+	a.expect(a.send("POST", "/changes", `{"ops":[`+www("add", firstAddress)+`]}`), "keeps its lease")
+}
+
+// racingProposer applies other ops before the first change.
+type racingProposer struct {
+	storeProposer
+	first *[]record.Op
+}
+
+func (p racingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if len(*p.first) > 0 {
+		p.store.Must(*p.first...)
+		*p.first = nil
+	}
+	return p.storeProposer.Propose(ctx, changes)
+}
+
+func TestDisablingRevivesNoRemovedRecord(t *testing.T) {
+	s, removal := loadTestZones(t, 7), storetest.Remove(t, "www.a.test. 60 A 192.0.2.1")
+	a := newTestAPIOf(t, s, racingProposer{storeProposer{s, 7}, &removal})
+	a.expect(a.send("POST", "/changes", `{"ops":[`+www("disable", firstAddress)+`]}`), "422 {", "does not exist")
+	a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), "!192.0.2.1")
 }
 
 func TestSearchMatchesReadableForms(t *testing.T) {

@@ -172,7 +172,10 @@ func (b *batchState) applyOp(op *record.Op) error {
 		}
 		plain := *op
 		plain.Flags &^= record.OpNoted
-		if err := b.applyOp(&plain); err != nil {
+		b.ch.noted = true
+		err := b.applyOp(&plain)
+		b.ch.noted = false
+		if err != nil {
 			return err
 		}
 		return b.updateNote(op)

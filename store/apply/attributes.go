@@ -168,6 +168,11 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 			}
 		}
 	}
+	if b.ch.writer.LeaseOf(s.t) != 0 && b.guardOf(z.apexKey) != nil && leasesDisabledRecord(&was, &is) {
+		if err := b.violateLeaseGuard(s, s.ownerName()); err != nil {
+			return err
+		}
+	}
 	if len(is.Claims) != len(stored.Claims) {
 		if err := b.writeClaims(s, stored.Claims, is.Claims); err != nil {
 			return err
@@ -177,6 +182,16 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		return nil
 	}
 	return b.writeNote(id, s.ownerName(), s.name, s.t, &is.Note)
+}
+
+// leasesDisabledRecord reports whether a permanent record that is or was disabled has got a lease.
+// checkNewLeases covers the served ones.
+func leasesDisabledRecord(was, is *decodedRRset) bool {
+	return slices.ContainsFunc(is.Claims, func(c record.Claim) bool {
+		wasPermanent := was.has(c.RData) && was.Claims.Of(was.t, c.RData).Expires == 0
+		staysServed := was.serves(c.RData) && is.serves(c.RData)
+		return c.Expires != 0 && wasPermanent && !staysServed
+	})
 }
 
 // otherOwnersAffected returns the owners other than the writer whose records were removed or changed,

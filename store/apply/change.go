@@ -37,6 +37,7 @@ type changeState struct {
 	conflicts     conflicts    // the same below level7
 	replacedName  record.Name  // of the last OpReplaceRRset
 	replacedType  record.Type
+	noted         bool // the current op has record.OpNoted, so it enables the disabled records that it adds
 
 	overridden record.Override // protections that do not apply (record.OpOverrule)
 

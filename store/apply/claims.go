@@ -269,14 +269,20 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 				return err
 			}
 		}
-		if !foreign || w.Reassign {
+		enables := record.HasRData(s.t, disabled, d)
+		staysAutomatic := enables && b.ch.noted && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
+		if !foreign && !staysAutomatic || w.Reassign {
 			c.Owner = w.ID
 		}
 		c.RData = d // its case may have changed
-		if lease != 0 {
+		switch {
+		case lease != 0:
 			c.Expires = start + lease
-		} else if !keepsLeases && !record.HasRData(s.t, disabled, d) { // enabling a record keeps its lease
+		case keepsLeases:
+		case !enables:
 			c.Expires = 0
+		case c.Expires != 0 && !b.ch.noted && b.ch.warning == nil:
+			b.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
 		}
 		list = list.With(s.t, c)
 	}

@@ -301,6 +301,7 @@ const (
 	ReasonNamesChanged
 	ReasonConflictComment
 	ReasonConflictRecord
+	ReasonNoteEnabledLease
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -820,6 +821,7 @@ var reasons = [...]struct {
 	ReasonNoteOtherOwner: {
 		CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set",
 	},
+	ReasonNoteEnabledLease: {CauseNone, nil, "%v %v was disabled and keeps its lease; to make it permanent, add it again"},
 	ReasonTypeDenied: {
 		CauseOwner, nil, "cannot change %[1]v: no access rule allows %[2]q to write %[3]v records; add one with --type %[3]v",
 	},
