@@ -5,10 +5,14 @@ linters:
     - bodyclose
     - copyloopvar
     - errorlint
+    - lll
     - misspell
     - sloglint
     - unconvert
   settings:
+    lll:
+      line-length: 140
+      tab-width: 4
     misspell:
       ignore-rules: [supermaster] # a word of PowerDNS's config
     sloglint:
@@ -25,6 +29,8 @@ linters:
         text: "(Close|Set(Read|Write)?Deadline|Cancel|Remove|RemoveAll|Rollback|Fprint(f|ln)?)`? is not checked"
       - linters: [errcheck]
         path: _test\.go
+      - linters: [lll]
+        path: store/apply/released_reasons\.go # never edited
 formatters:
   enable:
     - gofumpt
