@@ -29,8 +29,6 @@ linters:
         text: "(Close|Set(Read|Write)?Deadline|Cancel|Remove|RemoveAll|Rollback|Fprint(f|ln)?)`? is not checked"
       - linters: [errcheck]
         path: _test\.go
-      - linters: [lll]
-        path: store/apply/released_reasons\.go # never edited
 formatters:
   enable:
     - gofumpt

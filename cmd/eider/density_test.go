@@ -27,8 +27,8 @@ const (
 var (
 	// outputDirs contain no sources.
 	outputDirs = []string{".git", "bin", "dist", "eider-data", "node_modules"}
-	// generatedOrRecorded matches generated pages, the frozen texts of the releases, and test data.
-	generatedOrRecorded = regexp.MustCompile(`^docs/commands[\w-]*\.md$|/released_reasons\.go$|/testdata/.*\.(txt|txtar|json|fail)$`)
+	// generatedOrRecorded matches generated pages and test data.
+	generatedOrRecorded = regexp.MustCompile(`^docs/commands[\w-]*\.md$|/testdata/.*\.(txt|txtar|json|fail)$`)
 	// unbreakable matches a row of a Markdown table, and a JSON member whose value is a string.
 	unbreakable = regexp.MustCompile(`^\s*(\|.*\||"\w+": "(\\.|[^"\\])*",?)$`)
 )
