@@ -142,7 +142,7 @@ $(BIN)/golangci-lint:
 
 # End-to-end tests are several times slower with the race detector. RACED selects those that together
 # cover all components of a node.
-PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest
+PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest|cmd/internal/modeltest
 RACED     := $(call alternatives,HistoryIsLinearizable KillAllInTheMiddle TLSKillsAndRotation TestNsupdate KeyAndACLCommands \
 	CatalogConsumer SecondaryExpires TransferInOverTLS RemoteOperators RollbackOfManyChanges BackupAndRestore \
 	GarbageOnEveryInput LeftBehindNodeDiscardsDivergentState QueriesDuringReloads)

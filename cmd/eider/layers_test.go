@@ -300,8 +300,8 @@ var allowedImports = map[string][]string{
 	"cmd/eidertest/browser":      {},
 	"cmd/eidertest/mapfile":      {"github.com/maxmind/mmdbwriter"},
 	"cmd/eidertest/mesh":         {"cmd/eidertest"},
-	"cmd/eidertest/model":        {}, // shares no code with Eider
-	"cmd/eidertest/modeltest":    {"cmd/eidertest", "cmd/eidertest/model", "github.com/miekg/dns"},
+	"cmd/internal/model":         {}, // shares no code with Eider
+	"cmd/internal/modeltest":     {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
 	"cmd/eidertest/odd":          {"store/record"},
 	"cmd/eidertest/others":       {"cmd/eidertest", "github.com/miekg/dns"},
 }

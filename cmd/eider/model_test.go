@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/modeltest"
+	"github.com/eider-dns/eider/cmd/internal/modeltest"
 )
 
 // parsing guards the package variables to which urfave/cli writes while it parses a command line.

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/model"
+	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 // automaticOwner is the owner of automatic PTR records.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/model"
+	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/model"
+	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 // stepKinds lists the kinds of steps. run reports whether the step is possible in the current state.

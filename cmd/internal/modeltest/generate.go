@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cmd/eidertest/model"
+	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 // types are the record types that steps write. There are few names and values, so that steps meet.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/modeltest"
+	"github.com/eider-dns/eider/cmd/internal/modeltest"
 )
 
 var nodes = flag.Int("model.nodes", 3, "number of nodes of each cluster")

@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/model"
+	"github.com/eider-dns/eider/cmd/internal/model"
 )
 
 // The interfaces through which records are written.
