@@ -8,7 +8,7 @@ import (
 // Change is an entry of the history.
 type Change struct {
 	Before, After Zone
-	Expired       map[Record]bool // the records that the end of a lease has removed since, unless they were taken over before
+	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
 }
 
 // terms is the state of a record without its TTL and the end of its lease.

@@ -116,8 +116,23 @@ func (e *episode) commit(apex string, w writer, after model.Zone, want model.Out
 	if len(e.changes) > 0 && number <= e.changes[len(e.changes)-1].number {
 		failf("the change is not in the history")
 	}
+	e.noteLaterChange(before, after, false)
 	e.changes = append(e.changes, change{model.Change{Before: before, After: after, Expired: map[model.Record]bool{}}, number, apex, w})
 	e.log[len(e.log)-1] = fmt.Sprintf("change %d, serial %d, step %s", number, e.serials[apex], e.log[len(e.log)-1])
+}
+
+// noteLaterChange records in the changes so far which leases a later change has ended or altered.
+func (e *episode) noteLaterChange(before, after model.Zone, isExpiry bool) {
+	for r, was := range before.Records {
+		if is := after.Records[r]; was.Lease == nil || is.Lease != nil && is.Owner == was.Owner {
+			continue
+		}
+		for _, c := range e.changes {
+			if _, known := c.Expired[r]; !known {
+				c.Expired[r] = isExpiry
+			}
+		}
+	}
 }
 
 // lastChange returns the number of the last change of a zone that is not automatic.
@@ -341,14 +356,7 @@ func (e *episode) wait() {
 	for apex, z := range e.zones {
 		if after := z.Expire(e.now); !after.Equal(z) {
 			e.set(apex, after)
-			for r, last := range z.Records {
-				if _, stays := after.Records[r]; stays {
-					continue
-				}
-				for _, c := range e.changes {
-					c.Expired[r] = c.Expired[r] || last.Owner == c.After.Records[r].Owner
-				}
-			}
+			e.noteLaterChange(z, after, true)
 		}
 		if z.Has(func(_ model.Record, v model.Value) bool { return v.Disabled && v.Lease != nil && v.Lease.End == e.now }) {
 			delete(e.versions[apex], e.serials[apex]) // a removal without a serial may precede others
