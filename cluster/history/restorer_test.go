@@ -459,6 +459,18 @@ func TestRollbackRestoresNoCommentWithoutItsPool(t *testing.T) {
 	}
 }
 
+func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add x 60 TXT x")
+	serial := z.history()[0].To
+	z.run("set www 60 POOL 192.0.2.1; owner=git", "comment www rack 7")
+	want := z.content()
+	z.run("add y 60 TXT y")
+	if _, err := z.rollback(serial, ""); err != nil || z.content() != want {
+		t.Errorf("%v\n got %s\nwant %s", err, z.content(), want)
+	}
+}
+
 func TestLoadClaimsAddressThatReplacesAPool(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("set www 60 POOL 192.0.2.1")

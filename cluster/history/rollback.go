@@ -88,11 +88,15 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 	for _, id := range z.keepConsistent(name, wanted, past, current) {
 		z.plan.NotUndone = append(z.plan.NotUndone, id.describe(name))
 	}
-	for id, set := range wanted { // the comments of generated addresses go with their source
-		if id.t.Address() && len(set.records) == 0 && past.hasAddressSource() && !wanted.hasAddressSource() {
-			set.comments = nil
-			wanted[id] = set
+	for id, set := range wanted {
+		if !id.t.Address() || len(set.records) > 0 || past.hasAddressSource() == wanted.hasAddressSource() {
+			continue
 		}
+		set.comments = nil // the comments of generated addresses go and stay with their source
+		if wanted.hasAddressSource() {
+			set.comments = current[id].comments
+		}
+		wanted[id] = set
 	}
 	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
 	return z.write(name, wanted, current)
