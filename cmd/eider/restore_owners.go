@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -100,6 +101,9 @@ func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 			continue
 		}
 		served := draft.RRsetIn(current, existing.ID, set.Owner, set.Type).Data
+		if len(served) > 0 && set.Type.Address() && operator.HasAddressSource(current, existing, set.Owner) {
+			served = nil // equal addresses that a POOL or an ALIAS generates are other records
+		}
 		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {

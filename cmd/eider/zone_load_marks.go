@@ -93,8 +93,12 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 // addedByLoad returns a function that reports whether a load has added a record to its zone.
 func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Loaded) (func(history.Record) bool, error) {
 	keyOf := func(rec history.Record) string { return strings.ToLower(rec.Owner + " " + rec.Type + " " + rec.RData) }
-	balance := map[string]int{} // a record with another TTL is both removed and added
-	isAdded := func(rec history.Record) bool { return balance[keyOf(rec)] > 0 }
+	balance := map[string]int{}    // a record with another TTL is both removed and added
+	hadSource := map[string]bool{} // names whose addresses were generated
+	isAdded := func(rec history.Record) bool {
+		t, _ := zonefile.ParseType(rec.Type)
+		return balance[keyOf(rec)] > 0 || t.Address() && hadSource[strings.ToLower(rec.Owner)]
+	}
 	if loaded.Unchanged {
 		return isAdded, nil
 	}
@@ -114,6 +118,9 @@ func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Load
 		return func(history.Record) bool { return true }, nil
 	}
 	_, err = node.Diff(ctx, loaded.Zone, load.From, &load.To, func(l history.DiffLine) error {
+		if t, _ := zonefile.ParseType(l.Type); t.IsAddressSource() && l.Sign == "-" {
+			hadSource[strings.ToLower(l.Owner)] = true
+		}
 		if l.Sign == "+" && !l.Enabled {
 			balance[keyOf(l.Record)]++
 		} else {

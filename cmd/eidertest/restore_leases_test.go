@@ -2,6 +2,7 @@ package eidertest_test
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,20 @@ func TestInterruptedRestoreKeepsUnownedLeases(t *testing.T) {
 	for _, zone := range zones {
 		if out := run(t, c, "record", "list", "--type", "A", "lab."+zone); !strings.Contains(out, "expires=") {
 			t.Errorf("the record has no lease: %s", out)
+		}
+	}
+}
+
+// An equal address that a POOL generates is not a record that has become permanent.
+func TestLeaseReturnsInPlaceOfAPool(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "record add --expires 2h lab.zone.test 60 A 192.0.2.1", "backup saved")
+	writeFile(t, filepath.Join(c.Dir, "dump"), run(t, c, "zone", "dump", "zone.test"))
+	for _, command := range []string{"restore saved", "zone load --with-owners --force zone.test=dump"} {
+		runLines(t, c, "record set lab.zone.test 60 POOL 192.0.2.1", command)
+		if out := run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "expires=") {
+			t.Errorf("after %s, the record has no lease: %s", command, out)
 		}
 	}
 }
