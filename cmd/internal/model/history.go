@@ -142,8 +142,8 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 		}
 	}
 	for _, set := range allSets(z, earlier) {
-		hadRecords := earlier.Has(func(r Record, _ Value) bool { return r.Set == set })
-		if hadRecords || earlier.isGenerated(set) && next.isGenerated(set) { // comments of generated addresses go with their POOL
+		inSet := func(r Record, _ Value) bool { return r.Set == set }
+		if earlier.Has(inSet) && next.Has(inSet) || earlier.isGenerated(set) && next.isGenerated(set) { // comments go with their records
 			next.Comments[set] = earlier.Comments[set]
 		}
 		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
