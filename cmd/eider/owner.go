@@ -48,7 +48,7 @@ func listOwners(ctx context.Context, c *cli.Context, node *client.Client, apex r
 		if err != nil {
 			return usageErrorf(c, "--%v", err)
 		}
-		return listRecords(ctx, c, node, client.Filter{Zone: apex, OwnerID: id})
+		return listOwnedRecords(ctx, c, node, apex, id)
 	}
 	get := func(node *client.Client, ctx context.Context) ([]client.OwnerCount, error) {
 		return node.Owners(ctx, apex)
@@ -56,6 +56,35 @@ func listOwners(ctx context.Context, c *cli.Context, node *client.Client, apex r
 	return printList(get, "ZONE\tOWNER\tRECORDS\tLEASED", func(o *client.OwnerCount) string {
 		return fmt.Sprintf("%s\t%s\t%d\t%d", o.Zone, orDash(string(o.Owner)), o.Records, o.Leased)
 	})(ctx, c, node, struct{}{})
+}
+
+// listOwnedRecords prints the served records of an owner, and the number of its disabled records.
+func listOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, id record.OwnerID) error {
+	listed, err := printRecords(ctx, c, node, client.Filter{Zone: apex, OwnerID: id})
+	if err != nil {
+		return err
+	}
+	counts, err := node.Owners(ctx, apex)
+	if err != nil {
+		return err
+	}
+	switch disabled := ownedRecords(counts, id) - listed; {
+	case disabled > 0:
+		printNotice(c, "not shown: %s, which only the web interface and the HTTP API list", operator.Count(disabled, "disabled record"))
+	case listed == 0 && !c.Bool("json"):
+		return errNoRecord
+	}
+	return nil
+}
+
+// ownedRecords returns the number of records of an owner in all zones of a list.
+func ownedRecords(counts []client.OwnerCount, id record.OwnerID) (records int) {
+	for _, count := range counts {
+		if count.Owner == id {
+			records += count.Records
+		}
+	}
+	return records
 }
 
 func parseOwnerSet(c *cli.Context) (change client.OwnerChange, err error) {
@@ -140,12 +169,7 @@ func removeKey(ctx context.Context, c *cli.Context, node *client.Client, name re
 // has succeeded.
 func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, id record.OwnerID) {
 	counts, _ := node.Owners(ctx, "")
-	records := 0
-	for _, count := range counts {
-		if count.Owner == id {
-			records += count.Records
-		}
-	}
+	records := ownedRecords(counts, id)
 	kind, _, _ := strings.Cut(string(id), ":")
 	if records > 0 {
 		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; "+

@@ -51,17 +51,28 @@ func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, 
 }
 
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
-	n := 0
-	err := printStream(c, func(each func(history.Record) error) (uint64, error) { return node.Records(ctx, f, each) },
-		func(w io.Writer, r history.Record) error {
+	n, err := printRecords(ctx, c, node, f)
+	if err == nil && n == 0 && !c.Bool("json") {
+		return errNoRecord
+	}
+	return err
+}
+
+var errNoRecord = errors.New("no such record")
+
+// printRecords prints the records that match a filter, and returns their number.
+func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) (n int, err error) {
+	err = printStream(c, func(each func(history.Record) error) (uint64, error) {
+		return node.Records(ctx, f, func(r history.Record) error {
 			n++
+			return each(r)
+		})
+	},
+		func(w io.Writer, r history.Record) error {
 			_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, claimComment(r.OwnerID, r.Expires))
 			return err
 		})
-	if err == nil && n == 0 && !c.Bool("json") {
-		return errors.New("no such record")
-	}
-	return err
+	return n, err
 }
 
 // claimComment returns the comment that follows a record with an owner or a lease.
