@@ -49,6 +49,9 @@ type TypedParser struct {
 	Zone             record.Name
 	Errors, Warnings []Problem
 
+	// ZoneOf, if set, finds the existing zone that contains a name.
+	ZoneOf func(record.Name) (record.Zone, bool)
+
 	lines []string // of the current input
 	field string   // the current field; empty in a text
 }
@@ -115,19 +118,47 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 	if err != nil {
 		return err
 	}
-	if !record.Name(wire).In(p.Zone) {
+	if absolute := record.Name(wire); !absolute.In(p.Zone) {
 		if wire, _, err = scanName(nil, t, p.Zone, false, "a name"); err != nil {
 			return err
 		}
 		if !record.Name(wire).In(p.Zone) {
 			return t.errorf("%s is not in the zone %s; omit the final dot for a name in this zone", t.text, ReadableName(p.Zone))
 		}
-		if DomainSuffix(string(t.text)) {
+		if p.isOtherDomain(absolute) {
 			p.addWarning(t, fmt.Sprintf("%s is not in this zone, so the name becomes %s", t.text, ReadableName(record.Name(wire))))
 		}
 	}
 	rr.Owner, rr.View = record.Name(wire), view
 	return nil
+}
+
+// isOtherDomain reports whether a relative name was probably meant as this absolute name. A public
+// suffix is not enough: names such as api.dev and db.app are common within a zone.
+func (p *TypedParser) isOtherDomain(name record.Name) bool {
+	top, hasParent := topLevelDomain(name)
+	if !hasParent {
+		return false
+	}
+	if own, _ := topLevelDomain(p.Zone); top == own || top == "com" || top == "net" || top == "org" {
+		return true
+	}
+	if p.ZoneOf == nil {
+		return false
+	}
+	zone, exists := p.ZoneOf(name)
+	if !exists {
+		return false
+	}
+	_, hasParent = topLevelDomain(zone.Apex)
+	return hasParent
+}
+
+// topLevelDomain returns the last label of a name, and whether the name has further labels.
+func topLevelDomain(name record.Name) (label string, isBelow bool) {
+	text := strings.TrimSuffix(name.Lower().String(), ".")
+	dot := strings.LastIndexByte(text, '.')
+	return text[dot+1:], dot >= 0
 }
 
 // parseDataField parses the data of a form, which may have several lines.

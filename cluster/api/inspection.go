@@ -83,15 +83,15 @@ func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 		name, typeName = diagnose.ReverseName(netip.PrefixFrom(address, address.BitLen())), cmp.Or(params.Get("type"), "PTR")
 	}
 	if q.Name, err = zonefile.ParseName(name); err != nil {
-		return q, endpoint.Invalidf("name: %v", err)
+		return q, endpoint.InvalidField("name", "%v", err)
 	}
 	var ok bool
 	if q.Type, ok = zonefile.ParseType(typeName); !ok {
-		return q, endpoint.Invalidf("type: unknown record type %.40q; for example AAAA", params.Get("type"))
+		return q, endpoint.InvalidField("type", "unknown record type %.40q; for example AAAA", params.Get("type"))
 	}
 	if text := params.Get("from"); text != "" {
 		if q.From, err = netip.ParseAddr(text); err != nil {
-			return q, endpoint.Invalidf("from: invalid address %.40q; for example 192.0.2.1", text)
+			return q, endpoint.InvalidField("from", "invalid address %.40q; for example 192.0.2.1", text)
 		}
 		q.From = q.From.Unmap().WithZone("")
 	}
@@ -107,10 +107,11 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	}
 	if c.IsRestricted() {
 		if q.From.IsValid() { // the responses would reveal views and access rules
-			return endpoint.Errorf(http.StatusForbidden, "from: %s cannot choose a client address; %s", c.Caller.Who, c.AdminContacts())
+			return endpoint.FieldErrorf(http.StatusForbidden, "from", "%s cannot choose a client address; %s",
+				c.Caller.Who, c.AdminContacts())
 		}
 		if _, ok := view.ZoneOf(q.Name); !ok {
-			return endpoint.NotFoundf("name: no zone contains %s", q.Name)
+			return endpoint.FieldErrorf(http.StatusNotFound, "name", "no zone contains %s", q.Name)
 		}
 	}
 	q.IsVisible = func(owner record.Name, t record.Type) bool {
@@ -119,7 +120,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	}
 	out, err := c.Inspector.Lookup(c.R.Context(), q)
 	if err != nil {
-		return endpoint.Invalidf("%v", err)
+		return endpoint.InvalidInput(err)
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

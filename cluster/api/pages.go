@@ -90,6 +90,7 @@ func getEiderZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 type rrsetsPage struct {
 	Zone   string           `json:"zone"`
 	Serial uint32           `json:"serial"`
+	Index  uint64           `json:"index"` // log index of the listed state, for the parameter after of watch
 	Total  int              `json:"total"` // number of RRsets in the zone; 0 while it is unknown after a start
 	RRsets []endpoint.RRset `json:"rrsets"`
 	Next   string           `json:"next,omitempty"`
@@ -110,6 +111,7 @@ func getRRsets(c *endpoint.Call) error {
 	}
 	defer view.Close()
 	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.ZoneLine(view, z).RRsets, RRsets: []endpoint.RRset{}}
+	out.Index = view.Index()
 	if end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
 		out.Next = end.String()
 	}

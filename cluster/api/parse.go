@@ -2,10 +2,12 @@ package api
 
 import (
 	"cmp"
+	"io"
 	"net/http"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -22,6 +24,13 @@ type parseBody struct {
 	Zones   []string                         `json:"zones"`
 	Records endpoint.BoundedList[fieldsBody] `json:"records"`
 	Text    string                           `json:"text"` // lines in zone file syntax
+	File    *fileBody                        `json:"file"` // instead of all other members
+}
+
+// fileBody is a zone file whose zone is unknown.
+type fileBody struct {
+	Name string `json:"name"`
+	Text string `json:"text"` // its beginning, up to the first record
 }
 
 // fieldsBody is a record in a form.
@@ -44,6 +53,8 @@ type parseResult struct {
 	Records  []parsedRecord `json:"records"` // zone by zone; for a form, also invalid ones
 	Errors   []inputProblem `json:"errors"`
 	Warnings []inputProblem `json:"warnings"`
+
+	zoneOf func(record.Name) (record.Zone, bool) // among the zones that the caller can see; may be nil
 }
 
 type parsedZone struct {
@@ -78,7 +89,7 @@ type inputProblem struct {
 	Text   string `json:"text"`
 }
 
-// postParse converts typed records to their canonical form. It reads no data of the cluster.
+// postParse converts typed records to their canonical form. It needs no leader.
 func postParse(c *endpoint.Call) error {
 	var body parseBody
 	if err := c.ReadJSON(&body); err != nil {
@@ -88,20 +99,46 @@ func postParse(c *endpoint.Call) error {
 		return err
 	}
 	zones := body.Zones
-	if body.Zone != "" || len(zones) == 0 {
+	switch {
+	case body.File != nil:
+		zones = body.File.zones()
+	case body.Zone != "" || len(zones) == 0:
 		zones = append([]string{body.Zone}, zones...)
 	}
 	switch {
+	case body.File != nil && (body.Zone+body.Text != "" || len(body.Zones)+len(body.Records) > 0):
+		return endpoint.Invalidf("send a file without zones, records or text")
 	case body.Text != "" && len(body.Records) > 0:
 		return endpoint.Invalidf("send either records or text")
 	case len(zones) > maxParsedZones || len(zones)*body.size() > maxParsedBytes:
 		return endpoint.Errorf(http.StatusRequestEntityTooLarge, "too many records or zones; send fewer at a time")
 	}
-	out := parseResult{[]parsedZone{}, []parsedRecord{}, []inputProblem{}, []inputProblem{}}
+	out := parseResult{Zones: []parsedZone{}, Records: []parsedRecord{}, Errors: []inputProblem{}, Warnings: []inputProblem{}}
+	if view := c.Backend.Here(); view != nil {
+		defer view.Close()
+		out.zoneOf = c.Restrict(view).ZoneOf
+	}
 	for _, zone := range zones {
 		out.addZone(zone, &body)
 	}
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// zones returns the zone of an SOA record at the start of the file, or else the zone after which
+// the file is named. The list is empty if there is neither.
+func (f *fileBody) zones() []string {
+	apex := zoneload.OriginFromFileName(f.Name)
+	options := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, Part: true}
+	_, _ = zonefile.Read(strings.NewReader(f.Text), options, func(rr zonefile.RR) error { // the import reports errors
+		if rr.Type == record.TypeSOA {
+			apex = rr.Owner
+		}
+		return io.EOF
+	})
+	if apex == "" {
+		return nil
+	}
+	return []string{apex.String()}
 }
 
 // size estimates the size of the input in bytes, including a minimum for each record.
@@ -147,7 +184,7 @@ func (out *parseResult) newParser(zone string, index *int) (parser zonefile.Type
 	case err != nil:
 		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: err.Error()})
 	default:
-		return zonefile.TypedParser{Zone: apex.Lower()}, true
+		return zonefile.TypedParser{Zone: apex.Lower(), ZoneOf: out.zoneOf}, true
 	}
 	return parser, false
 }

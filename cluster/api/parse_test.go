@@ -94,3 +94,40 @@ func TestTypedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLikelyMistakesInNamesAreReported(t *testing.T) {
+	a := newTestAPI(t, 7)
+	for _, tt := range []struct{ zone, name, want string }{
+		{"other.example", "www.example.com", "is not in this zone"},
+		{"other.example", "www.Shop.Example", "is not in this zone"},
+		{"other.example", "www.a.test", "is not in this zone"},
+		{"other.example", "www.b.test", `"warnings":[]`},
+		{"other.example", "api.dev", `"warnings":[]`},
+		{"other.example", "db.app", `"warnings":[]`},
+		{"other.example", "net", `"warnings":[]`},
+	} {
+		a.expect(a.send("POST", "/parse", fmt.Sprintf(`{"zone":%q,"records":[{"name":%q}]}`, tt.zone, tt.name)), tt.want)
+	}
+}
+
+func TestZoneOfFile(t *testing.T) {
+	const soa = " 60 SOA ns. h. 1 2 3 4 5\n"
+	a := newTestAPI(t, 7)
+	for _, tt := range []struct{ name, text, want string }{
+		{"", "$ORIGIN b.test.\n@" + soa, `"zones":[{"name":"b.test."`},
+		{"c.test.zone", "; $ORIGIN d.test.\nb.test." + soa + "www A cut", `"zones":[{"name":"b.test."`},
+		{"db.müller.example", "@" + soa, `"readable":"müller.example."`},
+		{"notes.txt", "www.b.test. A 192.0.2.1\n", `"zones":[],"records":[],"errors":[]`},
+	} {
+		a.expect(a.send("POST", "/parse", fmt.Sprintf(`{"file":{"name":%q,"text":%q}}`, tt.name, tt.text)), tt.want)
+	}
+}
+
+func TestErrorsNameTheirField(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.expect(a.send("GET", "/explain?name=a.test&from=x", ""), `"error":"from: invalid`, `"message":"invalid address`, `"field":"from"`)
+	a.send("POST", "/views", `{"name":"one","prefixes":["10.0.0.0/8"],"countries":["AS"],"continents":["EU"]}`)
+	for field, value := range map[string]string{"prefixes": "10.0.0.0/8", "countries": "AS", "continents": "EU"} {
+		a.expect(a.send("POST", "/views", fmt.Sprintf(`{"name":"two",%q:[%q]}`, field, value)), "already in", `"field":"`+field+`"`)
+	}
+}

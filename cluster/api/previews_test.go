@@ -122,3 +122,19 @@ func TestImportListsOverrides(t *testing.T) {
 		a.expect(a.send("POST", "/zones/a.test/import?"+query, file), "409 {", `"owner":"git"`, `"guard":"www A"`)
 	}
 }
+
+func TestCommentsOnGeneratedAddressesAreListed(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("", `{"do":"add","name":"www.a.test.","type":"POOL","records":["192.0.2.9"]}`)
+	a.change("", www("comment", `"comments":["rack 8"]`))
+	for _, query := range []string{"", "&name=www.a.test.&type=A", "&q=rack"} {
+		a.expect(a.send("GET", "/zones/a.test/rrsets?details=1"+query, ""), "rack 8")
+	}
+}
+
+func TestRemarkOmitsWhatOtherMembersDescribe(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("", www("remove", firstAddress))
+	a.change("owner=git", `{"do":"add","name":"app.a.test.","type":"A",`+firstAddress+`}`)
+	a.expect(a.send("POST", "/zones/a.test/rollback?serial=1&dry_run=1", ""), `"other_owners":1`, "--force", `!"remark":"records of`)
+}

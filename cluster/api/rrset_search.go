@@ -24,7 +24,7 @@ type rrsetSearch struct {
 	owner record.OwnerID // only RRsets with a record of this owner; empty: all
 	limit int
 
-	details    bool // add operator.RRsetDetails, and RRsets that have only disabled records
+	details    bool // add operator.RRsetDetails, and the RRsets of isListedWithoutRecords
 	isFiltered bool // there is a text to match
 
 	found, scanned, size int
@@ -78,7 +78,7 @@ func (search *rrsetSearch) searchZone(
 	}
 	written := draft.Written(sets)
 	if search.details && hasComments {
-		written = withDisabledRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
+		written = withNotedRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
 	}
 	for set, addresses := range written {
 		if search.name != "" && !set.Owner.Equal(search.name) {
@@ -88,7 +88,7 @@ func (search *rrsetSearch) searchZone(
 		if hasComments { // claims are stored with the comments
 			stored = operator.WithAttributes(view, z.Apex, set)
 		}
-		isListed := len(set.Data) > 0 || search.details && len(stored.Note.Disabled) > 0
+		isListed := len(set.Data) > 0 || search.details && isListedWithoutRecords(set.Type, &stored.Note)
 		if !isListed || cursor.includes(&set) {
 			continue
 		}
@@ -138,16 +138,22 @@ func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRse
 		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
 }
 
-// withDisabledRRsets inserts an empty RRset for each note with disabled records whose RRset is not
-// in sets. Both are in canonical order.
-func withDisabledRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Seq[store.NotedSet],
+// isListedWithoutRecords reports whether a note has disabled records, or comments on addresses,
+// which a POOL or an ALIAS may generate.
+func isListedWithoutRecords(t record.Type, note *record.Note) bool {
+	return len(note.Disabled) > 0 || t.Address() && len(note.UserComments()) > 0
+}
+
+// withNotedRRsets inserts an empty RRset for each note that isListedWithoutRecords and whose
+// RRset is not in sets. Both are in canonical order.
+func withNotedRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Seq[store.NotedSet],
 ) iter.Seq2[record.RRset, []record.RRset] {
 	return func(yield func(record.RRset, []record.RRset) bool) {
 		next, stop := iter.Pull(notes)
 		defer stop()
 		note, more := next()
 		yieldNote := func() bool {
-			return len(note.Note.Disabled) == 0 || yield(record.RRset{Owner: note.Owner, Type: note.Type}, nil)
+			return !isListedWithoutRecords(note.Type, &note.Note) || yield(record.RRset{Owner: note.Owner, Type: note.Type}, nil)
 		}
 		for set, addresses := range sets {
 			for ; more && set.Type != record.TypeSOA; note, more = next() { // the SOA comes first, out of order

@@ -51,17 +51,17 @@ func getExplanation(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	name, err := zonefile.ParseName(q.Get("name"))
 	if err != nil {
-		return endpoint.Invalidf("name: %v", err)
+		return endpoint.InvalidField("name", "%v", err)
 	}
 	from, err := netip.ParseAddr(q.Get("from"))
 	if err != nil {
-		return endpoint.Invalidf("from: invalid address %.40q; for example 192.0.2.1", q.Get("from"))
+		return endpoint.InvalidField("from", "invalid address %.40q; for example 192.0.2.1", q.Get("from"))
 	}
 	var types []record.Type
 	if text := q.Get("type"); text != "" {
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return endpoint.Invalidf("type: unknown record type %.40q; for example AAAA", text)
+			return endpoint.InvalidField("type", "unknown record type %.40q; for example AAAA", text)
 		}
 		types = []record.Type{t}
 	}

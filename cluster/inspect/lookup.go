@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -61,7 +62,8 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	ids := in.Members()
 	if q.Node != "" {
 		if !slices.Contains(ids, q.Node) {
-			return out, fmt.Errorf("node: %.70q is not a member of the cluster; members: %s", q.Node, strings.Join(ids, ", "))
+			err := fmt.Errorf("node: %.70q is not a member of the cluster; members: %s", q.Node, strings.Join(ids, ", "))
+			return out, operator.InField("node", err)
 		}
 		ids = []string{q.Node}
 	}
@@ -80,7 +82,8 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 		out.Nodes = append(out.Nodes, node)
 	}
 	if len(out.Nodes) == 0 && q.Node != "" {
-		return out, fmt.Errorf("node: %q answers no queries; select another node", q.Node)
+		err := fmt.Errorf("node: %q answers no queries; select another node", q.Node)
+		return out, operator.InField("node", err)
 	}
 	return out, nil
 }

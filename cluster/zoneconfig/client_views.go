@@ -51,17 +51,27 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (record.Cha
 			}
 			for _, p := range v.Prefixes {
 				if slices.Contains(other.Prefixes, p) {
-					return record.Change{}, fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
+					err := fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
+					return record.Change{}, operator.InField("prefixes", err)
 				}
 			}
 			for _, location := range v.Locations() {
 				if slices.Contains(other.Locations(), location) {
-					return record.Change{}, fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
+					err := fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
+					return record.Change{}, operator.InField(locationField(&v, location), err)
 				}
 			}
 		}
 	}
 	return edit.Change()
+}
+
+// locationField returns the member of a view that has one of its locations.
+func locationField(v *record.ClientView, location string) string {
+	if slices.Contains((&record.ClientView{Countries: v.Countries}).Locations(), location) {
+		return "countries"
+	}
+	return "continents"
 }
 
 // mergeClientViews returns the client views that a restore changes. If two views contain the same
@@ -120,11 +130,13 @@ func normalizePrefixes(v *record.ClientView) error {
 			operator.Truncate(v.Name), record.MaxViewName)
 	}
 	if len(v.Prefixes) > record.MaxViewPrefixes {
-		return fmt.Errorf("%d prefixes; the maximum per view is %d", len(v.Prefixes), record.MaxViewPrefixes)
+		err := fmt.Errorf("%d prefixes; the maximum per view is %d", len(v.Prefixes), record.MaxViewPrefixes)
+		return operator.InField("prefixes", err)
 	}
 	for i, p := range v.Prefixes {
 		if !p.IsValid() || p.Addr().Is4In6() {
-			return fmt.Errorf("invalid prefix in view %s; for example 10.0.0.0/8 or 2001:db8::/32", v.Name)
+			err := fmt.Errorf("invalid prefix in view %s; for example 10.0.0.0/8 or 2001:db8::/32", v.Name)
+			return operator.InField("prefixes", err)
 		}
 		v.Prefixes[i] = p.Masked()
 	}
@@ -145,7 +157,8 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 	}
 	for _, s := range v.Continents {
 		if !slices.Contains(record.Continents, s) {
-			return fmt.Errorf("unknown continent %q; valid continents: %s", operator.Truncate(s), strings.Join(record.Continents, ", "))
+			err := fmt.Errorf("unknown continent %q; valid continents: %s", operator.Truncate(s), strings.Join(record.Continents, ", "))
+			return operator.InField("continents", err)
 		}
 	}
 	if len(v.Countries) == 0 {
@@ -153,7 +166,8 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 	}
 	for _, s := range v.Countries {
 		if !countries.ValidCode(s) {
-			return fmt.Errorf("invalid country code %q; use two letters, for example DE (ISO 3166-1)", operator.Truncate(s))
+			err := fmt.Errorf("invalid country code %q; use two letters, for example DE (ISO 3166-1)", operator.Truncate(s))
+			return operator.InField("countries", err)
 		}
 	}
 	m, err := countries.Load(view)
@@ -163,7 +177,8 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 	known := m.Summary().Countries
 	for _, s := range v.Countries {
 		if !slices.Contains(known, s) {
-			return fmt.Errorf("the GeoIP database has no address in %s; `eider view geoip` lists its countries", s)
+			err := fmt.Errorf("the GeoIP database has no address in %s; `eider view geoip` lists its countries", s)
+			return operator.InField("countries", err)
 		}
 	}
 	return nil

@@ -39,9 +39,9 @@ func zoneTextOf(path string) (text string, isZoneFileName bool) {
 	return base, false
 }
 
-// originFromFileName returns the zone after which a file is named, or "" if that is uncertain. A
+// OriginFromFileName returns the zone after which a file is named, or "" if that is uncertain. A
 // name without a zone file prefix or suffix must end in an existing domain suffix.
-func originFromFileName(path string) record.Name {
+func OriginFromFileName(path string) record.Name {
 	text, isZoneFileName := zoneTextOf(path)
 	labels := strings.Split(strings.TrimSuffix(text, "."), ".")
 	last := labels[len(labels)-1]

@@ -142,7 +142,7 @@ func (f *finder) add(arg string) {
 	case info.IsDir():
 		f.addDirectory(arg)
 	default:
-		f.Sources = append(f.Sources, newSource(arg, info, "", originFromFileName(arg)))
+		f.Sources = append(f.Sources, newSource(arg, info, "", OriginFromFileName(arg)))
 	}
 }
 
@@ -172,7 +172,7 @@ func (f *finder) addDirectory(dir string) {
 		case !kind.IsRegular() || !isZoneFile(path):
 			skipped.add(e.Name())
 		default:
-			f.Sources = append(f.Sources, Source{Path: path, Origin: originFromFileName(path), directory: dir})
+			f.Sources = append(f.Sources, Source{Path: path, Origin: OriginFromFileName(path), directory: dir})
 		}
 	}
 	if len(skipped.Files)+len(skipped.Backups) > 0 {
@@ -202,7 +202,7 @@ func isZoneFile(path string) bool {
 	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
 		return true
 	}
-	origin := originFromFileName(path)
+	origin := OriginFromFileName(path)
 	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && origin == "" {
 		return false
 	}

@@ -248,3 +248,32 @@ func TestExpectComparesTheTTL(t *testing.T) {
 		ownerRequest{"the same TTL", "POST", "/eider/v1/changes", fmt.Sprintf(body, 60), 200, ""},
 	)
 }
+
+func TestRefusedImportListsOverrides(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	token := apiToken(t, c, "robot", "admin")
+	run(t, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
+	run(t, c, "zone", "set", "zone.test", "guard=app A")
+	const path, file = "/eider/v1/zones/zone.test/import", "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
+	for _, n := range c.Nodes {
+		for _, want := range []string{`"kind":"owner"`, `"kind":"guard"`} {
+			apiClient{t, n, token}.checkOwnerRequests(
+				ownerRequest{"a dry run", "POST", path + "?dry_run=1", file, 409, want},
+				ownerRequest{"an import", "POST", path, file, 409, want},
+				ownerRequest{"a merge", "POST", path + "?mode=merge", "app 60 A 192.0.2.21\n", 409, `"overrides"`})
+		}
+	}
+}
+
+func TestOwnerListMentionsDisabledRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
+	for _, do := range []string{"add", "disable"} {
+		a.checkOwnerRequests(ownerRequest{do, "POST", "/eider/v1/changes?owner=git", addressStep(do, "app", "192.0.2.20"), 200, ""})
+	}
+	if out := run(t, c, "owner", "list", "--owner", "git"); !strings.Contains(out, "not shown: 1 disabled record") {
+		t.Errorf("the list is %q", out)
+	}
+}

@@ -43,7 +43,9 @@ func (e *Error) errorCode() string {
 
 // message returns the text for users of a graphical client, or "" if it is the same as Text.
 func (e *Error) message() string {
-	if text := trimCommands(strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")); text != e.Text {
+	text := strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")
+	text = trimCommands(strings.TrimPrefix(text, e.field+": "))
+	if text != e.Text {
 		return text
 	}
 	return ""

@@ -22,6 +22,7 @@ type Error struct {
 	details   []string      // all errors, if there are several
 	current   *currentState // with status 412
 	code      string        // empty: that of the status
+	field     string        // the parameter or member that is wrong; may be empty
 	problems  Problems
 	overrides []effects.Override
 	preview   *ChangeResult
@@ -38,6 +39,26 @@ func Errorf(status int, format string, args ...any) error {
 // Invalidf returns the Error for a request with invalid content.
 func Invalidf(format string, args ...any) error {
 	return Errorf(http.StatusUnprocessableEntity, format, args...)
+}
+
+// FieldErrorf returns an Error about one parameter. Its text starts with the name of the parameter.
+func FieldErrorf(status int, field, format string, args ...any) error {
+	return &Error{Status: status, Text: field + ": " + fmt.Sprintf(format, args...), field: field}
+}
+
+// InvalidField is FieldErrorf for an invalid value.
+func InvalidField(field, format string, args ...any) error {
+	return FieldErrorf(http.StatusUnprocessableEntity, field, format, args...)
+}
+
+// InvalidInput returns the Error for invalid content, with the field of an operator.FieldError.
+func InvalidInput(err error) error {
+	e := &Error{Status: http.StatusUnprocessableEntity, Text: err.Error()}
+	var inField *operator.FieldError
+	if errors.As(err, &inField) {
+		e.field = inField.Field
+	}
+	return e
 }
 
 // NotFoundf returns the Error for a missing object. Its text starts like that of PowerDNS.
@@ -88,7 +109,8 @@ type ErrorBody struct {
 	Code bool `json:"code,omitempty"` // a code of the second factor is required, or the code was wrong
 
 	ErrorCode string    `json:"error_code,omitempty"` // the kind of the error, which unlike its text never changes
-	Message   string    `json:"message,omitempty"`    // the text without status and commands, if that differs
+	Message   string    `json:"message,omitempty"`    // the text without status, field and commands, if that differs
+	Field     string    `json:"field,omitempty"`      // the parameter or member that is wrong, if known
 	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
 
 	Overrides []effects.Override `json:"overrides,omitempty"` // with rule: all owners and guards in the way
@@ -103,7 +125,8 @@ func WriteError(w http.ResponseWriter, err error) {
 	}
 	b, _ := json.Marshal(ErrorBody{ // strings can always be encoded
 		Error: e.Text, Errors: e.details, Now: e.current, Rule: e.code == codeOverrideRequired, Code: e.NeedsCode,
-		ErrorCode: e.errorCode(), Message: e.message(), Problems: e.problems, Overrides: e.overrides, Preview: e.preview,
+		ErrorCode: e.errorCode(), Message: e.message(), Field: e.field,
+		Problems: e.problems, Overrides: e.overrides, Preview: e.preview,
 	})
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
@@ -136,7 +159,7 @@ func ChangeError(err error) error {
 		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s",
 			strings.TrimPrefix(err.Error(), "outcome unknown: "))
 	}
-	return Invalidf("%v", err)
+	return InvalidInput(err)
 }
 
 // RefusalWithState is like RefusalError. With a view, errors about preconditions include the

@@ -19,6 +19,7 @@ type ChangeResult struct {
 	Zones   []zoneSerial          `json:"zones"`             // changed zones with their new serials
 	Diff    []history.ChangeEntry `json:"diff"`              // differences in each zone, if they are in the journal
 	Note    string                `json:"note,omitempty"`
+	Remark  string                `json:"remark,omitempty"`  // the note without the omissions and without commands
 	Serving []string              `json:"serving,omitempty"` // with wait=all: nodes that serve the change
 	Behind  []string              `json:"behind,omitempty"`  // nodes that do not serve it yet
 	// Steps that address records of other owners were skipped; note describes them.
@@ -39,6 +40,7 @@ type zoneSerial struct {
 // NewChangeResult returns the part of a result that the caller may see: a change can also affect
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
+	remark := trimCommands(res.Reason)
 	res = c.Omissions.Annotate(res)
 	out := ChangeResult{
 		Status:      res.Status.String(),
@@ -46,6 +48,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 		Zones:       []zoneSerial{},
 		Diff:        diff,
 		Note:        res.Reason,
+		Remark:      remark,
 		Conflict:    res.HasConflict(),
 		Serving:     c.servingNodes,
 		Behind:      c.laggingNodes,
