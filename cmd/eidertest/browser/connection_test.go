@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -60,8 +61,39 @@ func TestLongHiddenTabCatchesUp(t *testing.T) {
 			alice.waitForText(address)
 		})
 	}
+	alice.step("a comment changes no serial", home, func() {
+		alice.wait(`document.querySelector('.nodes li')`)
+		alice.setVisibility("hidden")
+		runEider(t, c, "record", "comment", "www.zone.test", "A", "while hidden")
+		alice.setVisibility("visible")
+		alice.waitForText("while hidden")
+	})
+	_, err := chromedp.Call(alice.ctx, page.AddScriptToEvaluateOnNewDocument,
+		page.AddScriptToEvaluateOnNewDocumentParams{Source: delayFirstStream})
+	alice.check(err)
+	alice.step("a change before the event stream opens", home, func() {
+		alice.waitForText("while hidden")
+		runEider(t, c, "record", "comment", "www.zone.test", "A", "before the stream")
+		eval[any](alice, `void openStream()`)
+		alice.waitForText("before the stream")
+	})
 	alice.wantNoErrors()
 }
+
+// delayFirstStream is a script that opens the first event stream of a page at a call of openStream.
+const delayFirstStream = `{
+	const Real = EventSource;
+	window.EventSource = function (url) {
+		window.EventSource = Real;
+		const listeners = [];
+		let source;
+		window.openStream = () => {
+			source = new Real(url);
+			for (const [name, call] of listeners) source.addEventListener(name, call);
+		};
+		return { addEventListener: (...args) => listeners.push(args), close: () => source?.close() };
+	};
+}`
 
 // A node that hangs gets a banner that stays in view, and a commit to it is applied once.
 func TestLongHangingNode(t *testing.T) {

@@ -38,7 +38,9 @@ func (p *tab) tour(state string, stops []stop) {
 			if s.hash != "" {
 				// Closes any open dialog or editor.
 				eval[any](p, `void ((location.hash = '#/account') && dispatchEvent(new Event('hashchange')))`)
-				p.wait(`document.querySelector('[aria-current][href="#/account"]') && !document.querySelector('dialog')`)
+				p.wait(`(document.querySelector('dialog')?.innerText.includes('Discard what you typed?') && ` +
+					`document.querySelector('dialog .danger').click(), ` +
+					`document.querySelector('[aria-current][href="#/account"]') && !document.querySelector('dialog'))`)
 				p.navigate(s.hash)
 				if s.hash != "#/account" {
 					// The Account page has buttons with the same names.

@@ -105,6 +105,33 @@ func TestLongTypedRecords(t *testing.T) {
 		p.waitServed(c.Nodes, "ns1.xn--mller-kva.example.", "192.0.2.1")
 		p.wait(`document.querySelector('h1')?.textContent === 'müller.example'`)
 	})
+	p.step("a new zone and its clone have the names that the server reads", "#/zones", func() {
+		p.click("New zone")
+		p.typeInto("dialog [name=name]", "Köln.example")
+		p.typeInto("dialog [name=servers]", "ns.example.net\n")
+		p.wait(`location.hash.includes('xn--kln-sna.example')`)
+		p.waitForText("ns.example.net")
+		p.click("Clone zone")
+		p.typeInto("dialog [name=name]", "a..example\n")
+		p.wait(`document.querySelector('dialog [name=name][aria-invalid]')`)
+	})
+	for _, tt := range []struct{ hash, all, field string }{
+		{home + "?192.0.2.80", ".records thead input", ".bulk input"},
+		{"#/zones?192.0.2.80", ".found thead input", "[name=ttl]"},
+	} {
+		p.step("the server reads the TTL for a selection", tt.hash, func() {
+			p.wait(`document.querySelector('td.data')?.innerText.includes('192.0.2.80')`)
+			p.clickSelector(tt.all)
+			p.typeInto(tt.field, "9999999999")
+			p.click("Set TTL")
+			p.wait(`document.querySelector('[aria-invalid]') && document.querySelector('form .bad')`)
+			p.inspect("bulk-ttl" + tt.all[:2])
+			p.typeInto(tt.field, "1h30m")
+			p.click("Set TTL")
+			p.waitForText("ready to commit")
+			p.waitForText("90m")
+		})
+	}
 	p.step("a lease is set and removed", home, func() {
 		p.addRecord("guest", "A", "192.0.2.30")
 		p.typeInto("[name=expires]", "150m")

@@ -5,13 +5,15 @@ import { t } from './text.js';
 
 /** The error of a request. Its status is 0 if the node did not respond. */
 export class Failure extends Error {
-  /** @param {number} status @param {string} text @param {any} [body] */
-  constructor(status, text, body) {
+  /** @param {number} status @param {string} text @param {any} [body] @param {boolean} [unknown] */
+  constructor(status, text, body, unknown = false) {
     super(text);
     this.status = status;
     this.body = body;
     /** The request was a change that may or may not have been applied. */
-    this.unknown = text === t.outcomeUnknown;
+    this.unknown = unknown;
+    /** The parameter or member that is wrong; may be empty. @type {string} */
+    this.field = body?.field ?? '';
   }
 }
 
@@ -40,7 +42,7 @@ const isChange = (method, path) => method !== 'GET' && !/[?&]dry_run=|^\/eider\/
  */
 async function send(method, path, init, timeout = isChange(method, path) ? changeTimeout : readTimeout) {
   const signal = AbortSignal.any([pending.signal, AbortSignal.timeout(timeout)]);
-  const noResponse = new Failure(0, isChange(method, path) ? t.outcomeUnknown : t.requestFailed);
+  const noResponse = isChange(method, path) ? new Failure(0, t.outcomeUnknown, undefined, true) : new Failure(0, t.requestFailed);
   const answer = await trackRequest(fetch(path, { ...init, method, signal, cache: 'no-store' })).catch(() => null);
   const isJSON = answer?.headers.get('Content-Type')?.startsWith('application/json');
   const isFromNode = answer !== null && (isJSON || answer.status < 502); // a reverse proxy responds in place of a failed node
@@ -60,7 +62,7 @@ async function send(method, path, init, timeout = isChange(method, path) ? chang
     redraw();
   }
   const isUnknown = out.error_code === 'outcome_unknown';
-  throw new Failure(answer.status, isUnknown ? t.outcomeUnknown : errorText(out) || answer.statusText, out);
+  throw new Failure(answer.status, isUnknown ? t.outcomeUnknown : errorText(out) || answer.statusText, out, isUnknown);
 }
 
 /** @param {any} body of an error response */

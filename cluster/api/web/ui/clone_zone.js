@@ -4,20 +4,20 @@ import { dialog, formField, formFooter } from './components.js';
 import { confirmAction } from './confirm_action.js';
 import { displayName, relativeName, withoutDot } from './dns.js';
 import { h } from './dom.js';
-import { toASCII } from './idna.js';
 import { zoneLink } from './links.js';
-import { showDialog } from './state.js';
+import { redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
+import { parseZoneName } from './typed.js';
 import { joinOwner, parseRecord } from './view_records.js';
 import { zone } from './zone.js';
 
 /** Types whose data is only valid for the original zone. */
 const boundToZone = ['RRSIG', 'NSEC', 'NSEC3', 'NSEC3PARAM', 'DNSKEY', 'CDS', 'CDNSKEY', 'DS', 'ZONEMD'];
 
-const form = { name: '', rename: true };
+const form = { name: '', rename: true, at: '', why: '' };
 
 export function openClone() {
-  Object.assign(form, { name: '', rename: true });
+  Object.assign(form, { name: '', rename: true, at: '', why: '' });
   showDialog(cloneDialog);
 }
 
@@ -38,9 +38,10 @@ function zoneFile(apex) {
 }
 
 /** @param {Event} event */
-function previewClone(event) {
+async function previewClone(event) {
   event.preventDefault();
-  const apex = toASCII(form.name.trim().replace(/\.?$/, '.'));
+  const apex = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', why: e.message }));
+  if (!apex || state.dialog !== cloneDialog) return redraw();
   confirmAction({
     title: t.cloneAs(displayName(apex)),
     text: t.cloneRecords,

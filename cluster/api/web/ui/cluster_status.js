@@ -65,6 +65,8 @@ export const onChange = (listener) => listeners.push(listener);
 
 /** The log index up to which the listeners know all changes; empty before the first event. */
 let lastIndex = '';
+/** The log index of the first event. */
+let firstIndex = 0;
 /** Whether the page has had data but no event stream. */
 let wasUnsubscribed = false;
 
@@ -82,6 +84,7 @@ export function subscribe() {
       if (!lastIndex && wasUnsubscribed) listeners.forEach((call) => call());
       else if (!lastIndex) dispatchEvent(new Event('subscribed'));
       lastIndex = e.lastEventId || lastIndex;
+      firstIndex ||= Number(lastIndex);
       expectHeartbeat();
       handle(JSON.parse(e.data));
     });
@@ -96,6 +99,14 @@ export function subscribe() {
   expectHeartbeat();
 }
 document.addEventListener('visibilitychange', subscribe);
+
+/** Has the node send the changes between a log index and the first event. @param {number} index 0 for none */
+export function replayAfter(index) {
+  if (!index || index >= firstIndex) return;
+  [firstIndex, lastIndex] = [index, String(index)];
+  unsubscribe();
+  subscribe();
+}
 
 function unsubscribe() {
   clearTimeout(timer);

@@ -68,7 +68,7 @@ async function preview(mine) {
 function showPreview(mine, got) {
   /** @type {Confirmation['warnings']} */
   const all = got.warnings ?? [];
-  const warnings = mine.act.restores && got.note ? all.filter((w) => !got.note.startsWith(w.text)) : all; // omissions.js shows the note
+  const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note) : all; // omissions.js shows the note
   Object.assign(mine, { outcome: got, diff: got.diff ?? [], warnings, overrides: got.overrides ?? [] });
 }
 

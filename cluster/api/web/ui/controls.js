@@ -1,7 +1,7 @@
 // Small labeled controls for forms that replace the syntax of commands. Each one edits the
 // property `name` of a draft object.
 import { iconButton } from './components.js';
-import { parseTTL } from './dns.js';
+import { secondsOf } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { redraw, redrawNow } from './state.js';
@@ -63,7 +63,7 @@ export const switchControl = (draft, name, label) =>
 
 /** Parses a duration such as 90d or 1h30m0s. @param {string} text @param {string} unit for an empty text @returns {Amount} */
 export function parseDuration(text, unit) {
-  const seconds = parseTTL(text);
+  const seconds = secondsOf(text);
   const [name, size] = Object.entries({ d: 86400, h: 3600, m: 60, s: 1 }).find(([, n]) => seconds % n === 0) ?? [];
   return name && size ? { n: String(seconds / size), unit: name } : { n: text.replace(/\D+$/, ''), unit: /\D+$/.exec(text)?.[0] ?? unit };
 }

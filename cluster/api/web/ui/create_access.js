@@ -1,13 +1,14 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
 import { load, ruleSubjects, subjectField } from './access_lists.js';
 import { requestJSON, get } from './api.js';
-import { withoutDot, splitList, parsePrefixes, parseTTL } from './dns.js';
+import { withoutDot, splitList, parsePrefixes } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { formField, formFooter, dialog, formSelect } from './components.js';
 import { switchControl } from './controls.js';
 import { redraw, announce, showDialog } from './state.js';
 import { formatTime, t } from './text.js';
+import { parseSeconds } from './typed.js';
 
 /** @typedef {import('./access_lists.js').Kind | 'reset'} Kind */
 
@@ -51,8 +52,8 @@ function ruleNames() {
   return `${scope}:${scope === 'wildcard' ? owner.trim().replace(/^(\*\.)?/, '*.') : owner.trim()}`;
 }
 
-/** The method and body of the create request. @returns {[string, unknown]} */
-function buildRequest() {
+/** The method and body of the create request. @returns {Promise<[string, unknown]>} */
+async function buildRequest() {
   const f = form.fields;
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
@@ -65,7 +66,7 @@ function buildRequest() {
       owner: ruleNames(),
       ...(mayBeOwner() && f.own && { own: true }),
       ...(addsOwnRecords() && f.shared && { shared: true }),
-      ...(addsOwnRecords() && f.expires && { expires: parseTTL(f.expires) }),
+      ...(addsOwnRecords() && f.expires && { expires: await parseSeconds(f.expires) }),
       ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
       ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
     },
@@ -81,7 +82,7 @@ async function submit(event) {
   Object.assign(form, { busy: true, why: '' });
   redraw();
   try {
-    const got = await requestJSON('POST', ...buildRequest());
+    const got = await requestJSON('POST', ...(await buildRequest()));
     load();
     if (got.token && form.kind === 'tokens') showSecret(t.newToken(got.name), t.newTokenHelp, got.token);
     else if (got.link) showInvitation(got);

@@ -31,8 +31,8 @@ export function shortTTL(seconds) {
   return `${seconds}s`;
 }
 
-/** Parses a TTL such as 300, 5m or 1h30m; returns NaN if it is invalid. @param {string} text */
-export function parseTTL(text) {
+/** The seconds of a duration that the server has returned, such as 300 or 1h30m; NaN for other text. @param {string} text */
+export function secondsOf(text) {
   const t = text.trim().toLowerCase();
   if (/^\d+$/.test(t)) return Number(t);
   if (!/^(\d+[wdhms])+$/.test(t)) return NaN;

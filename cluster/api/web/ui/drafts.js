@@ -4,15 +4,29 @@ import { h } from './dom.js';
 import { redrawNow, showDialog, state } from './state.js';
 import { t } from './text.js';
 
+/** The last question, and the dialog that it has replaced. */
+let question = { dialog: state.dialog, form: state.dialog };
+const isAsking = () => state.dialog !== null && state.dialog === question.dialog;
+
+addEventListener('input', (e) => {
+  if (e.target instanceof Element && e.target.matches('dialog :is(textarea, input:not([type=checkbox], [type=radio], [type=file]))'))
+    state.typedIn = state.dialog;
+});
+
+/** Whether closing the open dialog would lose typed text. */
+export const dialogHasInput = () => isAsking() || (state.dialog !== null && state.dialog === state.typedIn);
+
 /**
  * Runs a function that discards the input of a form.
  * @param {boolean} hasInput ask first
  * @param {() => void} discard
+ * @param {() => void} [kept] is called if the user keeps the input
  */
-export function askToDiscard(hasInput, discard) {
+export function askToDiscard(hasInput, discard, kept) {
   if (!hasInput) return discard();
-  const form = state.dialog;
+  const form = isAsking() ? question.form : state.dialog;
   const keep = () => {
+    kept?.();
     showDialog(form);
     redrawNow(); // after Esc, the browser closes the question, which must not close the form
   };
@@ -40,6 +54,7 @@ export function askToDiscard(hasInput, discard) {
       ),
     ),
   );
+  question = { dialog: state.dialog, form };
 }
 
 /** The `oncancel` handler of a dialog with a form. @param {() => boolean} hasInput */

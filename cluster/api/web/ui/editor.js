@@ -53,7 +53,7 @@ const hasData = (one) => (one.parts ? one.parts.some((part, i) => part && !field
 /** @param {Editing} one */
 const inputOf = (one) =>
   JSON.stringify([one.name, hasData(one) && (one.parts ?? one.data), one.ttl, one.says, one.expires, one.row && [one.type, one.view]]);
-const hasInput = () => editing !== null && inputOf(editing) !== initialInput;
+export const hasInput = () => editing !== null && inputOf(editing) !== initialInput;
 
 /** Opens the form. @param {Row | null} row */
 export const startEdit = (row) => staged.afterPending(() => askToDiscard(hasInput(), () => openForm(row)));

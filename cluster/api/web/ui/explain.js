@@ -1,6 +1,6 @@
 // The form that shows which answer a client gets, and why.
 import { get } from './api.js';
-import { absoluteName, displayName, shortTTL } from './dns.js';
+import { displayName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { unescapeBytes } from './idna.js';
 import { row, table } from './components.js';
@@ -21,10 +21,10 @@ async function submit(event) {
   event.preventDefault();
   Object.assign(query, { at: '', why: '', answer: null });
   try {
-    query.answer = await get(`/eider/v1/explain?${new URLSearchParams({ name: absoluteName(query.name, '.'), from: query.from.trim() })}`);
+    query.answer = await get(`/eider/v1/explain?${new URLSearchParams({ name: query.name.trim(), from: query.from.trim() })}`);
   } catch (e) {
-    const [, at = 'name', why] = /^(?:(name|from): )?(.*)$/s.exec(/** @type {Error} */ (e).message) ?? [];
-    Object.assign(query, { at, why });
+    const { field, message } = /** @type {import('./api.js').Failure} */ (e);
+    Object.assign(query, { at: field || 'name', why: message });
   }
   redraw();
 }

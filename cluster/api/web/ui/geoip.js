@@ -40,7 +40,7 @@ async function upload(event) {
     announce(t.geoipInstalled);
   } catch (e) {
     const { status, message } = /** @type {Failure} */ (e);
-    Object.assign(form, { at: status === 422 || status === 413 ? 'file' : '', why: capitalize(message.replace(/: .*$/s, '')) });
+    Object.assign(form, { at: status === 422 || status === 413 ? 'file' : '', why: capitalize(message) });
   }
   form.busy = false;
   redraw();

@@ -15,7 +15,7 @@ import { loadZone as openZone } from './zone.js';
 
 /**
  * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string,
- *   owned_by?: string, to: number,
+ *   reason?: string, owned_by?: string, to: number,
  *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number}} Entry
  */
 
@@ -140,16 +140,13 @@ function entryActions(e, did) {
   );
 }
 
-/** Splits the author of a change from its reason. @param {string} [by] */
-export const splitAuthor = (by = '') => {
-  const at = by.indexOf(': ');
-  return at < 0 ? [userName(by), ''] : [userName(by.slice(0, at)), by.slice(at + 2)];
-};
+/** The author of a change, without the reason that follows it. @param {Entry} e */
+export const authorOf = ({ by = '', reason }) => userName(reason ? by.slice(0, -`: ${reason}`.length) : by);
 
 /** @param {Entry} e */
 function historyEntry(e) {
   const did = opened.get(keyOf(e));
-  const [who, why] = splitAuthor(e.by);
+  const who = authorOf(e);
   return h(
     'details.entry',
     { key: keyOf(e), ontoggle: (/** @type {any} */ event) => event.target.open && loadLines(e) },
@@ -163,7 +160,7 @@ function historyEntry(e) {
         !list.of && h('b', null, displayName(e.zone), ' '),
         h('span', null, summarize(e)),
         statusBadge(e),
-        why && h('span.why', null, ` ${why}`),
+        e.reason && h('span.why', null, ` ${e.reason}`),
       ),
       h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e))),
     ),

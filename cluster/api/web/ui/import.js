@@ -1,14 +1,14 @@
 // The import of a zone file, with a preview of its changes.
 import { confirmAction } from './confirm_action.js';
 import { zonePath } from './api.js';
-import { displayName, withoutDot } from './dns.js';
+import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { formField, dialog } from './components.js';
 import { askBeforeClosing } from './drafts.js';
 import { zoneLink } from './links.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
-import { parseZoneName } from './typed.js';
+import { parseZoneName, zoneOfFile } from './typed.js';
 import { loadZone as openZone, zone } from './zone.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
@@ -44,16 +44,25 @@ async function submitPreview(event) {
   });
 }
 
-/** The zone name in $ORIGIN or the SOA record; empty if there is none. @param {string} text */
-const originOf = (text) => withoutDot(/^\$ORIGIN\s+(\S+)\s/im.exec(text)?.[1] ?? /^([^\s;@$]\S*\.)\s.*\bSOA\b/im.exec(text)?.[1] ?? '');
+let timer = 0;
+const typingPause = 200; // ms
+
+/** Fills an empty field for the zone. @param {string} text the beginning of the file */
+async function suggestZone(text) {
+  if (form.name) return;
+  const { file, text: shown } = form;
+  const name = await zoneOfFile(file?.name ?? '', text);
+  if (form.file === file && form.text === shown) form.name ||= name;
+  redraw();
+}
 
 /** Shows a file, and detects the zone name from its text or its name. @param {File} file */
 async function readFile(file) {
   const head = await file.slice(0, maxEditable).text();
   if (form.file !== file) return;
   form.text = file.size > maxEditable ? '' : head;
-  form.name ||= originOf(head) || withoutDot(file.name.replace(/^db\.|\.(zone|txt|db|hosts)$/g, ''));
   redraw();
+  await suggestZone(head);
 }
 
 /** A new file input is empty, for example after Back. @param {HTMLInputElement} input */
@@ -111,7 +120,9 @@ const importDialog = () =>
             spellcheck: 'false',
             placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1',
             oninput: (/** @type {any} */ e) => {
-              Object.assign(form, { text: e.target.value, file: null, name: form.name || originOf(e.target.value) });
+              Object.assign(form, { text: e.target.value, file: null });
+              clearTimeout(timer);
+              timer = setTimeout(() => suggestZone(form.text), typingPause);
               showChosenFile(e.target.form.querySelector('[type=file]'));
               redraw();
             },

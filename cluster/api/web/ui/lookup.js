@@ -34,8 +34,8 @@ async function submit(event) {
       `/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim(), node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`,
     );
   } catch (e) {
-    const [, at = '', why] = /^(?:(name|type|node|from): )?(.*)$/s.exec(/** @type {Error} */ (e).message) ?? [];
-    Object.assign(view, { at, why });
+    const { field, message } = /** @type {import('./api.js').Failure} */ (e);
+    Object.assign(view, { at: field, why: message });
   }
   view.busy = false;
   redraw();

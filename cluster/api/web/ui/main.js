@@ -8,13 +8,14 @@ import { accountPage } from './account.js';
 import * as delegation from './delegation.js';
 import { withoutDot, displayName } from './dns.js';
 import { h, paint } from './dom.js';
-import { editing } from './editor.js';
+import { askToDiscard, dialogHasInput } from './drafts.js';
+import { discardEdit, editing, hasInput } from './editor.js';
 import { helpLink } from './help.js';
 import * as history from './history.js';
 import { icon } from './icons.js';
 import { parseRRsetName } from './view_records.js';
 import { toASCII, asciiIfDifferent } from './idna.js';
-import { subscribe, onChange } from './cluster_status.js';
+import { subscribe, onChange, replayAfter } from './cluster_status.js';
 import { LongTable } from './long_table.js';
 import { lookupPage } from './lookup.js';
 import * as members from './nodes.js';
@@ -30,9 +31,10 @@ import * as settings from './settings.js';
 import * as signing from './signing.js';
 import { signOut, signInPage, loadSession } from './signin.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
+import { afterPending } from './staged.js';
 import * as statistics from './statistics.js';
 import { t, userName } from './text.js';
-import { loadZone, reloadIfOutdated, reloadRRsets, zone } from './zone.js';
+import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
 import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
 import { zoneActions } from './zone_actions.js';
@@ -69,14 +71,34 @@ const tabPages = new Map([
 /** The user for whom the open zone was loaded. */
 let loadedFor = '';
 
-async function loadRoute() {
-  if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
+/** The URL of the page that is shown. */
+let shownURL = location.href;
+
+function parseRoute() {
   const [path, find = ''] = location.hash.replace(/^#\/?/, '').split('?');
   const [page = '', named = '', tab = ''] = path.split('/').map(decodeURIComponent);
   const name = named && toASCII(named.replace(/\.?$/, '.'));
+  return { page, name, tab, find };
+}
+
+/** Follows a link or the browser's history. It asks first if that would lose typed text. */
+function followURL() {
+  const leavesZone = parseRoute().name !== state.route.zone;
+  const leave = () => {
+    if (leavesZone) discardEdit();
+    loadRoute();
+  };
+  const losesInput = Boolean(state.session) && (dialogHasInput() || (leavesZone && hasInput()));
+  askToDiscard(losesInput, leave, () => window.history.pushState(null, '', shownURL));
+}
+
+async function loadRoute() {
+  if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
+  const { page, name, tab, find } = parseRoute();
+  shownURL = location.href;
   const before = state.route;
   state.route = { page: page || 'overview', zone: name, tab };
-  state.dialog = null;
+  state.dialog = state.typedIn = null;
   if (name !== before.zone || state.route.page !== before.page) clearResult(); // its Undo would refer to another page
   subscribe();
   if (!state.session) return;
@@ -360,8 +382,8 @@ function onRemoteChange(change) {
   });
 }
 
-addEventListener('hashchange', loadRoute);
-addEventListener('subscribed', reloadIfOutdated); // the first records were requested without waiting for the stream
+addEventListener('hashchange', () => (editing?.busy ? afterPending(followURL) : followURL()));
+addEventListener('subscribed', async () => replayAfter(await loadedIndex())); // the first records were requested without waiting for the stream
 addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();
 redraw();

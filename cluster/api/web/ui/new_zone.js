@@ -3,12 +3,12 @@ import { confirmAction } from './confirm_action.js';
 import { requestJSON, get, zonePath } from './api.js';
 import { withoutDot, displayName, splitList } from './dns.js';
 import { h } from './dom.js';
-import { toASCII } from './idna.js';
 import { timeAgo, formField, formFooter, row, dialog, table } from './components.js';
 import { zoneLink } from './links.js';
 import { redraw, announce, showDialog } from './state.js';
 import * as templates from './templates.js';
 import { formatDate, t } from './text.js';
+import { parseZoneName } from './typed.js';
 import { list, loadZones } from './zone_list.js';
 
 const form = { name: '', servers: '', guessed: '', primaries: '', template: '', why: '', busy: false };
@@ -28,22 +28,17 @@ export async function openNewZone() {
   redraw();
 }
 
-/** @param {string} name */
-const withDot = (name) => toASCII(name.endsWith('.') ? name : `${name}.`);
-
 /** @param {Event} event */
 async function createZone(event) {
   event.preventDefault();
   Object.assign(form, { busy: true, why: '' });
   redraw();
-  const name = withDot(form.name.trim());
   const masters = splitList(form.primaries);
   try {
+    const typed = [form.name, ...(masters.length ? [] : splitList(form.servers))];
+    const [name, ...servers] = await Promise.all(typed.map(parseZoneName));
     if (masters.length) await requestJSON('POST', '/api/v1/servers/localhost/zones?rrsets=false', { name, kind: 'Slave', masters });
-    else
-      await requestJSON('POST', '/eider/v1/changes', {
-        ops: [{ do: 'create-zone', name, servers: splitList(form.servers).map(withDot), template: form.template }],
-      });
+    else await requestJSON('POST', '/eider/v1/changes', { ops: [{ do: 'create-zone', name, servers, template: form.template }] });
     showDialog(null);
     location.hash = zoneLink(name);
   } catch (e) {

@@ -6,7 +6,7 @@ import { sentence, t } from './text.js';
 
 /**
  * The response to an undo or a rollback, or to its dry run.
- * @typedef {{status?: string, note?: string, conflict?: boolean, not_undone?: string[], other_owners?: number,
+ * @typedef {{status?: string, note?: string, remark?: string, conflict?: boolean, not_undone?: string[], other_owners?: number,
  *   ended_leases?: number, incomplete?: boolean}} Outcome
  */
 
@@ -15,14 +15,7 @@ const maxNamed = 20; // RRsets
 /** @param {Outcome} got */
 const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.ended_leases || got.incomplete);
 
-/** Removes the hints at commands from the end of a note. @param {string} text */
-const withoutCommands = (text) => text.replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '');
-
-/**
- * Lists the omissions. The note of the server repeats them with options of commands, so it is only
- * shown if it has another subject.
- * @param {Outcome} got
- */
+/** Lists the omissions, and any other remark of the server. @param {Outcome} got */
 function omissionLines(got) {
   const kept = got.not_undone ?? [];
   return [
@@ -38,7 +31,7 @@ function omissionLines(got) {
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),
-    got.note && (got.conflict || !hasOmissions(got)) && h('p', { key: 'note' }, sentence(withoutCommands(got.note))),
+    got.remark && h('p', { key: 'remark' }, sentence(got.remark)),
   ];
 }
 
@@ -48,7 +41,7 @@ function omissionLines(got) {
  * @param {(() => void) | false} includeOthers repeats the dry run with the records of other owners
  */
 export const omissionsNotice = (got, includeOthers) =>
-  (hasOmissions(got) || Boolean(got.note)) &&
+  (hasOmissions(got) || Boolean(got.remark)) &&
   h(
     'div.notice',
     { key: 'omissions', role: 'status' },

@@ -5,7 +5,7 @@ import { chart } from './chart.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { firstSteps } from './first_steps.js';
-import { keyOf, latestChanges, statusBadge, summarize, historyError, splitAuthor } from './history.js';
+import { keyOf, latestChanges, statusBadge, summarize, historyError, authorOf } from './history.js';
 import { leader, statusHistory, isUnreachable } from './cluster_status.js';
 import { timeAgo, row, table, pageHeader } from './components.js';
 import { zoneLink } from './links.js';
@@ -142,7 +142,7 @@ function changesSection() {
             { key: keyOf(e) },
             h('a', { href: zoneLink(e.zone) }, displayName(e.zone)),
             [summarize(e), ...statusBadge(e)],
-            splitAuthor(e.by)[0],
+            authorOf(e),
             timeAgo(e.time),
           ),
         ),

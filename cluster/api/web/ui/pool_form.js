@@ -1,7 +1,7 @@
 // The form that edits a POOL record.
 import { dialog, formFooter, viewLabel } from './components.js';
 import { controlRow, equivalentCommand, listControl, numberControl, selectControl, switchControl, textControl } from './controls.js';
-import { defaultTTL, displayName, parseTTL, shortTTL } from './dns.js';
+import { defaultTTL, displayName, secondsOf, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { viewNames } from './editor_form.js';
 import { replacesAddresses } from './record_hint.js';
@@ -30,7 +30,7 @@ export function parsePool(data) {
   }
   const { check = '', name: host = '', status = '', word = '', redirects = '', every = '', ...unknown } = options;
   const [, kind = '', port = '', path = ''] = /^(\w+):(\d*)(.*)$/.exec(check) ?? [];
-  return { members, nothing, kind, port, path, host, status, word, redirects, every: every && String(parseTTL(every)), unknown };
+  return { members, nothing, kind, port, path, host, status, word, redirects, every: every && String(secondsOf(every)), unknown };
 }
 
 /**

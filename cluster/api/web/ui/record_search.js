@@ -1,6 +1,6 @@
 // The search for records in all zones, and bulk changes of its results.
 import { get } from './api.js';
-import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
+import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
 import { longText } from './long_text.js';
@@ -17,7 +17,7 @@ import * as staged from './staged.js';
 import { stageParsed } from './staged_records.js';
 import { redraw, announce } from './state.js';
 import { number, t } from './text.js';
-import { editableData, parseFields } from './typed.js';
+import { editableData, parseFields, parseSeconds } from './typed.js';
 import { isPlaceholder } from './zone.js';
 
 /**
@@ -34,7 +34,7 @@ export const results = {
   done: true,
   why: '',
 };
-const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '', why: '' };
+const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '', at: '', why: '' };
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 export const measureTable = () => longTable.measureRows();
@@ -139,8 +139,17 @@ function changeHits(hits, ttl) {
     const now = one && ttl !== null ? formatRecord({ ...one, ttl }) : null;
     if (one) staged.stage(hit.set.zone, hit.set, hit.set, keyOf(hit), now && now.record, now?.ttl);
   };
-  stageAndReview(() => afterProgress(hits.length, () => stageHits(hits, stage)));
+  return afterProgress(hits.length, () => stageHits(hits, stage));
 }
+
+/** @param {Hit[]} hits */
+const setTTL = (hits) => stageAndReview(() => parseSeconds(edit.ttl).then((seconds) => changeHits(hits, seconds), showError('ttl')));
+
+/** @param {string} at name of the field */
+const showError = (at) => (/** @type {Error} */ e) => {
+  Object.assign(edit, { at, why: e.message });
+  redraw();
+};
 
 /** Stages the replacement, if the server accepts all new data. @param {Hit[]} hits */
 async function replaceInHits(hits) {
@@ -154,8 +163,7 @@ async function replaceInHits(hits) {
     if (bad >= 0) throw new Error(`${displayName(typed[bad].name)} ${typed[bad].type}: ${parsed[bad].error?.text}`);
     stageHits(hits, (hit, at) => stageParsed(parsed[at], hit.set, keyOf(hit)));
   } catch (e) {
-    edit.why = /** @type {Error} */ (e).message;
-    redraw();
+    showError('to')(/** @type {Error} */ (e));
   }
 }
 
@@ -174,6 +182,7 @@ const field = (name, label, props) =>
       value: edit[name],
       autocomplete: 'off',
       spellcheck: 'false',
+      'aria-invalid': edit.why && edit.at === name ? 'true' : null,
       ...props,
       oninput: (/** @type {any} */ e) => {
         Object.assign(edit, { [name]: e.target.value, why: '' });
@@ -191,7 +200,6 @@ function isReplaced(hit) {
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
   const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(isReplaced) : [];
-  const seconds = parseTTL(edit.ttl);
   return h(
     'form.everywhere',
     {
@@ -203,11 +211,11 @@ function bulkForm(picked) {
     },
     h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
     field('from', t.replaceFrom),
-    field('to', t.replaceTo, { 'aria-invalid': edit.why ? 'true' : null }),
+    field('to', t.replaceTo),
     h('button.primary', { key: 'do', disabled: !fits.length }, t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size)),
     field('ttl', t.colTTL, { placeholder: '5m' }),
-    h('button', { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, seconds) }, t.setTTL),
-    h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, null) }, t.removeButton),
+    h('button', { key: 'set', type: 'button', disabled: !edit.ttl.trim(), onclick: () => setTTL(picked) }, t.setTTL),
+    h('button.danger', { key: 'gone', type: 'button', onclick: () => stageAndReview(() => changeHits(picked, null)) }, t.removeButton),
     edit.why && h('p.bad', { key: 'why', role: 'alert' }, edit.why),
   );
 }

@@ -6,7 +6,7 @@ import { problemText, problemsOf } from './problems.js';
 import { moveBetweenRows } from './row_keys.js';
 import { openTextEditor as openText } from './text_editor.js';
 import { disabledActions } from './disabled_records.js';
-import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
+import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { startEdit, editing, discardEdit, editorPosition, describeRow, stageRemoval, setRevealRow } from './editor.js';
 import { editorRow } from './editor_form.js';
@@ -25,6 +25,7 @@ import { noView, findRows, hasClaims, total, types, views, zoneHasClaims } from 
 import * as staged from './staged.js';
 import { redraw, redrawNow } from './state.js';
 import { capitalize, t } from './text.js';
+import { parseSeconds } from './typed.js';
 import { load } from './views.js';
 import { zone } from './zone.js';
 
@@ -37,6 +38,7 @@ const view = {
   descending: false,
   /** The row where a range starts. */ anchor: '',
   ttl: '',
+  ttlError: '',
   pulled: '',
   doing: '',
   picked: /** @type {Set<string>} */ (new Set()),
@@ -70,7 +72,7 @@ export function reset(find) {
   discardEdit();
   loadLayouts();
   if (isAdmin()) load(); // users and keys for access rules
-  Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', pulled: '' });
+  Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', ttlError: '', pulled: '' });
   view.picked.clear();
   view.picks++;
   applied = { ...view };
@@ -210,13 +212,16 @@ function bulkActions(picked) {
   const done = () => {
     view.picked.clear();
     view.picks++;
-    view.ttl = view.doing = '';
+    view.ttl = view.ttlError = view.doing = '';
   };
-  /** @param {Row[]} rows @param {number | null} ttl */
-  const stage = (rows, ttl) =>
+  /** @param {Row[]} rows @param {string | null} typedTTL null removes the records */
+  const stage = (rows, typedTTL) =>
     view.doing ||
     saving ||
     stageAndReview(async () => {
+      const { apex } = zone;
+      const ttl = typedTTL === null ? null : await parseSeconds(typedTTL).catch((e) => void (view.ttlError = e.message));
+      if (ttl === undefined || zone.apex !== apex) return redraw();
       await stageAll(rows, ttl, (n) => {
         view.doing = t.doneOf(n, rows.length);
         redraw();
@@ -224,14 +229,12 @@ function bulkActions(picked) {
       done();
       redraw();
     });
-  const seconds = parseTTL(view.ttl);
   return h(
     'form.bulk',
     {
       onsubmit: (/** @type {Event} */ e) => {
         e.preventDefault();
-        if (!(seconds >= 0)) return;
-        stage(picked, seconds);
+        if (view.ttl.trim()) stage(picked, view.ttl);
       },
     },
     h('b', { role: 'status' }, view.doing || t.selected(picked.length)),
@@ -242,14 +245,15 @@ function bulkActions(picked) {
       h('input.mono', {
         value: view.ttl,
         placeholder: '5m',
+        'aria-invalid': view.ttlError ? 'true' : null,
         autocomplete: 'off',
         oninput: (/** @type {any} */ e) => {
-          view.ttl = e.target.value;
+          Object.assign(view, { ttl: e.target.value, ttlError: '' });
           redraw();
         },
       }),
     ),
-    h('button', { disabled: !(seconds >= 0) }, t.setTTL),
+    h('button', { disabled: !view.ttl.trim() }, t.setTTL),
     h('button.danger', { type: 'button', onclick: () => stage(picked, null) }, t.removeButton),
     h(
       'button.quiet',
@@ -262,6 +266,7 @@ function bulkActions(picked) {
       },
       t.clearPicked,
     ),
+    view.ttlError && h('small.bad', { role: 'alert' }, view.ttlError),
   );
 }
 

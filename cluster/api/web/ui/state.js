@@ -33,6 +33,8 @@ export const state = {
   announcement: '',
   /** The open dialog. @type {(() => import('./dom.js').Node) | null} */
   dialog: null,
+  /** The dialog in which the user has typed. @type {(() => import('./dom.js').Node) | null} */
+  typedIn: null,
 };
 
 let frameRequest = 0;
@@ -80,5 +82,6 @@ export function announce(text) {
 /** @param {(() => import('./dom.js').Node) | null} sheet */
 export function showDialog(sheet) {
   state.dialog = sheet;
+  if (!sheet) state.typedIn = null;
   redraw();
 }

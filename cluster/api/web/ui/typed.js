@@ -1,6 +1,6 @@
 // Records as the user typed them. The server converts them to the form in which they are staged.
 import { requestJSON } from './api.js';
-import { isInZone, relativeName } from './dns.js';
+import { isInZone, relativeName, withoutDot } from './dns.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { sentence, t } from './text.js';
 import { parseRecord } from './view_records.js';
@@ -16,6 +16,7 @@ import { parseRecord } from './view_records.js';
  */
 
 const batchSize = 2000; // records in one request
+const maxFileHead = 16_000; // characters in which the SOA record is expected
 
 /**
  * @param {{records: Fields[]} | {zones: string[], text: string}} body
@@ -57,6 +58,19 @@ export async function parseZoneName(text) {
   const [{ zone, error }] = await parseFields([{ zone: text, name: '' }]);
   if (error) throw new Error(sentence(error.text));
   return zone;
+}
+
+/** The seconds of a TTL or another duration. It throws an error if the text is invalid. @param {string} text */
+export async function parseSeconds(text) {
+  const [{ ttl = 0, error }] = await parseFields([{ zone: '.', name: '', ttl: text }]);
+  if (error) throw new Error(sentence(error.text));
+  return ttl;
+}
+
+/** The readable name of the zone of a file; empty if it is unknown. @param {string} name @param {string} text */
+export async function zoneOfFile(name, text) {
+  const got = await requestJSON('POST', '/eider/v1/parse', { file: { name, text: text.slice(0, maxFileHead) } }).catch(() => null);
+  return withoutDot(got?.zones[0]?.readable ?? '');
 }
 
 /** A name as a form shows it: relative, unless that would be read as another name. @param {string} name @param {string} apex */

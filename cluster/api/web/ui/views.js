@@ -90,17 +90,8 @@ async function save(event) {
     announce(t.saved);
     load();
   } catch (e) {
-    const why = /** @type {Error} */ (e).message;
-    return showError(
-      /country|no address in/.test(why)
-        ? 'countries'
-        : /continent/.test(why)
-          ? 'continents'
-          : /prefix| in view /.test(why)
-            ? 'prefixes'
-            : '',
-      places.withPlaceNames(why),
-    );
+    const { field, message } = /** @type {import('./api.js').Failure} */ (e);
+    return showError(field, places.withPlaceNames(message));
   }
   form.busy = false;
   redraw();

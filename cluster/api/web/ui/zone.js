@@ -52,6 +52,7 @@ async function loadPages(apex) {
     for (let after = '', limit = firstPage; ; limit = pageSize) {
       const got = await get(`${zonePath(apex)}/rrsets?details=1&limit=${limit}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
+      if (!after) firstPageIndex = got.index ?? 0;
       if (got.serial || !got.rrsets.every(isPlaceholder)) sets = sets.concat(got.rrsets);
       after = got.next ?? '';
       if (!whole || !after) Object.assign(zone, { sets, serial: got.serial, apex: got.zone, done: !after, version: zone.version + 1 });
@@ -67,13 +68,12 @@ async function loadPages(apex) {
 }
 let reading = 0;
 
-/** Loads the open zone again if it has another serial by now. */
-export async function reloadIfOutdated() {
+/** The log index at which the oldest page of the open zone was read; 0 if there is none. */
+export async function loadedIndex() {
   await loading;
-  const { apex } = zone;
-  const line = apex && zone.serial ? await get(zonePath(apex)).catch(() => null) : null;
-  if (line && apex === zone.apex && line.serial !== zone.serial) await loadZone(apex);
+  return firstPageIndex;
 }
+let firstPageIndex = 0;
 
 /**
  * Loads one RRset; null if it does not exist.
