@@ -38,9 +38,12 @@ func (a Attribution) ForDisplay() Attribution {
 		parts := undoReason.FindStringSubmatch(text)
 		out, omitted, hasAuthor := parts[1], parts[2], parts[3]+parts[4] != ""
 		if omitted != "" {
-			out += " (except " + omitted + ")"
+			out += ", except " + omitted
 		}
-		if hasAuthor {
+		switch {
+		case hasAuthor && omitted != "":
+			out += ", made by "
+		case hasAuthor:
 			out += " made by "
 		}
 		return out
