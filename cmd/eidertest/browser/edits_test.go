@@ -36,7 +36,7 @@ func (p *tab) selectOption(selector, option string) {
 	p.wait(fmt.Sprintf(`[...(document.querySelector(%q)?.options ?? [])].some((o) => o.value === %q)`, selector, option))
 	eval[any](p,
 		fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.value = %q; `+
-			`e.dispatchEvent(new Event('input')); e.dispatchEvent(new Event('change')); })()`,
+			`for (const name of ['input', 'change']) e.dispatchEvent(new Event(name, { bubbles: true })); })()`,
 			selector, option))
 }
 
