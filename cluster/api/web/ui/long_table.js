@@ -34,6 +34,8 @@ export class LongTable {
     this.table = null;
     this.redraw = redraw;
     this.count = 0;
+    /** The user has scrolled to the end, whose position changes when its rows are rendered. */
+    this.isAtEnd = false;
   }
 
   /** @param {number} i */
@@ -74,7 +76,9 @@ export class LongTable {
   onScroll() {
     const { first, last } = this;
     this.findVisible(Math.ceil(this.count / blockSize));
-    if (first !== this.first || last !== this.last) this.redraw();
+    if (first === this.first && last === this.last) return;
+    this.isAtEnd = scrollY > 0 && scrollY + innerHeight >= document.documentElement.scrollHeight - 1;
+    this.redraw();
   }
 
   /**
@@ -105,5 +109,7 @@ export class LongTable {
       sums.set(i, [have[0] + row.offsetHeight, have[1] + 1]);
     }
     for (const [i, [height, n]] of sums) if (n === Math.min(blockSize, this.count - i * blockSize)) this.heights[i] = height;
+    if (this.isAtEnd && this.table.isConnected) scrollTo(scrollX, document.documentElement.scrollHeight);
+    this.isAtEnd = false;
   }
 }
