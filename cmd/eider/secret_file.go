@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -42,11 +43,12 @@ func initSecret(c *cli.Context) error {
 			`For a node without configuration, select its data directory: -d %s`,
 			path, config.DefaultDataDir)
 	}
+	nodeCreatesIt := path == "" && exists(filepath.Join(filepath.Dir(conf.SecretFile), datadir.IdentityFile))
 	if _, err := os.Lstat(conf.SecretFile); errors.Is(err, fs.ErrNotExist) {
 		if err := checkNoKeys(c, conf.SecretFile); err != nil {
 			return err
 		}
-	} else if path == "" && access.CheckSecret(conf.SecretFile) == nil { // the node has created it
+	} else if nodeCreatesIt && access.CheckSecret(conf.SecretFile) == nil {
 		printLine(c, "%s already exists and stays as it is", conf.SecretFile)
 		return nil
 	}
