@@ -40,12 +40,7 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 		must(t, c.StartAll())
 		waitLeaderKnown(t, c)
 	}
-	invalid := strings.Map(func(r rune) rune {
-		if r == 'a' {
-			return 'b'
-		}
-		return r
-	}, string(valid))
+	invalid := strings.Repeat("ab", 32) + "\n"
 	restart([]byte(invalid))
 	run(t, c, "record", "set", "target.plain.test", "60", "A", "192.0.2.2")
 	waitData(t, c.Nodes[2], "www.plain.test.", dns.TypeA, "192.0.2.2")
