@@ -48,7 +48,7 @@ func partsOf(t record.Type) (parts []Part) {
 // the type has only one, or if the rdata is in the generic form.
 func SplitParts(t record.Type, rdata string) []string {
 	count := len(partsOf(t))
-	tokens, err := splitData(rdata)
+	tokens, _, err := splitData(rdata)
 	if count < 2 || err != nil || isGeneric([]byte(rdata)) {
 		return nil
 	}

@@ -178,7 +178,10 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	if isPlainText(rr.Type, whole.text) {
 		tokens = []token{p.plainText(whole)}
 	} else {
-		tokens, err = splitData(data)
+		var comments []lineComment
+		if tokens, comments, err = splitData(data); err == nil {
+			p.warnAboutComments(comments)
+		}
 	}
 	if err == nil {
 		err = p.parseData(rr, token{line: 1, column: 1}, tokens)
@@ -194,7 +197,7 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 
 // isValidStart reports whether the words of incomplete rdata have no error.
 func (p *TypedParser) isValidStart(t record.Type, data string) bool {
-	tokens, err := splitData(data)
+	tokens, _, err := splitData(data)
 	if err != nil {
 		return false
 	}
@@ -228,20 +231,29 @@ func newTextTokenizer(text string) *tokenizer {
 	return &tokenizer{lines: lineReader{br: bufio.NewReaderSize(strings.NewReader(text), len(text))}}
 }
 
-// splitData returns the words of rdata in zone file syntax.
-func splitData(data string) (tokens []token, _ *Error) {
+// warnAboutComments warns that the comments after the words of a record are dropped.
+func (p *TypedParser) warnAboutComments(comments []lineComment) {
+	for i := range comments {
+		if at := comments[i].at; len(bytes.Trim(at.text, "; \t\r\n")) > 0 {
+			p.addWarning(at, fmt.Sprintf("a semicolon outside quotes starts a comment, which is not saved: %s", at))
+		}
+	}
+}
+
+// splitData returns the words of rdata in zone file syntax, and the comments after them.
+func splitData(data string) (tokens []token, comments []lineComment, _ *Error) {
 	for scanner := newTextTokenizer(data); ; scanner.text = nil { // the tokens keep their memory
 		err := scanner.next()
 		var syntaxErr *Error
 		if errors.As(err, &syntaxErr) {
-			return tokens, syntaxErr
+			return tokens, comments, syntaxErr
 		}
 		if err != nil {
-			return tokens, nil
+			return tokens, comments, nil
 		}
-		tokens = append(tokens, scanner.tokens...)
+		tokens, comments = append(tokens, scanner.tokens...), append(comments, scanner.comments...)
 		if err := cutTextError(scanner.comments, 0); err != nil {
-			return tokens[:len(tokens)-1], err
+			return tokens[:len(tokens)-1], comments, err
 		}
 	}
 }
@@ -364,6 +376,9 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 		if err := cutTextError(scanner.comments, len(scanner.tokens)-len(rest)); err != nil {
 			return rr, err
 		}
+	}
+	if !isPlain {
+		p.warnAboutComments(scanner.comments)
 	}
 	err := p.parseData(&rr, h.typeToken, rest)
 	return rr, err

@@ -82,6 +82,8 @@ func TestTypedRecords(t *testing.T) {
 		{"a possible comment is refused", text("é TXT v=DMARC1 ; p=reject"), "error  1:7 a semicolon"},
 		{"a text in parentheses is not cut", text("x TXT ( v=DMARC1; p=reject\n)"), "error  1:17 a semicolon"},
 		{"a line inherits the name but no TTL", text("www 5m A 192.0.2.1 ; web\n  AAAA ::1"), "www.a.test. - AAAA ::1"},
+		{"the comment of a line is not dropped silently", text("www A 192.0.2.1 ; web"), "warning  1:17 a semicolon"},
+		{"the comment of a field is not dropped silently", form("", "TXT", `"one"; two`), "warning data 1:6 a semicolon"},
 		{"an RRset has one TTL", text("x 5m A 192.0.2.1\nx 1h A 192.0.2.2"), "error  2:1 expected the TTL 300"},
 		{"all lines are checked", text("x A 1\ny TXT \"open\n\nz A 2"), "error  4:5"},
 		{"directives are refused", text("$ORIGIN b.test."), "error  1:1 expected a record"},
