@@ -157,7 +157,7 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 
 // readsState reports whether the change of a transaction depends on the current state.
 func (b *changesBody) readsState() bool {
-	return slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" }) ||
+	return slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" || len(p.Settings) > 0 }) ||
 		slices.ContainsFunc(b.Ops, func(s opBody) bool {
 			return s.Do == "comment" || s.isDisabling() || s.Template != "" || s.Expires != ""
 		})
@@ -372,8 +372,8 @@ func (b *opBody) op() (op record.Op, err error) {
 	return op, nil
 }
 
-// preconditionBody is a precondition of a change: the serial of a zone, or the records or the version of
-// an RRset.
+// preconditionBody is a precondition of a change: the serial or settings of a zone, or the records
+// or the version of an RRset.
 type preconditionBody struct {
 	Zone    string    `json:"zone"`
 	Serial  *uint32   `json:"serial"`
@@ -382,6 +382,8 @@ type preconditionBody struct {
 	Records *[]string `json:"records"`           // null or empty: the RRset must not exist
 	TTL     *uint32   `json:"ttl,omitempty"`     // of the records
 	Version string    `json:"version,omitempty"` // from a list with details; the records and the TTL are then not compared
+
+	Settings map[string]string `json:"settings,omitempty"` // of the zone, as they are listed; empty for one that is not set
 
 	// These describe an RRset in responses, which clients send back. They are not compared.
 	By       string             `json:"by,omitempty"`
@@ -394,6 +396,7 @@ type preconditionBody struct {
 	ReadableName     string   `json:"readable_name,omitempty"`
 	ReadableRecords  []string `json:"readable_records,omitempty"`
 	ReadableDisabled []string `json:"readable_disabled,omitempty"`
+	PreviousVersion  string   `json:"previous_version,omitempty"`
 }
 
 // RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
@@ -404,6 +407,10 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 	hasRRset := b.Name != "" || b.Type != "" || b.Version != "" || hasRecords
 	hasSerial := b.Serial != nil
 	switch {
+	case len(b.Settings) > 0 && (hasSerial || hasRRset):
+		return nil, endpoint.Invalidf("%s: settings need a condition of their own, with only the zone", cmp.Or(b.Zone, b.Name))
+	case len(b.Settings) > 0:
+		return b.settingPreconditions(c, view)
 	case hasSerial && b.Zone != "" && !hasRRset:
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
 		return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}}, err
@@ -430,6 +437,18 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 		}
 	}
 	return []record.Precondition{p}, err
+}
+
+// settingPreconditions returns the preconditions on the settings of a zone.
+func (b *preconditionBody) settingPreconditions(c *endpoint.Call, view operator.Reader) ([]record.Precondition, error) {
+	apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
+	if err != nil {
+		return nil, err
+	}
+	if c.IsRestricted() {
+		return nil, endpoint.Invalidf("%s: a condition on settings requires the permission to read them", b.Zone)
+	}
+	return zoneconfig.ExpectSettings(view, apex.Lower(), b.Settings)
 }
 
 // createZoneOps returns the ops of a create-zone step.

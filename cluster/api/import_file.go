@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"net/http"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -138,7 +137,7 @@ func (f *importFile) close() {
 // change returns the change that applies the file to the current zone.
 func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
-		return nil, endpoint.Errorf(http.StatusConflict, "zone %s already exists", f.apex)
+		return nil, endpoint.Existsf("zone %s already exists", f.apex)
 	}
 	var flags uint8
 	if f.lenient {

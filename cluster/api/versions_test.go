@@ -144,6 +144,19 @@ func TestVersionCoversAllThatWasSeen(t *testing.T) {
 	}
 }
 
+func TestConditionsCoverSettings(t *testing.T) {
+	a := newTestAPI(t, 7)
+	set := func(key, seen, value string) string {
+		return a.send("POST", "/changes", `{"ops":[{"do":"set-zone","name":"a.test.","settings":{"serial":"`+value+`"}}],`+
+			`"expect":[{"zone":"a.test.","settings":{"serial":"`+seen+`"}}]}`, "Idempotency-Key", key)
+	}
+	a.expect(set("not set", "unixtime", "dateserial"), "412 {")
+	a.expect(set("first", "", "unixtime"), "200 {")
+	a.expect(set("first", "", "unixtime"), "200 {")
+	a.expect(set("set by another", "", "dateserial"), "412 {")
+	a.expect(set("current", "unixtime", "dateserial"), "200 {")
+}
+
 func TestStepsNameTheirZone(t *testing.T) {
 	a := newTestAPI(t, 7)
 	const glue = `"zone":"a.test.","name":"ns.sub.a.test.","type":"A"`

@@ -27,6 +27,7 @@ type Report struct {
 type ResultingRRset struct {
 	Zone string `json:"zone"`
 	operator.RRset
+	PreviousVersion string `json:"previous_version"` // before the change, for a precondition
 }
 
 // Subject is the zone, name or RRset that a part of a Report concerns.
@@ -157,7 +158,7 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	if c.was.Version() == c.is.Version() && !slices.ContainsFunc(c.is.Claims, isRenewed) {
 		return
 	}
-	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails()})
+	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails(), c.was.Version()})
 	c.findSideEffects()
 	if operator.FeatureLevel(r.After) < record.AttributesLevel {
 		c.describeUnlistedAttributes()

@@ -244,6 +244,30 @@ func SettingOps(apex record.Name, in map[string]string) ([]record.Op, error) {
 	return ParseSettings(apex, args)
 }
 
+// ExpectSettings returns the preconditions that settings of a zone have the values that Settings
+// listed, by key. An empty value stands for a setting that is not set.
+func ExpectSettings(view operator.Reader, apex record.Name, seen map[string]string) (pre []record.Precondition, _ error) {
+	for _, key := range slices.Sorted(maps.Keys(seen)) {
+		s, err := findZoneSetting(key)
+		if err != nil {
+			return nil, err
+		}
+		p, text := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.number}, ""
+		if value := view.ZoneSetting(apex, s.number); value != nil {
+			p.Data, text = [][]byte{slices.Clone(value)}, s.format(value)
+		}
+		if text != seen[key] {
+			// These contradict each other. The change is still proposed, since a repeated request
+			// gets its earlier result.
+			unset := p
+			unset.Data, p.Data = nil, [][]byte{[]byte(key)}
+			return []record.Precondition{unset, p}, nil
+		}
+		pre = append(pre, p)
+	}
+	return pre, nil
+}
+
 // SettingKey returns the key of a zone setting, or the name of an internal one.
 func SettingKey(n record.ZoneSetting) string {
 	if n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys {

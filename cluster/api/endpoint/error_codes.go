@@ -31,6 +31,11 @@ var statusCodes = map[int]string{
 	http.StatusGatewayTimeout:        "outcome_unknown",
 }
 
+// Existsf returns the error for a request that would create something that exists.
+func Existsf(format string, args ...any) error {
+	return &Error{Status: http.StatusConflict, Text: fmt.Sprintf(format, args...), code: codeExists}
+}
+
 func (e *Error) errorCode() string {
 	switch {
 	case e.NeedsCode:
