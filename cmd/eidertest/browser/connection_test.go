@@ -125,13 +125,16 @@ func TestLongHangingNode(t *testing.T) {
 		eval[any](p, `{
 			const realFetch = window.fetch;
 			window.keys = [];
-			window.fetch = (path, init) => {
-				if (init.headers?.['Idempotency-Key']) window.keys.push(init.headers['Idempotency-Key']);
+			window.fetch = async (path, init) => {
+				const key = init.headers?.['Idempotency-Key'];
+				if (key && window.keys.push(key) === 1) await new Promise((resolve) => (window.sendCommit = resolve));
 				return realFetch(path, init);
 			};
 		} null`)
-		resume := freeze(p.T, c.Nodes[0])
 		p.click("Commit to")
+		p.wait(`window.sendCommit`) // after the last dry run
+		resume := freeze(p.T, c.Nodes[0])
+		eval[any](p, `void sendCommit()`)
 		p.wait(`window.keys.length > 1`)
 		p.waitForText("Retrying")
 		resume()

@@ -2,6 +2,7 @@
 import { dialog } from './components.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
+import { askBeforeClosing } from './drafts.js';
 import { canSave, saveNow } from './review.js';
 import { stageParsed } from './staged_records.js';
 import { redraw, announce, showDialog, state } from './state.js';
@@ -59,7 +60,7 @@ function showError(why) {
 const addRecordDialog = () =>
   dialog(
     t.addTo(t.zonesCount(form.zones.length)),
-    { key: 'addall', focus: 'input' },
+    { key: 'addall', focus: 'input', oncancel: askBeforeClosing(() => form.text.trim() !== '') },
     h(
       'form.form',
       { onsubmit: stageRecord },

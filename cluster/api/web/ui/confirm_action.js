@@ -1,6 +1,7 @@
 // Dialogs that preview and confirm an action other than an edit of records.
 import { Failure, requestJSON } from './api.js';
 import { changeLines, significantLines } from './change_lines.js';
+import { consequencesOf, isOutdated, overridesOf } from './consequences.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { formFooter, dialog, refusal } from './components.js';
@@ -15,14 +16,16 @@ import { sentence, t } from './text.js';
  * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
  * @typedef {{title: string, text: string, button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
- *   preview?: boolean, restores?: boolean, anySerial?: boolean, done: (got: any, stayed: boolean) => void}} Action
+ *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, done: (got: any, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
+ * createPath: replaces path if the preview creates the zone, and fails if it exists;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
  * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, overrides: import('./overrides.js').Override[],
- *   forced: string[], outdated: boolean, diff: ZoneDiff[],
+ *   forced: string[], outdated: boolean, unknownKey?: string, diff: ZoneDiff[],
  *   outcome: import('./omissions.js').Outcome, warnings: {line?: number, column?: number, text: string}[], key: string}} Confirmation
- * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run
+ * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run;
+ * unknownKey: the key of a request with an unknown outcome
  */
 
 /** @type {Confirmation | null} */
@@ -81,37 +84,85 @@ function showFailure(mine, e) {
 /** Repeats the action with overrides. @param {string[]} forced their kinds @param {boolean} [isComplete] no other kind is required */
 function override(forced, isComplete = true) {
   if (!current || current.busy) return;
-  Object.assign(current, { forced, key: crypto.randomUUID(), why: isComplete ? '' : current.why });
+  Object.assign(current, { forced, outdated: false, key: crypto.randomUUID(), why: isComplete ? '' : current.why });
   if (isComplete && current.act.preview) preview(current);
   else redraw();
 }
 
-/** Sends the action. It fails if its only zone has changed since the preview. @param {Confirmation} mine @param {boolean} dry */
-function send({ act, key, forced, diff: [one, more] }, dry) {
-  const needsSerial = Boolean(one) && !dry && !act.anySerial && !more && !one.start;
-  const headers = { 'Idempotency-Key': key, ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}), ...act.headers };
+/**
+ * The request that fails if the only zone has changed since the preview; null if there is none.
+ * @param {Confirmation} mine
+ * @returns {{path: string, headers: Record<string, string>} | null}
+ */
+function conditionOf({ act, diff: [one, more] }) {
+  if (!one || more || act.anySerial) return null;
+  if (!one.start) return { path: act.path, headers: { 'If-Match': `"${one.from}"` } };
+  return act.createPath && !one.from ? { path: act.createPath, headers: {} } : null;
+}
+
+/** Sends the action. @param {Confirmation} mine @param {boolean} dry */
+function send(mine, dry) {
+  const { act, key, forced } = mine;
+  const { path, headers } = (!dry && conditionOf(mine)) || { path: act.path, headers: {} };
   return sendForced(forced, (force) => {
     const query = String(new URLSearchParams({ ...force, ...(dry && { dry_run: '1' }) }));
-    return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body, headers);
+    const url = path + (query && `${path.includes('?') ? '&' : '?'}${query}`);
+    return requestJSON(act.method, url, act.body, { 'Idempotency-Key': key, ...headers, ...act.headers });
   });
 }
 
+/** What the dialog shows of a dry run. @param {any} got */
+function summarize(got) {
+  const diff = /** @type {ZoneDiff[]} */ (got.diff ?? []).map((d) => [
+    d.zone,
+    d.start && d.from,
+    significantLines(d).map((line) => ({ ...line, expires: Boolean(line.expires) })),
+  ]);
+  const warnings = got.warnings?.filter((/** @type {{text: string}} */ w) => w.text !== got.note); // it names what stays as it is
+  return JSON.stringify(diff) + consequencesOf({ ...got, warnings });
+}
+
 /**
- * Applies the action. Programs change a shared zone all the time, so a rollback is repeated as long
- * as a new preview has the lines that the user has seen. Otherwise it returns null.
+ * Repeats the dry run, and reports whether its result differs from the dialog. That is unnecessary
+ * if a condition covers the records and nothing is overridden. An action with an unknown outcome is
+ * repeated as it was, to get its result.
+ * @param {Confirmation} mine
+ */
+async function differsFromDialog(mine) {
+  const isCovered = !mine.forced.length && (!mine.act.preview || conditionOf(mine) !== null);
+  if (isCovered || mine.unknownKey === mine.key) return false;
+  const got = await send(mine, true);
+  if (mine.act.preview) return summarize(got) !== summarize(mine.outcome);
+  const differs = overridesOf(got.overrides) !== overridesOf(mine.overrides);
+  if (differs) Object.assign(mine, { overrides: got.overrides ?? [], forced: [] });
+  return differs;
+}
+
+/** Replaces an outdated preview. Other rules need a new override. @param {Confirmation} mine */
+async function previewAgain(mine) {
+  const overridden = overridesOf(mine.overrides);
+  await preview(mine);
+  if (!mine.forced.length || overridesOf(mine.overrides) === overridden) return;
+  mine.forced = [];
+  await preview(mine);
+}
+
+/**
+ * Applies the action, or returns null if it would not do what the dialog showed. Programs change a
+ * shared zone all the time, so a rollback is repeated as long as a new preview is the same.
  * @param {Confirmation} mine
  */
 async function apply(mine) {
-  const lines = () => JSON.stringify(mine.diff.map(significantLines));
-  const seen = lines();
+  const seen = summarize(mine.outcome);
   for (let attempt = 1; ; attempt++) {
     try {
-      return { got: await send(mine, false) };
+      if (!(await differsFromDialog(mine))) return { got: await send(mine, false) };
     } catch (e) {
-      if (!mine.act.restores || !(e instanceof Failure && e.status === 412) || attempt === maxAttempts) throw e;
+      if (e instanceof Failure && e.unknown) mine.unknownKey = mine.key;
+      if (!mine.act.preview || !isOutdated(e)) throw e;
     }
-    await preview(mine);
-    mine.outdated = mine.ready && lines() !== seen;
+    if (mine.act.preview) await previewAgain(mine);
+    mine.outdated = !mine.act.restores || attempt === maxAttempts || summarize(mine.outcome) !== seen;
     if (!mine.ready || mine.outdated) return null;
   }
 }

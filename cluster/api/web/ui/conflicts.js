@@ -6,12 +6,15 @@ import { unescapeBytes } from './idna.js';
 import { claimOf, ownerName } from './owners.js';
 import * as staged from './staged.js';
 import { relativeTime, t, userName } from './text.js';
-import { VIEW, typeName, zoneFileLine } from './view_records.js';
+import { VIEW, parseRecord, typeName, zoneFileLine } from './view_records.js';
 
 /**
  * @typedef {{entry: staged.Entry, is: import('./state.js').RRset & {by?: string, time?: string}}} Conflict
  * @typedef {{ttl: number, records: string[], comments: string[]}} Version
  */
+
+/** The types of which a name has one record in each view. */
+const singleTypes = ['ALIAS', 'CNAME', 'DNAME', 'POOL', 'SOA'];
 
 /** The conflicts in an error response. @param {any} body @returns {Conflict[]} */
 export const conflictsOf = (body) =>
@@ -42,7 +45,13 @@ function versionsOf({ entry, is }) {
 }
 
 /** @param {Version} v */
-const textOf = (v) => JSON.stringify([v.ttl, v.records.toSorted(), v.comments]);
+const recordsOf = (v) => JSON.stringify(v.records.toSorted());
+
+/** Whether a name can have all these records. @param {staged.Entry} entry @param {Version} v */
+function canCoexist(entry, v) {
+  const single = v.records.map((record) => parseRecord(entry, record)).filter((one) => singleTypes.includes(one.type));
+  return new Set(single.map((one) => `${one.view} ${one.type}`)).size === single.length;
+}
 
 /** @param {Conflict} c @param {(version: Version | null) => void} choose null keeps the version of the other user */
 export function conflictSection(c, choose) {
@@ -61,7 +70,7 @@ export function conflictSection(c, choose) {
       v.records.length ? v.records.map((record) => line(v, record)) : h('p', null, t.noRecords),
       v.records.length > 0 && v.comments.map((text) => h('p.said', null, text)),
     );
-  const canKeepBoth = !['CNAME', 'SOA'].includes(entry.type) && ![theirs, mine].map(textOf).includes(textOf(both));
+  const canKeepBoth = canCoexist(entry, both) && ![theirs, mine].map(recordsOf).includes(recordsOf(both));
   return h(
     'section.conflict',
     { key: `${entry.zone} ${entry.name} ${entry.type}` },

@@ -3,6 +3,7 @@ import { ctrlKey, viewLabel } from './components.js';
 import { canDisable, disableRecord } from './disabled_records.js';
 import { types, withoutDot } from './dns.js';
 import { h } from './dom.js';
+import { askToDiscard } from './drafts.js';
 import {
   cancelEdit,
   changeInput,
@@ -10,6 +11,7 @@ import {
   editing,
   fillFromPaste,
   finishEdit,
+  hasInput,
   shownTTL,
   stageEdit,
   stageRemoval,
@@ -277,7 +279,11 @@ const buttons = ({ row, type, data, parts }, fixed) =>
       ),
     row &&
       canDisable(row) &&
-      h('button.quiet', { key: 'disable', type: 'button', onclick: () => disableRecord(row, () => finishEdit()) }, t.disable),
+      h(
+        'button.quiet',
+        { key: 'disable', type: 'button', onclick: () => askToDiscard(hasInput(), () => disableRecord(row, () => finishEdit())) },
+        t.disable,
+      ),
     row && !fixed && isAdmin() && h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess),
   );
 

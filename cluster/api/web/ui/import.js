@@ -33,6 +33,7 @@ async function submitPreview(event) {
     button: t.importDo,
     method: 'POST',
     path: `${zonePath(name)}/import?mode=${form.mode}`,
+    createPath: `${zonePath(name)}/import?mode=create`,
     body: form.file ?? form.text,
     preview: true,
     back: () => showDialog(importDialog),

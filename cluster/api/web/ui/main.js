@@ -384,6 +384,9 @@ function onRemoteChange(change) {
 
 addEventListener('hashchange', () => (editing?.busy ? afterPending(followURL) : followURL()));
 addEventListener('subscribed', async () => replayAfter(await loadedIndex())); // the first records were requested without waiting for the stream
+addEventListener('beforeunload', (e) => {
+  if (state.session && (dialogHasInput() || hasInput() || settings.hasEdits())) e.preventDefault();
+});
 addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();
 redraw();

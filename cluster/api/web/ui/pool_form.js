@@ -3,6 +3,7 @@ import { dialog, formFooter, viewLabel } from './components.js';
 import { controlRow, equivalentCommand, listControl, numberControl, selectControl, switchControl, textControl } from './controls.js';
 import { defaultTTL, displayName, secondsOf, shortTTL } from './dns.js';
 import { h } from './dom.js';
+import { askBeforeClosing } from './drafts.js';
 import { viewNames } from './editor_form.js';
 import { replacesAddresses } from './record_hint.js';
 import { canSave, saveNow, saving } from './review.js';
@@ -71,6 +72,10 @@ function dataWords() {
   ];
 }
 
+const currentInput = () => JSON.stringify([form.name, form.view, form.ttl, dataWords()]);
+/** The input of the form when it was opened. */
+let initialInput = '';
+
 /** @param {import('./pools.js').Pool | null} pool null for a new one */
 export async function openPoolForm(pool) {
   const target = { name: pool?.name ?? zone.apex, view: pool?.view ?? '', type: 'POOL' };
@@ -88,6 +93,7 @@ export async function openPoolForm(pool) {
     busy: false,
   });
   if (!pool) form.members = [{ ...newMember }, { ...newMember }];
+  initialInput = currentInput();
   showDialog(poolDialog);
 }
 
@@ -169,7 +175,7 @@ function checkControls() {
 const poolDialog = () =>
   dialog(
     form.had ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool,
-    { key: 'pool', class: 'wide', focus: 'input:enabled' },
+    { key: 'pool', class: 'wide', focus: 'input:enabled', oncancel: askBeforeClosing(() => currentInput() !== initialInput) },
     h(
       'form.form',
       { onsubmit: savePool, oninput: onInput, onchange: onInput },

@@ -4,6 +4,7 @@ import { Failure, requestJSON } from './api.js';
 import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
 import { ctrlKey, offlineNotice, dialog, iconButton, refusal } from './components.js';
 import { conflictSection, conflictsOf } from './conflicts.js';
+import { consequencesOf, isOutdated, overridesOf } from './consequences.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { clearResult, lastCommit } from './last_commit.js';
@@ -46,7 +47,23 @@ const commit = {
   conflicts: [],
   /** The conflicts interrupted a commit, which continues once they are resolved. */
   interrupted: false,
+  /** The commit would have done more or less than the review showed, so the review was replaced. */
+  outdated: false,
 };
+
+/**
+ * What the review shows of each part. `expect` has the versions of the RRsets that only side effects change.
+ * @type {WeakMap<Entry[], {expect: object[], consequences: string}>}
+ */
+const reviewed = new WeakMap();
+
+/** @param {any} got the result of the dry run of one part */
+function summarize(got) {
+  const expect = /** @type {any[]} */ (got.rrsets ?? [])
+    .filter((set) => !staged.entryOf(set.zone, set))
+    .map(({ zone, name, type, previous_version }) => ({ zone, name, type, version: previous_version }));
+  return { expect, consequences: JSON.stringify(expect.map((one) => JSON.stringify(one)).sort()) + consequencesOf(got) };
+}
 
 /** The tray at the bottom of each page: staged changes or the last commit. */
 export function changeTray() {
@@ -216,6 +233,7 @@ let currentCheck = 0;
 async function checkChange() {
   const mine = ++currentCheck;
   const all = staged.all();
+  commit.outdated = false;
   Object.assign(commit, { step: 'check', ok: false, why: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
   if (all.length > maxRRsets) await sleep(100); // the dialog appears first
@@ -234,7 +252,9 @@ async function checkChange() {
     }
     if (got instanceof Failure && !got.body?.preview) return showFailure(got, parts[i]);
     isRefused ||= got instanceof Failure;
-    addToPreview(preview, got instanceof Failure ? got.body.preview : got);
+    const result = got instanceof Failure ? got.body.preview : got;
+    addToPreview(preview, result);
+    reviewed.set(parts[i], summarize(result));
     checked += parts[i++].length;
     if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
     redraw();
@@ -259,28 +279,54 @@ function warnings() {
   return [...typed.filter((text) => !checked.some((other) => other.includes(text))), ...checked];
 }
 
-/** @param {Entry[]} part @param {Record<string, string>} query @param {Record<string, string>} [headers] */
-const postChange = (part, query, headers) =>
+/**
+ * @param {Entry[]} part @param {Record<string, string>} query @param {Record<string, string>} [headers]
+ * @param {object[]} [conditions] besides those of the entries
+ */
+const postChange = (part, query, headers, conditions = []) =>
   sendForced(commit.forced, (force) => {
-    const body = { ...staged.buildRequest(part), reason: commit.reason.trim() };
+    const { ops, expect } = staged.buildRequest(part);
+    const body = { ops, expect: [...expect, ...conditions], reason: commit.reason.trim() };
     return requestJSON('POST', `/eider/v1/changes?${new URLSearchParams({ ...query, ...force })}`, body, headers);
   });
 
 /** Whether a failed change can succeed if it is repeated. @param {Failure} e */
 const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code);
 
-/** Commits one transaction, and retries while there is no leader. @param {Entry[]} part */
+/** Repeats the dry run of a part, and reports whether its result differs from the review. @param {Entry[]} part */
+async function differsFromReview(part) {
+  try {
+    return summarize(await postChange(part, { dry_run: '1' })).consequences !== reviewed.get(part)?.consequences;
+  } catch (e) {
+    if (!isOutdated(e)) throw e;
+    return false; // the commit gets the same conflict, or the result of an earlier attempt with its key
+  }
+}
+
+/**
+ * Commits one transaction, and retries while there is no leader. It returns null if the transaction
+ * would not do what the review showed.
+ * @param {Entry[]} part
+ */
 async function sendPart(part) {
   const query = { ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) };
+  const key = staged.id;
+  let conditions = reviewed.get(part)?.expect ?? [];
   let unknown = null; // an attempt that may have been applied, whatever later ones report
   for (let attempt = 0; ; attempt++) {
     try {
-      return await postChange(part, query, { 'Idempotency-Key': staged.id });
+      if (!unknown && (await differsFromReview(part))) return null;
+      return await postChange(part, query, { 'Idempotency-Key': key }, conditions);
     } catch (e) {
       const failure = /** @type {Failure} */ (e);
       if (failure.unknown) unknown = failure;
+      if (isOutdated(e) && conditions.length && !conflictsOf(failure.body).length) return null;
+      if (failure.body?.error_code === 'too_large' && conditions.length) {
+        conditions = []; // the dry run had none
+        continue;
+      }
       if (!isTemporary(failure)) throw e;
-      if (attempt === 5) throw unknown ?? e;
+      if (attempt >= 5) throw unknown ?? e;
       commit.step = 'retry'; // the same key prevents that the change is applied twice
       redraw();
       await sleep(1000);
@@ -295,7 +341,7 @@ async function commitChange() {
   let got;
   const changes = [];
   for (const [i, part] of parts.entries()) {
-    Object.assign(commit, { step: 'send', why: '', progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
+    Object.assign(commit, { step: 'send', why: '', outdated: false, progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
     redraw();
     try {
       got = await sendPart(part);
@@ -306,6 +352,7 @@ async function commitChange() {
       if (!state.dialog) showDialog(reviewDialog);
       return;
     }
+    if (!got) return reviewAgain(i > 0 ? t.partlyCommitted(i, parts.length) : '');
     if (got.status === 'OK') changes.push(got.diff[0]);
     if (i < parts.length - 1) staged.discard(part);
   }
@@ -320,6 +367,19 @@ async function commitChange() {
     },
     parts[parts.length - 1],
   );
+}
+
+/** Replaces an outdated review. Other rules need a new override. @param {string} progress of the earlier parts */
+async function reviewAgain(progress) {
+  const overridden = overridesOf(commit.overrides);
+  if (!state.dialog) showDialog(reviewDialog);
+  await checkChange();
+  if (commit.forced.length && overridesOf(commit.overrides) !== overridden) {
+    commit.forced = [];
+    await checkChange();
+  }
+  Object.assign(commit, { outdated: true, progress });
+  redraw();
 }
 
 /** @param {import('./last_commit.js').Commit} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
@@ -460,6 +520,7 @@ function reviewDialog() {
     warningList(),
     overridesNotice(commit.overrides, commit.forced, override),
     partialNotice(),
+    commit.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, commit.progress ? t.restOutdated : t.previewOutdated),
     checkStatus(),
     h(
       'form.commit',

@@ -5,6 +5,7 @@ import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import { canCommit } from './cluster_status.js';
 import { loadError, refusal } from './components.js';
+import { isOutdated } from './consequences.js';
 import { equivalentCommand } from './controls.js';
 import { zoneLink } from './links.js';
 import { isAdmin, isUser } from './rights.js';
@@ -17,18 +18,40 @@ import { zone } from './zone.js';
 
 /** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
 
-/** A setting with its form. `saved` is the draft's text before any edit. @typedef {Setting & {draft: any, saved: string}} Field */
+/**
+ * A setting with its form. `saved` is the draft's text before any edit.
+ * @typedef {Setting & {draft: any, saved: string, isChangedByOther?: boolean}} Field
+ */
 
 const view = { zone: '', fields: /** @type {Field[]} */ ([]), loadWhy: '', why: '', busy: false, isSaved: false };
 
+/** @param {Setting} s */
+const storedText = (s) => (s.set ? s.value : '');
+
 /** @param {Setting} s @returns {Field} */
 function newField(s) {
-  const draft = formOf(s.key).parse(s.set ? s.value : '');
-  return { ...s, draft, saved: formOf(s.key).format(draft) };
+  const draft = formOf(s.key).parse(storedText(s));
+  return { ...s, draft, saved: formOf(s.key).format(draft), isChangedByOther: false };
+}
+
+/**
+ * Bases an edited field on the current setting. The controls that the user has not changed get its values.
+ * @param {Field} field @param {Setting} s
+ * @returns {Field}
+ */
+function rebaseField(field, s) {
+  if (storedText(field) === storedText(s)) return field;
+  const [before, current] = [newField(field).draft, newField(s)];
+  const typed = Object.entries(field.draft).filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(before[name]));
+  const draft = Array.isArray(field.draft) ? field.draft : { ...current.draft, ...Object.fromEntries(typed) };
+  return { ...current, draft, isChangedByOther: true };
 }
 
 /** The keys and new values of the edited settings. */
 const edits = () => view.fields.map((f) => [f.key, formOf(f.key).format(f.draft)]).filter(([, value], i) => value !== view.fields[i].saved);
+
+/** Whether the form has edits that are not saved. */
+export const hasEdits = () => edits().length > 0;
 
 /** @param {string} apex */
 export async function load(apex) {
@@ -39,7 +62,10 @@ export async function load(apex) {
     if (view.zone !== apex) return;
     const edited = new Map(edits().map(([key]) => [key, view.fields.find((f) => f.key === key)]));
     const order = Object.keys(settingForms);
-    view.fields = got.settings.map((/** @type {Setting} */ s) => edited.get(s.key) ?? newField(s));
+    view.fields = got.settings.map((/** @type {Setting} */ s) => {
+      const field = edited.get(s.key);
+      return field ? rebaseField(field, s) : newField(s);
+    });
     view.fields.sort((a, b) => order.indexOf(a.key) - order.indexOf(b.key));
   } catch (e) {
     view.loadWhy = /** @type {Error} */ (e).message;
@@ -52,13 +78,19 @@ async function save(event) {
   event.preventDefault();
   Object.assign(view, { busy: true, why: '' });
   redraw();
+  const settings = Object.fromEntries(edits());
+  const seen = Object.fromEntries(view.fields.filter((f) => f.key in settings).map((f) => [f.key, storedText(f)]));
   try {
-    await requestJSON('PATCH', `${zonePath(view.zone)}/settings`, Object.fromEntries(edits()));
+    await requestJSON('POST', '/eider/v1/changes', {
+      ops: [{ do: 'set-zone', name: view.zone, settings }],
+      expect: [{ zone: view.zone, settings: seen }],
+    });
     for (const f of view.fields) f.saved = formOf(f.key).format(f.draft);
     await load(view.zone);
     view.isSaved = true;
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    if (isOutdated(e)) await load(view.zone);
+    view.why = isOutdated(e) ? t.settingsOutdated : /** @type {Error} */ (e).message;
   }
   view.busy = false;
   redraw();
@@ -89,12 +121,20 @@ function isRelevant({ key, set }) {
 }
 
 /** @param {Field} field */
-function settingRow({ key, help, draft, set }) {
+function settingRow({ key, help, draft, set, value, isChangedByOther }) {
   const [title, how] = t.settingTexts[key] ?? [key, help];
   return h(
     'div.setting',
     { key, role: 'group', 'aria-labelledby': `setting-${key}`, 'data-setting': key },
-    h('div', null, h('b', { id: `setting-${key}` }, title), ' ', h('span.mono.muted', null, key), h('small', null, how)),
+    h(
+      'div',
+      null,
+      h('b', { id: `setting-${key}` }, title),
+      ' ',
+      h('span.mono.muted', null, key),
+      h('small', null, how),
+      isChangedByOther && h('p.bad', { role: 'alert' }, t.settingChanged(value)),
+    ),
     key === 'dnssec'
       ? h(
           'div.acts',

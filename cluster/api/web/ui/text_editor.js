@@ -71,6 +71,16 @@ function stageRRset(set, rows, lines) {
   );
 }
 
+/** The warnings about edited lines that stage nothing, so that no review can show them. @param {Parsed[]} records */
+function unstagedWarnings(records) {
+  const [before, lines] = [new Set(editor.initial.split('\n')), editor.value.split('\n')];
+  const shown = new Set(editor.rows.map((row) => JSON.stringify([row.set.name.toLowerCase(), row.view, row.type, row.now])));
+  return records
+    .filter((one) => !before.has(lines[(one.line ?? 0) - 1]))
+    .filter((one) => shown.has(JSON.stringify([one.name.toLowerCase(), one.view, one.type, one.data])))
+    .flatMap((one) => one.warnings.map((text) => t.line(one.line ?? 0, text)));
+}
+
 async function stageText() {
   const { value } = editor;
   editor.busy = true;
@@ -78,6 +88,9 @@ async function stageText() {
   try {
     const records = await parseText([zone.apex], value);
     if (state.dialog !== textDialog || editor.value !== value) return;
+    const warnings = unstagedWarnings(records).slice(0, 3);
+    const why = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
+    if (why && why !== editor.why) return void (editor.why = why);
     const setOf = (/** @type {Parsed} */ one) => rrsetOf(one.name, one.type, one.view);
     const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
     const after = Map.groupBy(records, (one) => staged.keyOf('', setOf(one)));
