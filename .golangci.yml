@@ -29,6 +29,9 @@ linters:
         text: "(Close|Set(Read|Write)?Deadline|Cancel|Remove|RemoveAll|Rollback|Fprint(f|ln)?)`? is not checked"
       - linters: [errcheck]
         path: _test\.go
+      # slots.OrEmpty returns a usable view together with its error.
+      - linters: [staticcheck]
+        text: "SA5001: .*OrEmpty"
 formatters:
   enable:
     - gofumpt

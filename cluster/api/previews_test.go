@@ -18,23 +18,35 @@ func TestPreviewReportsConsequences(t *testing.T) {
 		rule, setupQuery, setup, query, steps string
 		want                                  []string
 	}{
-		{"the resulting RRset", "", "", "", www("remove", firstAddress),
-			[]string{`"rrsets":[{"zone":"a.test.","name":"www.a.test.","type":"A","ttl":60,"records":["192.0.2.2"]`,
-				"!effects", "!warnings"}},
+		{
+			"the resulting RRset", "", "", "", www("remove", firstAddress),
+			[]string{
+				`"rrsets":[{"zone":"a.test.","name":"www.a.test.","type":"A","ttl":60,"records":["192.0.2.2"]`,
+				"!effects", "!warnings",
+			},
+		},
 		{"a removed RRset", "", "", "", www("delete", `"ttl":0`), []string{`"type":"A","ttl":0,"records":[]`, "!effects"}},
-		{"a pool replaces addresses", "", "", "", pool,
-			[]string{`"text":"www.a.test. A 192.0.2.2 is removed`, `"text":"www.a.test. A 192.0.2.9 is generated"`}},
+		{
+			"a pool replaces addresses", "", "", "", pool,
+			[]string{`"text":"www.a.test. A 192.0.2.2 is removed`, `"text":"www.a.test. A 192.0.2.9 is generated"`},
+		},
 		{"a TTL applies to all records", "", "", "", www("add", `"ttl":5,"records":["192.0.2.3"]`), []string{`"kind":"ttl"`}},
-		{"comments go with the last record", "", www("comment", `"comments":["x"]`), "", www("delete", `"ttl":0`),
-			[]string{"comments_lost"}},
+		{
+			"comments go with the last record", "", www("comment", `"comments":["x"]`), "", www("delete", `"ttl":0`),
+			[]string{"comments_lost"},
+		},
 		{"a lease is lost", "expires=1h", www("add", firstAddress), "", www("add", firstAddress), []string{"lease_lost"}},
-		{"an owner is lost", "owner=git", www("add", firstAddress), "force=owner", www("replace", `"records":["192.0.2.3"]`),
-			[]string{"owner_lost", `"overrides":[{"kind":"owner"`}},
+		{
+			"an owner is lost", "owner=git", www("add", firstAddress), "force=owner", www("replace", `"records":["192.0.2.3"]`),
+			[]string{"owner_lost", `"overrides":[{"kind":"owner"`},
+		},
 		{"a second SPF record", "", txt("add", "v=spf1 -all"), "", txt("add", "v=spf1 mx -all"), []string{"several SPF records"}},
 		{"a replaced SPF record", "", txt("add", "v=spf1 -all"), "", txt("replace", "v=spf1 mx -all"), []string{"!warnings"}},
-		{"all warnings", "", "", "",
+		{
+			"all warnings", "", "", "",
 			txt("add", "BEGIN PRIVATE KEY") + `,{"do":"add","name":"a.test.","type":"MX","records":["1 none.a.test."]}`,
-			[]string{"do not publish", "has no A or AAAA"}},
+			[]string{"do not publish", "has no A or AAAA"},
+		},
 		{"an @ is no view", "", "", "", `{"do":"add","name":"intra@office.a.test.","type":"A",` + firstAddress + `}`, []string{"422 {"}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {

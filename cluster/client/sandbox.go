@@ -67,7 +67,7 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 	defer cancelOpening()
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(opening, cancel)()
-	resp, err := c.Request(lifetime, v1OpenSandbox.Method, path, nil)
+	resp, err := c.Request(lifetime, v1OpenSandbox.Method, path, nil) //nolint:bodyclose // Sandbox.Close closes it
 	if err != nil {
 		cancel()
 		return nil, sandboxError(err)
