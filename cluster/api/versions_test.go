@@ -225,6 +225,28 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 	}
 }
 
+func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
+	const second = `"records":["192.0.2.2"]`
+	disable, enable := www("disable", firstAddress), www("enable", firstAddress)
+	for _, tt := range []struct {
+		rule  string
+		steps []string
+		want  string
+	}{
+		{"adding one again keeps it", []string{www("remove", second), disable, www("add", firstAddress)}, `"ttl":60,`},
+		{"adding another record keeps it", []string{www("remove", second), disable, www("add", second), enable}, `"ttl":60,`},
+		{"they get a later TTL", []string{disable, www("add", `"ttl":5,`+second), www("remove", second), enable}, `"ttl":5,`},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPI(t, 7)
+			for _, step := range tt.steps {
+				a.change("", step)
+			}
+			a.expect(a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", ""), tt.want)
+		})
+	}
+}
+
 func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
 	a := newTestAPI(t, 7)
 	a.change("expires=1h", www("add", firstAddress))

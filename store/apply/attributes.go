@@ -160,6 +160,10 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		is.Note.Comments = nil
 	}
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
+	onlyDisabledRemain := len(was.served) > 0 && len(current.set) == 0 && len(is.Note.Disabled) > 0
+	if onlyDisabledRemain && was.Note.Equal(&is.Note) && !b.ch.restoring {
+		is.Note.TTL = was.ttl // it may have changed since they were disabled
+	}
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
 	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) { // not against the signer and the primary
 		for _, owner := range b.otherOwnersAffected(&was, &is) {

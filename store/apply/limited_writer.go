@@ -119,7 +119,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
 	}
-	if len(served) > 0 {
+	if len(served) > 0 || len(disabled) > 0 && !b.ch.restoring {
 		op.Flags |= record.OpKeepTTL
 	}
 	if op.Flags&record.OpNoted == 0 && b.isGenerated(s) {

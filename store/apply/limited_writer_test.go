@@ -141,6 +141,23 @@ func TestLimitedWritersCannotRemoveTheAddressesOfTheirPool(t *testing.T) {
 	}
 }
 
+func TestLimitedWritersKeepTheTTLOfDisabledRecords(t *testing.T) {
+	s := openSharedZone(t)
+	add := claimOps(t, "add off 999 A 192.0.2.2")
+	note, err := record.NoteOp("", add[0].Owner, record.TypeA, 30, nil, [][]byte{{192, 0, 2, 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Must(note)
+	applyGranted(s, record.Writer{ID: limitedID}, record.Grant{Shared: true}, add)
+	v := s.View()
+	defer v.Close()
+	z, _ := v.ZoneOf(note.Owner)
+	if set := v.Get(z.ID, note.Owner.Key(), record.TypeA); set == nil || set.TTL() != 30 {
+		t.Errorf("the RRset is %v, want the TTL 30", set)
+	}
+}
+
 func TestRulesLimitRequestedLeases(t *testing.T) {
 	s := openSharedZone(t)
 	grant := record.Grant{Leases: []record.LeaseLimit{{Seconds: 100}}}

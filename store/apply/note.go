@@ -97,6 +97,19 @@ func (b *batchState) disabledRecords(s claimedSet) [][]byte {
 	return b.readNote(b.notesID(s.z), s.name, s.t).Disabled
 }
 
+// ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
+func (b *batchState) ttlOfDisabled(tg *target) uint32 {
+	if b.level < level7 || tg.z.isLoad || tg.transferred {
+		return tg.ttl
+	}
+	if id := b.notesID(tg.z); id != 0 {
+		if note := b.readNote(id, tg.name, tg.t); len(note.Disabled) > 0 {
+			return note.TTL
+		}
+	}
+	return tg.ttl
+}
+
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
 func (b *batchState) removesOnlyDisabled(op *record.Op) bool {

@@ -82,6 +82,8 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 	before := len(b.setData) + len(b.setSigs)
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
+	} else if tg.keepTTL {
+		set.TTL = b.ttlOfDisabled(&tg)
 	}
 	if !merge && !slices.EqualFunc(b.setData, record.SortRData(tg.t, data), bytes.Equal) {
 		if had && !sameRData(tg.t, b.setData, data) { // the case of names does not affect signatures
