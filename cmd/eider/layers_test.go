@@ -145,8 +145,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
-		"cluster/effects",
-		"cluster/inspect", "cluster/statistics",
+		"cluster/effects", "cluster/inspect", "cluster/statistics", "cluster/zoneload",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
 		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator",
 		"cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/countries",
