@@ -123,7 +123,10 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 			fallthrough
 		default:
 			if c.OldTTL == c.TTL {
-				op.Flags, op.Data = op.Flags|record.OpKeepTTL, slices.Concat(c.Add, c.Adopt)
+				op.Data = slices.Concat(c.Add, c.Adopt)
+			}
+			if c.OldTTL == c.TTL && len(recordsAfter(c)) > len(c.Add) { // otherwise it would keep the TTL of disabled records
+				op.Flags |= record.OpKeepTTL
 			}
 		}
 		if len(op.Data) > 0 {
