@@ -27,6 +27,13 @@ type stop struct {
 	want   string // text that appears in the state
 }
 
+// Expressions for tab.wait. discardInput confirms the question whether to discard input, if it is shown.
+const (
+	discardInput = `document.querySelector('dialog')?.innerText.includes('Discard what you typed?') && ` +
+		`document.querySelector('dialog .danger').click()`
+	noDialog = `!document.querySelector('dialog')`
+)
+
 // tour visits and inspects each stop.
 func (p *tab) tour(state string, stops []stop) {
 	p.Helper()
@@ -38,9 +45,7 @@ func (p *tab) tour(state string, stops []stop) {
 			if s.hash != "" {
 				// Closes any open dialog or editor.
 				eval[any](p, `void ((location.hash = '#/account') && dispatchEvent(new Event('hashchange')))`)
-				p.wait(`(document.querySelector('dialog')?.innerText.includes('Discard what you typed?') && ` +
-					`document.querySelector('dialog .danger').click(), ` +
-					`document.querySelector('[aria-current][href="#/account"]') && !document.querySelector('dialog'))`)
+				p.wait(`(` + discardInput + `, document.querySelector('[aria-current][href="#/account"]') && ` + noDialog + `)`)
 				p.navigate(s.hash)
 				if s.hash != "#/account" {
 					// The Account page has buttons with the same names.
@@ -435,13 +440,13 @@ func TestLongTour(t *testing.T) {
 		{name: "add-record-invalid", action: fill("[name=record]", "www\n"), want: "Expected a type"},
 		{name: "set", action: func() {
 			p.click("Close")
-			p.wait(`!document.querySelector('dialog')`)
+			p.wait(`(` + discardInput + `, ` + noDialog + `)`)
 			p.clickSelector(".chosen button:nth-of-type(3)")
 		}, want: "This replaces the current value"},
 		{name: "set-next", action: func() { p.selectOption("dialog [name=value]", "unixtime"); p.click("Next") }, want: "Save settings"},
 		{name: "delete", action: func() {
 			p.click("Close")
-			p.wait(`!document.querySelector('dialog')`)
+			p.wait(`(` + discardInput + `, ` + noDialog + `)`)
 			p.click("Delete")
 		}, want: "All nodes stop serving"},
 		{name: "new", hash: "#/zones", action: click("Clear selection", "New zone"), want: "Nameservers"},
