@@ -63,6 +63,7 @@ const setUpDialog = () =>
           const got = await send('/eider/v1/account/factor', { secret: form.offer?.secret ?? '' });
           if (!got) return;
           ({ paper: recoveryCodes } = got);
+          showDialog(null); // otherwise, the page would ask whether to discard its input
           const waited = state.session?.role === 'unready';
           await reloadSession();
           if (waited) dispatchEvent(new Event('hashchange')); // open the requested page
