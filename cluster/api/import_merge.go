@@ -52,6 +52,7 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 			for ; more && bytes.Equal(key, ownerKey); advance() {
 				existing = append(existing, set)
 			}
+			useTTLsOfDisabled(view, z, added)
 			sets, err := mergeOwner(f.apex, existing, added)
 			if err != nil {
 				return err
@@ -75,6 +76,22 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 			err = copyUntil(nil)
 		}
 		return err
+	}
+}
+
+// useTTLsOfDisabled gives records without a TTL that of the disabled records of their RRset, if any.
+func useTTLsOfDisabled(view operator.Reader, z record.Zone, added []zonefile.RR) {
+	if view.ZoneSetting(z.Apex, record.ZoneNotes) == nil {
+		return
+	}
+	for i := range added {
+		rr := &added[i]
+		if rr.HasTTL {
+			continue
+		}
+		if stored := operator.ReadRRset(view, z, rr.Owner, rr.Type); len(stored.Data) == 0 && len(stored.Note.Disabled) > 0 {
+			rr.TTL = stored.Note.TTL
+		}
 	}
 }
 
