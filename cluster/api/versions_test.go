@@ -247,6 +247,45 @@ func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
 	}
 }
 
+func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
+	const second = `"records":["192.0.2.2"]`
+	disable, enable := www("disable", firstAddress), www("enable", firstAddress)
+	removeSecond, addSecond := www("remove", second), www("add", `"ttl":999,`+second)
+	for _, tt := range []struct {
+		rule          string
+		before, later []string
+		change        string
+	}{
+		{"disabled afterwards", []string{removeSecond}, []string{disable}, www("add", `"ttl":999,`+firstAddress)},
+		{"the served record is removed", []string{disable}, []string{removeSecond}, addSecond},
+		{"enabled next to a stand-in", []string{removeSecond, disable}, []string{enable}, addSecond},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPI(t, 7)
+			for _, step := range tt.before {
+				a.change("", step)
+			}
+			var result struct{ Diff []struct{ Change int } }
+			response := a.send("POST", "/changes", `{"ops":[`+tt.change+`]}`)
+			if err := json.Unmarshal([]byte(response[4:]), &result); err != nil || len(result.Diff) != 1 {
+				t.Fatal(response)
+			}
+			for _, step := range tt.later {
+				a.change("", step)
+			}
+			a.expect(a.send("POST", fmt.Sprintf("/changes/%d/undo", result.Diff[0].Change), ""), "200 {")
+			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1&name=www.a.test.", ""), `"ttl":60,`)
+		})
+	}
+}
+
+func TestMergeKeepsTheTTLOfDisabledRecords(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.change("", www("disable", `"records":["192.0.2.1","192.0.2.2"]`))
+	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "www A 192.0.2.3\n"), "200 {")
+	a.expect(a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", ""), `"ttl":60,"records":["192.0.2.3"]`)
+}
+
 func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
 	a := newTestAPI(t, 7)
 	a.change("expires=1h", www("add", firstAddress))

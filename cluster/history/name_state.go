@@ -85,6 +85,18 @@ func (s *rrsetState) servesWritten() bool {
 	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.disabled && !r.generated })
 }
 
+// sharedTTL returns the TTL of the served records of users, or else that of the disabled ones. It is
+// -1 if there are none.
+func (s *rrsetState) sharedTTL() int64 {
+	switch {
+	case s.servesWritten():
+		return int64(s.ttl)
+	case slices.ContainsFunc(s.records, func(r recordState) bool { return r.disabled }):
+		return int64(s.disabledTTL)
+	}
+	return -1
+}
+
 // attributes returns the claims and the note of the RRset as the store has them.
 func (s *rrsetState) attributes() record.Attributes {
 	a := record.Attributes{Note: record.Note{Comments: s.comments}}

@@ -27,6 +27,7 @@ func (u *rrsetUndo) run() {
 	reverts := !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
 	u.conflict = u.conflict || overtaken && reverts // the removed record may have a replacement
 	u.undoTTLs()
+	u.undoTTLAcrossDisabling()
 	if u.conflict {
 		u.wanted, u.endedLeases, u.changedAgain = u.current, 0, true
 		return
@@ -91,6 +92,21 @@ func (u *rrsetUndo) undoTTLs() {
 		u.changedAgain = u.changedAgain || changedTTL
 	default:
 		u.conflict = u.conflict || changedTTL || u.servesWrittenByChange()
+	}
+}
+
+// undoTTLAcrossDisabling restores the TTL of an RRset that has only disabled records before the change,
+// after it, or now. The records keep the TTL when they are disabled or enabled.
+func (u *rrsetUndo) undoTTLAcrossDisabling() {
+	before, after := u.before.sharedTTL(), u.after.sharedTTL()
+	isAlwaysServed := u.before.servesWritten() && u.after.servesWritten() && u.current.servesWritten()
+	if isAlwaysServed || before < 0 || after < 0 || before == after || u.current.sharedTTL() != after {
+		return
+	}
+	if u.wanted.servesWritten() {
+		u.wanted.ttl = uint32(before)
+	} else {
+		u.wanted.disabledTTL = uint32(before)
 	}
 }
 

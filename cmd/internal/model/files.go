@@ -4,7 +4,7 @@ import "slices"
 
 // File returns the content of a dump. The owners and leases of its records are their marks.
 func (z Zone) File() Zone {
-	file := Zone{z.Clone().Records, map[Set]string{}}
+	file := Zone{z.Clone().Records, map[Set]string{}, nil}
 	file.remove(func(_ Record, v Value) bool { return v.Disabled })
 	return file
 }

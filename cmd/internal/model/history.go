@@ -113,6 +113,11 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 		}
 	}
 	ttl, ok = z.undoTTL(c, set)
+	sharedTTL := func(version Zone) int { return cmp.Or(version.ttl(set), version.DisabledTTLs[set]) }
+	before, after := sharedTTL(c.Before), sharedTTL(c.After)
+	if before != 0 && after != 0 && before != after && sharedTTL(z) == after { // records keep it while they are disabled
+		ttl = before
+	}
 	return records, ttl, ok && (!isReverted || len(records) == 0)
 }
 

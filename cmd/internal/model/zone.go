@@ -36,13 +36,17 @@ type Value struct {
 type Zone struct {
 	Records  map[Record]Value
 	Comments map[Set]string
+
+	// DisabledTTLs has the TTLs of RRsets with only disabled records. The model does not predict
+	// them: the caller enters them for each version.
+	DisabledTTLs map[Set]int
 }
 
 // NewZone returns an empty zone.
-func NewZone() Zone { return Zone{map[Record]Value{}, map[Set]string{}} }
+func NewZone() Zone { return Zone{map[Record]Value{}, map[Set]string{}, map[Set]int{}} }
 
 // Clone returns a copy that shares the leases of z.
-func (z Zone) Clone() Zone { return Zone{maps.Clone(z.Records), maps.Clone(z.Comments)} }
+func (z Zone) Clone() Zone { return Zone{maps.Clone(z.Records), maps.Clone(z.Comments), map[Set]int{}} }
 
 // Equal reports whether two versions differ in nothing but renewals.
 func (z Zone) Equal(other Zone) bool {

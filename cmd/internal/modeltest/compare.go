@@ -114,6 +114,7 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 	var zone struct {
 		RRsets []struct {
 			Name, Type        string
+			TTL               int
 			Records, Comments []entry
 		}
 	}
@@ -123,6 +124,9 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 		for _, r := range s.Records {
 			if r.Disabled {
 				z.Records[model.Record{Set: set, Data: r.Content}] = model.Value{Disabled: true}
+				if current, exists := e.zones[apex]; exists {
+					current.DisabledTTLs[set] = s.TTL
+				}
 			}
 		}
 		if len(s.Comments) > 0 && z.Comments[set] == "" {
