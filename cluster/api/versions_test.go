@@ -251,14 +251,18 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 	const second = `"records":["192.0.2.2"]`
 	disable, enable := www("disable", firstAddress), www("enable", firstAddress)
 	removeSecond, addSecond := www("remove", second), www("add", `"ttl":999,`+second)
+	setTTL := www("add", `"ttl":999,`+firstAddress)
 	for _, tt := range []struct {
 		rule          string
 		before, later []string
 		change        string
+		want          int
 	}{
-		{"disabled afterwards", []string{removeSecond}, []string{disable}, www("add", `"ttl":999,`+firstAddress)},
-		{"the served record is removed", []string{disable}, []string{removeSecond}, addSecond},
-		{"enabled next to a stand-in", []string{removeSecond, disable}, []string{enable}, addSecond},
+		{"disabled afterwards", []string{removeSecond}, []string{disable}, setTTL, 60},
+		{"the served record is removed", []string{disable}, []string{removeSecond}, addSecond, 60},
+		{"enabled next to a stand-in", []string{removeSecond, disable}, []string{enable}, addSecond, 60},
+		{"only a disabled record remains", []string{removeSecond}, []string{disable}, addSecond, 60},
+		{"a later TTL stays", nil, []string{setTTL, disable}, removeSecond, 999},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			a := newTestAPI(t, 7)
@@ -274,7 +278,7 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 				a.change("", step)
 			}
 			a.expect(a.send("POST", fmt.Sprintf("/changes/%d/undo", result.Diff[0].Change), ""), "200 {")
-			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1&name=www.a.test.", ""), `"ttl":60,`)
+			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1&name=www.a.test.", ""), fmt.Sprintf(`"ttl":%d,`, tt.want))
 		})
 	}
 }

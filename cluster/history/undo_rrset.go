@@ -95,17 +95,20 @@ func (u *rrsetUndo) undoTTLs() {
 	}
 }
 
-// undoTTLAcrossDisabling restores the TTL of an RRset that has only disabled records before the change,
-// after it, or now. The records keep the TTL when they are disabled or enabled.
+// undoTTLAcrossDisabling corrects the TTL of an RRset that has only disabled records at some point.
+// Records keep the TTL when they are disabled or enabled.
 func (u *rrsetUndo) undoTTLAcrossDisabling() {
-	before, after := u.before.sharedTTL(), u.after.sharedTTL()
-	isAlwaysServed := u.before.servesWritten() && u.after.servesWritten() && u.current.servesWritten()
-	if isAlwaysServed || before < 0 || after < 0 || before == after || u.current.sharedTTL() != after {
-		return
-	}
-	if u.wanted.servesWritten() {
+	before, after, current := u.before.sharedTTL(), u.after.sharedTTL(), u.current.sharedTTL()
+	switch {
+	case before < 0 || after < 0 || current < 0:
+	case current != after: // a later TTL stays
+		if !u.current.servesWritten() && u.wanted.servesWritten() {
+			u.wanted.ttl = uint32(current)
+		}
+	case before == after:
+	case u.wanted.servesWritten():
 		u.wanted.ttl = uint32(before)
-	} else {
+	default:
 		u.wanted.disabledTTL = uint32(before)
 	}
 }

@@ -114,8 +114,11 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 	}
 	ttl, ok = z.undoTTL(c, set)
 	sharedTTL := func(version Zone) int { return cmp.Or(version.ttl(set), version.DisabledTTLs[set]) }
-	before, after := sharedTTL(c.Before), sharedTTL(c.After)
-	if before != 0 && after != 0 && before != after && sharedTTL(z) == after { // records keep it while they are disabled
+	switch before, after, current := sharedTTL(c.Before), sharedTTL(c.After), sharedTTL(z); { // disabled records keep it
+	case before == 0 || after == 0 || current == 0:
+	case current != after:
+		ttl = current
+	case before != after:
 		ttl = before
 	}
 	return records, ttl, ok && (!isReverted || len(records) == 0)
