@@ -49,7 +49,7 @@ const maxRRsetsNamed = 3
 func ChangesWithSerial(t string) bool { return t == "SOA" || t == "ZONEMD" }
 
 func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
-	a := d.Attribution.ForDisplay()
+	a := &d.Attribution
 	e := ChangeEntry{
 		Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted,
 		Change: d.Change, By: a.String(), Reason: a.Reason, OwnerID: a.Owner,

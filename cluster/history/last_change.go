@@ -31,13 +31,13 @@ func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string,
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
-					return entry.Attribution.ForDisplay().String(), time.Unix(0, entry.Time).UTC()
+					return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 				}
 			}
 		}
 		for i := range d.Attributes {
 			if a := &d.Attributes[i]; a.Type == t && a.Owner.Equal(owner) {
-				return entry.Attribution.ForDisplay().String(), time.Unix(0, entry.Time).UTC()
+				return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 			}
 		}
 		n++

@@ -82,7 +82,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	}))
 	history := run(t, c, "changes", "--zone", "zone.test")
 	for _, want := range []string{
-		"not confirmed: undo " + id, ", except shared.zone.test A", "www.zone.test. A (undone)", "kept.zone.test. A (confirmed)",
+		"not confirmed: undo " + id, "but for shared.zone.test A", "www.zone.test. A (undone)", "kept.zone.test. A (confirmed)",
 	} {
 		if !strings.Contains(history, want) {
 			t.Errorf("the history lacks %q:\n%s", want, history)

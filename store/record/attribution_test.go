@@ -93,19 +93,3 @@ func TestShortenKeepsWholeLetters(t *testing.T) {
 		}
 	}
 }
-
-func TestUndoReasonForDisplay(t *testing.T) {
-	for stored, want := range map[string]string{
-		"undo change 5 of person bob: new server":               "undo change 5 made by bob: new server",
-		"undo 0123abcd but for a.test A, b.test A, of token ci": "undo 0123abcd, except a.test A, b.test A, made by token ci",
-		"undo change 5 but for a.test A, b.te...":               "undo change 5, except a.test A, b.te...",
-		"undo change 6 of person al: undo change 5 of person b": "undo change 6 made by al: undo change 5 made by b",
-	} {
-		if got := (Attribution{Reason: stored, Undoes: "x"}).ForDisplay().Reason; got != want {
-			t.Errorf("%q is shown as %q, want %q", stored, got, want)
-		}
-		if got := (Attribution{Reason: stored}).ForDisplay().Reason; got != stored {
-			t.Errorf("the reason %q of a user is shown as %q", stored, got)
-		}
-	}
-}

@@ -25,32 +25,6 @@ func UndoReason(id, details string) string {
 	return Shorten(undoMark+id+" "+details, MaxChangeReason)
 }
 
-// undoReason matches the result of UndoReason up to the name of the author. It may have been cut.
-var undoReason = regexp.MustCompile(`(undo (?:change \d+|[0-9a-f]{8})) (?:but for (.*?)(, of |$)|(of ))(?:person )?`)
-
-// ForDisplay returns the attribution with the reason of an undo in the words of the manual. The
-// stored reason keeps the format that the releases parse.
-func (a Attribution) ForDisplay() Attribution {
-	if a.Undoes == "" && !a.FromText {
-		return a
-	}
-	a.Reason = undoReason.ReplaceAllStringFunc(a.Reason, func(text string) string {
-		parts := undoReason.FindStringSubmatch(text)
-		out, omitted, hasAuthor := parts[1], parts[2], parts[3]+parts[4] != ""
-		if omitted != "" {
-			out += ", except " + omitted
-		}
-		switch {
-		case hasAuthor && omitted != "":
-			out += ", made by "
-		case hasAuthor:
-			out += " made by "
-		}
-		return out
-	})
-	return a
-}
-
 // ParseAttribution parses the text that the history stores below AttributionLevel.
 func ParseAttribution(by string) Attribution {
 	if by == "" {

@@ -134,7 +134,6 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.54")
 		p.navigate(history)
 		p.wait(`document.querySelector('.entry .badge')?.innerText === 'partly undone'`)
-		p.waitForText("), made by bob")
 		p.inspect("history-statuses")
 		p.navigate("#/overview")
 		p.waitForText("Needs attention")
