@@ -126,6 +126,9 @@ func TestLongRecordsTable(t *testing.T) {
 		p.click("Create zone")
 		p.waitForText("copy.test. already exists") // a zone created after the preview is not replaced
 		runEider(t, c, "zone", "delete", "copy.test")
+		p.click("Back")
+		p.typeInto("dialog [name=name]", "copy.test\n")
+		p.waitForText("records added")
 		p.click("Create zone")
 		p.wait(`document.title.startsWith('copy.test')`)
 		dump := strings.Join(strings.Fields(runEider(t, c, "zone", "dump", "copy.test")), " ")
