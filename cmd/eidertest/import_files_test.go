@@ -3,6 +3,7 @@ package eidertest_test
 import (
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -189,6 +190,11 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 			host, port))
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
+	must(t, eidertest.Until("the old server has saved the signed zone", func() bool {
+		_, err := os.Stat(dir + "/z.signed")
+		return err == nil
+	}))
+	oldSerial := requireSerialAt(t, old.Addr, "pulled.test") // BIND may still be signing, in several steps
 	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port,
 		"signed with 1 existing key", " 1 zone with ")
 	must(t, eidertest.Until("the zone is transferred and signed", func() bool {
@@ -200,9 +206,8 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	if before != after || before == "" {
 		t.Errorf("keys changed from %s to %s", before, after)
 	}
-	if before, after := requireSerialAt(t, old.Addr, "pulled.test"),
-		requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(after-before) <= 0 {
-		t.Errorf("serial was %d and is %d, want an increase", before, after)
+	if serial := requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(serial-oldSerial) <= 0 {
+		t.Errorf("serial was %d and is %d, want an increase", oldSerial, serial)
 	}
 }
 
