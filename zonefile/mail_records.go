@@ -84,7 +84,7 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 		return checkSPF(text)
 	case strings.HasPrefix(strings.ToLower(text), "v=spf1"):
 		return "", "SPF: a space must follow v=spf1"
-	case strings.Contains(name, "._report._dmarc."), strings.HasPrefix(text, "heritage=external-dns"): // these are no policies
+	case strings.Contains(name, "._report._dmarc."), strings.HasPrefix(text, "heritage=external-dns"): // these are not policies
 	case strings.HasPrefix(name, "_dmarc.") && text != "":
 		return checkDMARC(text)
 	case dmarcVersion.MatchString(text):

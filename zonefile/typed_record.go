@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Forms accept records as people type them for one zone. An owner is relative unless it ends with
+// Forms accept records as users type them for one zone. An owner is relative unless it ends with
 // a dot or with the name of the zone. A name in rdata is relative only if it has a single label.
 // No text is ever cut at a semicolon.
 
