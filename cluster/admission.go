@@ -205,6 +205,16 @@ func (m *memberManager) addJoinRequest(peer peerInfo) {
 	m.joinRequests = append(m.joinRequests, Asking{ID: peer.ID, Address: peer.Address, At: time.Now()})
 }
 
+// joinRequestLifetime is the time after which a node that has not repeated its request has stopped.
+const joinRequestLifetime = 10 * time.Second
+
+// waitingToJoin returns the nodes that still ask to join without being expected.
+func (m *memberManager) waitingToJoin() []Asking {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.joinRequests), func(a Asking) bool { return time.Since(a.At) > joinRequestLifetime })
+}
+
 // onAdmit answers callAdmit.
 func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
 	r := n.running.Load()

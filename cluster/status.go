@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -76,6 +75,8 @@ type Status struct {
 	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
 
 	Aside []datadir.Aside `json:"aside,omitempty"` // files moved to quarantine since the start
+
+	Asking []Asking `json:"asking,omitempty"` // on the leader: nodes that wait for approval to join
 }
 
 // Staleness returns the maximum age of the node's data. ok is false if it never had contact with a
@@ -90,8 +91,9 @@ type NodeStatus struct {
 	Address   string        `json:"address"`
 	Witness   bool          `json:"witness,omitempty"` // also known for most unreachable nodes
 	Reachable bool          `json:"reachable"`
-	Error     string        `json:"error,omitempty"` // why the node is unreachable
-	Took      time.Duration `json:"took"`            // duration of the query, in nanoseconds
+	Error     string        `json:"error,omitempty"`   // why the node is unreachable
+	Failure   Failure       `json:"failure,omitempty"` // kind of Error
+	Took      time.Duration `json:"took"`              // duration of the query, in nanoseconds
 	Status    Status        `json:"status"`
 	Report    []byte        `json:"report,omitempty"` // Options.Report of the node
 }
@@ -167,6 +169,9 @@ func (n *Node) status() Status {
 	}
 	s.Queued, s.LogBytes, s.Degraded = r.batcher.QueuedChanges(), r.logs.Bytes.Load(), r.logs.Degraded()
 	s.LogStore = r.logs.KeptIn()
+	if state == raft.Leader {
+		s.Asking = n.members.waitingToJoin()
+	}
 	s.LogSlowest = r.logs.Slowest().String()
 	return s
 }
@@ -332,9 +337,9 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 			s.Took = time.Since(start)
 			switch {
 			case err != nil:
-				s.Error = strings.TrimPrefix(err.Error(), port.ErrNotSent.Error()+": ")
+				s.Failure, s.Error = describeFailure(err)
 			case answer.ID != id:
-				s.Error = fmt.Sprintf("node %s responds at this address", answer.ID)
+				s.Failure, s.Error = FailureHandshake, fmt.Sprintf("node %s responds at this address", answer.ID)
 			default:
 				s.Reachable, s.Witness, s.Status, s.Report = true, answer.Witness, answer.Status, answer.Report
 			}

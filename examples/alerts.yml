@@ -36,7 +36,7 @@ groups:
       - alert: EiderDiverged
         expr: eider_diverged == 1 or eider_left_behind == 1
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} has diverged from the cluster; see eider cluster status"}
+        annotations: {summary: "{{ $labels.instance }} has diverged from the cluster; see eider cluster health"}
       - alert: EiderDisk
         expr: eider_disk_troubles > 0 or increase(eider_checkpoint_folds_total{outcome="error"}[10m]) > 0
         for: 1m
@@ -53,7 +53,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is not using its current configuration file, or could not start with it; see eider
-            cluster status
+            cluster health
       - alert: EiderDropsQueries
         expr: rate(eider_dns_kernel_dropped_total[5m]) > 10
         for: 5m
@@ -84,7 +84,7 @@ groups:
         expr: eider_secondary_zones_failing > 0
         for: 15m
         labels: {severity: warn}
-        annotations: {summary: "{{ $value }} secondary zones cannot be transferred; see eider cluster status"}
+        annotations: {summary: "{{ $value }} secondary zones cannot be transferred; see eider cluster health"}
       - alert: EiderPoolLastGroup
         expr: eider_pools{answer=~"last|none"} > 0
         for: 1m
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} names keep their previous addresses, because the update from their POOL or ALIAS is refused;
-            see eider cluster status
+            see eider cluster health
       - alert: EiderLeasesOverdue
         expr: eider_leases_overdue > 0
         for: 10m
@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} found bogus data in {{ $value }} signed zones, or refused a change that would make
-            them bogus; see eider cluster status
+            them bogus; see eider cluster health
       - alert: EiderSignedZoneRefused
         expr: eider_dnssec_validation_zones{state="refused"} > 0
         for: 5m
@@ -163,7 +163,7 @@ groups:
           summary: >-
             new versions of {{ $value }} zones fail DNSSEC validation and are
             refused{{ with query `min(eider_dnssec_validation_expiry_seconds)` }}; the served signatures expire in
-            {{ . | first | value | humanizeDuration }}{{ end }}; see eider cluster status
+            {{ . | first | value | humanizeDuration }}{{ end }}; see eider cluster health
       - alert: EiderLastValidZoneExpires
         expr: eider_dnssec_validation_expiry_seconds < 3 * 86400
         for: 5m
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: >-
             new versions of a zone are refused, and its served signatures expire in {{ $value | humanizeDuration }}; see
-            eider cluster status
+            eider cluster health
       - alert: EiderSignedZoneInvalid
         expr: eider_dnssec_validation_zones{state="invalid"} > 0
         for: 5m
@@ -179,7 +179,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} zones are served although they fail DNSSEC validation: resolvers reject some or all responses;
-            see eider cluster status
+            see eider cluster health
       - alert: EiderKeyRollHeld
         expr: eider_dnssec_move_waits_seconds{for!="caches"} > 7 * 86400
         for: 15m
@@ -197,7 +197,7 @@ groups:
         expr: eider_notify_behind > 0
         for: 15m
         labels: {severity: warn}
-        annotations: {summary: "{{ $value }} zones are outdated on a secondary ({{ $labels.cause }}); see eider cluster status"}
+        annotations: {summary: "{{ $value }} zones are outdated on a secondary ({{ $labels.cause }}); see eider cluster health"}
       - alert: EiderCertificateEnds
         expr: eider_tls_certificate_expires_seconds{of!="query"} - time() < 14 * 86400 or
           eider_tls_certificate_expires_seconds{of="query"} - time() < 2 * 86400 or
@@ -218,4 +218,22 @@ groups:
         annotations:
           summary: >-
             {{ $value }} ALIAS targets have no address, so their aliases keep the previous addresses; see eider cluster
-            status
+            health
+      # The problems of `eider cluster health` for which there is no rule above.
+      - alert: EiderCriticalProblem
+        expr: max by (job, code) (eider_problems{severity="critical",
+          code!~"addresses_outdated|certificate_expired|change_panicked|checks_paused|disk_error|dnssec_invalid",
+          code!~"no_connection|no_leader|no_quorum|node_diverged|node_left_behind|node_stale|node_unreachable",
+          code!~"pool_down|replication_stopped|signatures_expiring|wrong_ds|zone_expired"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "the cluster has the problem {{ $labels.code }}; see eider cluster health"}
+      - alert: EiderProblem
+        expr: max by (job, code) (eider_problems{severity="warning",
+          code!~"alias_unresolved|backup_failed|catalog_blocked|certificate_expiring|certificate_not_loaded",
+          code!~"checks_disagree|config_differs|dnssec_version_refused|dnstap_disconnected|leases_overdue",
+          code!~"node_behind|pool_last_group|queries_dropped|query_panicked|rollover_waiting|secondary_behind",
+          code!~"secret_wrong|transfer_failed"}) > 0
+        for: 15m
+        labels: {severity: warn}
+        annotations: {summary: "the cluster has the problem {{ $labels.code }}; see eider cluster health"}

@@ -16,7 +16,7 @@ type memberList = admin.MemberList
 type clusterBody struct {
 	monitor.ClusterStatus
 	Needs    []string          `json:"needs"`              // problems that require action
-	Problems []monitor.Problem `json:"problems,omitempty"` // the same, each with the zone or change that it concerns
+	Problems []monitor.Problem `json:"problems,omitempty"` // the same, each with its code, severity and next step
 }
 
 func newClusterBody(st monitor.ClusterStatus) clusterBody {

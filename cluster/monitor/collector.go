@@ -18,6 +18,7 @@ type Traffic struct {
 	// Latency is a histogram of a sample of queries: Latency[i] counts those that took less than
 	// 2^i microseconds, and at least half of that.
 	Latency []uint64
+	Dropped uint64 // UDP packets that the kernel dropped because socket buffers were full
 }
 
 const (
@@ -125,6 +126,9 @@ func (c *Collector) fillRates(st *NodeStatus) {
 				st.Rcodes[rcode] = rate
 			}
 		}
+	}
+	if oldest := &c.samples[0]; last.Dropped > oldest.Dropped {
+		st.DroppedPerSecond = float64(last.Dropped-oldest.Dropped) / (latencyWindow * sampleInterval).Seconds()
 	}
 	counts := make([]uint64, len(last.Latency))
 	for i := range counts {

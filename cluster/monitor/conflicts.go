@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -41,11 +42,11 @@ func describeConflict(c *record.Conflict) Conflict {
 	if c.Type != 0 {
 		out.Type = typeName
 	}
-	const transfer = "to give them to the writer: eider owner set --force WRITER NAME"
+	transfer := fmt.Sprintf("to give them to the writer: `eider owner set --force %s %v`", c.Writer, cmp.Or(c.OtherName, c.Name))
 	switch {
 	case c.Kind == record.ConflictDenied:
 		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
-		out.Remedy = "add a rule for the type " + typeName
+		out.Remedy = "add a rule for the type " + typeName + " with `eider acl add`"
 	case c.Kind == record.ConflictZoneData:
 		out.Why = fmt.Sprintf("the %s records belong to the zone", typeName)
 		out.Remedy = "configure the program to leave them out"
@@ -65,15 +66,20 @@ func describeConflict(c *record.Conflict) Conflict {
 	return out
 }
 
-// addConflicts adds a warning for each conflict that a node lists.
-func (l *warningList) addConflicts(n *NodeStatus) {
+// addConflicts adds each conflict that a node lists.
+func (l *problemList) addConflicts(n *NodeStatus) {
 	for i, c := range n.Conflicts {
 		rrset := strings.TrimSpace(c.Name + " " + c.Type)
-		l.addAbout(Problem{Zone: c.Zone}, "%s cannot change %s (last attempt %s) because %s; %s",
-			c.Writer, rrset, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
+		l.add(codeWriterConflict, Problem{
+			Zone:  c.Zone,
+			Cause: fmt.Sprintf("%s cannot change %s (last attempt %s) because %s", c.Writer, rrset, formatTime(c.Last), c.Why),
+			Next:  fmt.Sprintf("`eider record show %s` shows the owners; %s", c.Name, c.Remedy),
+		})
 		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
 		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {
-			l.add("%s has %s", c.Writer, operator.Count(omitted, "more conflict"))
+			l.add(codeWriterConflict, Problem{
+				Cause: fmt.Sprintf("%s has %s", c.Writer, operator.Count(omitted, "more conflict")), Next: nextOmitted,
+			})
 		}
 	}
 }

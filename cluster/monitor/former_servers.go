@@ -31,9 +31,15 @@ type FormerServer struct {
 }
 
 func (f FormerServer) String() string {
+	cause, command := f.describe()
+	return cause + ": " + command
+}
+
+// describe returns the problem, and the command that solves it.
+func (f FormerServer) describe() (cause, command string) {
 	zone, server := strings.TrimSuffix(f.Zone, "."), strings.TrimSuffix(f.Server, ".")
-	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster: eider record remove %s NS %s",
-		zone, server, f.Node, zone, server)
+	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster", zone, server, f.Node),
+		fmt.Sprintf("eider record remove %s NS %s", zone, server)
 }
 
 // FormerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former

@@ -1,4 +1,4 @@
-// Package monitor describes the status of nodes, and derives warnings for operators from it.
+// Package monitor describes the status of nodes, and derives the list of problems from it.
 package monitor
 
 import (
@@ -81,6 +81,13 @@ type NodeStatus struct {
 	RaftAddr   string            `json:"raft_addr,omitempty"`
 	Web        string            `json:"web,omitempty"`   // URL of the web interface
 	Error      string            `json:"error,omitempty"` // reason why it is unreachable, or a problem of the node
+
+	Failure cluster.Failure  `json:"failure,omitempty"`       // kind of Error if the node is unreachable
+	Asking  []cluster.Asking `json:"join_requests,omitempty"` // reported by the leader: nodes that wait for approval
+
+	DroppedPerSecond float64 `json:"dropped_per_second,omitempty"` // UDP packets lost in the last minute because buffers were full
+
+	Conditions Conditions `json:"conditions,omitzero"` // only in the status of the whole cluster
 
 	// Number of secondary zones whose last refresh failed; reported by the leader.
 	NotPulled  int                 `json:"zones_not_pulled,omitempty"`
@@ -205,6 +212,7 @@ func StatusOf(st cluster.Status) NodeStatus {
 		LeftBehind:   st.LeftBehind,
 		Upgrade:      st.Upgrade,
 		Left:         st.Left,
+		Asking:       st.Asking,
 	}
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()
@@ -223,7 +231,9 @@ func NodesOf(nodes []cluster.NodeStatus) []NodeStatus {
 		report, err := DecodeReport(n.Report)
 		switch {
 		case !n.Reachable:
-			out[i] = NodeStatus{ID: n.ID, Role: RoleUnreachable, Witness: n.Witness, RaftAddr: n.Address, Staleness: -1, Error: n.Error}
+			out[i] = NodeStatus{
+				ID: n.ID, Role: RoleUnreachable, Witness: n.Witness, RaftAddr: n.Address, Staleness: -1, Error: n.Error, Failure: n.Failure,
+			}
 		case err != nil || report.ID != n.ID:
 			out[i] = StatusOf(n.Status)
 		default:

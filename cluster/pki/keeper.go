@@ -52,6 +52,8 @@ type Keeper struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 
+	operators seenOperators
+
 	mu          sync.Mutex // serializes reloads and guards the fields below
 	versions    [3]fileVersion
 	lastError   string    // last logged error
@@ -338,7 +340,7 @@ func (s *certificates) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage,
 		KeyUsages:     []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
-		return Name{}, err
+		return Name{}, explainValidity(err, now)
 	}
 	return NameOf(chain[0])
 }
@@ -378,6 +380,13 @@ func (s *certificates) intermediates() *x509.CertPool {
 // CACount returns the number of trusted CAs, which is two during a rotation.
 func (k *Keeper) CACount() int { return len(k.state.Load().cas) }
 
+// LoadError returns the reason why the current files are not in use, or "".
+func (k *Keeper) LoadError() string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.lastError
+}
+
 // FailedReloads returns the number of failed reloads.
 func (k *Keeper) FailedReloads() uint64 { return k.failed.Load() }
 
@@ -403,7 +412,8 @@ func (k *Keeper) warnExpiry() {
 	}
 	switch left := expires.Sub(now); {
 	case left <= 0:
-		k.o.Log.Error("certificate expired", slog.String("which", subject), slog.Time("expires", expires), slog.String("so", effect))
+		k.o.Log.Error("certificate expired, or the clock of this host is wrong",
+			slog.String("which", subject), slog.Time("expires", expires), slog.String("so", effect))
 	case left < before:
 		k.o.Log.Warn("certificate expires soon",
 			slog.String("which", subject), slog.Time("expires", expires), slog.String("left", left.Round(time.Hour).String()))

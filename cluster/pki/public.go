@@ -61,6 +61,9 @@ func publicWarnBefore(leaf *x509.Certificate) time.Duration {
 	return min(WarnBefore, leaf.NotAfter.Sub(leaf.NotBefore)/4)
 }
 
+// LoadError is like Keeper.LoadError.
+func (p *PublicCertificate) LoadError() string { return p.k.LoadError() }
+
 // FailedReloads returns the number of failed reloads.
 func (p *PublicCertificate) FailedReloads() uint64 { return p.k.FailedReloads() }
 

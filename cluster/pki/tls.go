@@ -77,7 +77,11 @@ func (k *Keeper) AdminServer() *tls.Config {
 // Peer returns the name of the peer, verified with the current roots.
 func (k *Keeper) Peer(cs tls.ConnectionState, role Role, usage x509.ExtKeyUsage) (Name, error) {
 	name, err := k.state.Load().verify(cs.PeerCertificates, usage, k.o.Now())
-	return k.checkPeer(name, role, err)
+	name, err = k.checkPeer(name, role, err)
+	if err == nil && role == RoleOperator {
+		k.operators.add(name.ID, cs.PeerCertificates[0].NotAfter, k.o.Now())
+	}
+	return name, err
 }
 
 // Trusts reports whether a current CA still trusts the peer of an existing connection. A

@@ -1,6 +1,7 @@
 package port
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"time"
@@ -53,11 +54,14 @@ func (p *Port) dial(address string, s Service, timeout time.Duration) (net.Conn,
 
 // exchangeHello performs the handshake on an outgoing connection.
 func (p *Port) exchangeHello(conn net.Conn, s Service) (Hello, error) {
-	if _, err := conn.Write(p.newHello(s, nil).append(nil, false)); err != nil {
-		return Hello{}, err
-	}
+	// With TLS 1.3, the rejection of this node's certificate arrives after the TLS handshake. It can
+	// be read even if the write has failed.
+	_, writeErr := conn.Write(p.newHello(s, nil).append(nil, false))
 	h, err := readHello(conn, true)
-	if err != nil {
+	if secure, ok := conn.(*secureConn); ok && isTLSAlert(err) {
+		return h, p.options.Keys.ExplainRejection(secure.ConnectionState())
+	}
+	if err := cmp.Or(writeErr, err); err != nil {
 		return h, err
 	}
 	if err := checkPeerID(conn, h.ID); err != nil {

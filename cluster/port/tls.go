@@ -3,6 +3,7 @@ package port
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -44,6 +45,12 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 		return nil, ErrClosed
 	}
 	return c, nil
+}
+
+// isTLSAlert reports whether the peer closed the connection with a TLS alert.
+func isTLSAlert(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "remote error" // crypto/tls does not export a type for it
 }
 
 // replaceConn replaces a connection in the set of open connections.

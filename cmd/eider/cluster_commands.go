@@ -52,7 +52,8 @@ func clusterCommands() *cli.Command {
 			exportNodeFiles),
 		localCommand("status", "show the state of every node", "",
 			helpText("The connected node queries the others; unreachable nodes are marked. CHECKPOINT is the index stored durably,\n"+
-				"STALE the time since the node last heard from a leader.\n"+
+				"STALE the time since the node last heard from a leader. "+
+				"The problems below the table are those of `eider cluster health`.\n"+
 				"Status 1: a node has diverged, so its content differs from that of the others at the same index.",
 				"eider cluster status",
 				"eider cluster status --watch",
@@ -66,6 +67,7 @@ func clusterCommands() *cli.Command {
 				boolFlag("leader", "print only the ID of the leader; status 1 if there is none"),
 				&cli.DurationFlag{Name: "interval", Value: time.Second, Usage: "refresh `INTERVAL` for --watch"}, jsonFlag()),
 			watchClusterStatus),
+		clusterHealthCommand(),
 		clientCommand("members", "list members, admitted nodes and join requests", "",
 			helpText("JOINED is no for admitted nodes that have not joined yet. VOTE shows whether the node votes now.\n"+
 				"INTENDED is voter or non-voter if join, replace, promote or demote assigned that role; "+

@@ -49,6 +49,12 @@ func watchClusterStatus(c *cli.Context) error {
 	}
 }
 
+// statusReport is the output of --json.
+type statusReport struct {
+	monitor.ClusterStatus
+	Problems []monitor.Problem `json:"problems"`
+}
+
 func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
@@ -56,7 +62,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	if err != nil {
 		return err
 	}
-	leader := st.Leader()
+	leader, problems := st.Leader(), monitor.Problems(st, time.Now())
 	switch {
 	case c.Bool("leader") && leader == "":
 		return errors.New("no node knows a leader")
@@ -64,7 +70,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 		printLine(c, "%s", leader)
 		return nil
 	case c.Bool("json"):
-		return errors.Join(writeJSON(c, st), checkDiverged(st.Nodes))
+		return errors.Join(writeJSON(c, statusReport{st, problems}), checkDiverged(st.Nodes))
 	}
 	if leader == "" {
 		printLine(c, "no leader: queries are answered, changes are refused (connected to node %s)", st.Asked)
@@ -75,7 +81,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	fmt.Fprintln(w, "NODE\tROLE\tVOTE\tTERM\tAPPLIED\tCHECKPOINT\tLAG\tSTALE\tQPS\tZONES\tQUERY\tLABELS\tVERSION")
 	for _, n := range st.Nodes {
 		if n.Role == monitor.RoleUnreachable {
-			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t%s\t-\t%s\n", n.ID, formatRole(n), strings.Join(n.QueryAddrs, ","), n.Error)
+			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t-\t-\t-\n", n.ID, formatRole(n))
 			continue
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n",
@@ -86,9 +92,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	for _, need := range monitor.Warnings(st, time.Now()) {
-		printLine(c, "%s", need)
-	}
+	printProblems(c, problems)
 	return checkDiverged(st.Nodes)
 }
 

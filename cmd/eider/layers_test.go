@@ -207,7 +207,7 @@ var allowedImports = map[string][]string{
 	"cluster/monitor": {
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
-		"zonefile", "zonefile/wire", "nameserver/reverse",
+		"zonefile", "zonefile/wire", "nameserver/reverse", "cluster/tokens",
 	},
 	"cluster/oidc":     {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
 	"cluster/operator": {"cluster", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile"},

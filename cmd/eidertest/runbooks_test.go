@@ -99,6 +99,8 @@ var runbooks = map[string]string{
 	"alerts: `EiderSecondariesBehind`":            "TestZoneWhereReportsLagCauses",
 	"alerts: `EiderCertificateEnds`":              "TestManualAlerts",
 	"alerts: `EiderNoBackup`":                     "TestManualAlerts",
+	"alerts: `EiderCriticalProblem`":              "TestFullDisks",
+	"alerts: `EiderProblem`":                      "TestManualAlerts",
 	"recovery: a node was killed, or its host":    "TestKillAllInTheMiddle",
 	"recovery: a node's disk":                     "TestWipedAndLaggingNodes",
 	"recovery: **more than half of the disks**":   "TestManualMembers",

@@ -90,7 +90,7 @@ func (a *alarms) findings() (list []Finding, zones int) {
 				delete(item, apex)
 				continue
 			}
-			list, named[apex] = append(list, Finding{apex.String(), found.text}), true
+			list, named[apex] = append(list, Finding{Zone: apex.String(), Text: found.text}), true
 		}
 	}
 	a.updateCount()

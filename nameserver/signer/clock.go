@@ -68,7 +68,7 @@ func (s *Signer) compareClocks() {
 				warned = isOff
 				if isOff {
 					s.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority",
-						slog.Duration("ahead", ahead))
+						slog.Duration("ahead", -ahead.Round(time.Second))) // of the local clock
 				}
 			}
 		}

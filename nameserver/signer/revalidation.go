@@ -144,10 +144,15 @@ func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
 	}
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ",
 		apex, summary, apex)
-	if ds := r.problems[0]; ds.IsUnmatchedDS() {
-		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", ds.Owner)
-	} else {
-		text += fmt.Sprintf("If only one node reports this, empty its data directory and start it again; "+
+	switch first := r.problems[0]; {
+	case first.IsUnmatchedDS():
+		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", first.Owner)
+	case first.Kind == validator.KindTime: // the data is intact
+		text += fmt.Sprintf("Check the clock of this host, by which it is %s. "+
+			"If it is correct, the node needs a leader to renew the signatures",
+			s.nowOrLocal().UTC().Format(time.DateOnly))
+	default:
+		text += fmt.Sprintf("If only one node reports this and all others are healthy, move its data directory away and start it again; "+
 			"if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again",
 			apex)
 	}

@@ -267,6 +267,7 @@ type Stats struct {
 	Zones      map[string]int // number of zones by state
 	Closed     int            // number of zones whose keys this node cannot decrypt
 	Expires    time.Time      // first expiration of a signature in any zone; zero if unsigned
+	Overdue    time.Time      // the same, of zones whose signatures should have been renewed long ago
 	Faulty     int            // number of zones with Findings
 	Refused    uint64         // number of changes refused because resolvers would have rejected the zone
 	Reviewed   uint64         // number of signatures that were successfully validated again
@@ -293,6 +294,10 @@ func (s *Signer) Stats() Stats {
 		out.Zones[z.state]++
 		if !z.expires.IsZero() && (out.Expires.IsZero() || z.expires.Before(out.Expires)) {
 			out.Expires = z.expires
+		}
+		isOverdue := !z.expires.IsZero() && z.expires.Unix()-now < int64(z.validity.Seconds()/3)
+		if isOverdue && (out.Overdue.IsZero() || z.expires.Before(out.Overdue)) {
+			out.Overdue = z.expires
 		}
 		if z.wrongDS {
 			out.WrongDS++

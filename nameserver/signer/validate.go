@@ -142,6 +142,9 @@ const refusalAlarmTime = time.Hour
 type Finding struct {
 	Zone string `json:"zone"`
 	Text string `json:"text"` // the problem and how to fix it
+
+	Refused    bool `json:"refused,omitempty"`    // the errors are in new versions, which are not served
+	Unverified bool `json:"unverified,omitempty"` // no error was found, but the signatures cannot be verified
 }
 
 // alarm is a problem that this node found in a zone.

@@ -20,8 +20,9 @@ const scanInterval = time.Second
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
 	state           string
-	expires         time.Time // first expiration of a signature; zero if unsigned
-	maxTTL          uint32    // largest TTL of all RRsets in seconds
+	expires         time.Time     // first expiration of a signature; zero if unsigned
+	validity        time.Duration // of new signatures
+	maxTTL          uint32        // largest TTL of all RRsets in seconds
 	scannedAt       time.Time
 	zoneID          uint32
 	signingSetting  string          // value of the setting ZoneSigning
@@ -66,6 +67,7 @@ func (s *Signer) scanZones() {
 				scan.signingSetting = signing
 			}
 			scan.state, scan.settingsVersion, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
+			scan.validity = cfg.policy.validity()
 			st := s.status(view, &cfg, err)
 			scan.needsOperator = slices.ContainsFunc(st.Steps(now), func(step Step) bool { return step.Who == ByOperator })
 			if err == nil {

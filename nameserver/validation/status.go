@@ -59,6 +59,7 @@ func (v *Validator) Findings() (list []signer.Finding) {
 		if z.Refused != nil {
 			add("new versions are refused since %s: %s; correct the zone at its signer",
 				time.Unix(z.Refused.Since, 0).UTC().Format(time.RFC3339), z.describeRefusal(z.apex, time.Now()))
+			list[len(list)-1].Refused = true
 		}
 	}
 	if more := len(zones) - maxFindings; more > 0 {
@@ -73,7 +74,7 @@ func (v *Validator) Findings() (list []signer.Finding) {
 			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
 		}
 		list = append(list, signer.Finding{
-			Zone: unverified[0].String(),
+			Zone: unverified[0].String(), Unverified: true,
 			Text: "DNSSEC validation cannot detect wrong signatures in " + names +
 				": a key has an unsupported algorithm or size, such as DSA or GOST; " +
 				"change the algorithm at the signer, or set dnssec-validation=off",

@@ -36,6 +36,8 @@ import (
 type Sources struct {
 	Queries func() nameserver.Stats
 	Status  func() monitor.NodeStatus // of this node
+	// Problems returns the problems of the whole cluster, or nil if they are not known yet.
+	Problems func() []monitor.Problem
 
 	Transfers  func() transfer.Stats
 	Updates    func() update.Stats
@@ -161,6 +163,7 @@ var (
 		"of")
 	operatorsDesc = desc("operator_refused_total", "Connections and requests to operator_loc without valid credentials.")
 	reloadsDesc   = desc("tls_reload_failures_total", "Failed reloads of changed certificate files.")
+	problemsDesc  = desc("problems", "Problems of the whole cluster that this node sees, as listed by cluster health.", "code", "severity")
 	buildDesc     = desc("build_info", "Always 1; the labels contain the version.", "version", "commit", "go")
 	allDescs      = []*prometheus.Desc{
 		repliesDesc, droppedDesc, truncatedDesc, rateLimitedDesc, cookiesDesc, kernelDesc, blockedPrefixesDesc, xdpQueuesDesc, xdpDesc,
@@ -170,7 +173,7 @@ var (
 		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, zonesDesc,
 		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
 		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
-		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc,
+		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc, problemsDesc,
 	}
 	raftRoles = []string{"leader", "follower", "candidate", "starting"}
 )
@@ -235,6 +238,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.Status != nil {
 		metrics.status(c.sources.Status())
+	}
+	if c.sources.Problems != nil {
+		metrics.problems(c.sources.Problems())
 	}
 	if c.sources.State != nil {
 		if st, ok := c.sources.State(); ok {
@@ -394,6 +400,19 @@ func (s sink) status(st monitor.NodeStatus) {
 		since = float64(st.AnsweringSince.UnixMilli()) / 1000
 	}
 	s.gauge(answeringDesc, since)
+}
+
+func (s sink) problems(list []monitor.Problem) {
+	if list == nil {
+		return
+	}
+	counts := map[string]int{}
+	for i := range list {
+		counts[list[i].Code]++
+	}
+	for code, severity := range monitor.Codes() {
+		s.gauge(problemsDesc, float64(counts[code]), code, string(severity))
+	}
 }
 
 func (s sink) stateMachine(st checkpoint.Stats) {

@@ -57,8 +57,9 @@ type backupSchedule struct {
 	config     config.Backup
 	lastBackup atomic.Int64 // time of the latest complete backup, in Unix seconds; 0 if there is none
 	failed     atomic.Uint64
-	warned     bool          // a warning about backups with a future time was logged
-	stopped    chan struct{} // closed after this schedule and all previous ones have finished writing
+	lastError  atomic.Pointer[string] // of the last attempt; nil after a success
+	warned     bool                   // a warning about backups with a future time was logged
+	stopped    chan struct{}          // closed after this schedule and all previous ones have finished writing
 	cancel     context.CancelFunc
 }
 
@@ -206,10 +207,13 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 		return false // the node is stopping; the next start creates the backup
 	}
 	if err != nil {
+		text := err.Error()
+		b.lastError.Store(&text)
 		b.failed.Add(1)
 		b.n.log.Error("backup failed", slog.String("file", path), slog.Any("err", err))
 		return false
 	}
+	b.lastError.Store(nil)
 	b.lastBackup.Store(start.Unix())
 	b.n.log.Info("backup created", slog.String("file", path), slog.Duration("took", time.Since(start)))
 	if err := b.prune(dir, keep); err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/leases"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -98,6 +99,8 @@ type Node struct {
 	checkGuard        *checks.Guard       // limits the targets of health checks
 	inspection        *datadir.Inspection // result of the inspection of the data directory
 	stopSystemdStatus func()              // stops the status reports to systemd
+
+	conditions monitor.Sampler[monitor.Conditions]
 }
 
 func newNode(s *Settings) *Node {
@@ -111,6 +114,7 @@ func newNode(s *Settings) *Node {
 		access:            access.NewCache(secret),
 	}
 	n.active.Store(&activeConfig{s.Config, s.Node})
+	n.conditions.Compute, n.conditions.MaxAge = n.collectConditions, conditionsMaxAge
 	n.hasLegacyFile = zoneload.HasLegacyFile(s.Zones)
 	return n
 }

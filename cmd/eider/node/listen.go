@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -158,6 +159,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	if _, err = n.admin.Listen(s.Node.AdminLoc); err != nil || s.Node.HTTPLoc == "" {
 		return err
 	}
+	problems := &monitor.Sampler[[]monitor.Problem]{Compute: n.problems, MaxAge: problemsMaxAge}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
 		Queries:    n.dns.Stats,
 		Transfers:  n.transfers.Stats,
@@ -173,6 +175,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Aliases:    n.aliases.Targets,
 		Reverse:    n.reverse.Stats,
 		Status:     n.admin.Status,
+		Problems:   problems.Get,
 		State:      n.checkpointStats,
 		Port:       n.connectionStats,
 		Backups:    n.backupStats,

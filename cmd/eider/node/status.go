@@ -73,7 +73,9 @@ func (n *Node) status() monitor.NodeStatus {
 
 // encodeStatus returns the status for other nodes.
 func (n *Node) encodeStatus() []byte {
-	b, err := json.Marshal(n.admin.Status())
+	st := n.admin.Status()
+	st.Conditions = n.conditions.Get()
+	b, err := json.Marshal(st)
 	if err != nil {
 		return nil // cannot happen: all fields can be encoded
 	}
@@ -92,7 +94,7 @@ func (n *Node) nodes(ctx context.Context) []monitor.NodeStatus {
 // queryStats returns the numbers of responses by response code, and their latency.
 func (n *Node) queryStats() monitor.Traffic {
 	s := n.dns.Stats()
-	out := monitor.Traffic{Rcodes: map[string]uint64{}, Latency: s.Latency[:]}
+	out := monitor.Traffic{Rcodes: map[string]uint64{}, Latency: s.Latency[:], Dropped: s.KernelDropped}
 	for _, r := range s.Replies {
 		out.Rcodes[r.Rcode] += r.Count
 	}

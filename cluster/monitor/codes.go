@@ -1,0 +1,106 @@
+package monitor
+
+import "maps"
+
+// Severity is the urgency of a problem.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical" // responses or changes fail, or are about to
+	Warning  Severity = "warning"  // needs an operator during working hours
+	Notice   Severity = "notice"   // may be intended
+)
+
+// ExitStatus returns the exit status of a Nagios plugin for the severity.
+func (s Severity) ExitStatus() int {
+	switch s {
+	case Critical:
+		return 2
+	case Warning:
+		return 1
+	}
+	return 0
+}
+
+// code identifies a type of problem. Scripts and alert rules depend on its name, which never changes.
+type code struct {
+	name     string
+	severity Severity
+}
+
+var severities = map[string]Severity{}
+
+func declare(name string, severity Severity) code {
+	severities[name] = severity
+	return code{name, severity}
+}
+
+// Codes returns the code of every type of problem, with its severity.
+func Codes() map[string]Severity { return maps.Clone(severities) }
+
+// Each code has an entry in docs/problems.md.
+var (
+	codeNoConnection       = declare("no_connection", Critical)
+	codeNoQuorum           = declare("no_quorum", Critical)
+	codeNoLeader           = declare("no_leader", Critical)
+	codeNodeUnreachable    = declare("node_unreachable", Critical)
+	codeNodeJoining        = declare("node_joining", Warning)
+	codeNodeStale          = declare("node_stale", Critical)
+	codeNodeBehind         = declare("node_behind", Warning)
+	codeReplicationStopped = declare("replication_stopped", Critical)
+	codeNodeDiverged       = declare("node_diverged", Critical)
+	codeNodeLeftBehind     = declare("node_left_behind", Critical)
+	codeJoinRequest        = declare("join_request", Warning)
+	codeEvenVoters         = declare("even_voters", Notice)
+	codeOlderRelease       = declare("older_release", Notice)
+	codeUpgradeUnfinished  = declare("upgrade_unfinished", Notice)
+
+	codeDiskFull           = declare("disk_full", Critical)
+	codeDiskError          = declare("disk_error", Critical)
+	codeFileQuarantined    = declare("file_quarantined", Notice)
+	codeClockWrong         = declare("clock_wrong", Critical)
+	codeClockOffset        = declare("clock_offset", Warning)
+	codeConfigDiffers      = declare("config_differs", Warning)
+	codeBackupFailed       = declare("backup_failed", Warning)
+	codeQueriesDropped     = declare("queries_dropped", Warning)
+	codeDnstapDisconnected = declare("dnstap_disconnected", Warning)
+	codeChangePanicked     = declare("change_panicked", Critical)
+	codeQueryPanicked      = declare("query_panicked", Warning)
+
+	codeCertificateExpired   = declare("certificate_expired", Critical)
+	codeCertificateExpiring  = declare("certificate_expiring", Warning)
+	codeCertificateNotLoaded = declare("certificate_not_loaded", Warning)
+	codeOperatorExpiring     = declare("operator_certificate_expiring", Warning)
+	codeTokenExpiring        = declare("token_expiring", Warning)
+	codeTokenExpired         = declare("token_expired", Warning)
+	codeSecretMissing        = declare("secret_missing", Warning)
+	codeSecretWrong          = declare("secret_wrong", Warning)
+
+	codePoolDown          = declare("pool_down", Critical)
+	codePoolLastGroup     = declare("pool_last_group", Warning)
+	codeChecksDisagree    = declare("checks_disagree", Warning)
+	codeChecksPaused      = declare("checks_paused", Critical)
+	codeAddressesOutdated = declare("addresses_outdated", Critical)
+	codeAliasUnresolved   = declare("alias_unresolved", Warning)
+
+	codeSecondaryBehind  = declare("secondary_behind", Warning)
+	codeTransferFailed   = declare("transfer_failed", Warning)
+	codeZoneExpired      = declare("zone_expired", Critical)
+	codeCatalogBlocked   = declare("catalog_blocked", Warning)
+	codeZoneIncompatible = declare("zone_incompatible", Warning)
+
+	codeDNSSECInvalid      = declare("dnssec_invalid", Critical)
+	codeDNSSECRefused      = declare("dnssec_version_refused", Warning)
+	codeDNSSECUnverified   = declare("dnssec_unverified", Notice)
+	codeSignaturesExpiring = declare("signatures_expiring", Critical)
+	codeWrongDS            = declare("wrong_ds", Critical)
+	codeRolloverWaiting    = declare("rollover_waiting", Warning)
+
+	codeWriterConflict     = declare("writer_conflict", Warning)
+	codeLeasesOverdue      = declare("leases_overdue", Warning)
+	codePTROutdated        = declare("ptr_outdated", Warning)
+	codeChangeNotUndone    = declare("change_not_undone", Warning)
+	codeChangePartlyUndone = declare("change_partly_undone", Warning)
+	codeFormerNameServer   = declare("former_name_server", Warning)
+)

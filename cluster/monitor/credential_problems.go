@@ -1,0 +1,138 @@
+package monitor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+const (
+	// credentialWarnBefore is the time before the expiration of a token or operator certificate at
+	// which it is reported. Both are valid for 90 days by default.
+	credentialWarnBefore = 14 * 24 * time.Hour
+	// maxListedTokens is the maximum number of expiring tokens in a status, and of expired ones.
+	maxListedTokens = 20
+)
+
+func nextRenewNode(id string) string {
+	return fmt.Sprintf("in the directory with the CA key, run `eider certificate node %s --force`, "+
+		"and copy the files to its host with `eider cluster files %s`", id, id)
+}
+
+// addCertificates adds the certificates of a node that expire soon by its own clock.
+func (l *problemList) addCertificates(n *NodeStatus) {
+	add := func(subject string, due, expires time.Time, next string) {
+		switch {
+		case expires.IsZero() || n.Clock.Before(due):
+		case n.Clock.Before(expires):
+			l.addAtNode(codeCertificateExpiring, n, fmt.Sprintf("%s expires %s", subject, formatTime(expires)), next)
+		default:
+			l.addAtNode(codeCertificateExpired, n,
+				fmt.Sprintf("%s expired %s, and its clock shows %s", subject, formatTime(expires), formatTime(n.Clock)),
+				"if that time is wrong, correct the clock; otherwise "+next)
+		}
+	}
+	const nextRenewPublic = "renew it with its CA; the node loads the new files automatically"
+	add("the certificate for DNS over TLS", n.QueryCertDue, n.QueryCertExpires, nextRenewPublic)
+	add("the certificate for http_loc", n.HTTPCertDue, n.HTTPCertExpires, nextRenewPublic)
+	if n.CAExpires.Before(n.CertificateExpires) {
+		add("its CA", n.CAExpires.Add(-pki.WarnBefore), n.CAExpires,
+			"in the directory with the CA key, replace the CA, starting with `eider certificate rotate-ca`")
+	} else {
+		add("its certificate", n.CertificateExpires.Add(-pki.WarnBefore), n.CertificateExpires, nextRenewNode(n.ID))
+	}
+	for _, text := range n.Conditions.CertificateErrors {
+		l.addAtNode(codeCertificateNotLoaded, n, "it cannot load its certificate files: "+text,
+			"correct the files on its host; `eider certificate show FILE` shows a certificate")
+	}
+}
+
+// ExpiringTokens returns the tokens that Problems reports: the next ones to expire, and those that
+// have expired last.
+func ExpiringTokens(all []tokens.Token, now time.Time) []tokens.Token {
+	due := slices.DeleteFunc(slices.Clone(all), func(t tokens.Token) bool { return !t.Expired(now.Add(credentialWarnBefore)) })
+	slices.SortStableFunc(due, func(a, b tokens.Token) int { return a.Expires.Compare(b.Expires) })
+	expired := 0
+	for expired < len(due) && due[expired].Expired(now) {
+		expired++
+	}
+	return due[max(0, expired-maxListedTokens):min(len(due), expired+maxListedTokens)]
+}
+
+func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
+	for _, t := range expiring {
+		options := "--role " + string(t.Role)
+		if t.WaitAll {
+			options += " --wait all"
+		}
+		c, verb := codeTokenExpiring, "expires"
+		if t.Expired(now) {
+			c, verb = codeTokenExpired, "expired"
+		}
+		l.add(c, Problem{
+			Cause: fmt.Sprintf("token %s %s %s", t.Name, verb, formatTime(t.Expires)),
+			Next: fmt.Sprintf("run `eider token remove %s`; "+
+				"if a program still needs it, run `eider token add %s %s`, and give it the new token",
+				t.Name, t.Name, options),
+		})
+	}
+}
+
+// addOperatorCertificates adds each operator whose newest certificate, of those that any node has
+// seen, expires soon.
+func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
+	newest := map[string]time.Time{}
+	for i := range st.Nodes {
+		for name, expires := range st.Nodes[i].Conditions.Operators {
+			if expires.After(newest[name]) {
+				newest[name] = expires
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(newest)) {
+		if left := newest[name].Sub(now); left > 0 && left <= credentialWarnBefore {
+			l.add(codeOperatorExpiring, Problem{
+				Cause: fmt.Sprintf("the certificate of operator %s expires %s", name, formatTime(newest[name])),
+				Next: fmt.Sprintf("in the directory with the CA key, "+
+					"run `eider certificate operator %s --force`, and connect with it once",
+					name),
+			})
+		}
+	}
+}
+
+// noSecretID is the SecretID of a node without a secret_file.
+const noSecretID = "none"
+
+// addSecretMismatches adds each node whose secret_file differs from that of most nodes, or of the
+// leader in case of a tie. Such nodes cannot decrypt TSIG keys and signing keys.
+func (l *problemList) addSecretMismatches(st ClusterStatus) {
+	nodes, common, source := make(map[string]int), "", ""
+	for i := range st.Nodes {
+		id := st.Nodes[i].SecretID
+		if id == "" || id == noSecretID {
+			continue
+		}
+		nodes[id]++
+		if nodes[id] > nodes[common] || nodes[id] == nodes[common] && st.Nodes[i].ID == st.Leader() {
+			common, source = id, st.Nodes[i].ID
+		}
+	}
+	next := fmt.Sprintf("copy the file from node %s, usually `/etc/eider/secret.key`, so that only the user of the node can read it",
+		source)
+	for i := range st.Nodes {
+		switch n := &st.Nodes[i]; {
+		case common != "" && n.SecretID == noSecretID:
+			l.addAtNode(codeSecretMissing, n, "no secret_file that it can use, so it cannot decrypt keys", next)
+		case n.SecretID != "" && n.SecretID != common && n.SecretID != noSecretID:
+			l.addAtNode(codeSecretWrong, n, "its secret_file differs from that of the other nodes, so it cannot decrypt keys", next)
+		case n.KeysClosed > 0:
+			l.addAtNode(codeSecretWrong, n, fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed),
+				"copy the secret_file that encrypted them to every node")
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package monitor
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/operator"
+)
+
+const (
+	// maxLag is the tolerated number of entries that a node has not applied.
+	maxLag = 10000
+	// maxDroppedPerSecond is the tolerated rate of lost UDP packets.
+	maxDroppedPerSecond = 10
+
+	nextReadLog   = "on its host, `sudo journalctl -u eider` shows the details"
+	nextReportBug = "please report it with the output of `sudo journalctl -u eider` on its host"
+)
+
+// addDisk adds the problems of a node's disks.
+func (l *problemList) addDisk(n *NodeStatus) {
+	for _, d := range n.Conditions.FullDisks {
+		l.addAtNode(codeDiskFull, n, fmt.Sprintf("the disk of %s is full (%d KiB free)", d.Dir, d.Free>>10),
+			fmt.Sprintf("on its host, find large files with `sudo du -ax %s`, and free space without deleting the node's own files", d.Dir))
+	}
+	for _, diskError := range n.Troubles {
+		l.addAtNode(codeDiskError, n, diskError, "on its host, check `df -h` and `sudo dmesg`; the node continues once writes succeed")
+	}
+	for _, a := range n.SetAside {
+		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why),
+			"on its host, check `sudo dmesg` for disk errors")
+	}
+}
+
+// addNode adds the problems of a node's process.
+func (l *problemList) addNode(n *NodeStatus) {
+	if n.Role == RoleUnreachable {
+		return
+	}
+	l.addReplication(n)
+	for _, a := range n.Asking {
+		l.add(codeJoinRequest, Problem{
+			Cause: fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),
+			Next:  fmt.Sprintf("if it is yours, run `eider cluster join %s`; otherwise stop it", a.ID),
+		})
+	}
+	if n.ConfigDiffers != "" {
+		l.addAtNode(codeConfigDiffers, n, "configuration file "+n.ConfigDiffers,
+			"on its host, run `sudo eider config check`, then `sudo systemctl reload eider` or `sudo systemctl restart eider`")
+	}
+	if n.Conditions.BackupError != "" {
+		l.addAtNode(codeBackupFailed, n, "the last scheduled backup failed: "+n.Conditions.BackupError,
+			"check `df -h` and the permissions of the backup directory; the node tries again every minute")
+	}
+	if n.DroppedPerSecond > maxDroppedPerSecond {
+		l.addAtNode(codeQueriesDropped, n,
+			fmt.Sprintf("it is overloaded, and lost %.0f queries per second in the last minute", n.DroppedPerSecond),
+			fmt.Sprintf("`eider tail --top --for 10s -n %s` shows the busiest clients", n.ID))
+	}
+	if n.Conditions.DnstapDisconnected {
+		l.addAtNode(codeDnstapDisconnected, n, "it is not connected to its dnstap receiver", "start the receiver; "+nextReadLog)
+	}
+	if n.ApplyPanics > 0 {
+		l.addAtNode(codeChangePanicked, n, operator.Count(n.ApplyPanics, "change")+" refused because of a bug in Eider", nextReportBug)
+	}
+	if panics := n.Conditions.QueryPanics; panics > 0 {
+		l.addAtNode(codeQueryPanicked, n, operator.Count(panics, "DNS message")+" not answered because of a bug in Eider", nextReportBug)
+	}
+}
+
+// addReplication adds the reasons why a node may serve outdated data.
+func (l *problemList) addReplication(n *NodeStatus) {
+	switch {
+	case n.Error == "":
+	case n.LeftBehind > 0:
+		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
+	case n.Role == "joining":
+		l.addAtNode(codeNodeJoining, n, n.Error, "`eider cluster members` on a member shows whether the node is expected")
+	default:
+		l.addAtNode(codeReplicationStopped, n, n.Error, nextReadLog)
+	}
+	if n.Diverged > 0 {
+		l.addAtNode(codeNodeDiverged, n, fmt.Sprintf("its data differs from that of other nodes, first detected at index %d", n.Diverged),
+			"on its host, run `sudo systemctl stop eider`, move the data directory away for analysis, and start the node")
+	}
+	if n.Stale {
+		l.addAtNode(codeNodeStale, n, "its data, or that of a zone, is older than stale_limit",
+			"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
+	}
+	if n.Lag > maxLag {
+		l.addAtNode(codeNodeBehind, n, fmt.Sprintf("it has not applied the last %d log entries", n.Lag),
+			"`eider cluster status --watch` shows whether it catches up; if not, check the disk and the load of its host")
+	}
+}

@@ -1,0 +1,110 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Problem is a condition of the cluster that needs an operator.
+type Problem struct {
+	Code     string   `json:"code"` // stable; the heading of its entry in docs/problems.md
+	Severity Severity `json:"severity"`
+	Cause    string   `json:"cause"`            // one sentence
+	Next     string   `json:"next"`             // the next step, with commands in backquotes
+	Text     string   `json:"text"`             // Cause and Next in one line
+	Kind     string   `json:"kind,omitempty"`   // pool, transfer, dnssec or partly_undone; empty: any other
+	Node     string   `json:"node,omitempty"`   // the affected node, if there is one
+	Zone     string   `json:"zone,omitempty"`   // the affected zone, if there is one
+	Change   string   `json:"change,omitempty"` // with partly_undone: the ID to confirm
+}
+
+// Values of Problem.Kind, which select the page that the web interface links to.
+const (
+	kindPool         = "pool"
+	kindTransfer     = "transfer"
+	kindDNSSEC       = "dnssec"
+	kindPartlyUndone = "partly_undone"
+)
+
+// nextOmitted is the next step of a problem that stands for those beyond the limit of a list.
+const nextOmitted = "solve those above, and `eider cluster health` lists the next ones"
+
+// Problems returns the problems of a cluster, the most severe first. Commands, the API, the web
+// interface and the metrics all show this list. Deadlines are compared with the clocks of the nodes;
+// now is only used if no node reports its clock.
+func Problems(st ClusterStatus, now time.Time) []Problem {
+	now, isAgreed := st.clusterTime(now)
+	l := problemList{}
+	// Within a severity, causes precede their effects.
+	l.addClocks(st, now, isAgreed)
+	for i := range st.Nodes {
+		l.addCertificates(&st.Nodes[i])
+		l.addDisk(&st.Nodes[i])
+	}
+	l.addUnreachable(st)
+	l.addQuorum(st)
+	l.addSecretMismatches(st)
+	for i := range st.Nodes {
+		l.addNode(&st.Nodes[i])
+		l.addZones(&st.Nodes[i])
+	}
+	if n := st.mostCurrent(); n != nil {
+		l.addZoneConditions(n, now)
+		l.addTokens(n.Conditions.Tokens, now)
+	}
+	l.addOperatorCertificates(st, now)
+	l.addUpgrade(st)
+	l.addEvenVoters(st.Nodes)
+	slices.SortStableFunc(l, func(a, b Problem) int { return cmp.Compare(b.Severity.ExitStatus(), a.Severity.ExitStatus()) })
+	return l
+}
+
+// NoConnection returns the problem of a client that cannot get the status from any node.
+func NoConnection(cause, next string) Problem {
+	var l problemList
+	l.add(codeNoConnection, Problem{Cause: cause, Next: next})
+	return l[0]
+}
+
+// Warnings returns the texts of Problems, one per line.
+func Warnings(st ClusterStatus, now time.Time) []string { return Texts(Problems(st, now)) }
+
+// Texts returns the text of each problem.
+func Texts(problems []Problem) (out []string) {
+	for _, p := range problems {
+		out = append(out, p.Text)
+	}
+	return out
+}
+
+type problemList []Problem
+
+// add completes p, which has a cause and a next step, and adds it.
+func (l *problemList) add(c code, p Problem) {
+	p.Code, p.Severity, p.Text = c.name, c.severity, p.Cause+"; "+p.Next
+	*l = append(*l, p)
+}
+
+// addAtNode adds a problem of one node.
+func (l *problemList) addAtNode(c code, n *NodeStatus, cause, next string) {
+	l.add(c, Problem{Node: n.ID, Cause: "node " + n.ID + ": " + cause, Next: next})
+}
+
+// mostCurrent returns the node whose report counts for replicated data: the leader, else the node
+// with the highest applied index. It returns nil if there are no nodes.
+func (c ClusterStatus) mostCurrent() (best *NodeStatus) {
+	leader := c.Leader()
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.ID == leader && n.Role != RoleUnreachable {
+			return n
+		}
+		if best == nil || n.Applied > best.Applied {
+			best = n
+		}
+	}
+	return best
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

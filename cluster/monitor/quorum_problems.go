@@ -1,0 +1,116 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster"
+)
+
+// addUnreachable adds each node that does not respond, with the cause that its connection shows.
+func (l *problemList) addUnreachable(st ClusterStatus) {
+	asked := &NodeStatus{ID: st.Asked}
+	if i := slices.IndexFunc(st.Nodes, func(n NodeStatus) bool { return n.ID == st.Asked }); i >= 0 {
+		asked = &st.Nodes[i]
+	}
+	var notYetValid []string
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if n.Role != RoleUnreachable {
+			continue
+		}
+		switch n.Failure {
+		case cluster.FailureNotListening:
+			l.addAtNode(codeNodeUnreachable, n, "it is not running, or a firewall rejects connections to "+n.RaftAddr,
+				"on its host, run `sudo systemctl start eider`; if that fails, `sudo journalctl -u eider` shows why")
+		case cluster.FailureExpired:
+			l.addAtNode(codeCertificateExpired, n,
+				fmt.Sprintf("its certificate or CA has expired by the clock of node %s, which shows %s", asked.ID, formatTime(asked.Clock)),
+				"if that time is wrong, correct the clock; otherwise "+nextRenewNode(n.ID))
+		case cluster.FailureNotYetValid:
+			notYetValid = append(notYetValid, n.ID)
+		case cluster.FailurePeerClock:
+			l.addAtNode(codeClockWrong, n,
+				fmt.Sprintf("it rejects the valid certificate of node %s, so its clock is outside the validity of the certificates",
+					asked.ID),
+				nextSetClock)
+		case cluster.FailureOwnCertificate: // addCertificates has reported the cause
+		case cluster.FailureHandshake:
+			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", asked.ID, n.Error),
+				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`")
+		default:
+			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error),
+				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there")
+		}
+	}
+	if len(notYetValid) > 0 {
+		l.addAtNode(codeClockWrong, asked,
+			fmt.Sprintf("its clock shows %s, when the certificate of node %s is not valid yet",
+				formatTime(asked.Clock), strings.Join(notYetValid, " and ")),
+			nextSetClock)
+	}
+}
+
+// addQuorum adds the lack of a leader, in the cluster or at single nodes.
+func (l *problemList) addQuorum(st ClusterStatus) {
+	voters, responding, areOthersRunning := 0, 0, false
+	leader := st.Leader()
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		voters = max(voters, n.Voters)
+		areOthersRunning = areOthersRunning || n.Failure.IsRunning()
+		if n.Voter {
+			responding++
+		}
+		if leader != "" && n.Leader == "" && n.Voters > 0 {
+			l.addAtNode(codeNoLeader, n,
+				fmt.Sprintf("it has no contact with the leader %s, so it serves old data and refuses changes", leader),
+				"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
+		}
+	}
+	switch {
+	case leader != "":
+	case voters == 0 || 2*responding > voters:
+		l.add(codeNoLeader, Problem{
+			Cause: "no leader has been elected, so changes are refused",
+			Next:  "run `eider cluster wait --leader`; if it times out, solve the other problems, or read `sudo journalctl -u eider`",
+		})
+	default:
+		next := "bring the other nodes back, and the cluster continues; only if their disks are lost for good, run `eider cluster recover`"
+		if areOthersRunning {
+			next = "other nodes are running, so do not recover the cluster; " +
+				"solve the problems above, then run `eider cluster wait --leader`"
+		}
+		l.add(codeNoQuorum, Problem{
+			Cause: fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused; queries are still answered",
+				st.Asked, responding, voters, voters/2+1),
+			Next: next,
+		})
+	}
+}
+
+func (l *problemList) addEvenVoters(nodes []NodeStatus) {
+	voters := 0
+	for i := range nodes {
+		switch n := &nodes[i]; {
+		case n.Role == RoleUnreachable, n.Term == 0: // Raft is not running on this node, which may be a voter
+			return
+		case n.Voter:
+			voters++
+		}
+	}
+	if voters > 0 && voters%2 == 0 {
+		l.add(codeEvenVoters, Problem{
+			Cause: fmt.Sprintf("%d voters tolerate no more failures than %d", voters, voters-1),
+			Next:  "promote or add a node, or demote one",
+		})
+	}
+}
+
+// MemberWarnings returns the texts of the problems with the number of voters.
+func MemberWarnings(nodes []NodeStatus) []string {
+	var l problemList
+	l.addEvenVoters(nodes)
+	return Texts(l)
+}

@@ -1,0 +1,100 @@
+package monitor
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// addUpgrade adds the nodes that prevent a new feature level, and the unfinished upgrade.
+func (l *problemList) addUpgrade(st ClusterStatus) {
+	l.addOlderNodes(st.Nodes)
+	if lines := describeUpgrade(st); len(lines) > 0 {
+		l.add(codeUpgradeUnfinished, Problem{
+			Cause: strings.Join(lines, "; "), Next: "if the new release works, run `eider cluster upgrade finish`",
+		})
+	}
+}
+
+func (l *problemList) addOlderNodes(nodes []NodeStatus) {
+	newest, current := uint16(0), uint16(0)
+	for i := range nodes {
+		newest, current = max(newest, nodes[i].Level), max(current, nodes[i].ClusterLevel)
+	}
+	if current >= newest {
+		return
+	}
+	for i := range nodes {
+		if n := &nodes[i]; n.Role != RoleUnreachable && n.Level < newest {
+			l.add(codeOlderRelease, Problem{
+				Node: n.ID,
+				Cause: fmt.Sprintf("feature level %d: node %s runs an older release, which supports up to %d; "+
+					"features of level %d are unavailable until it is upgraded",
+					max(n.ClusterLevel, 1), n.ID, max(n.Level, 1), newest),
+				Next: "install the new release on its host, then run `eider cluster upgrade`",
+			})
+		}
+	}
+}
+
+// Upgrade returns the unfinished upgrade, as reported by the node with the highest applied index,
+// or nil.
+func (c ClusterStatus) Upgrade() *cluster.Upgrade {
+	var out *cluster.Upgrade
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Applied == c.Applied() {
+			out = n.Upgrade
+		}
+	}
+	return out
+}
+
+// pendingUpgrade returns the upgrade that the leader has not recorded yet, without its end time,
+// once all nodes run the later release. Otherwise it returns nil.
+func (c ClusterStatus) pendingUpgrade() *cluster.Upgrade {
+	current, supported := uint16(0), uint16(math.MaxUint16)
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.Role == RoleUnreachable {
+			return nil
+		}
+		current, supported = max(current, n.ClusterLevel), min(supported, n.Level)
+	}
+	if current == 0 || supported <= current || supported == math.MaxUint16 { // a new cluster has no earlier release to return to
+		return nil
+	}
+	return &cluster.Upgrade{From: current, To: supported, BackTo: record.Release(current), Waits: record.FeaturesUpTo(current, supported)}
+}
+
+// describeUpgrade returns the deadline for a downgrade, and the features that are not available yet.
+func describeUpgrade(st ClusterStatus) []string {
+	u, deadline := st.Upgrade(), ""
+	if u != nil {
+		deadline = ", or until " + u.Ends.Format(time.RFC3339)
+	} else {
+		u = st.pendingUpgrade()
+	}
+	if u == nil {
+		return nil
+	}
+	lines := []string{fmt.Sprintf("each node can go back to %s until `eider cluster upgrade finish`%s", u.Back(), deadline)}
+	if len(u.Waits) > 0 {
+		lines = append(lines, "unavailable until then: "+strings.Join(u.Waits, "; "))
+	}
+	return lines
+}
+
+// UpgradeWarnings describes an unfinished upgrade: nodes to upgrade, the deadline for a downgrade,
+// and features that are not available yet.
+func UpgradeWarnings(st ClusterStatus) (lines []string) {
+	var older problemList
+	older.addOlderNodes(st.Nodes)
+	for _, p := range older {
+		lines = append(lines, p.Cause)
+	}
+	return append(lines, describeUpgrade(st)...)
+}

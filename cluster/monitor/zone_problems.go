@@ -1,0 +1,205 @@
+package monitor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/notify"
+)
+
+const (
+	// maxListedSecondaries is the maximum number of problems about lagging secondaries.
+	maxListedSecondaries = 10
+
+	// Thresholds of the problems, and of the alerts, about DNSSEC.
+	lastValidWarnBefore = 3 * 24 * time.Hour
+	maxRolloverWait     = 7 * 24 * time.Hour
+)
+
+// addZones adds the problems with zones that a node lists. Only the leader lists most of them.
+func (l *problemList) addZones(n *NodeStatus) {
+	l.addPools(n)
+	l.addTransfers(n)
+	l.addLaggingSecondaries(n.Behind)
+	l.addDNSSECFindings(n)
+	l.addConflicts(n)
+	l.addUnconfirmedChanges(n)
+	for _, f := range n.ReverseErrors {
+		l.add(codePTROutdated, Problem{
+			Zone: f.Zone,
+			Cause: fmt.Sprintf("zone %s has %s since %s, because updates by reverse=auto fail: %s",
+				f.Zone, operator.Count(f.Addresses, "outdated PTR record"), formatTime(f.Since), f.Error),
+			Next: fmt.Sprintf("remove the cause; `eider zone show %s` shows the settings of the zone", f.Zone),
+		})
+	}
+	l.addOmitted(codePTROutdated, n.ReverseFailed-len(n.ReverseErrors), "%d more zones have outdated PTR records")
+	for _, f := range n.FormerServers {
+		cause, command := f.describe()
+		l.add(codeFormerNameServer, Problem{Zone: f.Zone, Cause: cause, Next: "run `" + command + "`"})
+	}
+}
+
+// addOmitted adds a problem that stands for those beyond the limit of a list, if there are any.
+func (l *problemList) addOmitted(c code, omitted int, format string) {
+	if omitted > 0 {
+		l.add(c, Problem{Cause: fmt.Sprintf(format, omitted), Next: nextOmitted})
+	}
+}
+
+// addPools adds the problems with generated addresses.
+func (l *problemList) addPools(n *NodeStatus) {
+	for _, p := range n.UnhealthyPools {
+		effect := "responses still contain addresses that are down"
+		if p.Empty {
+			effect = "responses contain no address"
+		}
+		l.add(codePoolDown, Problem{
+			Kind: kindPool, Zone: p.Zone,
+			Cause: fmt.Sprintf("pool %s has no healthy address since %s, and %s", p.Name, formatTime(p.Since), effect),
+			Next:  "`eider check` shows why",
+		})
+	}
+	l.addOmitted(codePoolDown, n.UnhealthyPoolCount-len(n.UnhealthyPools), "%d more pools have no healthy address")
+	if !n.ChecksPaused.IsZero() {
+		l.addAtNode(codeChecksPaused, n,
+			fmt.Sprintf("health checks cannot update pools since %s: there is no leader", formatTime(n.ChecksPaused)),
+			"restore the quorum; `eider check` shows the state of each address")
+	}
+	for _, a := range n.AliasErrors {
+		effect := "names that use it keep their addresses"
+		if !a.Kept {
+			effect = "names that use it have no address"
+		}
+		l.add(codeAliasUnresolved, Problem{
+			Cause: fmt.Sprintf("ALIAS target %s cannot be resolved since %s: %s; %s", a.Target, formatTime(a.Since), a.Error, effect),
+			Next:  fmt.Sprintf("run `dig %s` on the host of node %s, and correct the target or the ALIAS record", a.Target, n.ID),
+		})
+	}
+	l.addOmitted(codeAliasUnresolved, n.AliasesFailed-len(n.AliasErrors), "%d more ALIAS targets cannot be resolved")
+	for _, o := range n.Outdated {
+		l.add(codeAddressesOutdated, Problem{
+			Cause: fmt.Sprintf("%s keeps its previous addresses since %s, because updates from its POOL or ALIAS are refused: %s",
+				o.Name, formatTime(o.Since), o.Reason),
+			Next: fmt.Sprintf("correct this, and the leader updates them within seconds; `eider record show %s` shows the records", o.Name),
+		})
+	}
+	l.addOmitted(codeAddressesOutdated, n.OutdatedNames-len(n.Outdated), "%d more names keep their previous addresses")
+}
+
+// addTransfers adds failed transfers from primaries, and zones that secondaries may refuse.
+func (l *problemList) addTransfers(n *NodeStatus) {
+	for _, f := range n.PullErrors {
+		l.add(codeTransferFailed, Problem{
+			Kind: kindTransfer, Zone: f.Zone,
+			Cause: fmt.Sprintf("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error),
+			Next:  fmt.Sprintf("check the primaries that `eider zone show %s` lists, then run `eider zone refresh %s`", f.Zone, f.Zone),
+		})
+	}
+	l.addOmitted(codeTransferFailed, n.NotPulled-len(n.PullErrors), "transfers of %d more secondary zones failed")
+	for _, u := range n.Unfit {
+		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
+		if u.NoAddress {
+			cause = fmt.Sprintf("zone %s: %s", u.Zone, u.Why)
+		}
+		l.add(codeZoneIncompatible, Problem{
+			Zone: u.Zone, Cause: cause, Next: fmt.Sprintf("correct or remove the record; `eider record show %s` shows it", u.Owner),
+		})
+	}
+	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
+}
+
+// addLaggingSecondaries adds each secondary that lacks changes.
+func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
+	for _, secondary := range lagging[:min(len(lagging), maxListedSecondaries)] {
+		zones, others, example := operator.Count(secondary.Zones, "zone"), "", "ZONE"
+		if secondary.More {
+			zones += " or more"
+		}
+		if secondary.Zones > len(secondary.First) {
+			others = " and others"
+		}
+		if len(secondary.First) > 0 {
+			example = secondary.First[0]
+		}
+		l.add(codeSecondaryBehind, Problem{
+			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
+				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
+			Next: fmt.Sprintf("check that server and its log; `eider zone propagation %s` shows when it has caught up", example),
+		})
+	}
+	l.addOmitted(codeSecondaryBehind, len(lagging)-maxListedSecondaries, "%d more secondaries are behind")
+}
+
+func (l *problemList) addDNSSECFindings(n *NodeStatus) {
+	for _, f := range n.ZoneFaults {
+		c, next := codeDNSSECInvalid, fmt.Sprintf("run `eider dnssec check %s -n %s`", f.Zone, n.ID)
+		switch {
+		case f.Refused:
+			c, next = codeDNSSECRefused, fmt.Sprintf("`eider zone show %s` shows the served version", f.Zone)
+		case f.Unverified:
+			c = codeDNSSECUnverified
+		}
+		l.add(c, Problem{Kind: kindDNSSEC, Node: n.ID, Zone: f.Zone, Cause: fmt.Sprintf("node %s: %s", n.ID, f.Text), Next: next})
+	}
+}
+
+func (l *problemList) addUnconfirmedChanges(n *NodeStatus) {
+	for _, id := range n.NotUndone {
+		l.add(codeChangeNotUndone, Problem{
+			Cause: fmt.Sprintf("change %s was not confirmed and cannot be reverted", id),
+			Next:  fmt.Sprintf("`eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id),
+		})
+	}
+	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
+		l.add(codeChangePartlyUndone, Problem{
+			Kind: kindPartlyUndone, Change: id,
+			Cause: fmt.Sprintf("change %s was not confirmed and only partly undone, since others have changed %s", id, n.PartlyUndone[id]),
+			Next:  fmt.Sprintf("check these, then run `eider confirm %s`", id),
+		})
+	}
+}
+
+// addZoneConditions adds the problems with zones that every node knows, as reported by n.
+func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
+	c := &n.Conditions
+	addCount := func(what code, count int, cause, next string) {
+		if count > 0 {
+			l.add(what, Problem{Cause: fmt.Sprintf("%s: %d", cause, count), Next: next})
+		}
+	}
+	if n.NotPulled > 0 || n.Leader == "" { // a new zone counts as expired during its first transfer
+		addCount(codeZoneExpired, c.ExpiredZones, "secondary zones that have expired or were never transferred, and return SERVFAIL",
+			"restore their transfers; `eider zone list` shows the secondary zones")
+	}
+	addCount(codeCatalogBlocked, c.BlockedCatalogs, "catalogs, or changes of their members, that are not applied",
+		"`eider zone show CATALOG` shows the reason")
+	addCount(codePoolLastGroup, c.PoolsInLastGroup, "pools with healthy addresses only in their last group", "`eider check` shows why")
+	addCount(codeChecksDisagree, c.DisputedChecks, "addresses on whose health the nodes disagree",
+		"`eider check` shows the result of each node")
+	addCount(codeLeasesOverdue, c.OverdueLeases, "RRsets that are served although a lease has ended",
+		fmt.Sprintf("on the host of node %s, `sudo journalctl -u eider` shows why they are not removed", n.ID))
+	addCount(codeWrongDS, c.WrongDS, "zones whose parent has a DS record that matches none of their keys",
+		"`eider dnssec status` shows the zones, and the DS records to remove")
+	if expires := c.SignaturesExpire; !expires.IsZero() {
+		l.add(codeSignaturesExpiring, Problem{
+			Cause: fmt.Sprintf("signatures of a zone expire %s and have not been renewed", formatTime(expires)),
+			Next:  "`eider dnssec status` shows the zone and the reason",
+		})
+	}
+	if expires := c.LastValidExpires; !expires.IsZero() && expires.Sub(now) < lastValidWarnBefore {
+		l.add(codeSignaturesExpiring, Problem{
+			Cause: fmt.Sprintf("signatures of a zone whose new versions are refused expire %s", formatTime(expires)),
+			Next:  "correct the zone at its signer, then run `eider zone refresh ZONE` or load it again",
+		})
+	}
+	if c.RolloverWait > maxRolloverWait.Seconds() {
+		l.add(codeRolloverWaiting, Problem{
+			Cause: fmt.Sprintf("a key rollover has been waiting for %d days", int(c.RolloverWait/(24*time.Hour).Seconds())),
+			Next:  "`eider dnssec status` shows the zone, and what it waits for",
+		})
+	}
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+)
+
+// healthTimeout is below the ten seconds after which monitoring systems usually stop a plugin.
+const healthTimeout = 5 * time.Second
+
+func clusterHealthCommand() *cli.Command {
+	return localCommand("health", "list the problems of the cluster, and what to do", "",
+		helpText("Each problem has a severity, a code, its cause and the next step. "+
+			"The page problems.md of the manual explains each code.\n"+
+			"Status 0: no problems, or only notices. Status 1: warnings. Status 2: critical problems, or no node responds.",
+			"eider cluster health",
+			"eider cluster health --json | jq -r '.problems[].code'"),
+		connectionFlags(timeoutFlag(healthTimeout), jsonFlag()),
+		checkClusterHealth)
+}
+
+// healthReport is the output of --json.
+type healthReport struct {
+	Status   string            `json:"status"`          // ok, warning or critical
+	Asked    string            `json:"asked,omitempty"` // ID of the node that responded
+	Problems []monitor.Problem `json:"problems"`
+}
+
+func checkClusterHealth(c *cli.Context) error {
+	if err := checkArgs(c, 0, 0, "no argument"); err != nil {
+		return err
+	}
+	st, err := fetchClusterStatus(c)
+	report := healthReport{Status: "ok", Asked: st.Asked}
+	var misuse *usageError
+	switch {
+	case errors.As(err, &misuse):
+		return err
+	case err != nil:
+		report.Problems = []monitor.Problem{connectionProblem(err)}
+	default:
+		report.Problems = monitor.Problems(st, time.Now())
+	}
+	status := exitOK
+	if len(report.Problems) > 0 {
+		status = report.Problems[0].Severity.ExitStatus()
+	}
+	if status != exitOK {
+		report.Status = string(report.Problems[0].Severity)
+	}
+	switch {
+	case c.Bool("json"):
+		if err := writeJSON(c, report); err != nil {
+			return err
+		}
+	case len(report.Problems) == 0:
+		printLine(c, "OK: no problems")
+	default:
+		printProblems(c, report.Problems)
+	}
+	if status != exitOK {
+		return statusError(status)
+	}
+	return nil
+}
+
+// fetchClusterStatus connects and requests the status. Unlike for other commands, --timeout includes
+// the search for a node that responds.
+func fetchClusterStatus(c *cli.Context) (monitor.ClusterStatus, error) {
+	if timeout := c.Duration("timeout"); timeout > 0 {
+		ctx, cancel := context.WithTimeout(c.Context, timeout)
+		defer cancel()
+		c.Context = ctx
+	}
+	node, err := connect(c)
+	if err != nil {
+		return monitor.ClusterStatus{}, err
+	}
+	defer node.Close()
+	return node.Cluster(c.Context)
+}
+
+// connectionProblem returns the problem for an error of fetchClusterStatus.
+func connectionProblem(err error) monitor.Problem {
+	cause := strings.Join(strings.Fields(err.Error()), " ")
+	if errors.Is(err, context.DeadlineExceeded) {
+		cause = "the node did not respond in time"
+	}
+	return monitor.NoConnection("cannot get the status of the cluster: "+cause,
+		"run `sudo systemctl status eider` on the host of the node, and `sudo eider cluster health` on the other hosts")
+}
+
+func printProblems(c *cli.Context, problems []monitor.Problem) {
+	for _, p := range problems {
+		printLine(c, "%s %s: %s\n  next: %s", strings.ToUpper(string(p.Severity)), p.Code, p.Cause, p.Next)
+	}
+}

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/newfile"
+)
+
+// Limits of the time for which expensive results are reused.
+const (
+	conditionsMaxAge = 10 * time.Second
+	problemsMaxAge   = 5 * time.Second
+)
+
+// problems returns the problems of the cluster, for the metrics.
+func (n *Node) problems() []monitor.Problem {
+	return monitor.Problems(n.admin.Cluster(context.Background()), time.Now())
+}
+
+// collectConditions reads the components for the list of problems. It may block on a hung disk.
+func (n *Node) collectConditions() monitor.Conditions {
+	c := monitor.Conditions{
+		FullDisks: n.fullDisks(), CertificateErrors: n.certificateErrors(),
+		QueryPanics: n.dns.Stats().Panics, ExpiredZones: n.puller.Stats().Expired, LastValidExpires: n.proposer.validator.Stats().Expires,
+	}
+	if b := n.backups.Load(); b != nil {
+		if text := b.lastError.Load(); text != nil {
+			c.BackupError = *text
+		}
+	}
+	if stats, isEnabled := n.dnstapStats(); isEnabled {
+		c.DnstapDisconnected = !stats.Connected
+	}
+	if n.keys != nil {
+		c.Operators = n.keys.Operators()
+	}
+	stored := tokens.Store{View: func() tokens.Reader { return n.store.View() }}
+	if all, err := stored.List(); err == nil {
+		c.Tokens = monitor.ExpiringTokens(all, n.clock.Time())
+	}
+	catalogs, pools, signing := n.catalogs.Stats(), n.checks.Stats(), n.signer.Stats()
+	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
+	c.PoolsInLastGroup, c.DisputedChecks = pools.Pools["last"], pools.Disputed
+	c.SignaturesExpire, c.WrongDS = signing.Overdue, signing.WrongDS
+	for reason, wait := range signing.Waits {
+		if reason != "caches" { // that wait ends automatically
+			c.RolloverWait = max(c.RolloverWait, wait.Seconds())
+		}
+	}
+	if n.isLeader() {
+		c.OverdueLeases = n.expirer.Stats().Overdue
+	}
+	return c
+}
+
+// fullDisks returns the directories of the store and the log that lack space.
+func (n *Node) fullDisks() (full []monitor.FullDisk) {
+	own := &n.settings.Node
+	for _, dir := range slices.Compact([]string{own.DataDir, own.LogDir(own.DataDir)}) {
+		free, ok := newfile.FreeSpace(dir)
+		if !ok || free >= monitor.MinFreeSpace {
+			continue
+		}
+		if absolute, err := filepath.Abs(dir); err == nil {
+			dir = absolute
+		}
+		full = append(full, monitor.FullDisk{Dir: dir, Free: free})
+	}
+	return full
+}
+
+// certificateErrors returns the reasons why certificate files are not in use.
+func (n *Node) certificateErrors() []string {
+	var texts []string
+	if n.keys != nil {
+		texts = append(texts, n.keys.LoadError())
+	}
+	if n.httpCert != nil {
+		texts = append(texts, n.httpCert.LoadError())
+	}
+	if n.queryCert != nil {
+		texts = append(texts, n.queryCert.LoadError())
+	}
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+}
