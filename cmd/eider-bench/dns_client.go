@@ -102,9 +102,9 @@ func (k *query) checkResponse(m *dns.Msg, do bool) error {
 	}
 	if proof := slices.ContainsFunc(m.Ns, func(rr dns.RR) bool {
 		t := rr.Header().Rrtype
-		return t == dns.TypeNSEC || t == dns.TypeNSEC3
+		return t == dns.TypeNSEC || t == dns.TypeNSEC3 || t == dns.TypeDS
 	}); k.answer == nil && !proof {
-		return fmt.Errorf("%s %s: no NSEC or NSEC3", k.name, dns.TypeToString[k.qtype])
+		return fmt.Errorf("%s %s: no NSEC, NSEC3 or DS", k.name, dns.TypeToString[k.qtype])
 	}
 	return nil
 }

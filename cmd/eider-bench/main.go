@@ -35,6 +35,8 @@ var benches = []bench{
 		"a million zones of four records: load, changes, lists, restart, idle memory and CPU, compared with BIND, NSD, Knot and PowerDNS",
 		zones,
 	},
+	{"signing", "the signed zone of a registry, compared with Knot: signing, queries, transfers", signingBench},
+	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
 	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
 }
 
@@ -54,6 +56,8 @@ type session struct {
 	profiles  string // directory for profiles, if any
 	rounds    int
 	each      time.Duration // duration of a round
+
+	delegations int // size of the zone in signing and rollover
 }
 
 func main() {
@@ -79,13 +83,15 @@ func main() {
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
 	flag.StringVar(&s.workloads, "workloads", "",
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
-			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", "))
+			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
+			"; for signing: "+strings.Join(signingWorkloads, ", "))
+	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing and rollover)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
 	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (updates and queries)")
 	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (updates and queries)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
-	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries) and heap profiles (memory)")
+	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries, signing, rollover) and heap profiles (memory)")
 	flag.Parse()
 	exitOnError(s.run(*only))
 }

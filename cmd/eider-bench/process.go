@@ -65,6 +65,23 @@ func cpuTime(pids []int) (time.Duration, error) {
 	return sum, nil
 }
 
+// clockTick is the unit of the times in /proc/PID/stat.
+const clockTick = 10 * time.Millisecond
+
+// processTime returns the user and system time of a process. Unlike cpuTime, it includes threads
+// that have exited, such as those with which Knot signs.
+func processTime(pid int) (time.Duration, error) {
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return 0, err
+	}
+	const userTimeField = 11 // after the command name
+	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
+	var user, system time.Duration
+	_, err = fmt.Sscan(strings.Join(fields[min(userTimeField, len(fields)):], " "), &user, &system)
+	return (user + system) * clockTick, err
+}
+
 // memory returns the total and the anonymous proportional set size of the processes, in MB.
 func memory(pids []int) (all, anonymous int) {
 	for _, pid := range pids {
@@ -121,8 +138,13 @@ func (q *querySession) pin(pids []int) error {
 	if !q.pinned {
 		return nil
 	}
+	return pinTo(serverCore, pids)
+}
+
+// pinTo pins all threads of the processes to a core.
+func pinTo(core string, pids []int) error {
 	for _, pid := range pids {
-		if out, err := exec.Command("taskset", "-a", "-c", "-p", serverCore, strconv.Itoa(pid)).CombinedOutput(); err != nil {
+		if out, err := exec.Command("taskset", "-a", "-c", "-p", core, strconv.Itoa(pid)).CombinedOutput(); err != nil {
 			return fmt.Errorf("pin process %d: %w: %s", pid, err, out)
 		}
 	}

@@ -1,0 +1,358 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"text/tabwriter"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// signingWorkloads are the optional parts of the signing benchmark. It always loads and signs the
+// zone.
+var signingWorkloads = []string{"queries", "transfer-out", "transfer-in", "transfer-validated"}
+
+// signingSession is one run of the signing benchmark.
+type signingSession struct {
+	*querySession
+	data *dataset
+	rows []comparison
+}
+
+// comparison is one figure of both servers.
+type comparison struct {
+	What  string  `json:"what"`
+	Eider float64 `json:"eider"`
+	Knot  float64 `json:"knot"`
+}
+
+// cost is the resource use of a server until it serves a zone.
+type cost struct {
+	elapsed time.Duration
+	cpu     time.Duration // until the zone is also on disk
+	peakMB  int           // resident memory
+}
+
+// signingBench compares one node with Knot DNS, each on one core, for the zone of a registry.
+func signingBench(s *session) error {
+	wanted, err := parseSelection(s.workloads, signingWorkloads, "workload")
+	if err != nil {
+		return err
+	}
+	for _, needed := range [][2]string{{"knotd", "knot"}, {"dnsperf", "dnsperf"}, {"taskset", "util-linux"}} {
+		if _, err := exec.LookPath(needed[0]); err != nil {
+			s.note("signing", "skipped: %s is not installed (Debian: %s)", needed[0], needed[1])
+			return nil
+		}
+	}
+	b := &signingSession{querySession: &querySession{session: s, pinned: true}}
+	if b.data, err = (registryZone{s.scaled(s.delegations), 3600}).dataset(s.dir); err != nil {
+		return err
+	}
+	s.note("delegations", "%d", s.scaled(s.delegations))
+	if err := b.measure(wanted); err != nil {
+		return err
+	}
+	s.results["signing"] = b.rows
+	if !s.json {
+		b.printRows()
+	}
+	return nil
+}
+
+func (b *signingSession) measure(wanted []string) error {
+	eider, knot := &instance{name: "eider"}, &instance{name: "knot"}
+	defer eider.stop()
+	defer knot.stop()
+	ours, err := b.signWithEider(eider)
+	if err != nil {
+		return fmt.Errorf("sign with Eider: %w", err)
+	}
+	theirs, err := b.signWithKnot(knot)
+	if err != nil {
+		return fmt.Errorf("sign with Knot: %w", err)
+	}
+	b.addCosts("load and sign", ours, theirs)
+	if slices.Contains(wanted, "queries") {
+		if err := b.compareQueries(eider, knot); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(wanted, "transfer-out") {
+		if err := b.compareTransfersOut(eider, knot); err != nil {
+			return err
+		}
+	}
+	eider.stop()
+	if err := pinTo(loadCore, knot.pids); err != nil { // it is now the primary
+		return err
+	}
+	for _, name := range []string{"transfer-in", "transfer-validated"} {
+		if !slices.Contains(wanted, name) {
+			continue
+		}
+		if err := b.compareTransfersIn(name, knot.port, name == "transfer-validated"); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (b *signingSession) addCosts(what string, eider, knot cost) {
+	b.rows = append(b.rows,
+		comparison{what + ", CPU s", eider.cpu.Seconds(), knot.cpu.Seconds()},
+		comparison{what + ", elapsed s", eider.elapsed.Seconds(), knot.elapsed.Seconds()},
+		comparison{what + ", peak MB", float64(eider.peakMB), float64(knot.peakMB)})
+}
+
+func (b *signingSession) printRows() {
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "\n\teider\tknot\teider/knot\t")
+	for _, r := range b.rows {
+		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", r.What, r.Eider, r.Knot, r.Eider/r.Knot)
+	}
+	_ = w.Flush()
+}
+
+// startNode starts a single node with one UDP worker, no rate limit and a secret for keys.
+func (s *session) startNode(in *instance, name string) (err error) {
+	if err := os.RemoveAll(filepath.Join(s.dir, name)); err != nil {
+		return err
+	}
+	config := map[string]any{"secret_file": "secret.key", "limits": map[string]any{"workers": 1, "rrl": 0}}
+	if in.nodes, err = s.newCluster(1, name, config); err != nil {
+		return err
+	}
+	if err := runEider(in.nodes, "key", "init-secret"); err != nil {
+		return err
+	}
+	if err := in.nodes.StartAll(); err != nil {
+		return err
+	}
+	in.port, in.pids = portOf(in.nodes.Nodes[0].Query), []int{in.pid()}
+	return waitAll(in.nodes)
+}
+
+// loadCommand returns the command that loads the zone of d.
+func (s *session) loadCommand(c *eidertest.Cluster, d *dataset) []string {
+	return []string{s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test=" + d.zones[0].file}
+}
+
+// runCommand runs a command without a time limit.
+func runCommand(args ...string) (*os.ProcessState, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, tail(string(out)))
+	}
+	return cmd.ProcessState, nil
+}
+
+// signWithEider loads and signs the zone. The cost includes that of `eider zone load`.
+func (b *signingSession) signWithEider(in *instance) (cost, error) {
+	if err := b.startNode(in, "signing-eider"); err != nil {
+		return cost{}, err
+	}
+	var commandCPU time.Duration
+	loadPeak := 0
+	c, err := b.measureEider(in, "signing", func() error {
+		load, err := runCommand(append([]string{"taskset", "-c", serverCore}, b.loadCommand(in.nodes, b.data)...)...)
+		if err != nil {
+			return err
+		}
+		commandCPU = load.UserTime() + load.SystemTime()
+		loadPeak = procMB(in.pid(), "VmHWM") + int(load.SysUsage().(*syscall.Rusage).Maxrss>>10)
+		return runEider(in.nodes, "zone", "set", "--timeout", "60s", "bench.test", "dnssec=on,nsec3-optout")
+	})
+	if err != nil {
+		return c, err
+	}
+	c.cpu, c.peakMB = c.cpu+commandCPU, max(c.peakMB, loadPeak)
+	signatures, err := in.nodes.Nodes[0].Figure("eider_dnssec_signatures_total")
+	b.note("signatures of Eider", "%.0f", signatures)
+	return c, err
+}
+
+// measureEider pins a node, calls begin, and returns the cost until the node serves a signed zone.
+func (b *signingSession) measureEider(in *instance, name string, begin func() error) (c cost, err error) {
+	if err := b.pin(in.pids); err != nil {
+		return c, err
+	}
+	time.Sleep(time.Second) // the Go runtime reads the number of CPUs once a second
+	before, err := cpuTime(in.pids)
+	if err != nil {
+		return c, err
+	}
+	node := in.nodes.Nodes[0]
+	stopProfiles := b.profileContinuously(node, name)
+	defer stopProfiles()
+	start := time.Now()
+	if err := begin(); err != nil {
+		return c, err
+	}
+	if err := waitLong("the zone is signed", func() bool { return hasKeys(in.port) }); err != nil {
+		return c, fmt.Errorf("%w\n%s", err, tail(node.Log()))
+	}
+	c.elapsed = time.Since(start)
+	if err := waitCheckpoint(node); err != nil {
+		return c, err
+	}
+	after, err := cpuTime(in.pids)
+	c.cpu, c.peakMB = after-before, procMB(in.pid(), "VmHWM")
+	return c, err
+}
+
+// profileSeconds is the duration of each CPU profile of profileContinuously.
+const profileSeconds = 2
+
+// profileContinuously saves consecutive CPU profiles of a node until stop is called, if -profiles
+// is set. `go tool pprof` merges them.
+func (s *session) profileContinuously(n *eidertest.Node, name string) (stop func()) {
+	if s.profiles == "" {
+		return func() {}
+	}
+	return inBackground(func(stopped <-chan struct{}) {
+		err := os.MkdirAll(s.profiles, 0o755)
+		for i := 0; err == nil && !isClosed(stopped); i++ {
+			path := filepath.Join(s.profiles, fmt.Sprintf("%s-%03d.pprof", name, i))
+			err = fetch(n, fmt.Sprintf("/debug/pprof/profile?seconds=%d", profileSeconds), path)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "eider-bench: save a profile:", err)
+		}
+	})
+}
+
+// inBackground runs work in a goroutine. stop closes its channel and waits until it has returned.
+func inBackground(work func(stopped <-chan struct{})) (stop func()) {
+	stopped, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		work(stopped)
+	}()
+	return func() {
+		close(stopped)
+		<-done
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// waitLong polls cond for up to loadWait.
+func waitLong(what string, cond func() bool) error {
+	for start := time.Now(); !cond(); time.Sleep(min(10*time.Millisecond+time.Since(start)/200, time.Second)) {
+		if time.Since(start) > loadWait {
+			return fmt.Errorf("timed out after %v waiting for condition: %s", loadWait, what)
+		}
+	}
+	return nil
+}
+
+// waitCheckpoint waits until the checkpoint of a node contains all entries that it has applied.
+func waitCheckpoint(n *eidertest.Node) error {
+	var first, now struct{ Applied, Checkpointed uint64 }
+	if err := n.Get("/v1/status", &first); err != nil {
+		return err
+	}
+	return waitLong("the checkpoint is written", func() bool {
+		time.Sleep(200 * time.Millisecond) // each request costs the node CPU time
+		return n.Get("/v1/status", &now) == nil && now.Checkpointed >= first.Applied
+	})
+}
+
+// hasKeys reports whether a server responds with the DNSKEY records of the zone.
+func hasKeys(port int) bool {
+	c, err := dialDNS("udp", port)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	m, err := c.exchange(&query{name: registryApex, qtype: dns.TypeDNSKEY}, true, time.Second)
+	return err == nil && len(m.Answer) > 0
+}
+
+// knotSigning has the signing parameters of Eider's "on,nsec3-optout", and allows transfers.
+const knotSigning = `acl:
+  - id: loopback
+    address: 127.0.0.0/8
+    action: transfer
+policy:
+  - id: one
+    single-type-signing: on
+    nsec3: on
+    nsec3-opt-out: on
+    nsec3-iterations: 0
+    nsec3-salt-length: 0
+`
+
+func (b *signingSession) signWithKnot(in *instance) (cost, error) {
+	return b.measureKnot(in, "signing-knot", knotSigning, "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", true)
+}
+
+// measureKnot starts Knot on one core, and returns the cost until it serves a signed zone and has
+// written its zone file. config and options are added to the configuration and to that of the zone.
+func (b *signingSession) measureKnot(in *instance, name, config, options string, isPrimary bool) (c cost, err error) {
+	dir := filepath.Join(b.dir, name)
+	file := filepath.Join(dir, "zone")
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+		return c, err
+	}
+	if isPrimary { // Knot replaces the link with the signed zone
+		if err := os.Link(b.data.zones[0].file, file); err != nil {
+			return c, err
+		}
+	}
+	in.other, err = others.Knot.Launch(others.Setup{
+		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: config,
+		Zones: []others.Zone{{Apex: registryApex, File: file, More: options}},
+	})
+	if err != nil {
+		return c, err
+	}
+	in.port, in.pids = portOf(in.other.Addr), []int{in.pid()}
+	if err := waitLong("the zone is signed", func() bool { return isClosed(in.other.Ended()) || hasKeys(in.port) }); err != nil {
+		return c, err
+	}
+	c.elapsed = time.Since(in.other.Began)
+	err = waitLong("the zone file is written", func() bool {
+		return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
+	})
+	if err == nil {
+		c.cpu, err = processTime(in.pid())
+	}
+	if err != nil {
+		return c, fmt.Errorf("%w\n%s", err, in.other.LogTail())
+	}
+	c.peakMB = procMB(in.pid(), "VmHWM")
+	return c, nil
+}
+
+func (b *signingSession) compareQueries(eider, knot *instance) error {
+	w := &workload{name: "registry", mix: registryMix, transport: "udp", do: true}
+	if err := b.runWorkload(w, b.data, []*instance{eider, knot}); err != nil {
+		return err
+	}
+	for _, r := range b.Results {
+		if r.Wrong > 0 {
+			return fmt.Errorf("%d wrong responses of %s, for example %s", r.Wrong, r.Server, r.FirstBad)
+		}
+	}
+	b.rows = append(b.rows, comparison{"referrals and denials, CPU us per query", b.Results[0].CPU, b.Results[1].CPU})
+	return nil
+}
