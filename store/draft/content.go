@@ -2,7 +2,6 @@ package draft
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -13,7 +12,7 @@ import (
 
 // Limits of a Content. They protect against an endless source (CVE-2016-6171).
 const (
-	// MaxRecords is the maximum number of records. Each uses about 80 bytes plus its name and
+	// MaxRecords is the maximum number of records. Each uses about 50 bytes plus its name and
 	// rdata.
 	MaxRecords = 10_000_000
 	// MaxOctets is the maximum total size of names and rdata in bytes.
@@ -31,15 +30,14 @@ type Bounds struct {
 	Records, Octets int
 }
 
-// entry is one record.
+// entry is one record. It has no pointers, so that the garbage collector need not scan millions.
 type entry struct {
-	key   []byte      // key of the owner
-	owner record.Name // as written
-	t     record.Type // type of its RRset
-	sig   bool        // an RRSIG of that RRset
-	ttl   uint32
-	seq   uint32 // order of insertion
-	data  []byte
+	name ref // the key of the owner, followed by the owner as written
+	data ref
+	ttl  uint32
+	seq  uint32      // order of insertion
+	t    record.Type // type of its RRset
+	sig  bool        // an RRSIG of that RRset
 }
 
 // dataType returns the type of the record, which is RRSIG for signatures.
@@ -55,6 +53,7 @@ type Content struct {
 	apex    record.Name
 	bounds  Bounds
 	entries []entry
+	arena   arena
 	size    int
 	sorted  bool
 	soa     []byte
@@ -93,7 +92,7 @@ func (c *Content) Serial() uint32 {
 	return soa.Serial
 }
 
-// Add adds a record and retains data, which must have passed record.CheckRData. It refuses names
+// Add adds a record and copies data, which must have passed record.CheckRData. It refuses names
 // outside the zone, meta-types, a second SOA, and records that exceed the bounds.
 func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte) error {
 	if err := CheckRecord(c.apex, owner, t, data); err != nil {
@@ -106,24 +105,47 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 		if c.soa != nil {
 			return errSecondSOA(c.apex, owner)
 		}
-		c.soa = data
+		c.soa = bytes.Clone(data)
 	}
-	e := entry{owner: owner, t: t, ttl: ttl, seq: uint32(len(c.entries)), data: data}
+	e := entry{t: t, ttl: ttl, seq: uint32(len(c.entries))}
 	if t == record.TypeRRSIG {
 		e.t, e.sig = record.Covered(data), true
 	}
-	if n := len(c.entries); n > 0 && c.entries[n-1].owner == owner {
-		e.owner, e.key = c.entries[n-1].owner, c.entries[n-1].key
-	} else {
-		e.key = owner.Key()
-		c.size += len(owner) + len(e.key)
+	var buf [record.MaxKey]byte
+	var key []byte
+	isNewOwner := len(c.entries) == 0 || c.owner(&c.entries[e.seq-1]) != owner
+	if isNewOwner {
+		key = owner.AppendKey(buf[:0])
+		c.size += len(owner) + len(key)
 	}
 	c.size += len(data)
 	if len(c.entries) == c.bounds.Records || c.size > c.bounds.Octets {
 		return fmt.Errorf("zone %v is %w: more than %d records or %d bytes", c.apex, ErrTooLarge, c.bounds.Records, c.bounds.Octets)
 	}
+	if isNewOwner {
+		e.name = c.arena.add(key, []byte(owner))
+	} else {
+		e.name = c.entries[e.seq-1].name
+	}
+	e.data = c.arena.add(data)
+	if len(c.entries) == cap(c.entries) {
+		c.entries = slices.Grow(c.entries, len(c.entries)) // append would copy large lists five times
+	}
 	c.entries, c.sorted = append(c.entries, e), false
 	return nil
+}
+
+func (c *Content) key(e *entry) []byte { return c.arena.get(e.name) }
+
+func (c *Content) owner(e *entry) record.Name {
+	return record.Name(c.arena.getString(c.arena.next(e.name)))
+}
+
+func (c *Content) data(e *entry) []byte { return c.arena.get(e.data) }
+
+// sameRRset reports whether two records or signatures belong to the same RRset.
+func (c *Content) sameRRset(a, b *entry) bool {
+	return a.t == b.t && (a.name == b.name || bytes.Equal(c.key(a), c.key(b)))
 }
 
 // CheckRecord returns an error if a record cannot be part of the zone with that apex.
@@ -153,7 +175,7 @@ func (c *Content) Check() error {
 		return fmt.Errorf("%w: %v has no SOA", ErrContent, c.apex)
 	}
 	for i := range c.entries {
-		if e := &c.entries[i]; e.t == record.TypeNS && !e.sig && len(e.owner) == len(c.apex) && e.owner.Equal(c.apex) {
+		if e := &c.entries[i]; e.t == record.TypeNS && !e.sig && c.owner(e).Equal(c.apex) {
 			return nil
 		}
 	}
@@ -166,9 +188,13 @@ func (c *Content) Check() error {
 func (c *Content) RRsets() iter.Seq[record.RRset] {
 	c.sort()
 	return func(yield func(record.RRset) bool) {
+		var lists [][]byte
 		for i := 0; i < len(c.entries); {
-			set, n := firstRRset(c.entries[i:])
-			i += n
+			if len(lists) == 0 {
+				lists = make([][]byte, min(listBatch, len(c.entries)-i))
+			}
+			set, n := c.firstRRset(c.entries[i:], lists)
+			i, lists = i+n, lists[min(n, len(lists)):]
 			if !yield(set) {
 				return
 			}
@@ -176,48 +202,33 @@ func (c *Content) RRsets() iter.Seq[record.RRset] {
 	}
 }
 
-func (c *Content) sort() {
-	if !c.sorted {
-		slices.SortFunc(c.entries, func(a, b entry) int {
-			return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.t, b.t), cmpBool(a.sig, b.sig),
-				record.CompareRData(a.dataType(), a.data, b.data), bytes.Compare(a.data, b.data))
-		})
-		c.sorted = true
-	}
-}
+// listBatch is the number of elements that RRsets allocates at once for lists of records.
+const listBatch = 256
 
-// firstRRset returns the first RRset of sorted entries, and the number of its entries.
-func firstRRset(entries []entry) (set record.RRset, n int) {
+// firstRRset returns the first RRset of sorted entries, and the number of its entries. Its lists
+// use up to that many elements of space.
+func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset, n int) {
 	first := &entries[0]
-	set, seq := record.RRset{Owner: first.owner, Type: first.t, TTL: first.ttl}, first.seq
-	for ; n < len(entries) && entries[n].t == first.t && bytes.Equal(entries[n].key, first.key); n++ {
-		switch e := &entries[n]; {
-		case !e.sig:
-			if e.seq < seq {
-				set.TTL, seq = e.ttl, e.seq
-			}
-			set.Data = appendUnique(e.t, set.Data, e.data)
-		default:
-			set.Sigs = appendUnique(record.TypeRRSIG, set.Sigs, e.data)
+	set, seq := record.RRset{Owner: c.owner(first), Type: first.t, TTL: first.ttl}, first.seq
+	list, records := space[:0], 0
+	for ; n < len(entries) && c.sameRRset(&entries[n], first); n++ {
+		e := &entries[n]
+		if !e.sig && e.seq < seq {
+			set.TTL, seq = e.ttl, e.seq
+		}
+		if n > 0 && entries[n-1].sig == e.sig && record.EqualRData(e.dataType(), list[len(list)-1], c.data(e)) {
+			continue
+		}
+		list = append(list, c.data(e))
+		if !e.sig {
+			records++
 		}
 	}
+	if records > 0 {
+		set.Data = list[:records:records]
+	}
+	if len(list) > records {
+		set.Sigs = slices.Clip(list[records:])
+	}
 	return set, n
-}
-
-func cmpBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
-}
-
-// appendUnique appends d to a sorted list, unless it equals the last element in canonical form.
-func appendUnique(t record.Type, list [][]byte, d []byte) [][]byte {
-	if n := len(list); n > 0 && record.EqualRData(t, list[n-1], d) {
-		return list
-	}
-	return append(list, d)
 }

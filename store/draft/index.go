@@ -12,10 +12,10 @@ import (
 // a record is added.
 func (c *Content) Indexed() validator.Content {
 	c.sort()
-	x := &index{entries: c.entries}
+	x := &index{Content: c}
 	for i := range c.entries {
 		e := &c.entries[i]
-		if e.sig || e.t.Local() || i > 0 && c.entries[i-1].t == e.t && bytes.Equal(c.entries[i-1].key, e.key) {
+		if e.sig || e.t.Local() || i > 0 && c.sameRRset(&c.entries[i-1], e) {
 			continue // signatures follow the records of their RRset
 		}
 		of := ownersOf(e.t)
@@ -26,8 +26,11 @@ func (c *Content) Indexed() validator.Content {
 
 // index implements validator.Content for sorted entries.
 type index struct {
-	entries []entry
-	sets    [3][]int32 // positions of the first record of each RRset, by validator.Owners
+	*Content
+	sets [3][]int32 // positions of the first record of each RRset, by validator.Owners
+
+	lists   [8][]byte // scratch space
+	encoded []byte
 }
 
 func ownersOf(t record.Type) validator.Owners {
@@ -43,17 +46,18 @@ func ownersOf(t record.Type) validator.Owners {
 // find splits the RRsets into those before the owner key, its own, and those after it.
 func (x *index) find(of validator.Owners, key []byte) (before, own, after []int32) {
 	sets := x.sets[of]
-	from, _ := slices.BinarySearchFunc(sets, key, func(i int32, key []byte) int { return bytes.Compare(x.entries[i].key, key) })
+	from, _ := slices.BinarySearchFunc(sets, key, func(i int32, key []byte) int { return bytes.Compare(x.key(&x.entries[i]), key) })
 	to := from
-	for to < len(sets) && bytes.Equal(x.entries[sets[to]].key, key) {
+	for to < len(sets) && bytes.Equal(x.key(&x.entries[sets[to]]), key) {
 		to++
 	}
 	return sets[:from], sets[from:to], sets[to:]
 }
 
 func (x *index) setAt(i int32) record.Set {
-	set, _ := firstRRset(x.entries[i:])
-	return set.Append(nil)
+	set, _ := x.firstRRset(x.entries[i:], x.lists[:])
+	x.encoded = set.Append(x.encoded[:0])
+	return bytes.Clone(x.encoded)
 }
 
 func (x *index) Get(key []byte, t record.Type) record.Set {
@@ -93,7 +97,7 @@ func (x *index) appendKey(buf []byte, i int32) []byte {
 	if buf == nil {
 		buf = []byte{}
 	}
-	return append(buf[:0], x.entries[i].key...)
+	return append(buf[:0], x.key(&x.entries[i])...)
 }
 
 // Touched returns the RRsets that differ.

@@ -52,7 +52,7 @@ func (c *Content) MarkAutomatic(name record.Name, data []byte) {
 
 func (c *Content) removeAutomatic() {
 	if c.automatic != nil {
-		c.entries = slices.DeleteFunc(c.entries, func(e entry) bool { return c.automatic.Has(e.owner, e.dataType(), e.data) })
+		c.entries = slices.DeleteFunc(c.entries, func(e entry) bool { return c.automatic.Has(c.owner(&e), e.dataType(), c.data(&e)) })
 	}
 }
 

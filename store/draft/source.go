@@ -45,10 +45,11 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 				}
 			}
 			c.entries, c.size, c.soa, c.sorted = c.entries[:0], 0, nil, false
+			c.arena.forget()
 			return nil
 		}
 		err := s(func(r Record) error {
-			if n := len(c.entries); n > 0 && c.entries[n-1].owner != r.Owner && !c.entries[n-1].owner.Equal(r.Owner) {
+			if n := len(c.entries); n > 0 && !c.owner(&c.entries[n-1]).Equal(r.Owner) {
 				if err := flush(); err != nil {
 					return err
 				}

@@ -76,18 +76,27 @@ func AppendImportedSet(dst []byte, apex Name, set *RRset) (to []byte, ok bool) {
 }
 
 // LoadSets merges consecutive OpLoadAdd ops of one load of the zone apex into OpLoadSets ops. Ops
-// that continue an RRset or cannot be imported remain unchanged.
+// that continue an RRset or cannot be imported remain unchanged. Signatures and denials come last,
+// since they would split the others into many ops, each of which copies a path of the tree.
 func LoadSets(apex Name, ops []Op) (out []Op) {
-	size := 0
+	size, signerOps := 0, 0
 	for i := range ops {
+		if ops[i].Type.IsSignerOutput() {
+			signerOps++
+			continue
+		}
 		size += 1 + 2*len(ops[i].Owner) + 2 + setHeader
 		for _, d := range ops[i].Data {
 			size += 2 + len(d)
 		}
 	}
 	buf := make([]byte, 0, size)
+	out = make([]Op, 0, 1+signerOps)
 	for i := range ops {
 		o := &ops[i]
+		if o.Type.IsSignerOutput() {
+			continue
+		}
 		if i == 0 || o.Type != ops[i-1].Type || !o.Owner.Equal(ops[i-1].Owner) {
 			set, start, ok := RRset{Owner: o.Owner, Type: o.Type, TTL: o.TTL, Data: o.Data}, len(buf), false
 			if buf, ok = AppendImportedSet(buf, apex, &set); ok {
@@ -101,6 +110,11 @@ func LoadSets(apex Name, ops []Op) (out []Op) {
 			buf = buf[:start]
 		}
 		out = append(out, *o)
+	}
+	for i := range ops {
+		if ops[i].Type.IsSignerOutput() {
+			out = append(out, ops[i])
+		}
 	}
 	return out
 }
