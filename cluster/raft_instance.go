@@ -76,6 +76,7 @@ func (r *raftInstance) start() error {
 	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
 		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
 		Halted: func() bool { return n.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers, Applied: applied,
+		IsNonVoter: r.isNonVoter,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return n.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
@@ -190,4 +191,13 @@ func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
 	return r.ctx.Err() == nil && r.node.running.Load() == r && // r.raft may not be set yet
 		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
 		findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
+}
+
+// isNonVoter reports whether a node is a member without a vote.
+func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
+	if r.node.running.Load() != r { // r.raft may not be set yet
+		return false
+	}
+	s := findServer(r.raft.GetConfiguration().Configuration(), string(id))
+	return s != nil && s.Suffrage != raft.Voter
 }

@@ -13,6 +13,7 @@ type fakeFollower struct {
 	mu     sync.Mutex
 	last   uint64 // index of its last entry
 	commit uint64 // highest commit index received
+	count  int    // number of messages received
 }
 
 // startFakeFollower returns a fakeFollower and a function that sends it a message of the library.
@@ -47,6 +48,7 @@ func startFakeFollower(t *testing.T) (f *fakeFollower, leader *Transport, send f
 func (f *fakeFollower) appendEntries(m *raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.count++
 	ok := m.PrevLogEntry <= f.last
 	if ok {
 		f.last, f.commit = max(f.last, endIndex(m)), max(f.commit, m.LeaderCommitIndex)

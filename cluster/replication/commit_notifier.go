@@ -2,6 +2,7 @@ package replication
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -33,6 +34,7 @@ type follower struct {
 	sent           uint64          // last entry replicated or in flight
 	notifiedCommit uint64          // last commit index sent
 	leaderCommit   uint64          // highest commit index that the Raft library has tried to send
+	lastConfirmed  confirmation    // see isRedundant
 	pipeline       *appendPipeline // nil: the Raft library sends entries
 
 	progress chan struct{}              // closed with the next response, or when the pipeline stops
@@ -60,7 +62,7 @@ func (n *CommitNotifier) follower(id raft.ServerID, address raft.ServerAddress, 
 
 // recordAppended records that a follower accepted a message of the Raft library. Heartbeats contain
 // no index.
-func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAddress, args *raft.AppendEntriesRequest) {
+func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAddress, args *raft.AppendEntriesRequest, sent time.Time) {
 	if args.PrevLogEntry == 0 {
 		return
 	}
@@ -68,7 +70,7 @@ func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAdd
 	defer n.mu.Unlock()
 	f := n.follower(id, address, args.Term)
 	f.match, f.notifiedCommit = max(f.match, endIndex(args)), max(f.notifiedCommit, args.LeaderCommitIndex)
-	f.sent = max(f.sent, f.match)
+	f.sent, f.lastConfirmed = max(f.sent, f.match), confirmation{endIndex(args), args.LeaderCommitIndex, sent}
 	if f.pipeline == nil {
 		n.startPipeline(id, f)
 	}

@@ -48,6 +48,7 @@ type Options struct {
 
 	Halted        func() bool                              // reports whether the state machine has stopped; nil: never
 	IsReplicating func(id raft.ServerID, term uint64) bool // reports whether this leader still replicates to a follower; nil: never
+	IsNonVoter    func(id raft.ServerID) bool              // reports whether a member has no vote; nil: never. It requires IsReplicating
 	Followers     func() []raft.Server                     // returns the other nodes if this one is the leader; may be nil
 	Applied       func() uint64                            // returns the index that Raft has applied
 
@@ -148,6 +149,9 @@ func (t *Transport) AppendEntries(
 			return err
 		}
 	}
+	if isHeartbeat(args) {
+		t.delayHeartbeat(id, args.Term)
+	}
 	err, sent := errStalled, time.Now()
 	switch {
 	case t.isHalted():
@@ -155,6 +159,9 @@ func (t *Transport) AppendEntries(
 	case t.Health.Stalled():
 	case isHeartbeat(args) && t.isDistant(id):
 		return t.sendHeartbeats(id, target, args, resp)
+	case t.Notifier.isRedundant(id, target, args):
+		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+		return nil
 	case t.Notifier.answerFromPipeline(id, target, args, resp):
 		return nil
 	default:
@@ -163,7 +170,7 @@ func (t *Transport) AppendEntries(
 	t.recordExchange(id, sent, err)
 	switch {
 	case err == nil && resp.Success:
-		t.Notifier.recordAppended(id, target, args)
+		t.Notifier.recordAppended(id, target, args, sent)
 	case err == nil:
 		t.Notifier.recordRejected(id, args.Term)
 	case args.PrevLogEntry > 0 || len(args.Entries) > 0: // heartbeats have neither
@@ -302,7 +309,7 @@ func (t *Transport) HasLease(c raft.Configuration) bool {
 }
 
 // hasQuorum reports whether a majority of the voters, including self, responded to the latest
-// message within the time that inTime checks. An idle leader sends a message to each follower every
+// message within the time that inTime checks. An idle leader sends a message to each voter every
 // tenth to fifth of the heartbeat timeout, so that failed nodes are detected quickly.
 func (t *Transport) hasQuorum(c raft.Configuration, self raft.ServerID, inTime func(raft.ServerID, exchange) bool) bool {
 	t.mu.Lock()
