@@ -23,8 +23,8 @@ var spoilSource string
 var spoiling = []edit{
 	{ourModule, "nameserver/signer/spoil.go", "", spoilSource},
 	{
-		ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now); err != nil {",
-		"\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now)); err != nil {",
+		ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now, workers); err != nil {",
+		"\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now, workers)); err != nil {",
 	},
 	{
 		ourModule, "nameserver/signer/load_signing.go", "\t\tif err := s.validateLoadStep(content, &params, ops, now); err != nil {",

@@ -62,7 +62,7 @@ var points = []struct {
 		name:   "move-before",
 		signed: true,
 		edits: pointBefore("nameserver/signer/key_rollover.go",
-			"\terr = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)", "move-before"),
+			"\terr = s.proposeStep(&step{apex: cfg.zone.Apex}, change)", "move-before"),
 	},
 	{
 		name:   "move-after",

@@ -107,7 +107,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		change.By = stepAuthor
 		err = s.propose(s.ctx, change)
 	} else {
-		err = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)
+		err = s.proposeStep(&step{apex: cfg.zone.Apex}, change)
 	}
 	if errors.Is(err, errConcurrentChange) {
 		err = nil

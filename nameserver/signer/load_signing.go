@@ -27,8 +27,8 @@ type loadProgress struct {
 	records       int            // number of records when the pass started
 	reused        bool           // the signatures of unchanged RRsets were copied from the served zone
 	reusePosition []byte         // where to continue copying: the key of a name; nil at the start
-	position      []byte         // where to continue the pass
-	recordsDone   int            // number of records before position
+	pass          *dnssec.Pass   // the current one; only signLoad uses its content
+	recordsDone   int            // approximate number of signed records
 	foundDue      bool           // the current pass found RRsets to sign
 	fullySigned   bool           // a complete pass found nothing to sign
 	validation    zoneValidation // of the zone as the commit will publish it
@@ -47,9 +47,9 @@ const (
 	// loadPreviewInterval is the interval at which the commit of an unsigned load is previewed,
 	// since it may be refused for other reasons by now. All other changes wait for a preview.
 	loadPreviewInterval = 10 * time.Second
-	// rrsetsPerLoadStep is the number of RRsets signed in one step; larger than rrsetsPerStep,
-	// since a client waits.
-	rrsetsPerLoadStep = 4 * rrsetsPerStep
+	// rrsetsPerLoadStep is the number of RRsets signed in one step, also on a busy leader, since
+	// other changes do not wait for these signatures.
+	rrsetsPerLoadStep = 1024
 	// maxLoadOps is the number of ops in one change: about 30 KB, so that two changes fit into an
 	// entry.
 	maxLoadOps = 200
@@ -222,6 +222,7 @@ func (s *Signer) signLoads() (more bool) {
 		if err == nil {
 			l.retryDelay = 0
 		} else {
+			l.pass = nil
 			l.retryDelay = min(max(2*l.retryDelay, minRetryDelay), maxRetryDelay)
 			l.retryAt = time.Now().Add(l.retryDelay)
 		}
@@ -232,7 +233,7 @@ func (s *Signer) signLoads() (more bool) {
 		}
 		more = more || found
 		if found {
-			s.sleep(time.Since(start))
+			s.yield(start)
 		}
 	}
 	return more
@@ -254,7 +255,10 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	if id := paramsID(&params); l.paramsID != id || l.records != open.Records {
 		l.restart(id, open.Records)
 	}
-	position := l.position
+	if l.pass == nil {
+		l.pass = &dnssec.Pass{Hidden: true}
+	}
+	pass := l.pass
 	reusePosition := l.reusePosition
 	reused := l.reused
 	done := l.done
@@ -282,9 +286,10 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	}
 	now := s.now().UnixNano()
 	start := time.Now()
-	due, next := params.Due(content, position, now, rrsetsPerLoadStep)
+	params.Workers = s.currentPace().workers
+	due, isComplete := pass.Step(&params, content, now, rrsetsPerLoadStep)
 	if len(due) > 0 {
-		ops, err := params.Sign(content, due, now, maxSignatures)
+		ops, err := params.SignDue(content, nil, due, now, maxSignatures)
 		if err != nil {
 			return false, err
 		}
@@ -297,13 +302,11 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 			return false, err
 		}
 	}
-	recordsDone := countRecords(content, open.Apex, dnssec.CursorKey(position), dnssec.CursorKey(next))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l.position, l.foundDue = next, l.foundDue || len(due) > 0
-	l.recordsDone += recordsDone
-	if next == nil {
-		l.fullySigned, l.foundDue = !l.foundDue, false
+	l.recordsDone, l.foundDue = max(l.recordsDone, pass.Progress()), l.foundDue || len(due) > 0
+	if isComplete {
+		l.recordsDone, l.fullySigned, l.foundDue = l.records, !l.foundDue, false
 	}
 	return !l.done, nil
 }
@@ -330,7 +333,7 @@ func (s *Signer) reuseSignatures(content dnssec.Content, open *store.OpenLoad, f
 func (s *Signer) proposeLoadOps(ops []record.Op) error {
 	var changes []record.Change
 	for part := range slices.Chunk(ops, maxLoadOps) {
-		changes = append(changes, record.Change{By: stepAuthor, Ops: part})
+		changes = append(changes, record.Change{ID: s.newStepID(), By: stepAuthor, Ops: part})
 	}
 	err := s.proposeChanges(s.ctx, changes)
 	var refusal *record.Refusal
@@ -338,26 +341,6 @@ func (s *Signer) proposeLoadOps(ops []record.Op) error {
 		return nil
 	}
 	return err
-}
-
-// countRecords returns the number of records of the names after from (nil: from the first one) up
-// to and including to.
-func countRecords(c dnssec.Content, apex record.Name, from, to []byte) (n int) {
-	if to == nil {
-		return 0
-	}
-	at := from
-	if at == nil {
-		at = apex.Key()
-	}
-	var nodes []record.TypeSet
-	for at = c.After(dnssec.OfData, at, nil); at != nil && bytes.Compare(at, to) <= 0; at = c.After(dnssec.OfData, at, at) {
-		nodes = c.Node(at, nodes[:0])
-		for _, ts := range nodes {
-			n += ts.Set.Count()
-		}
-	}
-	return n
 }
 
 // toLoadOps converts ops that sign a zone to ops that do the same in an open load.

@@ -17,12 +17,6 @@ const (
 	// scansPerValidity is the number of times a zone is searched for expiring signatures during
 	// their validity: once a day for 31 days.
 	scansPerValidity = 31
-	// rrsetsPerStep is the number of RRsets signed in one step, so that other changes wait only for
-	// milliseconds.
-	rrsetsPerStep = 256
-	// pauseFactor is the pause after a step as a multiple of its duration, which leaves most of the
-	// log and CPU time to other work.
-	pauseFactor = 3
 	// minRetryDelay is the pause after a failed step; it doubles up to maxRetryDelay. A failed step
 	// may take proposeTimeout, during which no other zone makes progress.
 	minRetryDelay = time.Second
@@ -32,15 +26,16 @@ const (
 	leaderTransferInterval = 10 * time.Second
 )
 
-// zoneProgress is the leader's progress with one zone. The leader searches the zone in passes, in
-// canonical order, for RRsets that need new signatures. The progress is not stored: the next leader
-// determines what is due from the signatures.
+// zoneProgress is the leader's progress with one zone. The leader searches the zone in passes
+// for RRsets that need new signatures. The progress is not stored: the next leader determines what
+// is due from the signatures.
 type zoneProgress struct {
 	settings          string        // the stored values of ZoneDNSSEC and ZoneSigning
 	settingsVersion   uint64        // store.View.Settings when settings was read; changes with any setting
 	appliedIndex      uint64        // a log index at which settings applied already
 	zoneID            uint32        // record.Zone.ID; changes when the whole zone is replaced
-	position          []byte        // where to continue the pass
+	pass              dnssec.Pass   // the current one
+	foundExpired      bool          // it found expired signatures, so resolvers reject the zone until it is done
 	foundDue          bool          // the current pass found RRsets to sign
 	fullySigned       bool          // a complete pass with these settings found nothing to sign
 	dueAt             time.Time     // reference time for expiration; constant until a pass finds nothing due
@@ -131,7 +126,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	case err != nil:
 		return false, err
 	case cfg.state.Ending || cfg.state.isFinished():
-		return true, s.proposeStep(apex, nil, nil, pauseFactor)
+		return true, s.proposeEnding(apex)
 	case p.fullySigned && localNow.Before(p.nextPass): // an overdue pass takes precedence, since rollover checks may always be due
 		return s.advanceRollover(&cfg, view, p)
 	}
@@ -140,7 +135,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 		return false, err
 	}
 	if cfg.zone.ID != p.zoneID {
-		p.zoneID, p.position, p.foundDue, p.fullySigned = cfg.zone.ID, nil, false, false
+		p.zoneID, p.pass, p.foundDue, p.fullySigned = cfg.zone.ID, dnssec.Pass{}, false, false
 	}
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, apex, cfg.policy, &cfg.state, &keys)
@@ -149,44 +144,42 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	if age := now.Sub(p.dueAt); age < 0 || age > maxDueAge {
 		p.dueAt = now
 	}
-	due, next := params.Due(content, p.position, p.dueAt.UnixNano(), rrsetsPerStep)
+	pace := s.currentPace()
+	due, done := p.pass.Step(&params, content, p.dueAt.UnixNano(), pace.rrsets)
 	if len(due) > 0 {
-		pause := pauseFactor
-		if hasExpired(content, due, now) {
-			pause = 0 // resolvers reject the zone until this is done
-		}
-		p.foundDue = true
-		if err := s.proposeStep(apex, due, nil, pause); err != nil {
-			p.position = nil
+		p.foundDue, p.foundExpired = true, p.foundExpired || hasExpired(content, due, now)
+		if err := s.proposeStep(&step{apex: apex, due: due, workers: pace.workers}, record.Change{}); err != nil {
+			p.pass = dnssec.Pass{}
 			return false, err
 		}
 	}
-	p.position = next
-	if next != nil {
+	if !p.foundExpired {
+		s.yield(localNow)
+	}
+	if !done {
 		return true, nil
 	}
 	p.fullySigned = !p.foundDue
 	if p.fullySigned {
 		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
 	}
-	p.foundDue = false
+	p.foundDue, p.foundExpired = false, false
 	return !p.fullySigned, nil
 }
 
+// proposeEnding proposes a step that removes signatures, and yields.
+func (s *Signer) proposeEnding(apex record.Name) error {
+	defer s.yield(time.Now())
+	return s.proposeStep(&step{apex: apex}, record.Change{})
+}
+
 // proposeStep proposes a change that increments the zone's serial, signs what is due and contains
-// the ops of change. Then it pauses for pauseFactor times the duration.
-func (s *Signer) proposeStep(apex record.Name, due []dnssec.Touched, change *record.Change, pauseFactor int) error {
-	if change == nil {
-		change = &record.Change{}
-	}
-	change.By = stepAuthor
-	change.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: apex}}, change.Ops...)
-	start := time.Now()
-	s.setDueRRsets(apex, due)
-	defer s.setDueRRsets(apex, nil)
-	if err := s.propose(s.ctx, *change); err != nil {
-		return err
-	}
-	s.sleep(time.Duration(pauseFactor) * time.Since(start))
-	return nil
+// the ops of change.
+func (s *Signer) proposeStep(st *step, change record.Change) error {
+	st.id = s.newStepID()
+	change.ID, change.By = st.id, stepAuthor
+	change.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: st.apex}}, change.Ops...)
+	s.currentStep.Store(st)
+	defer s.currentStep.Store(nil)
+	return s.propose(s.ctx, change)
 }

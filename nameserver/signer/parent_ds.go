@@ -130,7 +130,7 @@ func (s *Signer) syncParentDS(term context.Context) {
 		view.Close()
 		removeDeleted(unchanged, existing)
 		removeDeleted(logged, existing)
-		wait := pauseFactor * time.Since(start)
+		wait := scanPauseFactor * time.Since(start)
 		for apex, version := range due {
 			done, err := s.updateParentDS(term, apex)
 			if term.Err() != nil {

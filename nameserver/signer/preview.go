@@ -11,7 +11,7 @@ import (
 // none. It proposes nothing. Problems of this node alone, such as a missing secret, are not
 // refusals, since another node may be the leader.
 func (s *Signer) Preview(entry *store.PreviewedEntry) *record.Refusal {
-	_, _, err := s.signZones(entry, true)
+	_, _, err := s.signZones(entry, true, nil)
 	var keys unusableKeysError
 	if errors.As(err, &keys) && errors.Is(keys.cause, errUndecryptable) {
 		return &record.Refusal{Cause: record.CauseKey, Reason: keys.cause.Error()}

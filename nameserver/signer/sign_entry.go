@@ -40,7 +40,7 @@ func (s *Signer) Complete(changes [][]byte, now int64) (n int, more [][]byte, er
 			return 0, nil, err
 		}
 		changes = changes[:entry.Changes]
-		more, err := s.signEntry(entry, len(changes) == 1)
+		more, err := s.signEntry(entry, len(changes) == 1, s.findStep(changes))
 		switch {
 		case err == nil:
 			s.clearRefusals(entry)
@@ -84,10 +84,10 @@ func refusalf(format string, a ...any) error {
 }
 
 // signEntry returns the signing changes for all zones of an entry, and updates the statistics.
-// single reports whether the entry has only one change.
-func (s *Signer) signEntry(entry *store.PreviewedEntry, single bool) (more [][]byte, err error) {
+// single reports whether the entry has only one change. st is its step, or nil.
+func (s *Signer) signEntry(entry *store.PreviewedEntry, single bool, st *step) (more [][]byte, err error) {
 	start := time.Now()
-	more, count, err := s.signZones(entry, single)
+	more, count, err := s.signZones(entry, single, st)
 	if count > 0 && err == nil {
 		s.signatureCount.Add(uint64(count))
 		s.signingTime.Add(int64(time.Since(start)))
@@ -96,7 +96,7 @@ func (s *Signer) signEntry(entry *store.PreviewedEntry, single bool) (more [][]b
 }
 
 // signZones returns the signing changes and the number of their signatures.
-func (s *Signer) signZones(entry *store.PreviewedEntry, single bool) (more [][]byte, count int, err error) {
+func (s *Signer) signZones(entry *store.PreviewedEntry, single bool, st *step) (more [][]byte, count int, err error) {
 	if len(entry.Zones)+len(entry.Deleted) == 0 {
 		return nil, 0, nil
 	}
@@ -109,11 +109,12 @@ func (s *Signer) signZones(entry *store.PreviewedEntry, single bool) (more [][]b
 	}
 	for i := range entry.Zones {
 		z := &entry.Zones[i]
-		ops, err := s.signZone(z, now, limit-count, single)
+		ops, err := s.signZone(z, now, limit-count, single, st)
 		if err != nil {
 			return nil, 0, fmt.Errorf("sign %v: %w", z.Apex, err)
 		}
-		if err := s.validate(z, ops, now); err != nil {
+		_, workers := st.of(z.Apex)
+		if err := s.validate(z, ops, now, workers); err != nil {
 			return nil, 0, err
 		}
 		count += countSignatures(ops)
@@ -166,7 +167,7 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 }
 
 // signZone returns the ops that complete the signatures of a zone and update its signing state.
-func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single bool) (ops []record.Op, err error) {
+func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single bool, st *step) (ops []record.Op, err error) {
 	state, err := s.states.read(z.ZoneSetting(record.ZoneSigning), decodeSharedState)
 	hasKeys := !errors.Is(err, errNoKeys) && !state.Imported
 	if err != nil && !errors.Is(err, errNoKeys) {
@@ -205,7 +206,8 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 		return nil, err
 	}
 	params := signingParams(z, z.Apex, policy, &state, &keys)
-	due := s.dueRRsetsOf(z.Apex)
+	var due, stepDue []dnssec.Touched
+	stepDue, params.Workers = st.of(z.Apex)
 	isLoad, signed := s.loadState(z.ID, &params)
 	switch {
 	case signed: // everything is signed except for what this change modifies
@@ -222,7 +224,7 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 			}
 		}
 	}
-	more, err := signWithDigest(params, z, mergeTouched(z.Touched, due), now, limit)
+	more, err := signWithDigest(params, z, mergeTouched(z.Touched, due), stepDue, now, limit)
 	return append(ops, more...), err
 }
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,4 +33,23 @@ func BenchmarkComplete(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkInitialSigning signs a zone of 5,000 hosts with NSEC3 in steps, until it publishes its
+// keys.
+func BenchmarkInitialSigning(b *testing.B) {
+	b.ReportAllocs()
+	var signatures uint64
+	for b.Loop() {
+		b.StopTimer()
+		n := open(b, true, 60)
+		if _, err := (draft.Load{}).Run(b.Context(), proposer(n.propose), n.zoneWithHosts(5000)); err != nil {
+			b.Fatal(err)
+		}
+		b.StartTimer()
+		n.do(n.policyOp("on,nsec3"))
+		n.waitFor("the zone is signed", func() bool { return n.status().State == signer.StateSigned })
+		signatures += n.signer.Stats().Signatures
+	}
+	b.ReportMetric(float64(signatures)/float64(b.N), "signatures/op")
 }

@@ -10,6 +10,7 @@ package signer
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -18,13 +19,12 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Options are the dependencies of a Signer. HandOver, Ahead, Alone, Resolvers and Log are optional.
-// The functions are called from several goroutines; View, Preview and Leading must not wait for
-// other nodes.
+// Options are the dependencies of a Signer. HandOver, Ahead, Alone, HasQueries, Resolvers and Log
+// are optional. The functions are called from several goroutines; View, Preview and Leading must
+// not wait for other nodes.
 type Options struct {
 	View    func() *store.View
 	Preview func(changes [][]byte, now int64) (*store.PreviewedEntry, error) // store.Store.PreviewEntry
@@ -42,6 +42,9 @@ type Options struct {
 	// Alone reports whether this node is the only one, and therefore revalidates zones although it
 	// is the leader; nil means false.
 	Alone func() bool
+	// HasQueries reports whether the node answers queries, to which signing then yields; nil means
+	// false.
+	HasQueries func() bool
 	// Resolvers returns the resolvers that find the name servers of parent zones; nil means
 	// those of the system.
 	Resolvers func() resolver.Servers
@@ -76,9 +79,13 @@ type Signer struct {
 	bogusChanges atomic.Uint64 // refused since validating resolvers would reject the result
 	revalidated  atomic.Uint64 // number of signatures
 
+	stepPrefix   [8]byte                   // of the IDs of the changes that sign in steps
+	currentStep  atomic.Pointer[step]      // the one being proposed, or nil
+	lastChange   atomic.Pointer[time.Time] // of the last entry with other changes, or nil
+	pendingPause time.Duration             // see yield
+
 	mu                 sync.Mutex
-	dueRRsets          map[record.Name][]dnssec.Touched // signed by the next entry that modifies the zone
-	loads              map[record.LoadID]*loadProgress  // open loads that are being signed
+	loads              map[record.LoadID]*loadProgress // open loads that are being signed
 	zoneScans          map[record.Name]zoneScan
 	signedZones        []record.Zone // cached list of the zones with a policy
 	signedZonesVersion uint64        // store.View.Settings when signedZones was read
@@ -96,11 +103,11 @@ func Open(o Options) *Signer {
 	s := &Signer{
 		options:        o,
 		keyring:        keyring{sealer: o.Secret},
-		dueRRsets:      make(map[record.Name][]dnssec.Touched),
 		loads:          make(map[record.LoadID]*loadProgress),
 		zoneScans:      make(map[record.Name]zoneScan),
 		clocksCompared: make(chan struct{}),
 	}
+	_, _ = rand.Read(s.stepPrefix[:]) // never fails
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(s.maintainZones)
@@ -121,22 +128,6 @@ func Open(o Options) *Signer {
 func (s *Signer) Close() {
 	s.cancel()
 	s.running.Wait()
-}
-
-func (s *Signer) dueRRsetsOf(apex record.Name) []dnssec.Touched {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.dueRRsets[apex.Lower()]
-}
-
-func (s *Signer) setDueRRsets(apex record.Name, due []dnssec.Touched) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if due == nil {
-		delete(s.dueRRsets, apex.Lower())
-		return
-	}
-	s.dueRRsets[apex.Lower()] = due
 }
 
 // listSignedZones returns the zones with a policy.

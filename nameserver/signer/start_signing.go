@@ -74,7 +74,7 @@ func (s *Signer) startSigning(
 	}
 	err = dnssec.ErrTooMany
 	if ok {
-		more, err = signWithDigest(params, z, mergeTouched(z.Touched, due), now, limit)
+		more, err = signWithDigest(params, z, mergeTouched(z.Touched, due), nil, now, limit)
 	}
 	if errors.Is(err, dnssec.ErrTooMany) {
 		if !single || len(published) > 0 {
@@ -82,7 +82,7 @@ func (s *Signer) startSigning(
 		}
 		state = unpublished
 		params = signingParams(z, z.Apex, policy, &state, &keys)
-		more, err = signWithDigest(params, z, z.Touched, now, limit)
+		more, err = signWithDigest(params, z, z.Touched, nil, now, limit)
 	}
 	return append(append(ops, more...), settingOp(z.Apex, record.ZoneSigning, state.encode())), err
 }

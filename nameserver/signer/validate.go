@@ -49,8 +49,8 @@ func summarize(problems []validator.Problem) string {
 
 // validate validates a zone as it will be after an entry and the signing ops for it. It returns a
 // *bogusError if resolvers would reject it.
-func (s *Signer) validate(z *store.PreviewedZone, ops []record.Op, now int64) error {
-	check := validator.Zone{Content: z, Apex: z.Apex, Now: now, Ring: s.keyring.verifier, Least: time.Second}
+func (s *Signer) validate(z *store.PreviewedZone, ops []record.Op, now int64, workers int) error {
+	check := validator.Zone{Content: z, Apex: z.Apex, Now: now, Ring: s.keyring.verifier, Least: time.Second, Workers: workers}
 	if p, err := s.policies.read(z.Setting, DecodePolicy); err == nil {
 		check.Least = dnssec.MinRemainingValidity(p.validity())
 	}

@@ -45,7 +45,7 @@ func (p *zoneValidation) step(
 	return done, nil
 }
 
-// validateRollover validates a zone before ops change its signing state to st. It pauses after each
+// validateRollover validates a zone before ops change its signing state to st. It yields after each
 // step.
 func (s *Signer) validateRollover(view *store.View, cfg *signingConfig, st *State, ops []record.Op) error {
 	keys, err := s.keyring.decryptAll(cfg.zone.Apex, st, settingsAfter(cfg.setting, ops))
@@ -63,7 +63,7 @@ func (s *Signer) validateRollover(view *store.View, cfg *signingConfig, st *Stat
 			return s.alertIfBogus(err)
 		case done:
 			return nil
-		case !s.sleep(time.Since(start)):
+		case !s.yield(start):
 			return s.ctx.Err()
 		}
 	}
@@ -98,6 +98,7 @@ func (s *Signer) validateLoadStep(c dnssec.Content, params *dnssec.Zone, ops []r
 		Now:     now,
 		Ring:    s.keyring.verifier,
 		Least:   dnssec.MinRemainingValidity(params.Validity),
+		Workers: params.Workers,
 	}
 	for i := range params.Keys {
 		z.Coming = append(z.Coming, s.keyring.verifier(params.Keys[i].DNSKEY))

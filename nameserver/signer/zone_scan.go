@@ -14,8 +14,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// scanInterval is the shortest interval between two scans.
-const scanInterval = time.Second
+const (
+	// scanInterval is the shortest interval between two scans.
+	scanInterval = time.Second
+	// scanPauseFactor is the pause after a scan as a multiple of its duration.
+	scanPauseFactor = 3
+)
 
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
@@ -108,7 +112,7 @@ func (s *Signer) scanZones() {
 // to be scanned again, which could otherwise keep a node with many zones permanently busy.
 // Rollovers need the TTLs that are found, so the pause is at most a minute.
 func scanPause(took time.Duration) time.Duration {
-	return max(scanInterval, min(pauseFactor*took, time.Minute))
+	return max(scanInterval, min(scanPauseFactor*took, time.Minute))
 }
 
 // maxAge returns how long the result is used. Signatures that expire soon are about to be renewed,

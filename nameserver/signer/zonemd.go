@@ -8,9 +8,9 @@ import (
 
 // signWithDigest signs a zone, and adds the ZONEMD record if the zone has that setting. The digest
 // covers the signatures, so it is created and signed last (RFC 8976 section 3.1).
-func signWithDigest(params dnssec.Zone, z *store.PreviewedZone, touched []dnssec.Touched, now int64, limit int) ([]record.Op, error) {
+func signWithDigest(params dnssec.Zone, z *store.PreviewedZone, touched, due []dnssec.Touched, now int64, limit int) ([]record.Op, error) {
 	params.Digested = z.ZoneSetting(record.ZoneZONEMD) != nil && fitsDigest(z, z.Apex)
-	ops, err := params.Sign(z, touched, now, limit)
+	ops, err := params.SignDue(z, touched, due, now, limit)
 	if err != nil || !params.Digested {
 		return ops, err
 	}
@@ -20,7 +20,7 @@ func signWithDigest(params dnssec.Zone, z *store.PreviewedZone, touched []dnssec
 	}
 	if digest == nil { // too large, including its signatures
 		params.Digested = false
-		return params.Sign(z, touched, now, limit)
+		return params.SignDue(z, touched, due, now, limit)
 	}
 	more, err := params.SignDigest(z, digest, now)
 	return append(ops, more...), err

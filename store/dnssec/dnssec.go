@@ -58,6 +58,9 @@ type Zone struct {
 	// Late accepts existing signatures regardless of their validity period, for changes that cannot
 	// wait until all due signatures are renewed.
 	Late bool
+	// Workers is the number of goroutines that create signatures; 0 leaves half of the CPUs to
+	// queries.
+	Workers int
 }
 
 // DefaultKeyTTL is in seconds.

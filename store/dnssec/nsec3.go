@@ -107,6 +107,7 @@ func (s *signing) splitNSEC3(rdata []byte) (next, bitmap []byte) {
 
 // link is the wanted state of a name in the NSEC3 chain.
 type link struct {
+	name   []byte // key of the name
 	key    []byte // of the NSEC3
 	bitmap []byte
 	exists bool // the name needs an NSEC3
@@ -114,9 +115,14 @@ type link struct {
 
 // addLinks queues a name and the empty non-terminals above it for updateNSEC3Chain. s.nodes must
 // hold the RRsets of the name.
-func (s *signing) addLinks(key []byte, kind nameKind) {
-	s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
-	for at := record.ParentKey(key); len(at) > len(s.apex); at = record.ParentKey(at) {
+func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
+	if scope != noLinks {
+		s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
+	}
+	if scope != allLinks {
+		return
+	}
+	for at := record.ParentKey(key); len(at) > len(s.apex) && !bytes.HasPrefix(s.previous, at); at = record.ParentKey(at) {
 		s.nodes = s.c.Node(at, s.nodes[:0])
 		if len(s.nodes) == 0 {
 			kind, _ = s.kindOf(at)
@@ -127,7 +133,7 @@ func (s *signing) addLinks(key []byte, kind nameKind) {
 
 // linkOf returns the link of a name.
 func (s *signing) linkOf(key []byte, kind nameKind, hasData bool) link {
-	l := link{key: s.hashKey(hashName(s.param, s.owner(key)))}
+	l := link{name: key, key: s.hashKey(hashName(s.param, s.owner(key)))}
 	switch {
 	case kind == occluded:
 	case !hasData: // an empty non-terminal if it has descendants

@@ -15,12 +15,17 @@ import (
 // now is in Unix nanoseconds. The SOA is always signed, since every change has a new serial. Sign
 // returns ErrTooMany if more than limit signatures would be created or removed.
 func (z *Zone) Sign(c Content, touched []Touched, now int64, limit int) ([]record.Op, error) {
+	return z.SignDue(c, touched, nil, now, limit)
+}
+
+// SignDue is like Sign, and also updates the RRsets that Pass.Step has returned.
+func (z *Zone) SignDue(c Content, touched, due []Touched, now int64, limit int) ([]record.Op, error) {
 	s, err := z.newSigning(c, now, limit)
 	if err != nil {
 		return nil, err
 	}
 	s.updateApex(touched)
-	for _, n := range s.affected(touched) {
+	for _, n := range s.affected(touched, due) {
 		s.updateName(n)
 		if s.count > limit {
 			return nil, ErrTooMany
@@ -35,7 +40,7 @@ func (z *Zone) Sign(c Content, touched []Touched, now int64, limit int) ([]recor
 
 // finish creates the queued signatures and returns all operations.
 func (s *signing) finish() ([]record.Op, error) {
-	if err := signAll(s.apexName, s.sets); err != nil {
+	if err := signAll(s.apexName, s.sets, s.zone.Workers); err != nil {
 		return nil, err
 	}
 	for _, set := range s.sets {
@@ -63,6 +68,8 @@ type signing struct {
 	param     []byte // of the NSEC3 chain; nil if the zone needs none
 	optOut    bool
 	links     []link
+	previous  []byte // in a walk: the previous name, whose ancestors have been linked
+	visited   int    // number of records of the updated names
 
 	limit, count int // signatures created or removed
 	ops          []record.Op
@@ -110,16 +117,34 @@ func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 type candidate struct {
 	key   []byte
 	types []record.Type
+	links linkScope
 }
 
+// linkScope selects the NSEC3 records that are updated with a name, from most to fewest.
+type linkScope uint8
+
+const (
+	allLinks linkScope = iota // also those of the empty non-terminals above it
+	ownLink
+	noLinks
+)
+
 // affected returns the names whose DNSSEC records a change may invalidate: the touched names, their
-// predecessors, the apex, and the descendants of an added or removed delegation or DNAME.
-func (s *signing) affected(touched []Touched) []candidate {
-	names := make([]candidate, 1, 2*len(touched)+1)
-	names[0] = candidate{s.apex, []record.Type{record.TypeSOA}}
+// predecessors in an NSEC chain, the apex, and the descendants of an added or removed delegation or
+// DNAME. It adds the due names.
+func (s *signing) affected(touched, due []Touched) []candidate {
+	names := make([]candidate, 1, 2*len(touched)+len(due)+1)
+	names[0] = candidate{key: s.apex, types: []record.Type{record.TypeSOA}}
+	for _, t := range due {
+		if t.Type == record.TypeNSEC3 {
+			names = append(names, candidate{key: t.Key, links: ownLink})
+		} else {
+			names = append(names, candidate{key: t.Key, types: []record.Type{t.Type}, links: noLinks})
+		}
+	}
 	for i, t := range touched {
-		names = append(names, candidate{t.Key, []record.Type{t.Type}})
-		if i == 0 || !bytes.Equal(t.Key, touched[i-1].Key) {
+		names = append(names, candidate{key: t.Key, types: []record.Type{t.Type}})
+		if s.nsec && (i == 0 || !bytes.Equal(t.Key, touched[i-1].Key)) {
 			s.key = s.prev(t.Key, s.key)
 			names = append(names, candidate{key: bytes.Clone(s.key)})
 		}
@@ -131,7 +156,7 @@ func (s *signing) affected(touched []Touched) []candidate {
 	out := names[:1]
 	for _, n := range names[1:] {
 		if last := &out[len(out)-1]; bytes.Equal(last.key, n.key) {
-			last.types = append(last.types, n.types...)
+			last.types, last.links = append(last.types, n.types...), min(last.links, n.links)
 		} else {
 			out = append(out, n)
 		}
@@ -180,6 +205,7 @@ func (s *signing) updateName(n candidate) {
 	s.nodes = s.c.Node(n.key, s.nodes[:0])
 	owner := s.owner(n.key)
 	for _, ts := range s.nodes {
+		s.visited += ts.Set.Count()
 		switch {
 		case len(n.key) == len(s.apex) && isManaged(ts.Type):
 		case !kind.signs(ts.Type):
@@ -211,7 +237,7 @@ func (s *signing) updateName(n candidate) {
 		s.sign(n.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: existing}, s.zsks)
 	}
 	if s.param != nil {
-		s.addLinks(n.key, kind)
+		s.addLinks(n.key, kind, n.links)
 	} else if s.c.Get(n.key, record.TypeNSEC3) != nil {
 		s.remove(owner, record.TypeNSEC3)
 	}

@@ -1,6 +1,7 @@
 package dnssec
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -153,9 +154,10 @@ func appendECDSA(dst, der []byte, size int) ([]byte, error) {
 	return dst, nil
 }
 
-// signAll signs sets in parallel and stops after an error. It leaves half of the CPUs to queries.
-func signAll(apex record.Name, sets []*pendingSet) error {
-	errs := make([]error, max(1, min(len(sets), runtime.GOMAXPROCS(0)/2)))
+// signAll signs sets in parallel and stops after an error.
+func signAll(apex record.Name, sets []*pendingSet, workers int) error {
+	workers = cmp.Or(workers, min(runtime.GOMAXPROCS(0), runtime.NumCPU())/2)
+	errs := make([]error, max(1, min(len(sets), workers)))
 	var next atomic.Int64
 	work := func(w int) {
 		var buf []byte

@@ -16,12 +16,12 @@ const day = int64(24 * 60 * 60 * 1e9)
 // each step. It returns their number.
 func signInSteps(t *testing.T, z *dnssec.Zone, c content, now int64) (signed int) {
 	t.Helper()
-	for next := []byte(nil); ; {
-		var touched []dnssec.Touched
-		touched, next = z.Due(c, next, now, 4)
-		if len(touched) > 0 {
-			signed += len(touched)
-			ops, err := z.Sign(c, touched, now, 1000)
+	var pass dnssec.Pass
+	for {
+		due, done := pass.Step(z, c, now, 4)
+		if len(due) > 0 {
+			signed += len(due)
+			ops, err := z.SignDue(c, nil, due, now, 1000)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -34,7 +34,7 @@ func signInSteps(t *testing.T, z *dnssec.Zone, c content, now int64) (signed int
 				t.Fatalf("after a step: %s\n%s", strings.Join(problems, "\n"), outline(c))
 			}
 		}
-		if next == nil {
+		if done {
 			return signed
 		}
 	}

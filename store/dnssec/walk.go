@@ -17,6 +17,7 @@ const maxWalk = 10_000
 // find nothing. from is nil for the first step and then the previous next, which is nil at the end.
 //
 // To sign a zone initially, alternate Due and Sign with no Published keys, then publish the keys.
+// If that takes several steps, a Pass needs fewer signatures.
 func (z *Zone) Due(c Content, from []byte, now int64, limit int) (touched []Touched, next []byte) {
 	s, err := z.newSigning(c, now, math.MaxInt)
 	if err != nil {
@@ -67,9 +68,11 @@ func (s *signing) takePending(touched []Touched, key []byte) []Touched {
 			add(op.Type)
 		}
 	}
-	s.sets, s.ops, s.count = s.sets[:0], s.ops[:0], 0
+	s.clearPending()
 	return touched
 }
+
+func (s *signing) clearPending() { s.sets, s.ops, s.count = s.sets[:0], s.ops[:0], 0 }
 
 // walk visits the owners of data or NSEC records and then, if hashes is set, those of NSEC3
 // records. It starts after the cursor from, or at the apex if that is nil, and stops when visit

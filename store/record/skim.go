@@ -18,6 +18,12 @@ func HasOp(encoded []byte, match func(Op) bool) bool {
 	return false
 }
 
+// IDOf returns the ID of an encoded change. The result is arbitrary for invalid input.
+func IDOf(encoded []byte) (id RequestID) {
+	copy(id[:], encoded[min(1, len(encoded)):])
+	return id
+}
+
 // skipToOps reads a change up to its first op. It returns the number of ops, and Change.Each.
 func (r *reader) skipToOps() (ops int, each bool) {
 	version := r.u8()

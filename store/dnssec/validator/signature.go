@@ -2,6 +2,7 @@ package validator
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"runtime"
@@ -62,7 +63,7 @@ const msgInvalidSignature = " has an invalid signature from key %d"
 // another CPU takes about 20 µs.
 const maxSerialSets = 8
 
-// verifyQueued verifies the signatures of the queued RRsets. It leaves half of the CPUs to queries.
+// verifyQueued verifies the signatures of the queued RRsets.
 func (c *checker) verifyQueued() {
 	var next atomic.Int64
 	work := func() {
@@ -76,7 +77,11 @@ func (c *checker) verifyQueued() {
 		}
 	}
 	var wg sync.WaitGroup
-	for n := runtime.GOMAXPROCS(0) / 2; n > 1 && len(c.sets) > maxSerialSets && !c.Verified; n-- {
+	toVerify := len(c.sets)
+	if c.Verified {
+		toVerify = len(c.fresh)
+	}
+	for n := cmp.Or(c.Workers, min(runtime.GOMAXPROCS(0), runtime.NumCPU())/2); n > 1 && toVerify > maxSerialSets; n-- {
 		wg.Go(work)
 	}
 	work()

@@ -36,6 +36,9 @@ type Zone struct {
 	// Least is the minimum remaining validity of a signature; 0 means a third of its validity
 	// period.
 	Least time.Duration
+	// Workers is the number of goroutines that verify signatures; 0 leaves half of the CPUs to
+	// queries.
+	Workers int
 }
 
 // ApexState holds the records at the apex that determine how a zone is validated.

@@ -1,0 +1,102 @@
+package signer
+
+import (
+	"bytes"
+	"crypto/rand"
+	"runtime"
+	"time"
+
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// An idle leader signs in large steps, on all CPUs and without pauses. While there are queries or
+// other changes, it takes small steps on half of the CPUs, and pauses as long as it has worked.
+
+const (
+	// quietTime is the time after a change until the leader is idle again.
+	quietTime = 250 * time.Millisecond
+	// rrsetsPerBusyStep is the number of RRsets signed in one step on a busy leader, so that other
+	// changes wait for less than 10 ms. rrsetsPerCPU applies to an idle one: 30 ms.
+	rrsetsPerBusyStep = 128
+	rrsetsPerCPU      = 512
+	// maxSignaturesPerRRset leaves room for the signatures of several keys and of the predecessor.
+	maxSignaturesPerRRset = 8
+	// Shorter pauses than minPause are accumulated, since timers are not precise. maxPause limits
+	// that after a step which has waited for other nodes.
+	minPause = 5 * time.Millisecond
+	maxPause = time.Second
+)
+
+// pace is the size of a step and the number of goroutines that create and verify its signatures.
+type pace struct {
+	rrsets  int
+	workers int // as in dnssec.Zone
+}
+
+// step is a change with which the leader signs due RRsets.
+type step struct {
+	id      record.RequestID
+	apex    record.Name
+	due     []dnssec.Touched
+	workers int
+}
+
+// of returns the due RRsets and the number of workers for a zone. st may be nil.
+func (st *step) of(apex record.Name) (due []dnssec.Touched, workers int) {
+	if st == nil || !st.apex.Equal(apex) {
+		return nil, 0
+	}
+	return st.due, st.workers
+}
+
+// isBusy reports whether queries or other changes need the node.
+func (s *Signer) isBusy() bool {
+	last := s.lastChange.Load()
+	return last != nil && time.Since(*last) < quietTime || s.options.HasQueries != nil && s.options.HasQueries()
+}
+
+func (s *Signer) currentPace() pace {
+	if s.isBusy() {
+		return pace{rrsets: rrsetsPerBusyStep}
+	}
+	cpus := runtime.GOMAXPROCS(0)
+	return pace{rrsets: min(cpus*rrsetsPerCPU, maxSignatures/maxSignaturesPerRRset), workers: cpus}
+}
+
+// yield pauses a busy leader for the duration of the work that began at start. It returns false if
+// the Signer was closed. Only maintainZones calls it.
+func (s *Signer) yield(start time.Time) bool {
+	if s.isBusy() {
+		s.pendingPause += time.Since(start)
+	}
+	if s.pendingPause < minPause {
+		return s.ctx.Err() == nil
+	}
+	pause := min(s.pendingPause, maxPause)
+	s.pendingPause = 0
+	return s.sleep(pause)
+}
+
+// newStepID returns an ID by which Complete recognizes the change of a step.
+func (s *Signer) newStepID() (id record.RequestID) {
+	_, _ = rand.Read(id[copy(id[:], s.stepPrefix[:]):]) // never fails
+	return id
+}
+
+// findStep returns the current step if it is one of the changes, or nil. It records the time if
+// there are changes of others.
+func (s *Signer) findStep(changes [][]byte) (found *step) {
+	current, hasOthers := s.currentStep.Load(), false
+	for _, c := range changes {
+		id := record.IDOf(c)
+		hasOthers = hasOthers || !bytes.HasPrefix(id[:], s.stepPrefix[:])
+		if current != nil && id == current.id {
+			found = current
+		}
+	}
+	if hasOthers {
+		s.lastChange.Store(new(time.Now()))
+	}
+	return found
+}
