@@ -275,8 +275,12 @@ func (c *checker) checkCNAME(n *node) {
 		switch rr := &n.rrs[i]; rr.Type {
 		case record.TypeCNAME, record.TypeRRSIG, record.TypeNSEC:
 		default:
-			c.reportf(!c.lenient, rr, "%s has a CNAME%s, so it cannot have a record of type %s (RFC 1034 section 3.6.2)",
-				rr.Owner, inLine(cname.Line), TypeString(rr.Type))
+			advice := ""
+			if rr.Owner.Equal(n.apex) {
+				advice = "; at the apex, use an ALIAS record instead of the CNAME"
+			}
+			c.reportf(!c.lenient, rr, "%s has a CNAME%s, so it cannot have a record of type %s (RFC 1034 section 3.6.2)%s",
+				rr.Owner, inLine(cname.Line), TypeString(rr.Type), advice)
 			return
 		}
 	}

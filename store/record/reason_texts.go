@@ -504,7 +504,7 @@ var reasons = [...]struct {
 	},
 	ReasonApexCNAME: {
 		CauseRule, nil,
-		"cannot add a CNAME record to %v: the apex of a zone has other records, which a CNAME excludes; use A and AAAA records",
+		"cannot add a CNAME record to %v: the apex of a zone has other records, which a CNAME excludes; use an ALIAS record",
 	},
 	ReasonCNAMEBeside: {
 		CauseRule, nil,
