@@ -29,6 +29,7 @@ func TestManualHostedDNS(t *testing.T) {
 	}
 	for _, want := range []string{
 		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,
+		`ALIAS\s+\*\.example\.net\.`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("no %q in:\n%s", want, out)
@@ -36,4 +37,5 @@ func TestManualHostedDNS(t *testing.T) {
 	}
 	waitData(t, c.Nodes[0], "example.net.", dns.TypeA, "192.0.2.80", "192.0.2.81")
 	waitData(t, c.Nodes[0], "other.example.net.", dns.TypeA, "192.0.2.42")
+	waitData(t, c.Nodes[0], "shop.example.net.", dns.TypeA, "192.0.2.42")
 }
