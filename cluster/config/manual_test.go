@@ -77,6 +77,25 @@ func TestManualHasEveryKey(t *testing.T) {
 	}
 }
 
+// The anchor of a key is its name. If the cluster has a key of the same name, that of a node starts
+// with "nodes.".
+func TestManualHasAnAnchorForEveryKey(t *testing.T) {
+	page, err := os.ReadFile(manualPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys := manualKeys(t)
+	for key := range keys {
+		id := strings.TrimPrefix(key, "nodes.ID.")
+		if _, ok := keys[id]; ok && id != key {
+			id = "nodes." + id
+		}
+		if anchor := `<a id="` + id + `"></a>`; strings.Count(string(page), anchor) != 1 {
+			t.Errorf("%s: add %s to the first cell of the row of %s", manualPage, anchor, key)
+		}
+	}
+}
+
 // A file with all documented defaults is equal to a minimal file.
 func TestManualHasTheDefaults(t *testing.T) {
 	groups := map[string][]string{}

@@ -35,6 +35,8 @@ func TestLimitsInManual(t *testing.T) {
 		{"access.md", "in the list | N |", record.MaxSessions},
 		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
 		{"dynamic-update.md", "at most N rules", record.MaxAccess},
+		{"guarantees.md", "at most N members", config.MaxNodes},
+		{"members.md", "at most N members", config.MaxNodes},
 		{"openid.md", "at most N of them", config.MaxRoles},
 		{"records.md", "at most N records", store.MaxSetRecords},
 		{"records.md", "at most N types", store.MaxNameTypes},

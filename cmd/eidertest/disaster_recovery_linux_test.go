@@ -2,11 +2,7 @@ package eidertest_test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -21,14 +17,9 @@ import (
 // NSD and Knot continue automatically, also after a recovery from one remaining host.
 func TestManualDisasterRecovery(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
-	requireTools(t, "dpkg", "dig", "setpriv", "nsenter")
 	requireServers(t, others.NSD, others.Knot)
-	dist := os.Getenv(packagesEnv)
-	if dist == "" {
-		dist = makePackages(t)
-	}
-	if !runInNamespaces(t, packagesEnv+"="+dist) {
+	h := installCluster(t)
+	if h == nil {
 		return
 	}
 	install, lost := manualBlocks(t, "install:"), manualBlocks(t, "lost:")
@@ -36,28 +27,9 @@ func TestManualDisasterRecovery(t *testing.T) {
 		t.Fatalf("docs/recovery.md has %d blocks, want 6", len(lost))
 	}
 	save, files, reuseFiles, restore, newer, verify := lost[0], lost[1], lost[2], lost[3], lost[4], lost[5]
-	hostsScript, err := filepath.Abs("testdata/machines.sh")
-	must(t, err)
-	// run runs lines with the working directory and environment of the previous call.
-	run := func(lines ...string) string {
-		t.Helper()
-		script := "set -euo pipefail; . ./env; cd \"$PWD\"; set -x; . /dev/stdin; export -p > " + dist + "/env"
-		if _, err := os.Stat(filepath.Join(dist, "env")); err != nil {
-			script = "bash " + hostsScript
-			lines = append(lines, "export -p > "+dist+"/env")
-		}
-		cmd := exec.Command("bash", "-c", script)
-		cmd.Dir, cmd.Stdin = dist, strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
-		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"))
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		return string(out)
-	}
-	const runPrinted = " > said\nsed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next"
+	run := h.run
 
-	run(install[0], strings.TrimSpace(install[1])+runPrinted,
+	run(
 		// Secondaries refresh every second.
 		"eider record set example.org --ttl 60 SOA 'ns1.example.org. admin.example.org. 1 1 1 1209600 60'",
 		"eider zone set example.org dnssec=on", "eider key add xfr-key", "eider acl add --zone example.org --key xfr-key --allow transfer")
@@ -124,7 +96,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 	initOffset := strings.Index(left[0], "eider cluster init")
 	files, join, _ := strings.Cut(left[0][initOffset:], "\n")
 	run(left[0][:initOffset], files+" > said", join, "sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next",
-		left[1], "eider record add last.example.org 60 A 192.0.2.98")
+		"eider record add last.example.org 60 A 192.0.2.98")
 	waitSecondaries("with two new hosts", "last.example.org")
-	must(t, eidertest.Until("three nodes are voters", func() bool { return strings.Count(run("eider cluster status"), " yes ") == 3 }))
+	h.waitVoters(3)
 }

@@ -11,6 +11,7 @@ import (
 var (
 	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.+?) *$`)
+	htmlAnchor      = regexp.MustCompile(`<a id="([^"]+)">`)
 	fencedBlock     = regexp.MustCompile("(?ms)^```.*?^```$")
 	nonSlugChars    = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -30,6 +31,9 @@ func TestManualLinks(t *testing.T) {
 		anchors[page] = map[string]bool{}
 		for _, h := range markdownHeading.FindAllStringSubmatch(texts[page], -1) {
 			anchors[page][strings.ReplaceAll(nonSlugChars.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
+		}
+		for _, a := range htmlAnchor.FindAllStringSubmatch(texts[page], -1) {
+			anchors[page][a[1]] = true
 		}
 	}
 	linked := map[string]bool{}

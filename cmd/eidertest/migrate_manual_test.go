@@ -39,6 +39,7 @@ func TestManualMigration(t *testing.T) {
 	if n := strings.Count(out, " queries, 0 differences"); n != 3 {
 		t.Errorf("%d comparisons without differences, want 3:\n%s", n, out)
 	}
+	checkShownOutput(t, "moving", out)
 	waitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
 }
 

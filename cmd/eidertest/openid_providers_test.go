@@ -76,6 +76,19 @@ func TestOpenIDProviders(t *testing.T) {
 			t.Errorf("%s: the log lacks %q:\n%s", name, claims.Log, tail(log, 1000))
 		}
 	}
+
+	// The log has each text that the manual quotes.
+	p.Is(map[string]any{"preferred_username": ""})
+	must(t, n.Top(map[string]any{"openid": openid}))
+	run(t, c, "config", "reload", "-n", "0")
+	newRedirectClient(t).get(n, openIDSignInPath)
+	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
+	log := strings.ReplaceAll(n.Log(), `\"`, `"`)
+	for _, m := range regexp.MustCompile("(?m)(?:^\\| |logs )`([^`]+)`").FindAllStringSubmatch(section, -1) {
+		if !strings.Contains(log, m[1]) {
+			t.Errorf("docs/openid.md quotes %s, which is not in the log:\n%s", m[1], tail(log, 2000))
+		}
+	}
 }
 
 // Behind a reverse proxy that terminates TLS, links and the redirect URI of the provider use the

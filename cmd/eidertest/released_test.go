@@ -331,6 +331,9 @@ func checkReleasedDataDir(t *testing.T, commit string) {
 	if commit == "ff0ed9c0" {
 		mustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
+	if commit == "ff0ed9c0" {
+		checkShownOutput(t, "upgrade", runEider(t, c, "cluster", "upgrade", "-c", c.Config))
+	}
 	runEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)
 	before := runEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test")
 	runEider(t, c, "zone", "delete", "-c", c.Config, "zone.test")

@@ -43,24 +43,24 @@ func TestInterruptThenTerminate(t *testing.T) {
 // `make run` immediately reports that a port is in use. Each node writes a log.
 func TestRunScriptWithPortInUse(t *testing.T) {
 	t.Parallel()
-	workspace, remapPorts := blockCommand(t, "")
+	workspace, remapPorts := exampleWorkspace(t)
 	config, err := os.ReadFile("../../cluster-config.json")
 	must(t, err)
 	text := remapPorts(string(config))
-	must(t, os.WriteFile(filepath.Join(workspace.Dir, "cluster-config.json"), []byte(text), 0o644))
+	must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(text), 0o644))
 	addrs := regexp.MustCompile(`"raft_loc": "([^"]+)"`).FindAllStringSubmatch(text, -1)
 	other, err := net.Listen("tcp", addrs[1][1])
 	must(t, err)
 	defer other.Close()
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
-	cmd.Dir, cmd.WaitDelay = workspace.Dir, 10*time.Second
+	cmd.Dir, cmd.WaitDelay = workspace, 10*time.Second
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)
 	if err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
 		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
-	log, err := os.ReadFile(filepath.Join(workspace.Dir, "eider-data", "2.log"))
+	log, err := os.ReadFile(filepath.Join(workspace, "eider-data", "2.log"))
 	if err != nil || !strings.Contains(string(log), "node=2") {
 		t.Errorf("the log of a node: %q, %v", log, err)
 	}

@@ -1,5 +1,6 @@
 # Simulates four hosts, each with a network namespace and an overlay of the local file system. Runs
-# the script on standard input on a fifth host, which reaches the others with `ssh`.
+# the script on standard input on a fifth host, which reaches the others with `ssh`, by address or
+# as ns1 to ns4.
 # Usage: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash machines.sh
 #
 # ssh, sudo and systemctl are stubs: the hosts are local, the caller is already root, and systemd is
@@ -16,6 +17,7 @@ cat > /run/tools/ssh <<'END'
 #!/bin/sh
 while case $1 in -o) shift 2 ;; -*) shift ;; *) false ;; esac; do :; done
 host=$1; shift
+case $host in ns?) host=192.0.2.${host#ns} ;; esac
 exec nsenter --net=/run/netns/$host chroot /run/machines/$host/root \
 	env -i HOME=/root PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$*"
 END

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// projectPages are the pages of the manual that are not written for operators.
+var projectPages = []string{"architecture.md", "development.md", "performance.md", "releasing.md"}
+
+// Pages for operators describe the current release. Tests, measurements and the differences between
+// releases each have one page.
+func TestUserPagesOmitProjectDetails(t *testing.T) {
+	var commits []string
+	for level := range uint16(math.MaxUint8) {
+		if commit := record.Release(level); commit != "" {
+			commits = append(commits, commit)
+		}
+	}
+	rules := []struct {
+		pattern *regexp.Regexp
+		except  []string
+		advice  string
+	}{
+		{regexp.MustCompile(`\b(Test|Benchmark)[A-Z]\w+|\bgo test\b|eider-bench`), nil, "move it to performance.md or development.md"},
+		{regexp.MustCompile(`(?i)\bformerly\b`), nil, "describe only the current behavior"},
+		{regexp.MustCompile(`(?i)\bfeature\s+level`), []string{"upgrades.md", "glossary.md", "metrics.md"}, "move it to upgrades.md"},
+		{regexp.MustCompile(`\b(release\s+0\.\d|` + strings.Join(commits, "|") + `)`), []string{"upgrades.md"}, "move it to upgrades.md"},
+	}
+	eachSource(t, func(name, text string) {
+		page := path.Base(name)
+		if name != "README.md" && path.Dir(name) != "docs" || slices.Contains(projectPages, page) {
+			return
+		}
+		for _, rule := range rules {
+			if found := rule.pattern.FindString(text); found != "" && !slices.Contains(rule.except, page) {
+				t.Errorf("%s mentions %q: %s", name, found, rule.advice)
+			}
+		}
+	})
+}
+
+func TestUpgradePageListsEveryRelease(t *testing.T) {
+	page, err := os.ReadFile("../../docs/upgrades.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for level := range uint16(math.MaxUint8) {
+		commit := record.Release(level)
+		if row := fmt.Sprintf("| `%s` | %d |", commit, level); commit != "" && !strings.Contains(string(page), row) {
+			t.Errorf("docs/upgrades.md has no row with %q", row)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package eidertest_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// The commands of docs/members.md change the members of an installed cluster, and no change that is
+// acknowledged in the meantime is lost.
+func TestManualMembers(t *testing.T) {
+	t.Parallel()
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	blocks, addHost := manualBlocks(t, "members:"), manualBlocks(t, "one more machine:")
+	if len(blocks) != 5 {
+		t.Fatalf("docs/members.md has %d blocks, want 5", len(blocks))
+	}
+	list, roles, leave, remove, replace := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	h.waitVoters(3)
+	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} {
+		waitData(t, h.node(addr), "www.example.org.", dns.TypeA, "192.0.2.10")
+	}
+	checkShownOutput(t, "status", h.run(manualBlock(t, "status:")))
+	out := h.run(list, "eider zone create zone.test")
+	ns1, ns2 := h.node("192.0.2.1"), h.node("192.0.2.2")
+	load := startWorkloadAt(t, workloadRates{changes: 20}, ns1, ns2)
+
+	const wipe = "ssh ns4 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'; rm tls/node-ns4.*"
+	h.editConfig(addHost[0])
+	out += h.run("(cd ..", strings.Replace(manualBlocks(t, "install:")[0], "192.0.2.1 192.0.2.2 192.0.2.3", "ns4", 1), ")",
+		addHost[1], roles, leave, wipe)
+	out += h.run(addHost[1], wipe, remove)
+	out += h.run("ssh ns3 systemctl disable --now eider", replace)
+	h.waitVoters(3)
+	load.waitAckedBy(ns1, ns2)
+	load.stopAndVerify(ns1, ns2, h.node("192.0.2.4"))
+	checkShownOutput(t, "members", out)
+}
+
+// After the commands of docs/recovery.md, the new nodes vote without further steps.
+func TestManualQuorumLoss(t *testing.T) {
+	t.Parallel()
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	h.run("ssh ns1 eider record add before.example.org A 192.0.2.7",
+		"for host in ns2 ns3; do ssh $host 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'; done")
+	must(t, eidertest.Until("ns1 steps down", func() bool {
+		return !strings.Contains(h.run("ssh ns1 eider cluster recover"), "needs no recovery")
+	}))
+	out := h.run(manualBlocks(t, "recover:")...)
+	h.waitVoters(3)
+	h.run("ssh ns2 eider record add after.example.org A 192.0.2.8")
+	waitData(t, h.node("192.0.2.3"), "before.example.org.", dns.TypeA, "192.0.2.7")
+	waitData(t, h.node("192.0.2.3"), "after.example.org.", dns.TypeA, "192.0.2.8")
+	checkShownOutput(t, "recover", out)
+}
+
+// The commands of docs/certificates.md renew all certificates and replace the CA. Afterwards the
+// cluster accepts the update of docs/dynamic-update.md.
+func TestManualCertificatesAndUpdate(t *testing.T) {
+	t.Parallel()
+	requireTools(t, "nsupdate")
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	out := h.run(append([]string{"cp tls/ca.pem old-ca.pem"}, manualBlocks(t, "certificates:")...)...)
+	checkShownOutput(t, "certificates", out)
+	h.run("if cmp -s tls/ca.pem old-ca.pem; then exit 1; fi", "ssh ns3 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem",
+		"ssh ns3 systemctl restart eider", "eider cluster wait --all --timeout 60s")
+	checkShownOutput(t, "update", h.run(manualBlocks(t, "update:")...))
+}
