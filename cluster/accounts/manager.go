@@ -143,7 +143,7 @@ func (m *Manager) Operator(conn *tls.ConnectionState, from string) (operator.Cal
 // CheckRuleSubject returns an error unless the token or user that an access rule names exists and
 // has the role "rules".
 func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error {
-	if rule.Token != "" && m.opts.Tokens != nil {
+	if rule.Token != "" && rule.Token != access.AnyToken && m.opts.Tokens != nil {
 		t, ok := m.opts.Tokens.Named(rule.Token)
 		if !ok && m.opts.Tokens.CatchUp != nil { // another node may have created it a moment ago
 			m.opts.Tokens.CatchUp(ctx)

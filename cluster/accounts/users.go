@@ -49,6 +49,14 @@ func (m *Manager) SetUserRole(ctx context.Context, name string, role tokens.Role
 // People lists the users.
 func (m *Manager) People() ([]tokens.User, error) { return m.users.List() }
 
+// Administrators returns the names of up to limit users of the role admin who have a password.
+func (m *Manager) Administrators(limit int) []string {
+	if m.users == nil {
+		return nil
+	}
+	return m.users.Administrators(limit)
+}
+
 // RemovePerson removes a user.
 func (m *Manager) RemovePerson(ctx context.Context, name string) (record.Result, error) {
 	return m.users.Remove(ctx, name)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
+	"fmt"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -38,6 +39,19 @@ func (s *Server) RemoveRule(ctx context.Context, id int) (record.Result, error) 
 		return record.Result{}, errNoKeys
 	}
 	return s.access.RemoveRule(ctx, id)
+}
+
+// RemoveRuleZone removes a zone, in text form, from the access rule with an ID, and the rule with its
+// last zone.
+func (s *Server) RemoveRuleZone(ctx context.Context, id int, zone string) (record.Result, error) {
+	if s.access == nil {
+		return record.Result{}, errNoKeys
+	}
+	apex, err := record.ParseName(zone)
+	if err != nil {
+		return record.Result{}, fmt.Errorf("zone: %w", err)
+	}
+	return s.access.RemoveRuleZone(ctx, id, apex)
 }
 
 var errNoKeys = errors.New("this node does not store keys and access rules")

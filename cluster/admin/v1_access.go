@@ -96,6 +96,9 @@ func (s *Server) postRemoveRule(r *request) (any, error) {
 	if err != nil {
 		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
 	}
+	if r.query.Has("zone") {
+		return changedResponse(s.RemoveRuleZone(r.Context(), id, r.query.Get("zone")))
+	}
 	return changedResponse(s.RemoveRule(r.Context(), id))
 }
 

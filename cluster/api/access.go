@@ -117,6 +117,13 @@ func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 	if err != nil {
 		return noBody{}, endpoint.NotFoundf("invalid rule ID %.40q; it must be a number", c.R.PathValue("id"))
 	}
+	if zone := c.R.PathValue("zone"); zone != "" {
+		apex, err := endpoint.ParseZoneID(zone)
+		if err == nil {
+			_, err = c.Admin.RemoveRuleZone(ctx, id, apex.String())
+		}
+		return noBody{}, err
+	}
 	_, err = c.Backend.RemoveRule(ctx, id)
 	return noBody{}, err
 }

@@ -17,6 +17,8 @@ func accessRoutes() []*endpoint.Route {
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
 		actionRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
 		actionRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),
+		actionRoute(del, endpoint.EiderPath+"/rules/{id}/zones/{zone}",
+			"remove a zone from an access rule, and the rule with its last zone", 204, removeRule).WithAdmin(),
 		listRoute(endpoint.EiderPath+"/tokens", adminRole, "list tokens without their secrets", endpoint.Backend.Tokens),
 		actionRoute(post, endpoint.EiderPath+"/tokens", "create a token; only this response contains its secret", 201, addToken),
 		actionRoute(del, endpoint.EiderPath+"/tokens/{name}", "remove a token", 204, removeToken),

@@ -130,7 +130,11 @@ var settingNames = map[record.Setting]string{
 
 // RuleText formats an access rule as the flags that create it.
 func RuleText(r *access.Rule) string {
-	flags := []string{"--zone", r.Zone.String()}
+	var zones []string
+	for _, zone := range r.Apexes() {
+		zones = append(zones, strings.ReplaceAll(zone.String(), ",", `\044`))
+	}
+	flags := []string{"--zone", strings.Join(zones, ",")}
 	if r.Zone == access.EveryZone {
 		flags[1] = "'*'" // quoted for a shell
 	}
@@ -138,7 +142,7 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--key", r.Key.String())
 	}
 	if r.Token != "" {
-		flags = append(flags, "--token", r.Token)
+		flags = append(flags, "--token", quoteShellWord(r.Token))
 	}
 	if r.Person != "" {
 		flags = append(flags, "--user", r.Person)

@@ -55,6 +55,12 @@ func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
 	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, noBody{})
 }
 
+// RemoveRuleZone removes a zone from an access rule, and the rule with its last zone. A node of an
+// earlier release ignores the zone.
+func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (Changed, error) {
+	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {apex.String()}}, noBody{})
+}
+
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
 	return v1Rules.call(ctx, c, nil, noBody{})

@@ -104,7 +104,8 @@ var (
 
 	v1Rules      = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
 	v1AddRule    = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule", query{timeoutParam})
-	v1RemoveRule = postJSON[noBody, Changed]("/v1/rules/remove", "remove an access rule", query{{"id", "ID of the rule"}, timeoutParam})
+	v1RemoveRule = postJSON[noBody, Changed]("/v1/rules/remove", "remove an access rule",
+		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, timeoutParam})
 
 	v1Tokens   = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)
 	v1AddToken = postJSON[accounts.NewToken, accounts.NewToken]("/v1/tokens",

@@ -13,37 +13,63 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// manyRules is the number of rules above which those that all zones share become one rule for every
-// zone. Such a rule also covers future zones, so small imports avoid it.
+// manyRules is the number of rules above which zones share rules. Small imports keep the rules of each
+// zone separate, and avoid rules for every zone, which also cover future zones.
 const manyRules = 100
+
+// maxZonesPerRule is more than the number of zones that fit in a rule.
+const maxZonesPerRule = record.MaxSetting / len(`"a.",`)
 
 // planRules determines the access rules to add to the existing ones. If there are many, a rule that
 // all zones share, including those of the cluster, becomes one rule for every zone. It would also
-// apply to skipped zones if they are loaded later, so a remark is added. Existing zones get no
-// rules, since an operator may have removed them.
+// apply to skipped zones if they are loaded later, so a remark is added. Other rules list the zones
+// that share them. Existing zones get no rules, since an operator may have removed them.
 func (t *Importer) planRules(existing []access.Rule) error {
 	t.checkExposure(existing)
 	consumer := slices.ContainsFunc(t.tasks, func(task task) bool {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
 	})
-	p, err := t.buildRules(existing, true)
-	if (errors.Is(err, errTooManyRules) || len(p.rules) > manyRules) && !consumer {
-		p, err = t.buildRules(existing, false)
+	limit := record.MaxCredentials
+	if t.isBelowLevel {
+		limit = record.MaxAccess
+	}
+	p, err := t.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
+	if errors.Is(err, errTooManyRules) {
+		p, err = t.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: !t.isBelowLevel})
 		skipped := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
 		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
 			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
 				"access rules for all zones also apply to skipped zones if you load them later")
 		}
 	}
-	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > record.MaxAccess*3/4 {
+	if errors.Is(err, errTooManyRules) {
+		err = fmt.Errorf("%w: the import exceeds the limit of %d access rules; %s; "+
+			"to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; "+
+			"--without transfer,update skips the other rules, which you can add with `eider acl add`", err, limit, t.mergeAdvice())
+	}
+	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > limit*3/4 {
 		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
-			"after the import, %d of at most %d access rules are in use", n, record.MaxAccess)
+			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
 	t.rules, t.existingRules = p.rules, p.existing
 	for i := range t.keys {
 		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
 	}
 	return err
+}
+
+func (t *Importer) mergeAdvice() string {
+	if t.isBelowLevel {
+		return "after `eider cluster upgrade finish`, the limit is higher and a rule can list many zones"
+	}
+	return "zones with the same permissions share a rule, so use the same TSIG keys for all"
+}
+
+// ruleOptions controls buildRules.
+type ruleOptions struct {
+	room      int  // maximum number of rules
+	everyZone bool // a rule that all zones share becomes one for every zone
+	lists     bool // a rule can list several zones
 }
 
 // rulePlan is the result of buildRules.
@@ -53,18 +79,22 @@ type rulePlan struct {
 	skipped  map[record.Name][]string // by conflicting key
 }
 
-// buildRules returns the rules to add. If perZone is set, it creates no new rules for every zone.
-func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan, err error) {
+// buildRules returns the rules to add, or errTooManyRules.
+func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan, err error) {
 	type zoneRule struct {
 		zone record.Name
 		id   int // from t.ruleID
 	}
 	p.skipped = make(map[record.Name][]string)
-	inCluster := make(map[zoneRule]bool, len(existing)) // true: the cluster has it, false: it is planned
+	inCluster := make(map[zoneRule]int, len(existing)) // the position in existing, or planned
+	const planned = -1
 	for i := range existing {
-		inCluster[zoneRule{existing[i].Zone.Lower(), t.ruleID(&existing[i])}] = true
+		id := t.ruleID(&existing[i])
+		for _, zone := range existing[i].Apexes() {
+			inCluster[zoneRule{zone.Lower(), id}] = i
+		}
 	}
-	counted := make(map[zoneRule]bool)
+	counted := make(map[int]bool)
 	shared := make(map[int]int) // number of zones that have a rule, by its ID
 	for key := range inCluster {
 		if t.otherZones[key.zone] {
@@ -80,17 +110,25 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 			}
 		}
 	}
+	listed := make(map[int][]record.Name) // the zones of each planned rule, by its ID, if it can list them
+	listedCount := 0
 	add := func(r access.Rule, id int) {
 		key := zoneRule{r.Zone, id}
-		if exists, ok := inCluster[key]; ok {
-			if exists && !counted[key] {
-				counted[key] = true
+		if i, ok := inCluster[key]; ok {
+			if i != planned && !counted[i] {
+				counted[i] = true
 				p.existing++
 			}
 			return
 		}
-		inCluster[key] = false
-		p.rules = append(p.rules, r)
+		inCluster[key] = planned
+		if o.lists && r.Zone != access.EveryZone {
+			listed[id] = append(listed[id], r.Zone)
+			listedCount++
+		}
+		if len(listed[id]) <= 1 {
+			p.rules = append(p.rules, r)
+		}
 	}
 	for i := range t.tasks {
 		if t.tasks[i].exists || t.tasks[i].err != nil {
@@ -103,7 +141,7 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 			id := t.ruleID(&r)
 			r.Zone = t.tasks[i].zone.Apex.Lower()
 			_, every := inCluster[zoneRule{access.EveryZone, id}]
-			if every || shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && !perZone {
+			if every || shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && o.everyZone {
 				r.Zone = access.EveryZone
 			}
 			if err := r.Check(); err != nil {
@@ -116,14 +154,22 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 				continue
 			}
 			add(r, id)
-			if len(existing)+len(p.rules) > record.MaxAccess {
-				return p, fmt.Errorf("%w: the import exceeds the limit of %d access rules; "+
-					"transfer and update rules that are the same for all zones are merged, so use the same TSIG keys for all; "+
-					"to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; "+
-					"--without transfer,update skips the other rules, which you can add with `eider acl add`",
-					errTooManyRules, record.MaxAccess)
+			if len(p.rules) > max(o.room, 0) || listedCount > len(p.rules)+o.room*maxZonesPerRule {
+				return p, errTooManyRules
 			}
 		}
+	}
+	var rules []access.Rule
+	for _, r := range p.rules {
+		if zones := listed[t.ruleID(&r)]; len(zones) > 1 {
+			rules = append(rules, r.SplitOver(zones)...)
+		} else {
+			rules = append(rules, r)
+		}
+	}
+	p.rules = rules
+	if len(rules) > max(o.room, 0) {
+		return p, errTooManyRules
 	}
 	return p, nil
 }
@@ -134,8 +180,11 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 func (t *Importer) checkExposure(existing []access.Rule) {
 	byZone := make(map[record.Name][]access.Rule) // existing rules, by zone
 	for _, r := range existing {
-		if !r.OverHTTP() { // rules for the HTTP API do not affect DNS clients
-			byZone[r.Zone.Lower()] = append(byZone[r.Zone.Lower()], r)
+		if r.OverHTTP() { // rules for the HTTP API do not affect DNS clients
+			continue
+		}
+		for _, zone := range r.Apexes() {
+			byZone[zone.Lower()] = append(byZone[zone.Lower()], r)
 		}
 	}
 	type pair struct{ a, b int }
@@ -164,14 +213,18 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			if covered(task.zone.Rules, &r) {
 				continue
 			}
+			remove := fmt.Sprintf("eider acl remove %d", r.ID)
+			if len(r.Zones) > 0 {
+				r, remove = r.WithZones(task.zone.Apex), remove+" --zone "+task.zone.Apex.String()
+			}
 			known := r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
 			if known && !t.Open {
 				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+
-					"run `eider acl remove %d`, or use --open",
-					audit.RuleText(&r), r.ID)
+					"run `%s`, or use --open",
+					audit.RuleText(&r), remove)
 				break
 			}
-			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID),
+			t.Plan.NotImported(task.zone.At, "`"+remove+"`, if it should not apply",
 				"an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
 		if t.Without&access.Query != 0 &&
@@ -197,7 +250,7 @@ func covers(a, b *access.Rule) bool {
 
 // everyZoneText formats r as a rule for every zone.
 func everyZoneText(r access.Rule) string {
-	r.Zone = access.EveryZone
+	r = r.WithZones(access.EveryZone)
 	return audit.RuleText(&r)
 }
 

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"testing"
@@ -10,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// An access list that all zones share becomes one rule if its meaning stays the same, otherwise one
-// rule per zone.
+// An access list that all zones share becomes one rule if its meaning stays the same, otherwise rules
+// that list the zones, or below their feature level one rule per zone.
 func TestSharedRules(t *testing.T) {
 	const zones = 1000
 	list := access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}, Allow: access.Transfer}
@@ -21,21 +22,28 @@ func TestSharedRules(t *testing.T) {
 		return r
 	}
 	for _, tt := range []struct {
-		rule     string
-		skipped  bool   // a zone of the plan is skipped
-		other    string // a zone of the cluster
-		existing []access.Rule
-		rules    int
-		lost     int
-		settings []string
+		rule         string
+		skipped      bool   // a zone of the plan is skipped
+		other        string // a zone of the cluster
+		existing     []access.Rule
+		rules        int
+		lost         int
+		settings     []string
+		zones        int // that the rules name
+		isBelowLevel bool
 	}{
 		{rule: "all zones share it", rules: 1},
 		{rule: "a zone is skipped", skipped: true, rules: 1, lost: 1},
-		{rule: "the cluster has a zone without it", other: "other.", rules: zones},
+		{rule: "the cluster has a zone without it", other: "other.", rules: 4, zones: zones},
+		{rule: "during an upgrade", other: "other.", isBelowLevel: true, rules: zones, zones: zones},
+		{
+			rule: "an interrupted import continues", other: "other.",
+			existing: []access.Rule{list.WithZones(of("z1.test.").Zone, of("z2.test.").Zone)}, rules: 4, zones: zones - 2,
+		},
 		{rule: "the cluster has a zone with it", other: "other.", existing: []access.Rule{of("other.")}, rules: 1},
-		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: zones - 1},
+		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1},
 		{rule: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{of("z0.test.")}, rules: 1},
-		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: zones},
+		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: 4, zones: zones},
 	} {
 		p := plan.New("x", plan.Options{})
 		for i := range zones {
@@ -51,7 +59,7 @@ func TestSharedRules(t *testing.T) {
 			p.SkipZone(plan.Location{}, "left.", "", "unsupported")
 			p.Remarks[0].Lost = false
 		}
-		importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true}
+		importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, isBelowLevel: tt.isBelowLevel}
 		for i := range p.Zones {
 			importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
 		}
@@ -59,6 +67,18 @@ func TestSharedRules(t *testing.T) {
 			importer.otherZones[record.MustName(tt.other)] = true
 		}
 		err := importer.planRules(tt.existing)
+		named := map[record.Name]bool{}
+		for _, r := range importer.rules {
+			if text, _ := json.Marshal(r); len(text) > record.MaxSetting || r.Check() != nil {
+				t.Errorf("%s: invalid rule of %d bytes: %v", tt.rule, len(text), r.Check())
+			}
+			for _, zone := range r.Apexes() {
+				named[zone] = true
+			}
+		}
+		if len(named) != max(tt.zones, 1) {
+			t.Errorf("%s: the rules name %d zones", tt.rule, len(named))
+		}
 		lost := 0
 		for _, r := range p.Remarks {
 			if r.Lost {

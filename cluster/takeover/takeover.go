@@ -38,6 +38,7 @@ type Importer struct {
 	rules         []access.Rule        // to add
 	existingRules int                  // number of planned rules that exist already
 	otherZones    map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
+	isBelowLevel  bool                 // the cluster has not reached record.CredentialsLevel
 	blocker       error                // unmet prerequisite
 
 	ruleKeys map[ruleKey]int
@@ -79,6 +80,11 @@ func (t *Importer) Prepare(ctx context.Context) error {
 		}
 		if err == nil {
 			err = t.compareKeys(ctx)
+		}
+		if err == nil {
+			var level uint16
+			level, err = t.Node.FeatureLevel(ctx)
+			t.isBelowLevel = level < record.CredentialsLevel
 		}
 		if err != nil {
 			return err
@@ -225,5 +231,5 @@ func (t *Importer) IsEmpty() bool {
 	return len(t.rules) == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.exists })
 }
 
-// errTooManyRules means that the import would exceed record.MaxAccess.
+// errTooManyRules means that the import would exceed the limit of access rules.
 var errTooManyRules = errors.New("too many rules")

@@ -178,12 +178,12 @@ func (s *UserStore) openSecret(u *storedUser) (string, error) {
 
 // verifyCode verifies a code of the user that matches. It returns after the outcome is committed,
 // so that each code works only once and each wrong code is counted, on any node.
-func (s *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bool, code string) error {
+func (s *UserStore) verifyCode(ctx context.Context, matches userFilter, code string) error {
 	if code == "" {
 		return ErrCodeRequired
 	}
 	var result error
-	hasFactor := func(u *storedUser) bool { return matches(u) && u.Factor != nil }
+	hasFactor := userFilter{matches.name, func(u *storedUser) bool { return matches.condition(u) && u.Factor != nil }}
 	_, err := s.update(ctx, errCredentialsChanged, hasFactor, func(u *storedUser) error {
 		u.Factor, result = u.Factor.verify(func() (string, error) { return s.openSecret(u) }, code, s.store.now())
 		if u.Factor == nil { // there is nothing to store
@@ -198,7 +198,7 @@ func (s *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bo
 }
 
 // verifyFactor verifies a code if the user that matches has a second factor.
-func (s *UserStore) verifyFactor(ctx context.Context, matches func(*storedUser) bool, code string) error {
+func (s *UserStore) verifyFactor(ctx context.Context, matches userFilter, code string) error {
 	if u, ok := s.find(matches); !ok || u.Factor == nil {
 		return nil
 	}
@@ -217,9 +217,9 @@ func (s *UserStore) SignIn(ctx context.Context, name, password, code string) (Us
 	return user, s.verifyCode(ctx, unchangedSince(user), code)
 }
 
-// unchangedSince returns a condition for the user, with the same password and second factor.
-func unchangedSince(user User) func(*storedUser) bool {
-	return func(u *storedUser) bool { return u.Name == user.Name && u.user().Mark == user.Mark }
+// unchangedSince returns a filter for the user, with the same password and second factor.
+func unchangedSince(user User) userFilter {
+	return userFilter{user.Name, func(u *storedUser) bool { return u.user().Mark == user.Mark }}
 }
 
 // SetFactor stores the second factor of a user, who proves with a code that the authenticator app
@@ -278,7 +278,7 @@ func (s *UserStore) changeFactor(ctx context.Context, user User, f *secondFactor
 // RemoveLostFactor removes the second factor of a user who has lost it.
 func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.Result, error) {
 	missing := false
-	res, err := s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
+	res, err := s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
 		missing = u.Factor == nil
 		u.Factor = nil
 		return nil

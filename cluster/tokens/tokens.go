@@ -13,7 +13,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -123,10 +122,11 @@ type storedToken struct {
 
 var tokenList = slots.Declare(slots.List[storedToken]{
 	Kind: slots.Kind{
-		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxTokens,
+		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials, ReleasedLimit: record.MaxTokens,
 		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, Restore: slots.NotRestored,
 	},
-	Key: func(t storedToken) string { return t.Name },
+	Key:   func(t storedToken) string { return t.Name },
+	Terms: func(t storedToken) []string { return []string{string(t.Hash)} },
 	Decode: func(value []byte) (t storedToken, ok bool) {
 		if json.Unmarshal(value, &t) != nil || len(t.Hash) != sha256.Size {
 			return t, false
@@ -149,6 +149,8 @@ type Store struct {
 	CatchUp func(context.Context) // waits briefly until View contains all acknowledged changes; may be nil
 	Now     func() time.Time      // time.Now if nil
 	Secret  Sealer                // encrypts second factors; nil: they are disabled
+
+	index slots.Index // of the tokens
 }
 
 func (s *Store) now() time.Time {
@@ -164,43 +166,39 @@ func (s *Store) cluster() slots.Cluster {
 
 // unchanged returns the precondition that the token or user with this name keeps its value. If there
 // is none, the whole list must stay the same, since the entry could be added to any slot.
-func (s *Store) unchanged(list *slots.Kind, name string) record.Precondition {
+func unchanged[T any](s *Store, list *slots.List[T], index *slots.Index, name string) record.Precondition {
 	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
-	for slot, value := range list.Values(view) {
-		var entry struct{ Name string } // faster than List.Find
-		if json.Unmarshal(value, &entry) == nil && entry.Name == name {
-			return slots.SettingIs(list.Setting(slot), value)
-		}
+	setting := list.Counter.Setting
+	if _, slot, ok := list.Lookup(index, view, name); ok {
+		setting = list.Setting(slot)
 	}
-	return slots.SettingIs(list.Counter.Setting, view.Setting(list.Counter.Setting))
+	return slots.SettingIs(setting, view.Setting(setting))
 }
 
 // Named returns the token with this name unless it has expired.
 func (s *Store) Named(name string) (found Token, ok bool) {
 	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
-	t, _, ok := tokenList.Find(view, name)
+	t, _, ok := tokenList.Lookup(&s.index, view, name)
 	return t.Token, ok && !t.Expired(s.now())
 }
 
 // Unchanged returns a precondition that fails once the token with this name is removed.
 func (s *Store) Unchanged(name string) record.Precondition {
-	return s.unchanged(&tokenList.Kind, name)
+	return unchanged(s, tokenList, &s.index, name)
 }
 
-// Find returns the token with this secret unless it has expired. It compares all tokens in constant
-// time.
+// Find returns the token with this secret unless it has expired. The duration of the search can
+// only reveal parts of a hash, which do not help to guess a secret.
 func (s *Store) Find(secret Secret) (found Token, ok bool) {
 	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
 	hash := secret.hash()
-	for _, t := range tokenList.All(view) {
-		if subtle.ConstantTimeCompare(t.Hash, hash[:]) == 1 {
-			found, ok = t.Token, true
-		}
+	for t := range tokenList.WithTerm(&s.index, view, string(hash[:])) {
+		return t.Token, !t.Expired(s.now())
 	}
-	return found, ok && !found.Expired(s.now())
+	return found, false
 }
 
 // List returns all tokens, sorted by name, including expired ones.
@@ -240,7 +238,7 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 		t.Expires = t.Made.Add(lifetime)
 	}
 	res, err := tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
-		if tokenList.Has(e, name) {
+		if _, _, ok := tokenList.Lookup(&s.index, e, name); ok {
 			return fmt.Errorf("the token %q already exists; remove it first, or use another name", name)
 		}
 		tokenList.Add(e, storedToken{t, hash[:]})
@@ -251,7 +249,9 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 
 // Remove removes a token. Nodes reject it as soon as they have applied the change.
 func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) {
-	return tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error { return tokenList.Remove(e, name, &NotFoundError{name}) })
+	return tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
+		return tokenList.RemoveIndexed(&s.index, e, name, &NotFoundError{name})
+	})
 }
 
 func checkName(name string) error {

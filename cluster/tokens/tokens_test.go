@@ -132,15 +132,55 @@ func TestConcurrentChanges(t *testing.T) {
 	}
 }
 
-func TestMaxTokens(t *testing.T) {
-	k, _, _ := newTestStore()
-	for i := range record.MaxTokens {
-		if _, _, err := k.Add(t.Context(), fmt.Sprint(i), Read, 0); err != nil {
-			t.Fatal(err)
+// The limits depend on the feature level, and every entry can be found.
+func TestLimits(t *testing.T) {
+	k, s, _ := newTestStore()
+	users, n := NewUserStore(k), 0
+	for _, tt := range []struct {
+		level  byte
+		limit  int
+		advice string
+	}{{record.CredentialsLevel - 1, record.MaxTokens, "upgrade finish"}, {record.CredentialsLevel, record.MaxTokens + 10, ""}} {
+		s.values[record.SettingLevel] = string([]byte{0, tt.level})
+		for ; n < tt.limit; n++ {
+			name := fmt.Sprint(n)
+			secret, _, errToken := k.Add(t.Context(), name, Read, 0)
+			_, _, _, errUser := users.Add(t.Context(), name, Read)
+			token, _ := k.Find(secret)
+			user, _ := users.Named(name)
+			if errToken != nil || errUser != nil || token.Name != name || user.Name != name {
+				t.Fatalf("entry %d: %v, %v, %+v, %+v", n, errToken, errUser, token, user)
+			}
+		}
+		if tt.advice == "" {
+			continue
+		}
+		_, _, errToken := k.Add(t.Context(), "more", Read, 0)
+		_, _, _, errUser := users.Add(t.Context(), "more", Read)
+		for _, err := range []error{errToken, errUser} {
+			if err == nil || !strings.Contains(err.Error(), tt.advice) {
+				t.Errorf("level %d, above the limit: %v", tt.level, err)
+			}
 		}
 	}
-	if _, _, err := k.Add(t.Context(), "more", Read, 0); err == nil {
-		t.Error("a token above the limit was added")
+}
+
+// A token whose slot another one has taken is not found, whichever node has made the changes.
+func TestIndexFollowsOtherNodes(t *testing.T) {
+	here, _, _ := newTestStore()
+	other := &Store{View: here.View, Propose: here.Propose}
+	old, _, _ := other.Add(t.Context(), "a", Admin, 0)
+	if _, ok := here.Find(old); !ok {
+		t.Fatal("the token was not found")
+	}
+	if _, err := other.Remove(t.Context(), "a"); err != nil {
+		t.Fatal(err)
+	}
+	secret, _, _ := other.Add(t.Context(), "b", Read, 0)
+	_, hasOld := here.Find(old)
+	_, hasName := here.Named("a")
+	if token, ok := here.Find(secret); hasOld || hasName || !ok || token.Name != "b" {
+		t.Errorf("old token: %t, its name: %t, new token: %+v", hasOld, hasName, token)
 	}
 }
 

@@ -1,8 +1,8 @@
 package tokens
 
 import (
+	"bytes"
 	"context"
-	"crypto/subtle"
 	"fmt"
 	"strings"
 	"time"
@@ -67,12 +67,28 @@ type storedUser struct {
 
 var userList = slots.Declare(slots.List[storedUser]{
 	Kind: slots.Kind{
-		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxUsers,
+		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxCredentials, ReleasedLimit: record.MaxUsers,
 		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Level: 4, Restore: slots.NotRestored,
 	},
 	Key:      func(u storedUser) string { return u.Name },
+	Terms:    userTerms,
 	Describe: func(label string, u storedUser) string { return label + " with role " + string(u.Role) },
 })
+
+// adminTerm is the term of administrators who can sign in. It is shorter than the hash of an
+// invitation.
+const adminTerm = "admin"
+
+// userTerms implements slots.List.Terms.
+func userTerms(u storedUser) (terms []string) {
+	if u.Invite != nil {
+		terms = append(terms, string(u.Invite))
+	}
+	if u.Role == Admin && u.PasswordHash != nil {
+		terms = append(terms, adminTerm)
+	}
+	return terms
+}
 
 func (u *storedUser) user() User {
 	out := User{Name: u.Name, Role: u.Role, Made: u.Made, Invited: u.InviteExpires, Password: u.PasswordHash != nil}
@@ -94,6 +110,7 @@ func (u *storedUser) renewInvitation(now time.Time) Secret {
 // UserStore reads and changes the users of the cluster, on any node. It is safe for concurrent use.
 type UserStore struct {
 	store    *Store
+	index    slots.Index
 	attempts attemptLimiter
 }
 
@@ -102,27 +119,51 @@ func NewUserStore(store *Store) *UserStore {
 	return &UserStore{store: store, attempts: newAttemptLimiter()}
 }
 
-// find returns the first user that matches.
-func (s *UserStore) find(matches func(*storedUser) bool) (found storedUser, ok bool) {
+// userFilter selects the user with a name, provided that it meets a condition.
+type userFilter struct {
+	name      string
+	condition func(*storedUser) bool // nil: none
+}
+
+// lookup returns the user that matches, and its slot.
+func (s *UserStore) lookup(view slots.Reader, matches userFilter) (found storedUser, slot int, ok bool) {
+	u, slot, ok := userList.Lookup(&s.index, view, matches.name)
+	if !ok || matches.condition != nil && !matches.condition(&u) {
+		return found, 0, false
+	}
+	return u, slot, true
+}
+
+// find returns the user that matches.
+func (s *UserStore) find(matches userFilter) (found storedUser, ok bool) {
 	view, _ := slots.OrEmpty(s.store.View())
 	defer view.Close()
-	for _, u := range userList.All(view) {
-		if matches(&u) {
-			return u, true
-		}
-	}
-	return found, false
+	found, _, ok = s.lookup(view, matches)
+	return found, ok
 }
 
 // Named returns the user with this name.
 func (s *UserStore) Named(name string) (User, bool) {
-	found, ok := s.find(func(u *storedUser) bool { return u.Name == name })
+	found, ok := s.find(userFilter{name: name})
 	return found.user(), ok
+}
+
+// Administrators returns the names of up to limit administrators who have a password, sorted.
+func (s *UserStore) Administrators(limit int) (names []string) {
+	view, _ := slots.OrEmpty(s.store.View())
+	defer view.Close()
+	for u := range userList.WithTerm(&s.index, view, adminTerm) {
+		if len(names) == limit {
+			break
+		}
+		names = append(names, u.Name)
+	}
+	return names
 }
 
 // Unchanged returns a precondition that fails once the user with this name is changed or removed.
 func (s *UserStore) Unchanged(name string) record.Precondition {
-	return s.store.unchanged(&userList.Kind, name)
+	return unchanged(s.store, userList, &s.index, name)
 }
 
 // List returns all users, sorted by name.
@@ -153,7 +194,7 @@ func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 	created := storedUser{Name: name, Role: role, Made: now.UTC().Truncate(time.Second)}
 	secret := created.renewInvitation(now)
 	res, err := userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
-		if userList.Has(e, name) {
+		if _, _, ok := userList.Lookup(&s.index, e, name); ok {
 			return fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
 		}
 		userList.Add(e, created)
@@ -163,30 +204,29 @@ func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 }
 
 // update edits and stores the user that matches. If there is none, it returns missing.
-func (s *UserStore) update(
-	ctx context.Context, missing error, matches func(*storedUser) bool, edit func(*storedUser) error,
-) (record.Result, error) {
+func (s *UserStore) update(ctx context.Context, missing error, matches userFilter, edit func(*storedUser) error) (record.Result, error) {
 	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
-		for slot, u := range userList.All(e) {
-			if matches(&u) {
-				err := edit(&u)
-				userList.Set(e, slot, u)
-				return err
-			}
+		u, slot, ok := s.lookup(e, matches)
+		if !ok {
+			return missing
 		}
-		return missing
+		err := edit(&u)
+		userList.Set(e, slot, u)
+		return err
 	})
 }
 
 // Remove removes a user and ends their sessions.
 func (s *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
-	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error { return userList.Remove(e, name, &NoUserError{name}) })
+	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
+		return userList.RemoveIndexed(&s.index, e, name, &NoUserError{name})
+	})
 }
 
 // Reset removes the password of a user, which ends their sessions. It returns the secret for
 // setting a new one.
 func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Secret, res record.Result, err error) {
-	res, err = s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
+	res, err = s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
 		secret = u.renewInvitation(s.store.now())
 		out = u.user()
 		return nil
@@ -199,18 +239,24 @@ func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record
 	if err := checkUserRole(role); err != nil {
 		return record.Result{}, err
 	}
-	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) error {
+	return s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
 		u.Role = role
 		return nil
 	})
 }
 
-// hasInvitation returns a condition for the user with this valid invitation.
-func (s *UserStore) hasInvitation(secret Secret) func(*storedUser) bool {
+// invitedUser returns a filter for the user with this invitation. ok is false if it is not valid.
+func (s *UserStore) invitedUser(secret Secret) (matches userFilter, ok bool) {
+	view, _ := slots.OrEmpty(s.store.View())
+	defer view.Close()
 	hash := secret.hash()
-	return func(u *storedUser) bool {
-		return subtle.ConstantTimeCompare(u.Invite, hash[:]) == 1 && s.store.now().Before(u.InviteExpires)
+	isInvited := func(u *storedUser) bool {
+		return bytes.Equal(u.Invite, hash[:]) && s.store.now().Before(u.InviteExpires)
 	}
+	for u := range userList.WithTerm(&s.index, view, string(hash[:])) {
+		return userFilter{u.Name, isInvited}, isInvited(&u)
+	}
+	return matches, false
 }
 
 // SetPassword sets the password of the user with this invitation, which is then invalid. For users
@@ -221,11 +267,12 @@ func (s *UserStore) SetPassword(ctx context.Context, secret Secret, password str
 
 // SetPasswordWithCode is like SetPassword, with a code of the second factor.
 func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, password, code string) (out User, err error) {
-	matches := s.hasInvitation(secret)
-	if _, ok := s.find(matches); !ok && s.store.CatchUp != nil { // the user may have been added on another node a moment ago
+	matches, ok := s.invitedUser(secret)
+	if !ok && s.store.CatchUp != nil { // the user may have been added on another node a moment ago
 		s.store.CatchUp(ctx)
+		matches, ok = s.invitedUser(secret)
 	}
-	if _, ok := s.find(matches); !ok {
+	if !ok {
 		return out, errInvalidInvitation
 	}
 	created, err := s.attempts.hashPassword(ctx, password)
@@ -274,7 +321,7 @@ func (s *UserStore) ChangePasswordWithCode(ctx context.Context, name, old, passw
 // factors; SignIn checks them. Errors are ErrTooManyAttempts, or do not reveal whether the name or
 // the password was wrong.
 func (s *UserStore) CheckPassword(ctx context.Context, name, password string) (User, error) {
-	found, _ := s.find(func(u *storedUser) bool { return u.Name == name })
+	found, _ := s.find(userFilter{name: name})
 	if err := s.attempts.verify(ctx, name, found.PasswordHash, password, s.store.now()); err != nil {
 		return User{}, err
 	}

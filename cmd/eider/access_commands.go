@@ -95,12 +95,13 @@ func aclCommands() *cli.Command {
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
 				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # other "+
 					"clients are answered from example.com",
+				"eider acl add --zone example.com,example.net --key secondary --allow transfer",
 				"eider acl add --zone '*' --key secondary --allow transfer                  # all current and future zones",
 				"eider acl add --zone dyn.example.com --prefix 192.0.2.0/24 --prefix 2001:db8::/32 --allow update --type A,AAAA"),
 			requestFlags(
-				zoneNameFlag("`ZONE` that the rule applies to; * for every zone (not for query)"),
+				&cli.StringSliceFlag{Name: "zone", Usage: "`ZONE`s that the rule applies to, comma-separated; * for all (not for query)"},
 				stringFlag("key", "`NAME` of the TSIG key that must sign the message"),
-				stringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests"),
+				stringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests; * for all, with self"),
 				stringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
 				stringFlag("group", "`NAME` of a group at the identity provider"),
 				&cli.StringSliceFlag{
@@ -124,8 +125,9 @@ func aclCommands() *cli.Command {
 			helpText("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
 			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Rules, "", formatRule)),
 		clientCommand("remove", "remove an access rule", "NUMBER",
-			helpText("`eider acl list` shows the numbers. The next new rule reuses the number.", "eider acl remove 3"),
-			requestFlags(), ruleNumberArg, runChange((*client.Client).RemoveRule)))
+			helpText("`eider acl list` shows the numbers. The next new rule reuses the number.",
+				"eider acl remove 3", "eider acl remove 3 --zone example.net"),
+			requestFlags(zoneNameFlag("remove only this `ZONE` from the rule")), ruleNumberArg, removeRule))
 }
 
 func tokenCommands() *cli.Command {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -37,18 +39,71 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 	}
 	rule.ID = done.Rule
 	warnLimitedRules(c, node, &rule)
+	warnMatchingTokens(c, node, &rule)
 	if rule.Zone == access.EveryZone {
 		return nil
 	}
-	if rule.Own {
-		warnLimitedTargets(c, node, rule.Zone)
+	var missing []string
+	for _, zone := range rule.Apexes() {
+		if rule.Own {
+			warnLimitedTargets(c, node, zone)
+		}
+		var no *client.RequestError
+		if _, err := node.Zone(ctx, zone); errors.As(err, &no) && no.Status == http.StatusNotFound {
+			missing = append(missing, zone.String())
+		}
 	}
-	var no *client.RequestError
-	if _, err := node.Zone(ctx, rule.Zone); errors.As(err, &no) && no.Status == http.StatusNotFound {
+	switch {
+	case len(missing) == 0:
+	case len(rule.Zones) == 0:
 		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d",
 			rule.Zone, done.Rule)
+	default:
+		printWarning(c, "the rule applies to these zones once they exist: %s. To remove one: eider acl remove %d --zone ZONE",
+			joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)), done.Rule)
 	}
 	return nil
+}
+
+// warnMatchingTokens warns of the existing tokens to which a new rule for all tokens applies. It
+// ignores errors, since the change itself has succeeded.
+func warnMatchingTokens(c *cli.Context, node *client.Client, added *access.Rule) {
+	if added.Token != access.AnyToken {
+		return
+	}
+	ctx, cancel := hintContext(c)
+	defer cancel()
+	list, _ := node.Tokens(ctx)
+	var names []string
+	for _, t := range list {
+		if t.Role == tokens.Rules && added.NamesToken(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		printWarning(c, "rule %d also applies to %s: %s", added.ID, operator.Count(len(names), "existing token"),
+			joinFirst(names[:min(len(names), maxListedRules)], len(names)))
+	}
+}
+
+// removeRule removes an access rule, or only the zone of --zone from it.
+func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int) error {
+	if !c.IsSet("zone") {
+		return runChange((*client.Client).RemoveRule)(ctx, c, node, id)
+	}
+	apex, err := zonefile.ParseName(c.String("zone"))
+	if err != nil {
+		return usageErrorf(c, "--zone: %w", err)
+	}
+	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(rules, func(r access.Rule) bool { return r.ID == id && !r.NamesZone(apex) }) {
+		return fmt.Errorf("rule %d does not name the zone %s; `eider acl list` shows its zones", id, apex)
+	}
+	done, err := node.RemoveRuleZone(ctx, id, apex)
+	return printChanged(c, done, err)
 }
 
 func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, audit.RuleText(r)) }
@@ -67,11 +122,15 @@ func ruleNumberArg(c *cli.Context) (int, error) {
 
 // parseRule is ruleFromFlags without the command name in errors.
 func parseRule(c *cli.Context) (r access.Rule, err error) {
-	if text := c.String("zone"); text != "" {
-		if r.Zone, err = zonefile.ParseName(text); err != nil {
+	var zones []record.Name
+	for _, text := range splitLists(c.StringSlice("zone")) {
+		zone, err := zonefile.ParseName(text)
+		if err != nil {
 			return r, err
 		}
+		zones = append(zones, zone)
 	}
+	r = r.WithZones(zones...)
 	if text := c.String("key"); text != "" {
 		if r.Key, err = record.ParseName(text); err != nil {
 			return r, err

@@ -27,14 +27,14 @@ func TestLimitsInManual(t *testing.T) {
 		page, text string // N is a placeholder for the number
 		limit      int
 	}{
-		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxTokens},
-		{"access.md", "| [users](users.md) with a password | N |", record.MaxUsers},
-		{"access.md", "| [access rules](dynamic-update.md#access-rules) | N |", record.MaxAccess},
-		{"access.md", "| TSIG keys | N |", record.MaxAccess},
+		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxCredentials},
+		{"access.md", "| [users](users.md) with a password | N |", record.MaxCredentials},
+		{"access.md", "| [access rules](dynamic-update.md#access-rules) | N |", record.MaxCredentials},
+		{"access.md", "| TSIG keys | N |", record.MaxCredentials},
 		{"access.md", "with a role | N |", config.MaxRoles},
 		{"access.md", "in the list | N |", record.MaxSessions},
 		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
-		{"dynamic-update.md", "at most N rules", record.MaxAccess},
+		{"dynamic-update.md", "at most N rules", record.MaxCredentials},
 		{"guarantees.md", "at most N members", config.MaxNodes},
 		{"members.md", "at most N members", config.MaxNodes},
 		{"openid.md", "at most N of them", config.MaxRoles},

@@ -26,11 +26,12 @@ func warnLimitedRules(c *cli.Context, node *client.Client, added *access.Rule) {
 			own, other = other, own
 		}
 		identity := access.Client{Key: other.Key, Token: other.Token, Person: other.Person, Groups: []string{other.Group}}
-		zone := other.Zone
-		if zone == access.EveryZone {
-			zone = own.Zone
+		zones := other.Apexes()
+		if other.Zone == access.EveryZone {
+			zones = own.Apexes()
 		}
-		if !other.Own && other.Allow&(access.Update|access.Transfer) != 0 && own.Limits(identity, zone) {
+		isLimitedIn := func(zone record.Name) bool { return own.Limits(identity, zone) }
+		if own.Own && !other.Own && other.Allow&(access.Update|access.Transfer) != 0 && slices.ContainsFunc(zones, isLimitedIn) {
 			printWarning(c, "rule %d has --own, which also limits rule %d to own records; "+
 				"secondaries and other clients that need the whole zone must use another key or token",
 				own.ID, other.ID)

@@ -24,28 +24,37 @@ func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client,
 	}
 	ctx, cancel := hintContext(c)
 	defer cancel()
-	warnRemainingRules(ctx, c, node, "for "+apex.String()+" "+outcome, func(r *access.Rule) bool { return r.Zone.Equal(apex) })
+	warnRemainingRules(ctx, c, node, "for "+apex.String()+" "+outcome, apex, func(r *access.Rule) bool { return r.NamesZone(apex) })
 	return nil
 }
 
-// warnRemainingRules warns of the access rules for which applies returns true; outcome says what
-// happens to them. It ignores errors, since the change itself has succeeded.
-func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client, what string, which func(*access.Rule) bool) {
+// warnRemainingRules warns of the access rules that which selects; what says what happens to them.
+// apex is the zone that the warning is about, if any. It ignores errors, since the change itself has
+// succeeded.
+func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client, what string, apex record.Name,
+	which func(*access.Rule) bool,
+) {
 	rules, err := node.Rules(ctx)
 	if err != nil {
 		return
 	}
 	var left []string
+	remove := "eider acl remove NUMBER"
+	var hasOtherZones bool
 	for i := range rules {
 		if which(&rules[i]) {
 			left = append(left, fmt.Sprint(rules[i].ID))
+			hasOtherZones = hasOtherZones || len(rules[i].Zones) > 0
 		}
 	}
 	if len(left) == 0 {
 		return
 	}
-	printWarning(c, "%s %s; `eider acl list` shows them, `eider acl remove NUMBER` removes one: %s",
-		operator.Count(len(left), "access rule"), what, joinFirst(left[:min(len(left), maxListedRules)], len(left)))
+	if hasOtherZones && apex != "" {
+		remove += " --zone " + apex.String()
+	}
+	printWarning(c, "%s %s; `eider acl list` shows them, `%s` removes one: %s",
+		operator.Count(len(left), "access rule"), what, remove, joinFirst(left[:min(len(left), maxListedRules)], len(left)))
 }
 
 func ruleToken(r *access.Rule) string { return r.Token }
@@ -61,7 +70,7 @@ func runRemoval(
 		if err := runChange(do)(ctx, c, node, name); err != nil {
 			return err
 		}
-		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name",
+		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name", "",
 			func(r *access.Rule) bool { return of(r) == name })
 		warnOwnedRecords(ctx, c, node, record.OwnerID(ownerPrefix+name))
 		return nil
@@ -70,7 +79,7 @@ func runRemoval(
 
 // warnEarlierRules warns of access rules that named a token or user before it was created.
 func warnEarlierRules(ctx context.Context, c *cli.Context, node *client.Client, name string, of func(*access.Rule) string) {
-	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", func(r *access.Rule) bool {
+	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", "", func(r *access.Rule) bool {
 		return of(r) == name
 	})
 }

@@ -32,10 +32,12 @@ func (r *restorer) checkAccessLimits(current *store.View) error {
 	r.earlyZones = map[record.Name]bool{}
 	saved := access.RulesIn(r.view)
 	for _, rule := range access.RulesIn(current) {
-		apex := rule.Zone.Lower()
-		mayHaveMembers := r.savedZones[apex] == nil && current.ZoneSetting(apex, record.ZoneCatalog) != nil // so it is deleted last
-		if rule.Allow&access.Query != 0 && !restrictsQueries(saved, apex) && !mayHaveMembers {
-			r.earlyZones[apex] = true
+		for _, apex := range rule.Apexes() {
+			apex = apex.Lower()
+			mayHaveMembers := r.savedZones[apex] == nil && current.ZoneSetting(apex, record.ZoneCatalog) != nil // so it is deleted last
+			if rule.Allow&access.Query != 0 && !restrictsQueries(saved, apex) && !mayHaveMembers {
+				r.earlyZones[apex] = true
+			}
 		}
 	}
 	_, err := access.PlanRestore(current, r.view, r.accessOptions())
@@ -101,5 +103,5 @@ func (r *restorer) inspectRestrictions(ctx context.Context) error {
 
 // restrictsQueries reports whether any of the rules restricts the queries of a zone.
 func restrictsQueries(rules []access.Rule, apex record.Name) bool {
-	return slices.ContainsFunc(rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 && r.Zone.Equal(apex) })
+	return slices.ContainsFunc(rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 && r.NamesZone(apex) })
 }

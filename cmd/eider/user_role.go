@@ -45,7 +45,7 @@ func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user 
 	}
 	isForUser := func(r *access.Rule) bool { return r.Person == user.Name }
 	if user.Role != tokens.Rules {
-		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), isForUser)
+		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), "", isForUser)
 	} else if rules, err := node.Rules(ctx); err == nil && !slices.ContainsFunc(rules, func(r access.Rule) bool { return isForUser(&r) }) {
 		printWarning(c, "%s has no access rules and sees no zones; add one: eider acl add --user %s --zone ZONE --allow update",
 			user.Name, user.Name)

@@ -318,7 +318,7 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 			restrictOnly := func(zone string) {
 				apex := record.MustName(zone + ".")
 				var rules []access.Rule
-				for i := range record.MaxAccess/2 + 10 {
+				for i := range record.MaxCredentials/2 + 10 {
 					prefix := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0}), 24)
 					rules = append(rules, access.Rule{Zone: apex, Prefixes: []netip.Prefix{prefix}, Allow: access.Query})
 				}

@@ -16,7 +16,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
@@ -110,10 +109,10 @@ type Snapshot struct {
 	createdAt         time.Time
 	keys              map[record.Name]*tsig.Key
 	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
-	rules             map[record.Name][]Rule   // by apex in lower case
-
-	queryRules  map[string][]Rule // rules for queries, by apex key
-	hasOwnRules bool              // any rule has Own
+	all               ruleSet
+	rules             map[record.Name]*ruleSet // by apex in lower case
+	queryRules        map[string]*ruleSet      // rules for queries, by apex key
+	hasOwnRules       bool                     // any rule has Own
 }
 
 // Key returns the key with this name in lower case. If the key exists, but this node cannot decrypt
@@ -136,18 +135,34 @@ func (s *Snapshot) Precondition() record.Precondition {
 // types of owner. Without an owner, it reports whether any rule applies to the client in this zone.
 // All access checks except those of queries use this function.
 func (s *Snapshot) Allows(client Client, op Operation, zone, owner record.Name, t record.Type) bool {
-	allows := func(r Rule) bool {
-		return r.allowsClient(client, op) && (owner == "" && r.appliesToZone(zone) || owner != "" && r.coversRRset(client, owner, t))
-	}
-	return slices.ContainsFunc(s.rules[zone.Lower()], allows) || slices.ContainsFunc(s.rules[EveryZone], allows)
+	return s.anyRule(&client, zone, func(r *Rule) bool {
+		if !r.allowsClient(client, op) {
+			return false
+		}
+		if owner == "" {
+			return r.appliesTo(client, zone)
+		}
+		return r.coversRRset(client, owner, t)
+	})
+}
+
+// anyRule is ruleSet.any for the rules of a zone, followed by those for every zone.
+func (s *Snapshot) anyRule(client *Client, zone record.Name, matches func(*Rule) bool) bool {
+	return s.rules[zone.Lower()].any(client, matches) || s.rules[EveryZone].any(client, matches)
+}
+
+// rulesOf returns the rules of a zone, followed by those for every zone.
+func (s *Snapshot) rulesOf(zone record.Name) []*Rule {
+	return slices.Concat(s.rules[zone.Lower()].list(), s.rules[EveryZone].list())
 }
 
 // ViewFor returns the DNS view (split horizon) whose records a client gets by a zone transfer;
 // empty for the default records.
 func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
-	for _, r := range slices.Concat(s.rules[zone.Lower()], s.rules[EveryZone]) {
-		if r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone) {
-			return r.View
+	selectsView := func(r *Rule) bool { return r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone) }
+	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
+		if rules := s.rules[apex].matching(&client, selectsView); len(rules) > 0 {
+			return rules[0].View
 		}
 	}
 	return ""
@@ -155,9 +170,24 @@ func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
 
 // RulesAllowing returns the rules that allow op for the RRset owner/t in a zone.
 func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
-	for _, r := range slices.Concat(s.rules[zone.Lower()], s.rules[EveryZone]) {
-		if r.Allow&op != 0 && r.coversRRset(Client{Key: r.Key}, owner, t) {
-			out = append(out, r)
+	for _, r := range s.rulesOf(zone) {
+		client := Client{Key: r.Key, Token: r.Token}
+		if r.Token == AnyToken {
+			client.Token = owner.String()
+		}
+		if r.Allow&op != 0 && r.coversRRset(client, owner, t) {
+			out = append(out, *r)
+		}
+	}
+	return out
+}
+
+// RulesNaming returns the rules that name a zone and allow op, in the order of their IDs. They do not
+// include those for every zone.
+func (s *Snapshot) RulesNaming(zone record.Name, op Operation) (out []Rule) {
+	for _, r := range s.rules[zone.Lower()].list() {
+		if r.Allow&op != 0 {
+			out = append(out, *r)
 		}
 	}
 	return out
@@ -165,14 +195,9 @@ func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record
 
 // RulesFor returns the rules that allow op for a client, in the order of their IDs.
 func (s *Snapshot) RulesFor(client Client, op Operation) (out []Rule) {
-	for _, list := range s.rules {
-		for _, r := range list {
-			if r.allowsClient(client, op) {
-				out = append(out, r)
-			}
-		}
+	for _, r := range s.all.matching(&client, func(r *Rule) bool { return r.allowsClient(client, op) }) {
+		out = append(out, *r)
 	}
-	slices.SortFunc(out, func(a, b Rule) int { return a.ID - b.ID })
 	return out
 }
 
@@ -201,58 +226,6 @@ func (s *Snapshot) Verify(msg []byte, from netip.Addr, now time.Time) (client Cl
 	return client, sig, end, nil
 }
 
-// Cache creates a new Snapshot when keys or rules have changed. It is safe for concurrent use.
-type Cache struct {
-	secret  *Secret
-	current atomic.Pointer[Snapshot]
-}
-
-// NewCache returns a Cache that decrypts keys with secret.
-func NewCache(secret *Secret) *Cache { return &Cache{secret: secret} }
-
-// decryptRetryInterval is the interval for decrypting keys again after a failure: the secret file
-// may be copied to a running node.
-const decryptRetryInterval = time.Second
-
-// At returns the Snapshot for a view. If nothing has changed, it only compares one setting.
-func (c *Cache) At(view Reader) *Snapshot {
-	current := c.current.Load()
-	if current != nil && bytes.Equal(view.Setting(record.SettingAccess), current.counter) &&
-		(len(current.undecryptableKeys) == 0 || time.Since(current.createdAt) < decryptRetryInterval) {
-		return current
-	}
-	s := &Snapshot{
-		counter: bytes.Clone(view.Setting(record.SettingAccess)), createdAt: time.Now(), keys: make(map[record.Name]*tsig.Key),
-		undecryptableKeys: make(map[record.Name]struct{}), rules: make(map[record.Name][]Rule), queryRules: make(map[string][]Rule),
-	}
-	for _, sealed := range keyList.All(view) {
-		key, err := c.secret.open(sealed)
-		if err != nil {
-			s.undecryptableKeys[sealed.name] = struct{}{}
-			continue
-		}
-		s.keys[key.Name] = key
-	}
-	for slot, value := range ruleList.Values(view) {
-		r, ok := ruleList.Decode(value)
-		r.ID = slot + 1
-		if !ok {
-			r, ok = denyQueriesRule(value)
-		}
-		if ok {
-			zone := r.Zone.Lower()
-			s.rules[zone] = append(s.rules[zone], r)
-			s.hasOwnRules = s.hasOwnRules || r.Own
-			if r.Allow&Query != 0 {
-				key := string(r.Zone.Key())
-				s.queryRules[key] = append(s.queryRules[key], r)
-			}
-		}
-	}
-	c.current.Store(s)
-	return s
-}
-
 // Match defines how the owner of a rule is compared.
 type Match string
 
@@ -262,7 +235,7 @@ const (
 	MatchExact    Match = "exact"    // only this name
 	MatchSubtree  Match = "subtree"  // this name and its subdomains
 	MatchWildcard Match = "wildcard" // all subdomains; the owner is stored without "*."
-	MatchSelf     Match = "self"     // the name of the key
+	MatchSelf     Match = "self"     // the name of the key or token
 )
 
 // EveryZone is the zone of a rule that applies to all zones, including future ones; it is written
@@ -273,9 +246,10 @@ const EveryZone record.Name = "\x01*\x00"
 // match.
 type Rule struct {
 	ID       int            // slot number, counted from 1
-	Zone     record.Name    // apex, or EveryZone
+	Zone     record.Name    // apex, or EveryZone; empty if the rule has Zones
+	Zones    []record.Name  // apexes, if there are several; the rule acts like one rule for each
 	Key      record.Name    // empty: signature not required
-	Token    string         // name of an API token of role rules; a rule without token, user and group applies to DNS messages
+	Token    string         // API token of role rules, or AnyToken; a rule without token, user and group applies to DNS messages
 	Person   string         // user of role rules
 	Group    string         // group of users, according to the identity provider
 	Prefixes []netip.Prefix // empty: all addresses
@@ -299,11 +273,12 @@ const MaxGroup = 255
 
 // Check returns an error if the rule is invalid.
 func (r *Rule) Check() error {
+	if err := r.checkZones(); err != nil {
+		return err
+	}
 	switch {
-	case !r.Zone.Valid():
-		return fmt.Errorf("invalid zone of a rule; specify a zone, for example --zone example.com, or all zones: --zone '*'")
 	case r.Zone == EveryZone && r.Allow&Query != 0:
-		return fmt.Errorf("a rule for queries needs a single zone; to restrict queries for all zones, use \"query_acl\" in the config")
+		return fmt.Errorf("a rule for queries must name its zones; to restrict queries for all zones, use \"query_acl\" in the config")
 	case r.principalCount() > 1:
 		return fmt.Errorf("a rule can only have one of key, token, user and group; add another rule for the others")
 	case r.OverHTTP() && r.Allow != Update:
@@ -334,10 +309,13 @@ func (r *Rule) Check() error {
 			MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
 		return fmt.Errorf("invalid group name %.80q: at most %d bytes and no control characters", r.Group, MaxGroup)
-	case r.Match == MatchSelf && r.Key == "":
-		return fmt.Errorf("owner self means the name of the key; add --key")
-	case r.Match != MatchAny && r.Match != MatchSelf && r.Zone != EveryZone && !r.Owner.In(r.Zone):
-		return fmt.Errorf("the owner %v is not in the zone %v", r.Owner, r.Zone)
+	case r.Match == MatchSelf && r.Key == "" && r.Token == "":
+		return fmt.Errorf("owner self means the name of the key or token; add --key or --token")
+	case r.Token == AnyToken && r.Match != MatchSelf:
+		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --owner self")
+	}
+	if err := r.checkName(); err != nil {
+		return err
 	}
 	for _, t := range r.Types {
 		if t.Meta() && !t.Local() {
@@ -365,6 +343,9 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 	if r.Group != "" {
 		return slices.Contains(client.Groups, r.Group)
 	}
+	if r.Token == AnyToken {
+		return r.hasZoneOf(TokenHost(client.Token))
+	}
 	return r.Token == client.Token && r.Person == client.Person && (r.Key == "" || r.Key == client.Key)
 }
 
@@ -382,6 +363,16 @@ func (r *Rule) appliesToZone(zone record.Name) bool {
 	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || r.Match != MatchExact && zone.In(r.Owner)
 }
 
+// appliesTo is appliesToZone for one client. A rule for the name of a token neither shows nor limits
+// the zones that cannot contain that name.
+func (r *Rule) appliesTo(client Client, zone record.Name) bool {
+	if r.isTokenSelf() {
+		host := TokenHost(client.Token)
+		return host != "" && host.In(zone)
+	}
+	return r.appliesToZone(zone)
+}
+
 func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
 	return (len(r.Types) == 0 && !t.Local() || slices.Contains(r.Types, t)) && r.coversName(client, owner)
 }
@@ -397,7 +388,11 @@ func (r *Rule) coversName(client Client, owner record.Name) bool {
 	case MatchWildcard:
 		return owner.In(r.Owner) && !owner.Equal(r.Owner)
 	case MatchSelf:
-		return client.Key != "" && owner.Equal(client.Key)
+		self := client.Key
+		if r.Token != "" {
+			self = TokenHost(client.Token)
+		}
+		return self != "" && owner.Equal(self)
 	}
 	return false
 }
@@ -445,7 +440,8 @@ func ParseOwner(s string) (Match, record.Name, error) {
 // ruleJSON is the format of a rule in the settings and in APIs.
 type ruleJSON struct {
 	ID       int            `json:"id,omitempty"`
-	Zone     string         `json:"zone"`
+	Zone     string         `json:"zone,omitempty"`
+	Zones    []string       `json:"zones,omitempty"` // instead of Zone; needs record.CredentialsLevel
 	Key      string         `json:"key,omitempty"`
 	Token    string         `json:"token,omitempty"`
 	Person   string         `json:"person,omitempty"` // older releases ignore the whole rule
@@ -466,7 +462,6 @@ type ruleJSON struct {
 func (r Rule) MarshalJSON() ([]byte, error) {
 	j := ruleJSON{
 		ID:       r.ID,
-		Zone:     r.Zone.String(),
 		Token:    r.Token,
 		Person:   r.Person,
 		Group:    r.Group,
@@ -479,6 +474,12 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 		Owner:    r.OwnerText(),
 	}
 	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
+	for _, zone := range r.Zones {
+		j.Zones = append(j.Zones, zone.String())
+	}
+	if len(r.Zones) == 0 {
+		j.Zone = r.Zone.String()
+	}
 	if r.Key != "" {
 		j.Key = r.Key.String()
 	}
@@ -510,9 +511,14 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		Own:      j.Own,
 	}
 	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
-	if r.Zone, err = record.ParseName(j.Zone); err != nil {
+	if j.Zone != "" && len(j.Zones) > 0 {
+		return errors.New("a rule has either zone or zones; list all its zones in zones")
+	}
+	zones, err := parseZones(j.Zone, j.Zones)
+	if err != nil {
 		return fmt.Errorf("zone: %w", err)
 	}
+	*r = r.WithZones(zones...)
 	if j.Key != "" {
 		if r.Key, err = record.ParseName(j.Key); err != nil {
 			return fmt.Errorf("key: %w", err)
@@ -546,19 +552,20 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 
 // denyQueriesRule returns a replacement for a rule that cannot be parsed, for example because a
 // newer release wrote it. If that rule may concern queries, the replacement denies them for its
-// zone.
+// zones.
 func denyQueriesRule(value []byte) (Rule, bool) {
 	var j struct {
 		Zone  string
+		Zones []string
 		Allow []string
 	}
 	if json.Unmarshal(value, &j) != nil {
 		return Rule{}, false
 	}
-	zone, err := record.ParseName(j.Zone)
+	zones, err := parseZones(j.Zone, j.Zones)
 	restrictsQueries := slices.ContainsFunc(j.Allow, func(s string) bool {
 		op, err := ParseOperation(s)
 		return err != nil || op == Query
 	})
-	return Rule{Zone: zone, Allow: Query}, err == nil && restrictsQueries
+	return Rule{Allow: Query}.WithZones(zones...), err == nil && restrictsQueries
 }

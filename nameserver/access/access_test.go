@@ -547,10 +547,10 @@ func TestEveryZone(t *testing.T) {
 func TestTokenRules(t *testing.T) {
 	zone, name := record.MustName("example.org."), record.MustName("_acme-challenge.example.org.")
 	here := netip.MustParsePrefix("127.0.0.0/8")
-	s := &Snapshot{rules: map[record.Name][]Rule{zone: {
+	s := newSnapshot([]*Rule{
 		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSubtree, Owner: name, Types: []record.Type{record.TypeTXT}},
 		{Zone: zone, Prefixes: []netip.Prefix{here}, Allow: Update, Types: []record.Type{record.TypeA}},
-	}}}
+	})
 	from := here.Addr()
 	for _, tt := range []struct {
 		rule string

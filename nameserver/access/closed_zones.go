@@ -12,7 +12,7 @@ import (
 // IsClosed reports whether some clients may not query a zone.
 func (s *Snapshot) IsClosed(zone record.Name) bool {
 	rules, guarded := s.queryRules[string(zone.Key())]
-	return guarded && !admitAll(rules, &Rule{})
+	return guarded && !admitAll(&Rule{}, rules)
 }
 
 // isClosedTo reports whether a client has no way to read the records of others in a closed zone.
@@ -30,7 +30,7 @@ func (s *Snapshot) isClosedTo(client Client, zone record.Name) bool {
 // HasZonesClosedTo reports whether there is a closed zone that a client may not read.
 func (s *Snapshot) HasZonesClosedTo(client Client) bool {
 	for _, rules := range s.queryRules {
-		if s.isClosedTo(client, rules[0].Zone) {
+		if s.isClosedTo(client, rules.apex) {
 			return true
 		}
 	}
@@ -61,8 +61,7 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 		if zone != "" && apex != EveryZone && !apex.Equal(zone) {
 			continue
 		}
-		for i := range rules {
-			r := &rules[i]
+		for _, r := range rules.list() {
 			writesAlias := r.OverHTTP() && slices.Contains(r.Types, record.TypeAlias)
 			if writesAlias && (zone == "" || r.appliesToZone(zone)) && !g.rules.principalMayRead(r, source) {
 				return false
@@ -76,7 +75,8 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 // zone, from any of its addresses.
 func (s *Snapshot) principalMayRead(of *Rule, zone record.Name) bool {
 	client := Client{Token: of.Token, Person: of.Person, Groups: []string{of.Group}}
-	shows := func(r Rule) bool { return r.OverHTTP() && r.matchesPrincipal(client) && r.appliesToZone(zone) }
-	hasRule := slices.ContainsFunc(s.rules[zone.Lower()], shows) || slices.ContainsFunc(s.rules[EveryZone], shows)
+	hasRule := s.anyRule(&client, zone, func(r *Rule) bool {
+		return r.OverHTTP() && r.matchesPrincipal(client) && r.appliesTo(client, zone)
+	})
 	return hasRule && !s.Writer(client, zone).Limited
 }

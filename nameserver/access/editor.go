@@ -32,6 +32,8 @@ type Editor struct {
 	// Uses returns the zone settings that contain a key, for messages, in the form "ZONE SETTING".
 	// Nil if no setting can contain keys.
 	Uses func(key record.Name) []string
+
+	keyIndex slots.Index
 }
 
 // NotFoundError is returned if a key or rule does not exist.
@@ -77,10 +79,10 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 	}
 	ownFingerprint := fingerprint(secret)
 	return e.edit(ctx, func(edit *slots.Edit) error {
-		switch _, slot, exists := keyList.Find(edit, sealed.Name); {
+		switch _, slot, exists := keyList.Lookup(&e.keyIndex, edit, sealed.Name); {
 		case exists && !replace:
 			return &ExistsError{sealed.Name}
-		case [8]byte(edit.Extra()) != ownFingerprint && (replace || KeyCount(edit) > 0):
+		case [8]byte(edit.Extra()) != ownFingerprint && (replace || hasKeys(edit)):
 			return fmt.Errorf("the keys of the cluster are %w; %s", errOtherSecret, e.Secret.copyHint())
 		case exists:
 			keyList.Set(edit, slot, sealed)
@@ -94,20 +96,21 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 	})
 }
 
-// sealingSecret returns the secret for encrypting a new key. If existing keys cannot be decrypted,
-// Keys has already read the file again; without any keys, the file may have been replaced.
+// sealingSecret returns the secret for encrypting a new key. It reads a replaced file again, unless
+// the keys of the cluster are encrypted with the previous one.
 func (e *Editor) sealingSecret() ([]byte, error) {
-	keys, err := e.Keys()
+	view, err := slots.OrEmpty(e.View())
+	defer view.Close()
 	if err != nil {
 		return nil, err
 	}
 	secret, err := e.Secret.read()
 	switch {
-	case err != nil && len(keys) > 0:
+	case err != nil && hasKeys(view):
 		return nil, fmt.Errorf("%w; %s", err, e.Secret.copyHint())
 	case err != nil:
 		return nil, fmt.Errorf("%w; run `eider key init-secret` and copy the file to all nodes", err)
-	case len(keys) == 0:
+	case !hasKeys(view) || [8]byte(keyList.Edit(view).Extra()) != fingerprint(secret):
 		secret = e.Secret.reload(secret)
 	}
 	return secret, nil
@@ -142,13 +145,13 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 		for _, r := range RulesIn(edit) {
 			if r.Key == name {
 				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: eider acl remove %[1]d",
-					r.ID, r.Zone, name)
+					r.ID, r.Apexes()[0], name)
 			}
 		}
 		if err := e.checkUnused(name); err != nil {
 			return err
 		}
-		return keyList.Remove(edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
+		return keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
 	})
 }
 
@@ -168,7 +171,7 @@ func (e *Editor) Keys() ([]KeyInfo, error) {
 func (e *Editor) Key(name record.Name) (*tsig.Key, error) {
 	view, err := slots.OrEmpty(e.View())
 	defer view.Close()
-	if k, _, ok := keyList.Find(view, name.Lower().String()); ok {
+	if k, _, ok := keyList.Lookup(&e.keyIndex, view, name.Lower().String()); ok {
 		return e.Secret.open(k)
 	}
 	return nil, cmp.Or[error](err, &NotFoundError{fmt.Sprintf("key %v", name)})
@@ -196,13 +199,31 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
 	}
 	res, err = e.edit(ctx, func(edit *slots.Edit) error {
-		if r.Key != "" && !keyList.Has(edit, r.Key.String()) {
+		if r.Key != "" && !e.hasKey(edit, r.Key) {
 			return &NotFoundError{fmt.Sprintf("key %v; add it first: eider key add %v", r.Key, r.Key)}
 		}
 		id = ruleList.Add(edit, r) + 1
 		return nil
 	})
 	return id, res, err
+}
+
+func (e *Editor) hasKey(view Reader, name record.Name) bool {
+	_, _, ok := keyList.Lookup(&e.keyIndex, view, name.String())
+	return ok
+}
+
+// RemoveRuleZone removes a zone from the rule with this ID, and the rule with its last zone.
+func (e *Editor) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (record.Result, error) {
+	return e.edit(ctx, func(edit *slots.Edit) error {
+		if id >= 1 && id <= ruleList.Used(edit) {
+			r, ok := ruleList.Decode(edit.Setting(ruleList.Setting(id - 1)))
+			if ok && removeZones(edit, id-1, r, apex.Equal) {
+				return nil
+			}
+		}
+		return &NotFoundError{fmt.Sprintf("rule %d that names the zone %v", id, apex)}
+	})
 }
 
 // RemoveRule removes the rule with this ID.

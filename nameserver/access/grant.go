@@ -1,7 +1,6 @@
 package access
 
 import (
-	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -11,11 +10,13 @@ import (
 // zone. Like the limit itself, a lease applies regardless of the client's address, transport and
 // other rules.
 func (s *Snapshot) Grant(client Client, zone, name record.Name, t record.Type) (g record.Grant) {
-	for _, rules := range [...][]Rule{s.rules[zone.Lower()], s.rules[EveryZone]} {
-		for i := range rules {
-			r := &rules[i]
+	hasTerms := func(r *Rule) bool {
+		return (r.Shared || r.Expires != 0) && r.limitsIn(client, zone) && r.coversName(client, name)
+	}
+	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
+		for _, r := range s.rules[apex].matching(&client, hasTerms) {
 			g.Shared = g.Shared || r.Shared && r.allowsClient(client, Update) && r.coversRRset(client, name, t)
-			if r.Expires == 0 || !r.Limits(client, zone) || !r.coversName(client, name) {
+			if r.Expires == 0 {
 				continue
 			}
 			seconds := uint32(r.Expires / time.Second)
@@ -32,6 +33,5 @@ func (s *Snapshot) Grant(client Client, zone, name record.Name, t record.Type) (
 
 // AllowsName reports whether a client may update records of any type at a name.
 func (s *Snapshot) AllowsName(client Client, zone, name record.Name) bool {
-	allows := func(r Rule) bool { return r.allowsClient(client, Update) && r.coversName(client, name) }
-	return slices.ContainsFunc(s.rules[zone.Lower()], allows) || slices.ContainsFunc(s.rules[EveryZone], allows)
+	return s.anyRule(&client, zone, func(r *Rule) bool { return r.allowsClient(client, Update) && r.coversName(client, name) })
 }

@@ -12,7 +12,7 @@ var counter = slots.Counter{Setting: record.SettingAccess, Lists: 2, Extra: 8}
 
 var keyList = slots.Declare(slots.List[sealedKey]{
 	Kind: slots.Kind{
-		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxAccess,
+		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
 		Counter: counter, Level: 1, Restore: slots.WithZones,
 	},
 	Key:    func(k sealedKey) string { return k.Name },
@@ -20,15 +20,20 @@ var keyList = slots.Declare(slots.List[sealedKey]{
 })
 
 var ruleList = slots.Declare(slots.List[Rule]{Kind: slots.Kind{
-	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxAccess,
+	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
 	Counter: counter, Position: 1, Level: 1, ValueLevel: ruleLevel, Restore: slots.WithZones,
 }})
 
-// ruleLevel returns the feature level of a rule with Shared or Expires. Earlier releases ignore such
-// a rule, and thus also its limit to own records.
+// ruleLevel returns the feature level of a rule that the releases cannot parse. They ignore such a
+// rule, and thus also its limit to own records and its restriction of queries.
 func ruleLevel(value []byte) uint16 {
 	var r Rule
-	if json.Unmarshal(value, &r) == nil && (r.Shared || r.Expires != 0) {
+	switch err := json.Unmarshal(value, &r); {
+	case err != nil:
+		return 0
+	case len(r.Zones) > 0, r.isTokenSelf():
+		return record.CredentialsLevel
+	case r.Shared, r.Expires != 0:
 		return record.GrantLevel
 	}
 	return 0

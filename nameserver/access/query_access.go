@@ -1,15 +1,15 @@
 package access
 
 import (
-	"slices"
+	"maps"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Guards decide which clients may query which zones. They are immutable.
 type Guards struct {
-	zones map[string][]Rule // rules that allow queries, by apex key
-	rules *Snapshot         // for the clients that may transfer a zone
+	zones map[string]*ruleSet // rules that allow queries, by apex key
+	rules *Snapshot           // for the clients that may transfer a zone
 }
 
 // Guards returns the query restrictions of the rules and of the given catalog zones. Catalog zones
@@ -19,13 +19,10 @@ func (s *Snapshot) Guards(catalogs []record.Name) *Guards {
 	if len(s.queryRules) == 0 && len(catalogs) == 0 {
 		return nil
 	}
-	g := &Guards{zones: make(map[string][]Rule, len(s.queryRules)+len(catalogs)), rules: s}
-	for zone, rules := range s.queryRules {
-		g.zones[zone] = rules
-	}
+	g := &Guards{zones: make(map[string]*ruleSet, len(s.queryRules)+len(catalogs)), rules: s}
+	maps.Copy(g.zones, s.queryRules)
 	for _, apex := range catalogs {
-		rules := slices.Concat(s.rules[apex.Lower()], s.rules[EveryZone])
-		g.zones[string(apex.Key())] = slices.DeleteFunc(rules, func(r Rule) bool { return r.Allow&(Query|Transfer) == 0 || r.Own })
+		g.zones[string(apex.Key())] = newRuleSet(s.rulesOf(apex), func(r *Rule) bool { return r.Allow&(Query|Transfer) != 0 && !r.Own })
 	}
 	return g
 }
@@ -40,23 +37,13 @@ func (s *Snapshot) MayQuery(client Client, apexKey []byte) bool {
 // query and does not allocate.
 func (g *Guards) MayQuery(client Client, apexKey []byte) bool {
 	rules, guarded := g.zones[string(apexKey)]
-	for i := range rules {
-		if rules[i].allowsClient(client, Query|Transfer) {
-			return true
-		}
-	}
-	return !guarded
+	return !guarded || rules.any(&client, func(r *Rule) bool { return r.allowsClient(client, Query|Transfer) })
 }
 
 // Hides reports whether a zone is hidden from clients that may not query it.
 func (g *Guards) Hides(apexKey []byte) bool {
 	rules := g.zones[string(apexKey)]
-	for i := range rules {
-		if rules[i].Hidden {
-			return true
-		}
-	}
-	return false
+	return rules != nil && rules.isHidden
 }
 
 // Zones finds the closest enclosing zone of a name, like lookup.Reader.

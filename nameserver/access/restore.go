@@ -2,11 +2,14 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // RestoreOptions selects the keys and rules that remain in addition to those of a backup.
@@ -47,35 +50,41 @@ type RestorePlan struct {
 // change, and a zone whose queries are restricted before and after the restore is never open.
 func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err error) {
 	keys, rules := readKeyEntries(current), readRuleEntries(current)
-	wantedKeys := plan.selectKeys(keys, readKeyEntries(saved), o)
+	wantedKeys := plan.selectKeys(keys, readKeyEntries(saved), keyList.Capacity(current), o)
 	wantedRules, err := plan.selectRules(rules, readRuleEntries(saved), o)
 	if err != nil {
 		return plan, err
 	}
-	if len(wantedKeys) > keyList.Limit || len(wantedRules) > ruleList.Limit {
+	if limit := ruleList.Capacity(current); len(wantedKeys) > limit || len(wantedRules) > limit {
 		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; "+
-			"remove some from the cluster", len(wantedKeys), len(wantedRules), ruleList.Limit)
+			"remove some from the cluster", len(wantedKeys), len(wantedRules), limit)
 	}
 	w := newSlotWriter(current, slices.Concat(keys, rules))
 	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
 	keepsWorkingKey := slices.ContainsFunc(wantedKeys, o.isWorkingKey)
-	if KeyCount(saved) > 0 && !keepsWorkingKey {
+	if hasKeys(saved) && !keepsWorkingKey {
 		w.fingerprint = [8]byte(keyList.Edit(saved).Extra())
 	}
-	w.convert(&keyList.Kind, wantedKeys)
-	w.convert(&ruleList.Kind, wantedRules)
+	if err := cmp.Or(w.convert(&keyList.Kind, wantedKeys), w.convert(&ruleList.Kind, wantedRules)); err != nil {
+		return plan, err
+	}
 	w.endChange()
+	if slices.ContainsFunc(w.changes, func(c record.Change) bool { return slots.IsBelowLevel(current, c.Level) }) {
+		return plan, errors.New("the keys and access rules of the backup need a higher feature level than the cluster has; " +
+			"upgrade all nodes, and run `eider cluster upgrade finish`")
+	}
 	plan.Changes = w.changes
 	return plan, nil
 }
 
 // slotEntry is a stored key or rule.
 type slotEntry struct {
-	slot  record.Setting
-	value []byte
-	// name is the name of a key, or the zone of a rule. It is empty if the value is invalid.
-	name             record.Name
+	slot             record.Setting
+	value            []byte
+	name             record.Name   // of a key; empty if the value is invalid
+	zones            []record.Name // of a rule, in lower case; one empty name if they are unknown
 	restrictsQueries bool
+	isDivided        bool  // the rule remains for some of its zones, as another entry
 	rule             *Rule // nil for keys, and for rules that cannot be parsed
 }
 
@@ -89,21 +98,39 @@ func readKeyEntries(view Reader) (list []*slotEntry) {
 
 func readRuleEntries(view Reader) (list []*slotEntry) {
 	for slot, value := range ruleList.Values(view) {
-		e := &slotEntry{slot: ruleList.Setting(slot), value: bytes.Clone(value)}
-		if r, ok := ruleList.Decode(value); ok {
-			r.ID = 0
-			e.name, e.restrictsQueries, e.rule = r.Zone.Lower(), r.Allow&Query != 0, &r
-		} else {
-			r, restricts := denyQueriesRule(value)
-			e.name, e.restrictsQueries = r.Zone.Lower(), restricts
-		}
-		list = append(list, e)
+		list = append(list, newRuleEntry(ruleList.Setting(slot), bytes.Clone(value)))
 	}
 	return list
 }
 
+func newRuleEntry(slot record.Setting, value []byte) *slotEntry {
+	e := &slotEntry{slot: slot, value: value}
+	r, ok := ruleList.Decode(value)
+	if ok {
+		r.ID = 0
+		e.restrictsQueries, e.rule = r.Allow&Query != 0, &r
+	} else {
+		r, e.restrictsQueries = denyQueriesRule(value)
+	}
+	for _, zone := range r.Apexes() {
+		e.zones = append(e.zones, zone.Lower())
+	}
+	return e
+}
+
+// restrictedZones returns the zones whose queries the entries restrict.
+func restrictedZones(entries []*slotEntry) map[record.Name]bool {
+	zones := map[record.Name]bool{}
+	for _, e := range entries {
+		for _, zone := range e.zones {
+			zones[zone] = zones[zone] || e.restrictsQueries
+		}
+	}
+	return zones
+}
+
 // selectKeys returns the saved keys, followed by the current ones that remain.
-func (p *RestorePlan) selectKeys(current, saved []*slotEntry, o RestoreOptions) []*slotEntry {
+func (p *RestorePlan) selectKeys(current, saved []*slotEntry, limit int, o RestoreOptions) []*slotEntry {
 	wanted := slices.DeleteFunc(slices.Clone(saved), func(e *slotEntry) bool {
 		return o.isWorkingKey(e) && slices.ContainsFunc(current, e.isReplacedBy)
 	})
@@ -115,47 +142,61 @@ func (p *RestorePlan) selectKeys(current, saved []*slotEntry, o RestoreOptions) 
 			}
 		case !o.Exact:
 			wanted = append(wanted, e)
-		case o.KeysInUse && len(wanted) < keyList.Limit:
+		case o.KeysInUse && len(wanted) < limit:
 			wanted, p.Deferred = append(wanted, e), true
 		}
 	}
 	return wanted
 }
 
-// selectRules returns the saved rules, followed by the current ones that remain.
+// selectRules returns the saved rules, followed by the current ones that remain. It decides for each
+// zone of a rule.
 func (p *RestorePlan) selectRules(current, saved []*slotEntry, o RestoreOptions) ([]*slotEntry, error) {
-	wanted := slices.Clone(saved)
+	wanted, restricted := slices.Clone(saved), restrictedZones(saved)
 	for _, e := range current {
 		if slices.ContainsFunc(saved, e.hasValueOf) {
 			continue
 		}
-		if !o.Exact && e.name != EveryZone && !o.InBackup(e.name) {
-			wanted = append(wanted, e)
+		var kept, removed, pending []record.Name
+		for _, zone := range e.zones {
+			if !o.Exact && zone != EveryZone && !o.InBackup(zone) {
+				kept = append(kept, zone)
+				continue
+			}
+			removed = append(removed, zone)
+			if e.restrictsQueries && o.IsPending(zone) && !restricted[zone] {
+				pending = append(pending, zone)
+			}
+		}
+		p.Deferred = p.Deferred || len(pending) > 0
+		if len(removed) == 0 || e.rule == nil { // a rule that cannot be parsed cannot be divided
+			if len(kept)+len(pending) > 0 {
+				wanted = append(wanted, e)
+			}
 			continue
 		}
-		if e.rule != nil {
-			p.Removed = append(p.Removed, *e.rule)
-		}
-		if !e.restrictsQueries || !o.IsPending(e.name) || slices.ContainsFunc(saved, e.isReplacedBy) {
-			continue
-		}
-		interim := *e
-		if r := e.rule; r != nil { // its other permissions end now
-			value, err := json.Marshal(Rule{Zone: r.Zone, Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query})
+		r := e.rule
+		e.isDivided = len(kept) > 0
+		p.Removed = append(p.Removed, r.WithZones(removed...))
+		interim := Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query} // its other permissions end now
+		for _, part := range slices.Concat(r.SplitOver(kept), interim.SplitOver(pending)) {
+			value, err := json.Marshal(part)
 			if err != nil {
 				return nil, err
 			}
-			interim.value = value
+			// An interrupted restore may have stored the part already.
+			if part := newRuleEntry(e.slot, value); part.hasValueOf(e) || !slices.ContainsFunc(current, part.hasValueOf) {
+				wanted = append(wanted, part)
+			}
 		}
-		wanted, p.Deferred = append(wanted, &interim), true
 	}
 	return wanted, nil
 }
 
 func (e *slotEntry) hasValueOf(other *slotEntry) bool { return bytes.Equal(e.value, other.value) }
 
-// isReplacedBy reports whether other is a key of the same name, or a rule for the same zone that
+// isReplacedBy reports whether other is a key of the same name, or a rule for the same zones that
 // restricts queries if and only if e does.
 func (e *slotEntry) isReplacedBy(other *slotEntry) bool {
-	return e.name == other.name && e.restrictsQueries == other.restrictsQueries
+	return e.name == other.name && slices.Equal(e.zones, other.zones) && e.restrictsQueries == other.restrictsQueries
 }

@@ -40,8 +40,10 @@ func (m settingsMap) contents() map[string]bool {
 	}
 	for _, e := range readRuleEntries(m) {
 		set["rule "+string(e.value)] = true
-		if e.restrictsQueries {
-			set["restricted "+e.name.String()] = true
+		for _, zone := range e.zones {
+			if e.restrictsQueries {
+				set["restricted "+zone.String()] = true
+			}
 		}
 	}
 	return set
@@ -57,6 +59,9 @@ func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 	t.Helper()
 	used := min(n+3, record.MaxAccess)
 	m := settingsMap{record.SettingAccess: counterValue(1, used, used)}
+	if n == record.MaxAccess { // the lists are full
+		m[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
+	}
 	slots := r.Perm(used)
 	for i, id := range r.Perm(n + n/2)[:n] {
 		key, err := json.Marshal(sealedKey{Name: fmt.Sprintf("k%d.", id), Sealed: strings.Repeat("x", 500+r.IntN(2))})
@@ -64,6 +69,10 @@ func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 			t.Fatal(err)
 		}
 		rule := Rule{Zone: record.MustName(fmt.Sprintf("z%d.", id/3)), Allow: []Operation{Query, Transfer, Query | Update}[r.IntN(3)]}
+		if n < record.MaxAccess && r.IntN(3) == 0 {
+			rule = rule.WithZones(rule.Zone, record.MustName(fmt.Sprintf("z%d.", r.IntN(n))),
+				record.MustName(fmt.Sprintf("z%d.", r.IntN(n))))
+		}
 		for j := range 20 {
 			rule.Prefixes = append(rule.Prefixes, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(id % 3), byte(j), 0}), 24))
 		}
@@ -141,8 +150,10 @@ func TestPlanRestore(t *testing.T) {
 func TestPlanRestoreRefusesToDropKeys(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	never := func(record.Name) bool { return false }
-	_, err := PlanRestore(randomAccess(t, r, 900), randomAccess(t, r, 900), RestoreOptions{InBackup: never, IsPending: never})
-	if err == nil {
+	current := randomAccess(t, r, 900)
+	current[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
+	_, err := PlanRestore(current, randomAccess(t, r, 900), RestoreOptions{InBackup: never, IsPending: never})
+	if err == nil || !strings.Contains(err.Error(), "the limit is 1000") {
 		t.Error("more than the maximum number of keys were accepted")
 	}
 }

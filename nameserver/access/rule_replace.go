@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // RulesIn returns the rules of a view in the order of their IDs.
@@ -20,16 +21,33 @@ func RulesIn(view Reader) []Rule {
 // HasKey reports whether the cluster has a key with this name.
 func HasKey(view Reader, name record.Name) bool { return keyList.Has(view, name.Lower().String()) }
 
-// Replace returns a change that removes the rules selected by remove and adds others. Its
-// precondition is that keys and rules are still those of view (record.CauseSetting). Without
-// differences, the change has no ops.
+// removeZones removes the selected zones from the rule in a slot, and the rule with its last zone. It
+// reports whether there were any.
+func removeZones(edit *slots.Edit, slot int, r Rule, selected func(record.Name) bool) bool {
+	rest := slices.DeleteFunc(slices.Clone(r.Apexes()), selected)
+	switch len(rest) {
+	case len(r.Apexes()):
+		return false
+	case 0:
+		edit.Write(ruleList.Setting(slot), nil)
+	default:
+		r.ID = 0
+		ruleList.Set(edit, slot, r.WithZones(rest...))
+	}
+	return true
+}
+
+// Replace returns a change that removes the rules selected by remove and adds others. remove sees a
+// rule for several zones as one rule for each. The precondition of the change is that keys and rules
+// are still those of view (record.CauseSetting). Without differences, it has no ops.
 func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, error) {
 	keys := keyList.Sorted(view)
 	edit := ruleList.Edit(view)
 	for _, r := range RulesIn(view) { // rules of newer releases remain
-		if remove(&r) {
-			edit.Write(ruleList.Setting(r.ID-1), nil)
-		}
+		removeZones(edit, r.ID-1, r, func(zone record.Name) bool {
+			single := r.WithZones(zone)
+			return remove(&single)
+		})
 	}
 	for _, r := range next {
 		if err := r.Check(); err != nil {

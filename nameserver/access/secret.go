@@ -165,7 +165,7 @@ func (s *Secret) Fingerprint() string {
 // KeysFingerprint returns the Fingerprint of the secret that encrypts the TSIG keys; empty without
 // keys.
 func KeysFingerprint(view Reader) string {
-	if KeyCount(view) == 0 {
+	if !hasKeys(view) {
 		return ""
 	}
 	return hex.EncodeToString(keyList.Edit(view).Extra())
@@ -264,3 +264,11 @@ func decodeKey(b []byte) (k sealedKey, ok bool) {
 
 // KeyCount returns the number of keys, including those that cannot be decrypted.
 func KeyCount(view Reader) int { return len(keyList.Sorted(view)) }
+
+// hasKeys reports whether KeyCount is positive.
+func hasKeys(view Reader) bool {
+	for range keyList.All(view) {
+		return true
+	}
+	return false
+}

@@ -2,6 +2,7 @@ package access
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -25,6 +26,7 @@ type slotWriter struct {
 	changes []record.Change
 	edit    *slots.Edit            // the state after changes
 	pending map[record.Setting]int // size of the op for each slot that differs from that state
+	size    int                    // sum of pending
 }
 
 // newSlotWriter returns a slotWriter for a view with these keys and rules.
@@ -46,7 +48,7 @@ func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
 
 // convert changes the keys or the rules to wanted. Entries that are already stored are never
 // absent, and an entry takes the place of one that it replaces in one step.
-func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) {
+func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 	obsolete := make([]*slotEntry, list.Limit)
 	for i := range obsolete {
 		obsolete[i] = w.slots[list.Setting(i)]
@@ -65,12 +67,24 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) {
 		}
 		return rest
 	}
-	missing := replace(replace(wanted, (*slotEntry).hasValueOf), (*slotEntry).isReplacedBy)
+	missing := replace(wanted, (*slotEntry).hasValueOf)
+	missing = replace(missing, func(e, old *slotEntry) bool { return !old.isDivided && e.isReplacedBy(old) })
+	// A rule for several zones may have no single replacement. It remains until all are stored.
+	var deferred []*slotEntry
+	restricted := restrictedZones(missing)
 	for _, e := range obsolete {
-		if e != nil {
+		switch {
+		case e == nil:
+		case e.isDivided, e.restrictsQueries && slices.ContainsFunc(e.zones, func(zone record.Name) bool { return restricted[zone] }):
+			deferred = append(deferred, e)
+		default:
 			w.set(e.slot, nil)
 			w.endStep()
 		}
+	}
+	if excess := len(wanted) + len(deferred) - list.Capacity(w.edit); excess > 0 {
+		return fmt.Errorf("the %s of the backup cannot replace those of the cluster without a gap; "+
+			"remove %d from the cluster", list.Plural, excess)
 	}
 	for _, e := range missing {
 		slot := e.slot
@@ -78,6 +92,10 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) {
 			slot = w.findSlot(list.First, nil)
 		}
 		w.set(slot, e)
+		w.endStep()
+	}
+	for _, e := range deferred {
+		w.set(e.slot, nil)
 		w.endStep()
 	}
 	// The slot of a rule is its ID, so entries return to their slots. The first one takes
@@ -91,6 +109,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) {
 		}
 		isFinal[e.slot] = true
 	}
+	return nil
 }
 
 // findSlot returns the slot of an entry, or a free one for nil. Such a slot must exist.
@@ -107,19 +126,18 @@ func (w *slotWriter) set(slot record.Setting, e *slotEntry) {
 	if e != nil {
 		value = e.value
 	}
-	w.slots[slot], w.pending[slot] = e, settingOverhead+len(value)
-	if bytes.Equal(value, w.edit.Setting(slot)) {
-		delete(w.pending, slot)
+	w.slots[slot] = e
+	w.size -= w.pending[slot]
+	delete(w.pending, slot)
+	if !bytes.Equal(value, w.edit.Setting(slot)) {
+		w.pending[slot] = settingOverhead + len(value)
+		w.size += w.pending[slot]
 	}
 }
 
 // endStep ends the current change if it is full.
 func (w *slotWriter) endStep() {
-	size := 0
-	for _, n := range w.pending {
-		size += n
-	}
-	if size > fullChangeSize {
+	if w.size > fullChangeSize {
 		w.endChange()
 	}
 }
@@ -138,6 +156,7 @@ func (w *slotWriter) endChange() {
 	}
 	copy(w.edit.Extra(), w.fingerprint[:])
 	clear(w.pending)
+	w.size = 0
 	for _, list := range []*slots.Kind{&keyList.Kind, &ruleList.Kind} {
 		used := list.Limit
 		for used > 0 && w.slots[list.Setting(used-1)] == nil {

@@ -3,7 +3,6 @@ package access
 import (
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
@@ -14,8 +13,7 @@ import (
 // otherwise it is zero. The address and transport of the client do not matter, so no other rule can
 // lift the limit.
 func (s *Snapshot) Writer(client Client, zone record.Name) record.Writer {
-	limits := func(r Rule) bool { return r.Limits(client, zone) }
-	if !s.hasOwnRules || !slices.ContainsFunc(s.rules[zone.Lower()], limits) && !slices.ContainsFunc(s.rules[EveryZone], limits) {
+	if !s.hasOwnRules || !s.anyRule(&client, zone, func(r *Rule) bool { return r.limitsIn(client, zone) }) {
 		return record.Writer{}
 	}
 	return record.Writer{ID: client.OwnerID(), Limited: true}
@@ -23,7 +21,12 @@ func (s *Snapshot) Writer(client Client, zone record.Name) record.Writer {
 
 // Limits reports whether the rule limits a client to its own records in a zone.
 func (r *Rule) Limits(client Client, zone record.Name) bool {
-	return r.Own && r.matchesPrincipal(client) && (r.Zone == EveryZone || r.Zone.Equal(zone)) && r.appliesToZone(zone)
+	return (r.Zone == EveryZone || r.NamesZone(zone)) && r.limitsIn(client, zone)
+}
+
+// limitsIn is Limits for one of the rule's zones.
+func (r *Rule) limitsIn(client Client, zone record.Name) bool {
+	return r.Own && r.matchesPrincipal(client) && r.appliesTo(client, zone)
 }
 
 // OwnerID returns the client's identity as an owner of records; empty without a key, token or user.

@@ -20,7 +20,7 @@ func (g *Guards) OpenTo(from []netip.Prefix, apexKey []byte) bool {
 		return true
 	}
 	rules, guarded := g.zones[string(apexKey)]
-	return !guarded || admitAll(rules, &Rule{Prefixes: from})
+	return !guarded || admitAll(&Rule{Prefixes: from}, rules)
 }
 
 // OpenToAllOf reports whether all clients of the first zone, including its secondaries, may read
@@ -50,7 +50,7 @@ func (g *Guards) openToQueryClients(zone record.Name, apexKey []byte) bool {
 		return false
 	}
 	rules, guarded := g.zones[string(zone.Key())]
-	return guarded && !slices.ContainsFunc(rules, func(r Rule) bool { return !admitAll(g.zones[string(apexKey)], &r) })
+	return guarded && !slices.ContainsFunc(rules.list(), func(r *Rule) bool { return !admitAll(r, g.zones[string(apexKey)]) })
 }
 
 // openToSecondaries reports whether all clients whose transfers contain the records of an audience
@@ -62,16 +62,16 @@ func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 		return true
 	}
 	queries := g.zones[string(apexKey)]
-	queriesAndTransfers := slices.Concat(queries, g.rules.transferRules(source))
-	for i := range secondaries {
-		r, allowed := &secondaries[i], queriesAndTransfers
+	transfers := newRuleSet(g.rules.transferRules(source), func(*Rule) bool { return true })
+	for _, r := range secondaries {
+		allowed := []*ruleSet{queries, transfers}
 		if a.View != "" && r.View != a.View {
 			continue
 		}
 		if g.rules.Writer(Client{Key: r.Key}, source).Limited {
-			allowed = queries
+			allowed = allowed[:1]
 		}
-		if !admitAll(allowed, r) {
+		if !admitAll(r, allowed...) {
 			return false
 		}
 	}
@@ -80,29 +80,25 @@ func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 
 // transferRules returns the rules that allow transfers of all records of a zone, or of any zone if
 // zone is empty. Generated records belong to no key, so rules with Own do not reveal them.
-func (s *Snapshot) transferRules(zone record.Name) (out []Rule) {
-	collect := func(rules []Rule) {
-		for _, r := range rules {
-			applies := zone == "" || r.appliesToZone(zone) && !s.Writer(Client{Key: r.Key}, zone).Limited
-			if r.Allow&Transfer != 0 && !r.Own && applies {
-				out = append(out, r)
-			}
-		}
-	}
+func (s *Snapshot) transferRules(zone record.Name) (out []*Rule) {
+	rules := s.all.list()
 	if zone != "" {
-		collect(s.rules[zone.Lower()])
-		collect(s.rules[EveryZone])
-		return out
+		rules = s.rulesOf(zone)
 	}
-	for _, rules := range s.rules {
-		collect(rules)
+	for _, r := range rules {
+		if r.Allow&Transfer == 0 || r.Own {
+			continue
+		}
+		if zone == "" || r.appliesToZone(zone) && !s.Writer(Client{Key: r.Key}, zone).Limited {
+			out = append(out, r)
+		}
 	}
 	return out
 }
 
-// admitAll reports whether rules allow queries or transfers to every client that matches the rule
-// clients.
-func admitAll(rules []Rule, clients *Rule) bool {
+// admitAll reports whether the rules of sets allow queries or transfers to every client that matches
+// the rule clients.
+func admitAll(clients *Rule, sets ...*ruleSet) bool {
 	from := clients.Prefixes
 	if len(from) == 0 {
 		from = allAddresses
@@ -110,10 +106,10 @@ func admitAll(rules []Rule, clients *Rule) bool {
 	for _, network := range from {
 		first := Client{From: network.Addr(), Key: clients.Key, TLS: clients.TLS}
 		contains := func(p netip.Prefix) bool { return p.Bits() <= network.Bits() && p.Contains(network.Addr()) }
-		admits := func(r Rule) bool {
+		admits := func(r *Rule) bool {
 			return r.allowsClient(first, Query|Transfer) && (len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, contains))
 		}
-		if !slices.ContainsFunc(rules, admits) {
+		if !slices.ContainsFunc(sets, func(s *ruleSet) bool { return s.any(&first, admits) }) {
 			return false
 		}
 	}

@@ -57,7 +57,7 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 
 func TestUnreadableQueryRuleOpensZoneToNoClient(t *testing.T) {
 	zone := record.MustName("source.test.")
-	s := &Snapshot{queryRules: map[string][]Rule{string(zone.Key()): {{Zone: zone, Allow: Query}}}} // as from denyQueriesRule
+	s := newSnapshot([]*Rule{{Zone: zone, Allow: Query}}) // as from denyQueriesRule
 	if s.Guards(nil).OpenTo(nil, zone.Key()) {
 		t.Error("the zone is open to all clients")
 	}

@@ -282,16 +282,16 @@ const (
 	// SettingGrace is the time before which no lease ends, as encoded by cluster/leases. Releases up
 	// to ff0ed9c0 store and ignore it.
 	SettingGrace Setting = 13
-	// SettingKeys is the first of MaxAccess settings with one TSIG key each. SettingRules is the
+	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000
 	SettingRules Setting = 0x2000
 	// SettingMembers is the first of MaxMemberParts settings that together hold the member table,
 	// as encoded by package cluster.
 	SettingMembers Setting = 0x3000
-	// SettingToken is the first of MaxTokens settings with one token each.
+	// SettingToken is the first of MaxCredentials settings with one token each.
 	SettingToken Setting = 0x4000
-	// SettingUser is the first of MaxUsers settings with one user each.
+	// SettingUser is the first of MaxCredentials settings with one user each.
 	SettingUser Setting = 0x5000
 	// SettingTrials is the first of MaxTrials settings with one Trial each. Only the state machine
 	// sets them. Deleting one confirms its change.
@@ -321,7 +321,11 @@ const MaxSessions = 4096
 // MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64
 
-// MaxUsers is the maximum number of users who sign in by name.
+// MaxCredentials is the maximum number of tokens, of users, of TSIG keys and of access rules, from
+// CredentialsLevel on.
+const MaxCredentials = 4096
+
+// MaxUsers is the maximum number of users who sign in by name, below CredentialsLevel.
 const MaxUsers = 256
 
 // MaxMemberParts is the maximum number of settings for the member table. 100 nodes with the longest
@@ -332,11 +336,10 @@ const MaxMemberParts = 8
 // all countries needs a quarter of that.
 const MaxMapParts = 1024
 
-// MaxAccess is the maximum number of TSIG keys, and of access rules.
+// MaxAccess is the maximum number of TSIG keys, and of access rules, below CredentialsLevel.
 const MaxAccess = 1000
 
-// MaxTokens is the maximum number of tokens. Each client program needs one, and a presented token
-// is compared with all of them.
+// MaxTokens is the maximum number of tokens below CredentialsLevel.
 const MaxTokens = 256
 
 // MaxSetting is the maximum length of a setting in bytes. Settings are read completely and are part

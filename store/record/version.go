@@ -27,6 +27,10 @@ const CorrectedLevel = version6
 // list of sessions, which replace the entries of ended sessions.
 const SessionLimitLevel = version7
 
+// CredentialsLevel is the feature level from which nodes read MaxCredentials slots of each list, and
+// access rules that list several zones or compare the name of a token.
+const CredentialsLevel = version7
+
 // ValidationLevel is the feature level that ZoneValidation requires.
 const ValidationLevel = version6
 

@@ -125,8 +125,12 @@ func (l *List[T]) Add(e *Edit, entry T) (slot int) {
 	for slot < used && e.Setting(l.Setting(slot)) != nil {
 		slot++
 	}
-	if slot == l.Limit {
-		e.err = cmp.Or(e.err, fmt.Errorf("the limit of %d %s is reached; remove some first", l.Limit, l.Plural))
+	if capacity := l.Capacity(e); slot >= capacity {
+		advice := "remove some first"
+		if capacity < l.Limit {
+			advice += fmt.Sprintf(", or raise it to %d: upgrade all nodes, and run `eider cluster upgrade finish`", l.Limit)
+		}
+		e.err = cmp.Or(e.err, fmt.Errorf("the limit of %d %s is reached; %s", capacity, l.Plural, advice))
 		return slot
 	}
 	if slot == used {
@@ -186,6 +190,9 @@ func statedLevel(op *record.Op) (level uint16) {
 		level = k.Level
 		if k.ValueLevel != nil && len(op.Data) > 0 {
 			level = max(level, k.ValueLevel(op.Data[0]))
+		}
+		if k.ReleasedLimit > 0 && int(op.Type-k.First) >= k.ReleasedLimit {
+			level = max(level, record.CredentialsLevel)
 		}
 	}
 	if level < record.FirstStatedLevel {

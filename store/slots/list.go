@@ -5,6 +5,7 @@ package slots
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,15 +17,17 @@ import (
 
 // Kind is the part of a list that does not depend on the type of its entries.
 type Kind struct {
-	Name       string         // of an entry, in the audit log
-	Plural     string         // of the entries, in messages
-	First      record.Setting // holds slot 0
-	Limit      int            // number of slots
-	Counter    Counter
-	Position   int                       // among the Counter.Lists
-	Level      uint16                    // feature level that changes require
-	ValueLevel func(value []byte) uint16 // returns the level of a value that needs a higher one; may be nil
-	Restore    RestoreStep
+	Name   string         // of an entry, in the audit log
+	Plural string         // of the entries, in messages
+	First  record.Setting // holds slot 0
+	Limit  int            // number of slots
+	// ReleasedLimit is the number of slots below record.CredentialsLevel; 0: Limit.
+	ReleasedLimit int
+	Counter       Counter
+	Position      int                       // among the Counter.Lists
+	Level         uint16                    // feature level that changes require
+	ValueLevel    func(value []byte) uint16 // returns the level of a value that needs a higher one; may be nil
+	Restore       RestoreStep
 
 	Content // set by Declare
 }
@@ -41,6 +44,8 @@ type Content interface {
 type List[T any] struct {
 	Kind
 	Key func(T) string // identifies an entry; without it, only the slot does
+	// Terms returns further texts by which an Index finds an entry. Entries may share them.
+	Terms func(T) []string
 	// Decode reports false for an invalid entry, which keeps its slot. The default is json.Unmarshal.
 	Decode func(value []byte) (T, bool)
 	// Describe returns the audit text, without secrets. label has the name, number and key.
@@ -102,6 +107,21 @@ func OrEmpty(view View) (View, error) {
 // Setting returns the setting that holds a slot.
 func (k *Kind) Setting(slot int) record.Setting { return k.First + record.Setting(slot) }
 
+// Capacity returns the number of slots at the feature level of a view. If the cluster has no level
+// yet, the level that the change states decides.
+func (k *Kind) Capacity(view Reader) int {
+	if k.ReleasedLimit > 0 && IsBelowLevel(view, record.CredentialsLevel) {
+		return k.ReleasedLimit
+	}
+	return k.Limit
+}
+
+// IsBelowLevel reports whether a view has a feature level, which is lower than level.
+func IsBelowLevel(view Reader, level uint16) bool {
+	value := view.Setting(record.SettingLevel)
+	return len(value) == 2 && binary.BigEndian.Uint16(value) < level
+}
+
 // Values iterates over the slots and their values, including invalid ones.
 func (k *Kind) Values(view Reader) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
@@ -124,7 +144,8 @@ func (l *List[T]) All(view Reader) iter.Seq2[int, T] {
 	}
 }
 
-// Find returns the valid entry with a key, and its slot.
+// Find returns the valid entry with a key, and its slot. It decodes the entries one by one; long
+// lists use an Index.
 func (l *List[T]) Find(view Reader, key string) (entry T, slot int, ok bool) {
 	for slot, entry := range l.All(view) {
 		if l.Key(entry) == key {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"net/netip"
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -91,11 +92,12 @@ type Options struct {
 
 	Inspector *inspect.Inspector // provides statistics, lookups and the verification of delegations; may be nil
 
-	External func() string // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
+	External func() string         // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
+	Proxies  func() []netip.Prefix // returns the proxies whose X-Forwarded-For counts for DynDNS2; may be nil
 
 	OpenID func() *oidc.Client // returns the OpenID provider; nil: none is configured
 	Groups func() []string     // returns the groups of the OpenID provider that access rules may name; may be nil
-	Log    *slog.Logger        // for failed sign-ins at the OpenID provider; may be nil
+	Log    *slog.Logger        // for failed sign-ins at the OpenID provider and refused DynDNS2 updates; may be nil
 }
 
 // Env contains what all requests of a server share.
@@ -107,6 +109,9 @@ type Env struct {
 
 // NewEnv returns the Env of a server.
 func NewEnv(o *Options) *Env {
+	if o.Rules == nil {
+		o.Rules = access.NewCache(access.NewSecret("")).At
+	}
 	env := &Env{Options: o, Backend: o.Door}
 	if backend, ok := o.Door.(interface{ AdminServer() *admin.Server }); ok {
 		env.Admin = backend.AdminServer()

@@ -220,14 +220,9 @@ const maxAdminContacts = 3
 
 // AdminContacts returns a sentence that names who can grant permissions.
 func (env *Env) AdminContacts() string {
-	users, err := env.Backend.People()
-	if err != nil {
-		users = nil
-	}
-	users = slices.DeleteFunc(users, func(p tokens.User) bool { return p.Role != tokens.Admin || !p.Password })
-	names := []string{}
-	for _, p := range users[:min(len(users), maxAdminContacts)] {
-		names = append(names, p.Name)
+	var names []string
+	if env.Admin != nil {
+		names = env.Admin.Administrators(maxAdminContacts)
 	}
 	return strings.Join(append(names, "the operator of the nodes"), " or ") + " can grant the permission"
 }

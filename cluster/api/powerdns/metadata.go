@@ -37,11 +37,11 @@ const (
 	customPrefix      = "X-"
 )
 
-func metadataOf(state operator.Reader, apex record.Name, kind string) []string {
+func metadataOf(c *endpoint.Call, state operator.Reader, apex record.Name, kind string) []string {
 	original := apiClientDataOf(state, apex).Metadata[kind]
 	switch kind {
 	case kindAllowAXFRFrom, kindTSIGAllowAXFR:
-		return inClientOrder(transferList(state, apex, kind == kindTSIGAllowAXFR), original, func(text string) string {
+		return inClientOrder(transferList(c.Rules(state), apex, kind == kindTSIGAllowAXFR), original, func(text string) string {
 			entry, _ := parseTransferEntry(text, kind == kindTSIGAllowAXFR) // the value was validated when it was stored
 			return entry
 		})
@@ -69,7 +69,7 @@ func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) erro
 		maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
-		if values := metadataOf(state, z.Apex, kind); len(values) > 0 {
+		if values := metadataOf(c, state, z.Apex, kind); len(values) > 0 {
 			out = append(out, metadata{"Metadata", kind, values})
 		}
 	}
@@ -78,7 +78,7 @@ func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) erro
 
 func getMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	kind := strings.ToUpper(c.R.PathValue("kind"))
-	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(state, z.Apex, kind)})
+	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(c, state, z.Apex, kind)})
 }
 
 var errNoMetadata = endpoint.Invalidf(`metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
@@ -140,7 +140,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 			kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
 	}
 	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
-		values := update(metadataOf(state, z.Apex, kind))
+		values := update(metadataOf(c, state, z.Apex, kind))
 		saved, err := apiClientDataOf(state, z.Apex).withMetadata(kind, values).saveChange(state, z.Apex)
 		if err != nil {
 			return saved, err
@@ -163,7 +163,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 		return nil, err
 	}
 	defer state.Close()
-	return metadataOf(state, z.Apex, kind), nil
+	return metadataOf(c, state, z.Apex, kind), nil
 }
 
 // withMetadata returns a copy of the data with new values of a kind.

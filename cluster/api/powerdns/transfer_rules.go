@@ -17,7 +17,7 @@ import (
 // isTransferRule reports whether a rule corresponds to an entry in the list of keys (byKey) or
 // networks.
 func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
-	if !r.Zone.Equal(apex) || r.Allow&access.Transfer == 0 || r.TLS || r.Own {
+	if r.Allow&access.Transfer == 0 || r.TLS || r.Own || !r.NamesZone(apex) {
 		return false
 	}
 	if byKey {
@@ -38,9 +38,9 @@ func transferEntries(r *access.Rule) (out []string) {
 }
 
 // transferList returns one of the lists for a zone.
-func transferList(state operator.Reader, apex record.Name, byKey bool) []string {
+func transferList(rules *access.Snapshot, apex record.Name, byKey bool) []string {
 	out := []string{}
-	for _, r := range access.RulesIn(state) {
+	for _, r := range rules.RulesNaming(apex, access.Transfer) {
 		if isTransferRule(&r, apex, byKey) {
 			out = append(out, transferEntries(&r)...)
 		}

@@ -155,7 +155,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		SOAEditAPI:    soaEditAPI(state, z.Apex),
 		APIRectify:    data.APIRectify,
 		NSEC3Param:    nsec3Param(state, z.Apex),
-		PrimaryKeys:   transferList(state, z.Apex, true),
+		PrimaryKeys:   transferList(c.Rules(state), z.Apex, true),
 		SecondaryKeys: primaryKeyIDs(state, z.Apex),
 	}
 	for i := range full.PrimaryKeys {

@@ -7,8 +7,8 @@ import { h } from './dom.js';
 import { openCreate, showKey } from './create_access.js';
 import { icon } from './icons.js';
 import { VIEW, typeName } from './view_records.js';
-import { emptyState, row, table, iconButton, pageHeader, loadError } from './components.js';
-import { describeRule } from './rights.js';
+import { emptyState, row, table, iconButton, pageHeader, loadError, searchField } from './components.js';
+import { describeRule, zonesOf } from './rights.js';
 import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
 import { openRoleForm } from './user_role.js';
@@ -19,8 +19,9 @@ import { formatDate, t } from './text.js';
  * @typedef {{name: string, role: string, made: string, invited?: string, password: boolean, factor?:
  * boolean}} User
  * @typedef {{name: string, algorithm: string}} Key
- * @typedef {{id?: number, zone: string, key?: string, token?: string, person?: string, group?: string, prefixes?: string[], tls?:
- * boolean, allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, expires?: number}} Rule
+ * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
+ * prefixes?: string[], tls?: boolean,
+ * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, expires?: number}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
 
@@ -59,7 +60,7 @@ const removeFactor = (name) =>
 /** The token, user, group or addresses of a rule as text. @param {Rule} r */
 const ruleSubject = (r) =>
   [
-    r.token && `${t.token} ${r.token}`,
+    r.token && (r.token === '*' ? t.anyToken : `${t.token} ${r.token}`),
     r.person,
     r.group && `${t.group} ${r.group}`,
     r.key && `${t.key} ${withoutDot(r.key)}`,
@@ -71,8 +72,20 @@ const ruleSubject = (r) =>
 /** The permissions of a rule as text. @param {Rule} r */
 const rulePermission = (r) =>
   r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
-/** @param {Rule} r */
-const ruleZone = (r) => (/^\*\.?$/.test(r.zone) ? t.everyZone : displayName(r.zone));
+/** @param {Kind} kind @param {any} x an entry of that list */
+const searchText = (kind, x) => (kind === 'rules' ? `${ruleSubject(x)} ${x.owner} ${zonesOf(x).join(' ')}` : x.name).toLowerCase();
+
+const maxRows = 100; // of each list; the search finds the others
+const maxZones = 3; // of a rule
+let search = '';
+
+/** The zones of a rule as text, starting with those that match the search. @param {Rule} r */
+function ruleZone(r) {
+  const zones = zonesOf(r).toSorted((a, b) => Number(b.includes(search.toLowerCase())) - Number(a.includes(search.toLowerCase())));
+  const text = (/** @type {string[]} */ list) => list.map((zone) => (/^\*\.?$/.test(zone) ? t.everyZone : displayName(zone))).join(', ');
+  if (zones.length <= maxZones) return text(zones);
+  return h('details', null, h('summary', null, text(zones.slice(0, 1)), t.moreZones(zones.length - 1)), text(zones.slice(1)));
+}
 
 /** @param {Token} x */
 const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < new Date() ? t.isExpired : t.until(formatDate(x.expires)));
@@ -132,6 +145,9 @@ const listColumns = {
 /** @param {Kind} kind */
 function section(kind) {
   const { columns } = listColumns[kind];
+  const text = search.trim().toLowerCase();
+  const found = text ? lists[kind].filter((x) => searchText(kind, x).includes(text)) : lists[kind];
+  const shown = found.slice(0, maxRows);
   return h(
     'section.access',
     { key: kind },
@@ -139,15 +155,21 @@ function section(kind) {
       'div.tools',
       null,
       h('h2', null, t.kinds[kind]),
-      h('p.count', null, t.kindsHow[kind], !lists[kind].length && `; ${t.noneYet}`),
+      h(
+        'p.count',
+        null,
+        t.kindsHow[kind],
+        !lists[kind].length && `; ${t.noneYet}`,
+        shown.length < lists[kind].length && t.partOfList(shown.length, lists[kind].length),
+      ),
       h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind]),
     ),
-    lists[kind].length > 0 &&
+    shown.length > 0 &&
       table(
         '',
         t.kinds[kind],
         [...columns, t.colActions],
-        lists[kind].map((one) => {
+        shown.map((one) => {
           const { id, name, cells, more } = listColumns[kind].row(one);
           return row(
             { key: `${id}` },
@@ -234,7 +256,15 @@ export function accessPage() {
   return h(
     'div',
     { key: 'access' },
-    pageHeader('', t.access),
+    pageHeader(
+      '',
+      t.access,
+      (search || kinds.some((kind) => lists[kind].length > 10)) &&
+        searchField(t.searchAccess, search, (text) => {
+          search = text;
+          redraw();
+        }),
+    ),
     loadError(lists.why),
     permissionForm(),
     lists.done && kinds.map(section),

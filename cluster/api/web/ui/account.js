@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { zoneLink } from './links.js';
 import { factorSection } from './second_factor.js';
 import { notice, row, table, pageHeader } from './components.js';
-import { isRestricted, describeRule } from './rights.js';
+import { isRestricted, describeRule, zonesOf } from './rights.js';
 import { confirmDiscard } from './review.js';
 import { sessions } from './sessions.js';
 import { changePassword, hasPassword, signOut } from './signin.js';
@@ -23,11 +23,13 @@ export function rightsSection() {
         '',
         t.yourPermissions,
         [t.zone, t.youMayChange],
-        rules.map((r) =>
-          row(
-            { key: `${r.id}` },
-            /^\*\.?$/.test(r.zone) ? t.everyZone : h('a', { href: zoneLink(r.zone) }, displayName(r.zone)),
-            describeRule(r),
+        rules.flatMap((r) =>
+          zonesOf(r).map((zone) =>
+            row(
+              { key: `${r.id} ${zone}` },
+              /^\*\.?$/.test(zone) ? t.everyZone : h('a', { href: zoneLink(zone) }, displayName(zone)),
+              describeRule(r),
+            ),
           ),
         ),
       ),

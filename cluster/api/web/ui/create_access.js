@@ -57,10 +57,11 @@ async function buildRequest() {
   const f = form.fields;
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
+  const zones = splitList(f.zone);
   return [
     '/eider/v1/rules',
     {
-      zone: f.zone.trim() || '*',
+      ...(zones.length > 1 ? { zones } : { zone: f.zone.trim() ? zones[0] : '*' }),
       ...subjectField(f.who),
       allow: [f.allow],
       owner: ruleNames(),
@@ -179,7 +180,7 @@ const fields = {
     formField(form.fields, 'secret', t.secret, t.secretHow),
   ],
   rules: () => [
-    selectField('who', t.appliesTo, [['', t.anyone], ...ruleSubjects()]),
+    selectField('who', t.appliesTo, [['', t.anyone], ...ruleSubjects(), ['token *', t.anyToken]]),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),

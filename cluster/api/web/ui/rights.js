@@ -29,6 +29,9 @@ export async function reloadRole() {
   dispatchEvent(new Event('hashchange'));
 }
 
+/** @param {Rule} r */
+export const zonesOf = (r) => r.zones ?? [r.zone ?? ''];
+
 /** The owner names of a rule. @param {Rule} r @returns {[string, string]} the kind of match and the name */
 function ruleOwner(r) {
   const at = r.owner.indexOf(':');
@@ -36,12 +39,13 @@ function ruleOwner(r) {
 }
 
 /** @param {Rule} r @param {string} apex */
-const appliesToZone = (r, apex) => /^\*\.?$/.test(r.zone) || r.zone.toLowerCase() === apex.toLowerCase();
+const appliesToZone = (r, apex) => zonesOf(r).some((zone) => /^\*\.?$/.test(zone) || zone.toLowerCase() === apex.toLowerCase());
 
 /** @param {Rule} r @param {{name: string, type: string}} set */
 function covers(r, set) {
   if ((r.types?.length || ['POOL', 'ALIAS', VIEW].includes(set.type)) && !r.types?.includes(set.type)) return false;
   const [how, name] = ruleOwner(r);
+  if (how === 'self') return `token ${withoutDot(set.name)}`.toLowerCase() === withoutDot(state.session?.who ?? '').toLowerCase();
   const same = set.name.toLowerCase() === name.toLowerCase();
   return how === 'any' || (how === 'exact' ? same : isInZone(set.name, name) && !(how === 'wildcard' && same));
 }

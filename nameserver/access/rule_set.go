@@ -1,0 +1,132 @@
+package access
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// maxUnindexedRules is the number of rules up to which comparing all is faster than an index.
+const maxUnindexedRules = 8
+
+// ruleSet finds the rules of a client without visiting those of others. A nil set is empty.
+type ruleSet struct {
+	apex     record.Name
+	rules    []*Rule // in the order in which they were added
+	isHidden bool    // any rule has Hidden
+	index    *ruleIndex
+}
+
+// ruleIndex lists each rule under its key, token, user or group, or else under its prefixes.
+type ruleIndex struct {
+	byKey                    map[record.Name][]*Rule
+	byToken, byUser, byGroup map[string][]*Rule
+	byPrefix                 map[netip.Prefix][]*Rule
+	lengths4, lengths6       []int // of the keys of byPrefix
+}
+
+func (s *ruleSet) add(r *Rule) {
+	s.rules, s.isHidden = append(s.rules, r), s.isHidden || r.Hidden
+	switch {
+	case s.index != nil:
+		s.index.add(r)
+	case len(s.rules) > maxUnindexedRules:
+		s.index = new(ruleIndex)
+		for _, r := range s.rules {
+			s.index.add(r)
+		}
+	}
+}
+
+func (x *ruleIndex) add(r *Rule) {
+	switch {
+	case r.Key != "":
+		appendTo(&x.byKey, r.Key, r)
+	case r.Token != "":
+		appendTo(&x.byToken, r.Token, r)
+	case r.Person != "":
+		appendTo(&x.byUser, r.Person, r)
+	case r.Group != "":
+		appendTo(&x.byGroup, r.Group, r)
+	default:
+		for _, p := range r.Prefixes {
+			appendTo(&x.byPrefix, p.Masked(), r)
+			if lengths := x.lengthsFor(p.Addr()); !slices.Contains(*lengths, p.Bits()) {
+				*lengths = append(*lengths, p.Bits())
+			}
+		}
+	}
+}
+
+func appendTo[K comparable](m *map[K][]*Rule, key K, r *Rule) {
+	if *m == nil {
+		*m = map[K][]*Rule{}
+	}
+	(*m)[key] = append((*m)[key], r)
+}
+
+func (x *ruleIndex) lengthsFor(a netip.Addr) *[]int {
+	if a.Is4() {
+		return &x.lengths4
+	}
+	return &x.lengths6
+}
+
+// list returns all rules. The caller must not modify the result.
+func (s *ruleSet) list() []*Rule {
+	if s == nil {
+		return nil
+	}
+	return s.rules
+}
+
+// any reports whether a rule matches. It may skip the rules for other keys, tokens, users and groups,
+// and those that have only prefixes, none of which contains the client. It visits the others in any
+// order, possibly several times, and does not allocate.
+func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
+	if s == nil || s.index == nil {
+		return slices.ContainsFunc(s.list(), matches)
+	}
+	x := s.index
+	for _, rules := range [...][]*Rule{x.byKey[client.Key], x.byToken[client.Token], x.byToken[AnyToken], x.byUser[client.Person]} {
+		if slices.ContainsFunc(rules, matches) {
+			return true
+		}
+	}
+	for _, group := range client.Groups {
+		if slices.ContainsFunc(x.byGroup[group], matches) {
+			return true
+		}
+	}
+	from := client.From.Unmap()
+	for _, bits := range *x.lengthsFor(from) {
+		if p, err := from.Prefix(bits); err == nil && slices.ContainsFunc(x.byPrefix[p], matches) {
+			return true
+		}
+	}
+	return false
+}
+
+// matching returns the rules that any would find, in the order of their IDs.
+func (s *ruleSet) matching(client *Client, matches func(*Rule) bool) (out []*Rule) {
+	s.any(client, func(r *Rule) bool {
+		if matches(r) {
+			out = append(out, r)
+		}
+		return false
+	})
+	slices.SortFunc(out, func(a, b *Rule) int { return a.ID - b.ID })
+	return slices.Compact(out)
+}
+
+// newRuleSet returns the set of the rules that match.
+func newRuleSet(rules []*Rule, matches func(*Rule) bool) *ruleSet {
+	s := new(ruleSet)
+	for _, r := range rules {
+		if matches(r) {
+			s.add(r)
+		}
+	}
+	return s
+}
