@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/web"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/nameserver/access"
 )
 
 // maxActive is the number of requests that are handled at the same time. Up to maxWaiting others
@@ -41,11 +42,12 @@ type Server struct {
 	events       eventHub
 	limiter      rateLimiter
 	openAPI      func() []byte
+	dynDNSLog    access.LogLimiter
 }
 
 // Prefixes are the paths that a Server handles at http_loc. At the admin socket and at
 // operator_loc, it only handles those below EiderPrefix.
-var Prefixes = []string{"/api", "/eider/v1", "/ui", "/"}
+var Prefixes = []string{"/api", "/eider/v1", "/ui", dynDNSPath, "/"}
 
 // EiderPrefix is the path prefix of the Eider API.
 const EiderPrefix = endpoint.EiderPath + "/"
@@ -80,6 +82,10 @@ func New(o Options) *Server {
 // ServeHTTP finds the route of a request. It accepts the paths that PowerDNS clients send: with
 // double and trailing slashes, and a slash inside a name as %2F or =2F.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if isDynDNSPath(r) {
+		s.serveDynDNS(w, r)
+		return
+	}
 	if r.URL.Path == "/" || r.URL.Path == "/ui" || strings.HasPrefix(r.URL.Path, web.Root) {
 		if _, err := signin.Authorize(s.env, r, &route.Route{}); err != nil {
 			endpoint.WriteError(w, err)

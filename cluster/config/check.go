@@ -87,6 +87,7 @@ func (d *decoder) check(c *Config) {
 		}
 		use("operator_loc", n.OperatorLoc, "tcp", "192.0.2.1:8053", true)
 		use("http_loc", n.HTTPLoc, "tcp", "127.0.0.1:8080", true)
+		use("dyndns_loc", n.DynDNSLoc, "tcp", "192.0.2.1:443", true)
 		if n.AuditFile != "" {
 			d.checkUnique(dirs, "audit_file", path, filepath.Clean(n.AuditFile))
 		}

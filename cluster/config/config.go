@@ -129,9 +129,10 @@ type Node struct {
 	QueryXDP      []string // network interfaces on which UDP queries bypass the kernel's network stack
 	AdminLoc      string   // path of a Unix socket, or host:port
 	OperatorLoc   string   // host:port for remote operators, over TLS; optional
-	HTTPCert      string   // certificate and key files for HTTPLoc; optional
+	HTTPCert      string   // certificate and key files for HTTPLoc and DynDNSLoc; optional
 	HTTPKey       string
 	HTTPLoc       string // host:port for metrics and health; optional
+	DynDNSLoc     string // host:port for the DynDNS2 protocol alone; optional
 	ExternalURL   string // URL of HTTPLoc behind a reverse proxy; optional
 	DataDir       string
 	RaftDir       string // directory of the Raft log; defaults to DataDir

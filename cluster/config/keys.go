@@ -77,6 +77,7 @@ func (n *Node) fields() fields {
 		{"admin_loc", stringValue(&n.AdminLoc, `"/run/eider/0.sock" or "127.0.0.1:8053"`)},
 		{"operator_loc", stringValue(&n.OperatorLoc, `"192.0.2.1:8053"`)},
 		{"http_loc", stringValue(&n.HTTPLoc, `"127.0.0.1:8080"`)},
+		{"dyndns_loc", stringValue(&n.DynDNSLoc, `"192.0.2.1:443"`)},
 		{"external_url", urlValue(&n.ExternalURL)},
 		{"http_cert_file", stringValue(&n.HTTPCert, certExample)},
 		{"http_key_file", stringValue(&n.HTTPKey, keyExample)},

@@ -70,6 +70,7 @@ var changedValues = map[string]string{
 	"nodes.ID.proxy_from":      `["192.0.2.5"]`,
 	"nodes.ID.admin_loc":       `"b"`,
 	"nodes.ID.operator_loc":    `"127.0.0.1:9"`,
+	"nodes.ID.dyndns_loc":      `"127.0.0.1:9"`,
 	"nodes.ID.http_loc":        `"127.0.0.1:9"`,
 	"nodes.ID.data_dir":        `"b"`,
 	"nodes.ID.raft_dir":        `"b"`,

@@ -132,9 +132,13 @@ func (d *decoder) checkEncrypted(path string, n Node) {
 	}
 }
 
-// checkHTTPTLS validates the certificate settings for http_loc.
+// checkHTTPTLS validates the certificate settings for http_loc and dyndns_loc.
 func (d *decoder) checkHTTPTLS(path string, c *Config, n Node) {
 	if n.HTTPCert == "" && n.HTTPKey == "" {
+		if isExposed(n.DynDNSLoc) && !c.HTTPAuth && !c.HTTPPlaintext {
+			d.problem("%s.dyndns_loc: %q would receive tokens unencrypted; set http_cert_file and http_key_file, "+
+				"or http_plaintext behind a proxy that terminates TLS", path, n.DynDNSLoc)
+		}
 		return
 	}
 	for _, f := range [2]struct {
@@ -146,7 +150,7 @@ func (d *decoder) checkHTTPTLS(path string, c *Config, n Node) {
 		}
 	}
 	switch {
-	case n.HTTPLoc == "":
+	case n.HTTPLoc == "" && n.DynDNSLoc == "":
 		d.problem("%s.http_cert_file: %q requires http_loc; for example \"192.0.2.1:443\"", path, n.HTTPCert)
 	case c.HTTPPlaintext:
 		d.problem("%s.http_cert_file: %q conflicts with http_plaintext, which is for a proxy that terminates TLS; remove one of them",
@@ -176,8 +180,7 @@ func (c *Config) CheckPlainText() error {
 		if n.RaftListen != "" {
 			key = "raft_listen"
 		}
-		host, _, _ := net.SplitHostPort(n.RaftBind()) // validated by Load
-		if ip, err := netip.ParseAddr(host); host == "" || err == nil && !ip.Unmap().IsLoopback() {
+		if isExposed(n.RaftBind()) {
 			exposed = append(exposed, join(join("nodes", n.ID), key))
 		}
 	}
@@ -185,4 +188,15 @@ func (c *Config) CheckPlainText() error {
 		return nil
 	}
 	return PlaintextError(strings.Join(exposed, ", "))
+}
+
+// isExposed reports whether other hosts can reach a listen address. It is false for a host name, and
+// for an invalid address.
+func isExposed(loc string) bool {
+	host, _, err := net.SplitHostPort(loc)
+	if err != nil {
+		return false
+	}
+	ip, err := netip.ParseAddr(host)
+	return host == "" || err == nil && !ip.Unmap().IsLoopback()
 }

@@ -134,7 +134,7 @@ func (f *certificateStore) issueNode(ca *pki.CA, n config.Node, life time.Durati
 		certFile, keyFile = config.NodeFiles(filepath.Dir(f.caFile), n.ID)
 	}
 	var hosts []string
-	for _, loc := range []string{n.RaftLoc, n.OperatorLoc, n.HTTPLoc} {
+	for _, loc := range []string{n.RaftLoc, n.OperatorLoc, n.HTTPLoc, n.DynDNSLoc} {
 		if host, _, err := net.SplitHostPort(loc); err == nil && host != "" && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}

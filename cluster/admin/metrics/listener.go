@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -54,13 +55,22 @@ func Listen(addr string, sources Sources, ready Ready, guard *Guard) (*Listener,
 // ListenBeside is like Listen, with additional handlers by path. They authenticate clients
 // themselves, even if there is a guard.
 func ListenBeside(addr string, sources Sources, ready Ready, guard *Guard, handlers map[string]http.Handler) (*Listener, error) {
-	l, err := net.Listen("tcp", addr)
+	listener, err := ListenFor(addr, routeByPath(handlers, guard.wrap(Handler(sources, ready))), guard, sources.Log)
 	if err != nil {
 		return nil, fmt.Errorf("http_loc: %w", err)
 	}
+	return listener, nil
+}
+
+// ListenFor is like Listen, but serves only handler, which authenticates clients itself.
+func ListenFor(addr string, handler http.Handler, guard *Guard, panicLog *slog.Logger) (*Listener, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
 	listener := &Listener{addr: l.Addr(), done: make(chan struct{})}
 	listener.http = &http.Server{
-		Handler:           httppanic.Recover(sources.Log, routeByPath(handlers, guard.wrap(Handler(sources, ready)))),
+		Handler:           httppanic.Recover(panicLog, handler),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,

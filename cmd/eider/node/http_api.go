@@ -2,9 +2,12 @@ package node
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"net/netip"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/nameserver"
 )
@@ -15,9 +18,21 @@ func (n *Node) newAPI() *api.Server {
 	return api.New(api.Options{
 		Door: n.admin, Plaintext: n.settings.Config.HTTPPlaintext, Version: n.settings.Version,
 		External: func() string { return n.activeConfig().node.ExternalURL },
+		Proxies:  func() []netip.Prefix { return n.activeConfig().node.ProxyFrom },
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
 		Rules: n.access.At, Notify: n.notifySecondaries, Settings: n.configValues, Figures: n.powerDNSStats,
 	})
+}
+
+// listenDynDNS opens dyndns_loc, if it is set, with the TLS configuration of http_loc.
+func (n *Node) listenDynDNS(s *api.Server) (err error) {
+	if n.settings.Node.DynDNSLoc == "" {
+		return nil
+	}
+	if n.dynDNS, err = metrics.ListenFor(n.settings.Node.DynDNSLoc, s.DynDNS(), n.metricsGuard(), n.log); err != nil {
+		return fmt.Errorf("dyndns_loc: %w", err)
+	}
+	return nil
 }
 
 // apiHandlers returns the handlers for the paths of the API at http_loc.

@@ -88,6 +88,7 @@ type Node struct {
 	reverse           *reverse.Maintainer
 	admin             *admin.Server
 	http              *metrics.Listener // nil without http_loc
+	dynDNS            *metrics.Listener // nil without dyndns_loc
 	fsm               atomic.Pointer[checkpoint.FSM]
 	proposer          *deferredProposer
 	isCutOff          atomic.Bool // no leader confirms reads (catchUpForQuery)
@@ -273,6 +274,9 @@ func (n *Node) stop(ctx context.Context) error {
 	n.stopSystemdStatus()
 	if n.configWatch != nil {
 		n.configWatch.close()
+	}
+	if n.dynDNS != nil {
+		errs = append(errs, n.dynDNS.Close())
 	}
 	if n.http != nil {
 		errs = append(errs, n.http.Close())

@@ -156,6 +156,9 @@ func (n *Node) listen(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err = n.listenDynDNS(more); err != nil {
+		return err
+	}
 	if _, err = n.admin.Listen(s.Node.AdminLoc); err != nil || s.Node.HTTPLoc == "" {
 		return err
 	}

@@ -121,7 +121,7 @@ func parseOwnAddresses(locs []string, lookup func(host string) []netip.Addr) *ch
 // clusterAddresses returns all known host:port pairs at which nodes of the cluster listen.
 func (n *Node) clusterAddresses() (locs []string) {
 	for _, node := range n.settings.Config.Nodes {
-		locs = append(locs, node.RaftLoc, node.RaftListen, node.AdminLoc, node.OperatorLoc, node.HTTPLoc)
+		locs = append(locs, node.RaftLoc, node.RaftListen, node.AdminLoc, node.OperatorLoc, node.HTTPLoc, node.DynDNSLoc)
 		locs = slices.Concat(locs, node.QueryLoc, node.QueryTLSLoc, node.QueryQUICLoc, node.QueryHTTPSLoc)
 	}
 	if c := n.proposer.get(); c != nil {

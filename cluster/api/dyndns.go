@@ -1,0 +1,264 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/signin"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// dynDNSPath is the path of the DynDNS2 protocol.
+const dynDNSPath = "/nic/update"
+
+// dynDNSTTL is the TTL of a new RRset in seconds. An existing one keeps its TTL.
+const dynDNSTTL = 60
+
+// The replies of the protocol. Clients search the whole body for these words, so it has no other text
+// than addresses. Some ignore the body unless the status is 200 or 401.
+const (
+	replyGood        = "good"
+	replyNoChange    = "nochg"
+	replyBadAuth     = "badauth"
+	replyBadAgent    = "badagent" // an invalid request
+	replyUnsupported = "!donator"
+	replyNotFQDN     = "notfqdn"
+	replyNumHost     = "numhost"
+	replyNoHost      = "nohost"
+	replyRefused     = "dnserr"
+	replyTryLater    = "911"
+)
+
+// DynDNS returns a handler that serves only the DynDNS2 protocol.
+func (s *Server) DynDNS() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close") // the next request of a router is minutes away
+		if !isDynDNSPath(r) {
+			http.Error(w, "Not Found: this address only serves "+dynDNSPath, http.StatusNotFound)
+			return
+		}
+		s.serveDynDNS(w, r)
+	})
+}
+
+func isDynDNSPath(r *http.Request) bool { return "/"+strings.Trim(r.URL.Path, "/") == dynDNSPath }
+
+// serveDynDNS responds with one line for each host name, or with one for a request that fails as a
+// whole.
+func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
+	h := w.Header()
+	h.Set("Content-Type", "text/plain; charset=utf-8")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cache-Control", "no-store")
+	var proxies []netip.Prefix
+	if s.Proxies != nil {
+		proxies = s.Proxies()
+	}
+	from, errFrom := dynDNSClient(received, proxies)
+
+	// Options of the other routes, such as force or Idempotency-Key, must not reach the change.
+	req := received.Clone(received.Context())
+	req.RemoteAddr, req.URL.RawQuery, req.Header = from.String(), "", http.Header{}
+
+	var replies []string
+	caller, err := s.authenticateDynDNS(received, req.RemoteAddr)
+	if err == nil {
+		var update dynDNSRequest
+		if update, err = parseDynDNSRequest(received.URL.RawQuery, from.Addr(), errFrom); err == nil {
+			replies, err = s.updateHosts(w, req, caller, &update)
+		}
+	}
+	if err != nil {
+		replies = []string{s.reportDynDNSError(w, req, caller, err)}
+	}
+	switch {
+	case received.Method != http.MethodGet:
+		h.Set("Allow", http.MethodGet)
+		w.WriteHeader(http.StatusMethodNotAllowed)
+	case replies[0] == replyBadAuth:
+		h.Set("WWW-Authenticate", `Basic realm="eider"`) // RFC 7617
+		w.WriteHeader(http.StatusUnauthorized)
+	}
+	_, _ = io.WriteString(w, strings.Join(replies, "\n")+"\n") // ignore clients that have disconnected
+}
+
+// authenticateDynDNS returns the caller whose token is the password of a request. It accepts no other
+// credential: a link on any web page could make a browser send its cookie or certificate.
+func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator.Caller, err error) {
+	if r.Method != http.MethodGet {
+		return none, dynDNSErrorf(replyBadAgent, "unsupported method; use GET")
+	}
+	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "none" { // browsers also store passwords
+		return none, dynDNSErrorf(replyBadAgent, "a web page has caused this request; enter the URL yourself")
+	}
+	if _, err := signin.Authorize(s.env, r, &route.Route{Role: route.NoAuth}); err != nil { // requires TLS
+		return none, dynDNSErrorf(replyBadAgent, "%v", err)
+	}
+	_, password, ok := r.BasicAuth()
+	if !ok {
+		return none, errNoPassword
+	}
+	if _, err := tokens.Parse(strings.TrimSpace(password)); err == nil {
+		// Clients stop after badauth or nohost, so these must not result from replication lag.
+		if err := s.catchUp(r.Context()); err != nil {
+			return none, err
+		}
+	}
+	caller, err := s.env.Backend.Redeem(password, from)
+	switch {
+	case err != nil:
+		return none, dynDNSErrorf(replyBadAuth, "%v", err)
+	case caller.Role != tokens.Rules && caller.Role != tokens.Admin:
+		return caller, dynDNSErrorf(replyBadAuth, "%s has the role %s, but this requires the role rules", caller.Who, caller.Role)
+	}
+	return caller, nil
+}
+
+var errNoPassword = dynDNSErrorf(replyBadAuth, "send a token as the password of Basic authentication")
+
+// catchUp waits until this node has all acknowledged changes.
+func (s *Server) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, endpoint.WriteLeaderWait)
+	defer cancel()
+	view, confirmed, err := s.env.Backend.View(ctx)
+	if err != nil {
+		return err
+	}
+	view.Close()
+	if !confirmed {
+		return errors.New("not done, may be repeated: this node has no leader")
+	}
+	return nil
+}
+
+// updateHosts makes one change for each host name, and returns the replies.
+func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller operator.Caller, update *dynDNSRequest) ([]string, error) {
+	release, err := s.acquireSlot(req.Context())
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	var replies []string
+	for _, host := range update.hosts {
+		reply := replyTryLater
+		if slices.Contains(replies, replyTryLater) { // waiting for each name would outlast the client
+			replies = append(replies, reply)
+			continue
+		}
+		handle := func(c *endpoint.Call) (err error) {
+			if err = s.limiter.wait(req.Context(), caller.Who); err == nil {
+				reply, err = updateHost(c, host, update)
+			}
+			return err
+		}
+		r := endpoint.NewRoute(http.MethodGet, dynDNSPath, tokens.Rules, "", nil, nil, nil, http.StatusOK, handle)
+		if err := r.Serve(s.env, w, req, caller, func() {}); err != nil {
+			reply = s.reportDynDNSError(w, req, caller, err)
+		}
+		replies = append(replies, reply)
+	}
+	return replies, nil
+}
+
+// updateHost replaces the addresses of a host in the families that the request has. It also submits
+// unchanged addresses, which checks the permission and renews their lease.
+func updateHost(c *endpoint.Call, host string, update *dynDNSRequest) (reply string, err error) {
+	name, err := parseDynDNSHost(host)
+	if err != nil {
+		return "", err
+	}
+	ops, isUnchanged, err := addressOps(c, name, update.addresses)
+	if err != nil {
+		return "", err
+	}
+	res, err := c.Submit(record.Change{Ops: ops})
+	switch {
+	case err != nil:
+		return "", err
+	case res.HasConflict():
+		return "", dynDNSErrorf(replyNoHost, "%s", res.Reason)
+	case isUnchanged:
+		return replyNoChange + " " + update.addressText(), nil
+	}
+	return replyGood + " " + update.addressText(), nil
+}
+
+// addressOps returns the ops that give a name sorted addresses, and whether it has them already.
+func addressOps(c *endpoint.Call, name record.Name, addresses []netip.Addr) (ops []record.Op, isUnchanged bool, err error) {
+	all, err := c.Backend.Now()
+	if err != nil {
+		return nil, false, err
+	}
+	defer all.Close()
+	// In a parent zone, which the caller might be allowed to change, the records would not be served.
+	view := c.Restrict(all)
+	zone, ok := all.ZoneOf(name)
+	if !ok || !endpoint.IsZoneVisible(view, zone.Apex) {
+		return nil, false, dynDNSErrorf(replyNoHost, "%s is in no zone that %s may change", name, c.Caller.Who)
+	}
+	for _, a := range addresses {
+		t := record.TypeAAAA
+		if a.Is4() {
+			t = record.TypeA
+		}
+		if len(ops) == 0 || ops[len(ops)-1].Type != t {
+			ops = append(ops, record.Op{Kind: record.OpReplaceRRset, Zone: zone.Apex, Owner: name, Type: t, TTL: dynDNSTTL})
+		}
+		op := &ops[len(ops)-1]
+		op.Data = append(op.Data, a.AsSlice())
+	}
+	isUnchanged = true
+	for i := range ops {
+		current := draft.RRsetIn(view, zone.ID, name, ops[i].Type)
+		if len(current.Data) > 0 {
+			ops[i].TTL = current.TTL
+		}
+		isUnchanged = isUnchanged && slices.EqualFunc(current.Data, ops[i].Data, slices.Equal)
+	}
+	return ops, isUnchanged, nil
+}
+
+// reportDynDNSError returns the reply for an error. The reason goes to a header and to the log, since
+// routers show at most the reply.
+func (s *Server) reportDynDNSError(w http.ResponseWriter, req *http.Request, caller operator.Caller, err error) string {
+	reply := dynDNSReply(err)
+	(&endpoint.Call{W: w}).SetWarning(err.Error())
+	isChallenge := errors.Is(err, errNoPassword) // many clients send the password only after a 401
+	if s.Log != nil && !isChallenge && s.dynDNSLog.Allow(time.Now()) {
+		s.Log.Info("DynDNS update refused", slog.String("who", caller.Who), slog.String("from", req.RemoteAddr),
+			slog.String("reply", reply), slog.String("why", err.Error()))
+	}
+	return reply
+}
+
+func dynDNSReply(err error) string {
+	var known *dynDNSError
+	if errors.As(err, &known) {
+		return known.reply
+	}
+	var httpErr *endpoint.Error
+	if !errors.As(err, &httpErr) {
+		return replyTryLater
+	}
+	switch httpErr.Status {
+	case http.StatusUnauthorized:
+		return replyBadAuth
+	case http.StatusForbidden, http.StatusNotFound, http.StatusConflict:
+		return replyNoHost
+	case http.StatusUnprocessableEntity:
+		return replyRefused
+	}
+	return replyTryLater
+}

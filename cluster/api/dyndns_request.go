@@ -1,0 +1,140 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// maxDynDNSHosts is the maximum number of host names in a request, as in the original protocol.
+const maxDynDNSHosts = 20
+
+// dynDNSRequest is the content of a DynDNS2 request.
+type dynDNSRequest struct {
+	hosts     []string     // as sent
+	addresses []netip.Addr // sorted, so IPv4 comes first
+}
+
+// unsupportedDynDNSOptions are parameters that request something else than new addresses. Clients send
+// them with values that switch them off. All other parameters are ignored.
+var unsupportedDynDNSOptions = []string{"offline", "wildcard", "mx", "backmx", "dry_run"}
+
+// parseDynDNSRequest parses the query of a request. from is the address of the client, or else
+// errFrom is the reason why it is unknown. Errors repeat no value, which might be a misplaced token.
+func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynDNSRequest, err error) {
+	query, err := url.ParseQuery(rawQuery)
+	if err != nil {
+		return r, dynDNSErrorf(replyBadAgent, "invalid query; separate parameters with & and escape %% and ; in values")
+	}
+	isOn := func(value string) bool {
+		return !slices.Contains([]string{"no", "off", "nochg", "false", "0"}, strings.ToLower(value))
+	}
+	for _, name := range unsupportedDynDNSOptions {
+		if slices.ContainsFunc(splitValues(query[name]), isOn) {
+			return r, dynDNSErrorf(replyUnsupported, "the option %s is not supported; switch it off", name)
+		}
+	}
+	r.hosts = splitValues(query["hostname"])
+	switch {
+	case len(r.hosts) == 0:
+		return r, dynDNSErrorf(replyNotFQDN, "the parameter hostname is missing; for example hostname=home.example.com")
+	case len(r.hosts) > maxDynDNSHosts:
+		return r, dynDNSErrorf(replyNumHost, "%d host names; send at most %d in a request", len(r.hosts), maxDynDNSHosts)
+	}
+	for _, text := range splitValues(slices.Concat(query["myip"], query["myipv6"])) {
+		a, err := netip.ParseAddr(text)
+		a = a.Unmap()
+		if err != nil || a.Zone() != "" || a.IsUnspecified() || a.IsMulticast() {
+			return r, dynDNSErrorf(replyBadAgent, "myip: invalid address of a host; for example myip=192.0.2.1,2001:db8::1")
+		}
+		r.addresses = append(r.addresses, a)
+	}
+	if len(r.addresses) == 0 {
+		r.addresses = []netip.Addr{from}
+		return r, errFrom
+	}
+	slices.SortFunc(r.addresses, netip.Addr.Compare)
+	r.addresses = slices.Compact(r.addresses)
+	return r, nil
+}
+
+// splitValues returns the items of comma-separated lists. Routers leave an item empty if they have no
+// address of its family.
+func splitValues(lists []string) []string {
+	return strings.FieldsFunc(strings.Join(lists, ","), func(c rune) bool { return c == ',' || c == ' ' })
+}
+
+// parseDynDNSHost parses one host name of a request.
+func parseDynDNSHost(text string) (record.Name, error) {
+	name, err := zonefile.ParseName(text)
+	isInvalid := func(c rune) bool { return c < ' ' || strings.ContainsRune(`\@:/<>"'`, c) }
+	if err != nil || !strings.Contains(strings.TrimSuffix(text, "."), ".") || strings.ContainsFunc(text, isInvalid) {
+		return "", dynDNSErrorf(replyNotFQDN, "hostname: invalid or incomplete name; for example home.example.com")
+	}
+	return name, nil
+}
+
+// addressText returns the addresses as they appear in a reply.
+func (r *dynDNSRequest) addressText() string {
+	var texts []string
+	for _, a := range r.addresses {
+		texts = append(texts, a.String())
+	}
+	return strings.Join(texts, ",")
+}
+
+// dynDNSClient returns the client of a request. Each of the trusted proxies appends its own client to
+// X-Forwarded-For, so the last entry that is not one of them counts. If the client is unknown, the
+// result is the closest known sender, with an error.
+func dynDNSClient(r *http.Request, proxies []netip.Prefix) (netip.AddrPort, error) {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return from, dynDNSErrorf(replyBadAgent, "the connection has no IP address; send myip")
+	}
+	from = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
+	isProxy := func() bool {
+		return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from.Addr()) })
+	}
+	forwarded := splitValues(r.Header.Values("X-Forwarded-For"))
+	if !isProxy() && (len(forwarded) > 0 || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Real-IP") != "") {
+		return from, dynDNSErrorf(replyBadAgent, "%v has forwarded the request, but proxy_from does not list it; list it, or send myip",
+			from.Addr())
+	}
+	for ; isProxy(); forwarded = forwarded[:len(forwarded)-1] {
+		var next netip.Addr
+		if len(forwarded) > 0 {
+			next = parseForwardedAddress(forwarded[len(forwarded)-1])
+		}
+		if !next.IsValid() {
+			return from, dynDNSErrorf(replyBadAgent, "the proxy %v sent no client address in X-Forwarded-For; configure it, or send myip",
+				from.Addr())
+		}
+		from = netip.AddrPortFrom(next, 0)
+	}
+	return from, nil
+}
+
+// parseForwardedAddress parses an address with an optional port. The result is zero if it is invalid.
+func parseForwardedAddress(text string) netip.Addr {
+	a, err := netip.ParseAddr(text)
+	if err != nil {
+		withPort, _ := netip.ParseAddrPort(text)
+		a = withPort.Addr()
+	}
+	return a.Unmap().WithZone("")
+}
+
+// dynDNSError is a failure with its reply.
+type dynDNSError struct{ reply, reason string }
+
+func (e *dynDNSError) Error() string { return e.reason }
+
+func dynDNSErrorf(reply, format string, args ...any) error {
+	return &dynDNSError{reply, fmt.Sprintf(format, args...)}
+}

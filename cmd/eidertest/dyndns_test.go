@@ -1,0 +1,150 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// dynDNSRequest sends a request to an address, and returns the status and the lines of the response.
+func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...string) string {
+	t.Helper()
+	req, err := http.NewRequest(method, "http://"+addr+"/nic/update?"+query, nil)
+	must(t, err)
+	if token != "" {
+		req.SetBasicAuth(token, token)
+	}
+	for pair := range slices.Chunk(headers, 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
+	req.Host = req.Header.Get("Host")
+	res, err := (&http.Client{Timeout: eidertest.Patience}).Do(req)
+	must(t, err)
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	must(t, err)
+	if warning := res.Header.Get("Eider-Warning"); warning != "" {
+		t.Logf("%s: %s", query, warning)
+	}
+	return fmt.Sprint(res.StatusCode, " ", strings.ReplaceAll(strings.TrimSpace(string(body)), "\n", "; "))
+}
+
+func TestDynDNS(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node, auditFile := c.Nodes[0], filepath.Join(c.Dir, "audit.log")
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	addr := fmt.Sprint("127.0.0.1:", ports[0])
+	must(t, node.Own(map[string]any{"dyndns_loc": addr, "audit_file": auditFile}))
+	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
+	run(t, c, "key", "init-secret")
+	must(t, node.Start("-z", zoneFile(c)))
+	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	tokens := map[string]string{"unknown": "eider_" + strings.Repeat("A", 43), "invalid": "secret-word"}
+	for name, role := range map[string]string{
+		"home.zone.test": "rules", "www.zone.test": "rules", "read.zone.test": "read", "acme": "rules", "wide": "rules", "root": "admin",
+	} {
+		tokens[name] = apiToken(t, c, name, role)
+	}
+	out := run(t, c, strings.Fields("acl add --zone zone.test --token * --owner self --allow update --type A,AAAA --own --expires 1d")...)
+	if !strings.Contains(out, "2 existing tokens: home.zone.test www.zone.test") {
+		t.Errorf("no warning about existing tokens: %s", out)
+	}
+	runLines(t, c, "zone create other.test", "zone create child.zone.test", "record add alias.zone.test CNAME www.zone.test.",
+		"record add slow.zone.test 900 A 192.0.2.5", "acl add --zone zone.test,other.test --token wide --allow update")
+	want := func(who, query, want string, headers ...string) {
+		t.Helper()
+		if got := dynDNSRequest(t, http.MethodGet, addr, tokens[who], query, headers...); got != want {
+			t.Errorf("%s, %s %q: got %q, want %q", who, query, headers, got, want)
+		}
+	}
+	const home, update = "home.zone.test", "hostname=home.zone.test&myip=192.0.2.66"
+	want(home, "hostname=home.zone.test", "200 good 127.0.0.1")
+	want(home, "hostname=HOME.zone.test.&myip=2001:db8::1,192.0.2.1", "200 good 192.0.2.1,2001:db8::1")
+	want(home, "hostname=home.zone.test&myip=192.0.2.2&owner=x&expires=1s&confirm=1s", "200 good 192.0.2.2")
+
+	soa, listed := node.Data("zone.test.", dns.TypeSOA), run(t, c, "record", "list", home)
+	if !strings.Contains(listed, "token:home.zone.test") {
+		t.Errorf("the records have no owner: %s", listed)
+	}
+	must(t, eidertest.Until("the lease is renewed", func() bool {
+		want(home, "hostname=home.zone.test&myip=192.0.2.2", "200 nochg 192.0.2.2")
+		return run(t, c, "record", "list", home) != listed
+	}))
+	var link struct{ Link string }
+	must(t, json.Unmarshal([]byte(run(t, c, "web", "--json")), &link))
+	_, secret, _ := strings.Cut(link.Link, "#link=")
+	_, _, header := apiClient{t, node, ""}.do("POST", "/eider/v1/session", `{"link":"`+secret+`"}`)
+	cookie, _, _ := strings.Cut(header.Get("Set-Cookie"), ";")
+	if got := dynDNSRequest(t, http.MethodGet, node.HTTP, "", update, "Cookie", cookie); cookie == "" || got != "401 badauth" {
+		t.Errorf("with the cookie %q: %s", cookie, got)
+	}
+	for _, who := range []string{"", "unknown", "invalid", "read.zone.test"} {
+		want(who, update, "401 badauth")
+	}
+	want("", update, "401 badauth", "X-API-Key", tokens["root"])
+	want("acme", update, "200 nohost")
+	want("acme", "hostname=www.zone.test&myip=192.0.2.80", "200 nohost") // not nochg
+	want("www.zone.test", "hostname=www.zone.test&myip=192.0.2.80", "200 nohost")
+	want("www.zone.test", "hostname=www.zone.test&myip=192.0.2.66", "200 nohost")
+	want("root", update+"&force=1", "200 nohost")
+	want("wide", "hostname=a.child.zone.test,alias.zone.test,a.none.test,good,"+tokens[home],
+		"200 nohost; dnserr; nohost; notfqdn; notfqdn")
+	want("wide", "hostname=slow.zone.test&myip=192.0.2.5", "200 nochg 192.0.2.5")
+	want(home, update+strings.Repeat("&hostname=a.zone.test", 20), "200 numhost")
+	want(home, update, "200 badagent", "Sec-Fetch-Site", "cross-site")
+	want(home, update, "200 badagent", "Host", "dyn.example.com") // unencrypted from another host
+	want(home, "hostname=home.zone.test", "200 badagent", "X-Forwarded-For", "192.0.2.66")
+	if got := dynDNSRequest(t, http.MethodHead, addr, tokens[home], update); got != "405 " {
+		t.Errorf("HEAD: %s", got)
+	}
+	waitData(t, node, "zone.test.", dns.TypeSOA, soa...)
+	waitData(t, node, "home.zone.test.", dns.TypeA, "192.0.2.2")
+	waitData(t, node, "home.zone.test.", dns.TypeAAAA, "2001:db8::1")
+
+	want("wide", "hostname=a.zone.test,a.none.test,a.other.test&myip=192.0.2.3", "200 good 192.0.2.3; nohost; good 192.0.2.3")
+	run(t, c, "acl", "remove", "2", "--zone", "other.test")
+	want("wide", "hostname=a.zone.test,a.other.test&myip=192.0.2.3", "200 nochg 192.0.2.3; nohost")
+	for who, status := range map[string]int{home: http.StatusOK, "acme": http.StatusNotFound} {
+		got, body, _ := apiClient{t, node, tokens[who]}.do("GET", "/api/v1/servers/localhost/zones/zone.test.", "")
+		if got != status || strings.Contains(body, "www") {
+			t.Errorf("%s reads the zone: %d %s", who, got, body)
+		}
+	}
+	for _, path := range []string{"/", "/metrics", "/ui/", "/api/v1/servers", "/eider/v1/zones", "/nic/update/x"} {
+		res, err := http.Get("http://" + addr + path)
+		must(t, err)
+		res.Body.Close()
+		if res.StatusCode != http.StatusNotFound {
+			t.Errorf("dyndns_loc serves %s: %s", path, res.Status)
+		}
+	}
+
+	must(t, node.Own(map[string]any{"proxy_from": []string{"127.0.0.1"}}))
+	run(t, c, "config", "reload")
+	want(home, "hostname=home.zone.test", "200 good 192.0.2.4", "X-Forwarded-For", "192.0.2.66, 192.0.2.4")
+	want(home, "hostname=home.zone.test", "200 badagent")
+	run(t, c, "token", "remove", home)
+	want(home, update, "401 badauth")
+	audit, err := os.ReadFile(auditFile)
+	must(t, err)
+	if !strings.Contains(string(audit), "token home.zone.test") || !strings.Contains(string(audit), "192.0.2.4:0") {
+		t.Errorf("the audit log lacks the token or the client: %s", audit)
+	}
+	for name, token := range tokens {
+		if strings.Contains(string(audit)+node.Log(), token) {
+			t.Errorf("a log contains the token %s", name)
+		}
+	}
+}
