@@ -130,7 +130,7 @@ func (c *Client) query(
 	d := net.Dialer{Timeout: dialTimeout}
 	conn, err := d.DialContext(ctx, "tcp", c.Primary.Addr.String())
 	if err != nil {
-		return nil, err
+		return nil, explainNetworkError(err)
 	}
 	if conn, err = c.startTLS(ctx, conn); err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (c *Client) query(
 	_ = conn.SetWriteDeadline(time.Now().Add(x.stall))
 	if _, err = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
 		conn.Close()
-		return nil, err
+		return nil, explainNetworkError(err)
 	}
 	return x, nil
 }
@@ -205,12 +205,12 @@ func (x *exchange) checkRate(octets int, took time.Duration) error {
 	return nil
 }
 
-// wrapEOF replaces the error of a closed connection.
+// wrapEOF replaces the error of a closed or failed connection.
 func wrapEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: connection closed early", errMessage)
 	}
-	return err
+	return explainNetworkError(err)
 }
 
 // checkSigned returns an error if the response has to be signed and its end is not.

@@ -102,7 +102,7 @@ func (c *Client) startTLS(ctx context.Context, conn net.Conn) (net.Conn, error) 
 	_ = conn.SetDeadline(time.Now().Add(dialTimeout))
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("%w: %w", errTLS, explainTLS(err))
+		return nil, fmt.Errorf("%w: %w", errTLS, explainTLS(explainNetworkError(err)))
 	}
 	_ = conn.SetDeadline(time.Time{})
 	return secured, nil
