@@ -138,6 +138,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
 	done, marks := 0, changeOptions(c)
 	var last []zoneSerial
+	changed := false
 	if zone := c.String("zone"); zone != "" {
 		marks.Zone, _ = zonefile.ParseName(zone) // validated by readAdditions
 	}
@@ -172,16 +173,32 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 					not = append(not, a.line)
 				}
 			}
-			fmt.Fprintf(c.App.ErrWriter, "%d added, %d not added: %s\n", done, len(not), lineList(slices.Compact(not)))
+			fmt.Fprintf(c.App.ErrWriter, "%s, %d not added: %s\n", formatAdded(done, changed), len(not), lineList(slices.Compact(not)))
 			return withPartialCount(printAnswer(c, reply), done)
 		}
 		if err := printAnswer(c, reply); err != nil {
 			return err
 		}
-		done, last = done+len(part), parseAnswer(reply).Zones
+		answer := parseAnswer(reply)
+		done, changed = done+len(part), changed || answer.Status == "OK"
+		last = slices.Concat(answer.Zones, slices.DeleteFunc(last, func(z zoneSerial) bool {
+			return slices.ContainsFunc(answer.Zones, func(newer zoneSerial) bool { return newer.Zone == z.Zone })
+		}))
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%d added\n", done)
+	fmt.Fprintln(c.App.ErrWriter, formatAdded(done, changed))
 	return waitForSecondaries(c, node, last...)
+}
+
+// formatAdded formats the number of accepted records. The answer to a change does not say which of
+// its records existed before, unless all did.
+func formatAdded(accepted int, changed bool) string {
+	switch {
+	case accepted > 0 && !changed:
+		return fmt.Sprintf("0 added, %d already present", accepted)
+	case accepted > 1:
+		return fmt.Sprintf("%d added or already present", accepted)
+	}
+	return fmt.Sprintf("%d added", accepted)
 }
 
 // withPartialCount adds the number of records added before an error.

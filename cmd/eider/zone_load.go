@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -75,7 +76,7 @@ func loadZones(c *cli.Context) error {
 			},
 			Signing:        signingProgress(c),
 			KeepsAutomatic: automaticPTRKeeper(ctx, node),
-			Marks:          c.Bool("with-owners"),
+			Marks:          true,
 		}
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 			loader.Held = (&zoneload.VersionReader{Node: node}).Held
@@ -84,7 +85,12 @@ func loadZones(c *cli.Context) error {
 			defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
 		}
 		err := loader.Load(ctx, sources, func(o zoneload.Loaded) {
-			if o.Err == nil && !o.Unchanged && len(o.Marked) > 0 {
+			switch {
+			case o.Err != nil || o.Unchanged || len(o.Marked) == 0:
+			case !c.Bool("with-owners"):
+				printWarning(c, "%s: ignored the owners and leases with which the file marks %s; to restore them, use --with-owners",
+					o.Source.Path, operator.Count(len(o.Marked), "record"))
+			default:
 				if err := restoreMarks(ctx, c, node, &o); err != nil {
 					o.Err = fmt.Errorf("zone %s was loaded, but some records lack their owners and leases: %w", o.Zone, err)
 				}
