@@ -31,7 +31,10 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 	}
 	best, distance := "", maxVerbDistance+1
 	for _, name := range [...]string{"BEGIN", "COMMIT", "ABORT", "REMOVE", "STATUS"} { // other verbs are too short
-		if d := editDistance(letters, name); d < distance {
+		if len(letters) > len(name)+maxVerbDistance {
+			continue
+		}
+		if d := operator.EditDistance(letters, name); d < distance {
 			best, distance = name, d
 		}
 	}
@@ -42,31 +45,4 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 		return verbBegin, "; did you mean BEGIN?"
 	}
 	return verbNone, "; did you mean " + best + "?"
-}
-
-// editDistance returns the number of insertions, deletions, substitutions and transpositions of
-// adjacent letters between two short words (optimal string alignment).
-func editDistance(a, b string) int {
-	if len(a) > len(b)+maxVerbDistance {
-		return len(a)
-	}
-	beforeLast, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				row[j] = min(row[j], beforeLast[j-2]+1)
-			}
-		}
-		beforeLast, last, row = last, row, beforeLast
-	}
-	return last[len(b)]
 }

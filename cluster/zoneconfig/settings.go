@@ -143,6 +143,14 @@ func settingOf(n record.ZoneSetting) zoneSetting {
 	return zoneSetting{}
 }
 
+// SettingKeys returns the keys of the settings in display order.
+func SettingKeys() (keys []string) {
+	for _, s := range zoneSettings {
+		keys = append(keys, s.key)
+	}
+	return keys
+}
+
 // SettingsHelp returns one line per setting.
 func SettingsHelp() string {
 	var b strings.Builder

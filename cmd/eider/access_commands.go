@@ -59,7 +59,7 @@ func keyCommands() *cli.Command {
 				"Keys from a backup can only be decrypted with the file of the cluster that created them.",
 				"eider key init-secret -c cluster-config.json",
 				"eider key init-secret"),
-			[]cli.Flag{configFlag(), dataDirFlag()},
+			[]cli.Flag{configFlag(), dataDirFlag(), jsonFlag()},
 			initSecret))
 }
 
@@ -74,8 +74,9 @@ func aclCommands() *cli.Command {
 				"Everyone may query a zone without a query rule. If a zone has query rules, only matching clients may query it.\n"+
 				"A rule with --tls applies only to encrypted connections (query_tls_loc, query_quic_loc, query_https_loc). "+
 				"The client still needs the key or an address.\n"+
-				"--owner and --type restrict updates. "+
-				"--owner is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\n"+
+				"--name and --type restrict updates. "+
+				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\n"+
+				"--owner is another spelling of --name, which `eider acl list` prints.\n"+
 				"If a rule lists types, it does not allow removing all types of a name at once.\n"+
 				"With --own, the key, token or user owns the records that it adds. "+
 				"It cannot change other records or use names that have them,\n"+
@@ -86,11 +87,11 @@ func aclCommands() *cli.Command {
 				"eider acl add --zone example.com --key ddns-key --allow update",
 				"eider acl add --zone example.com --key external-dns --allow update,transfer --own",
 				"eider acl add --zone example.com --key dhcp --allow update --own --expires 8d",
-				"eider acl add --zone example.com --key certbot --allow update --own --shared --owner "+
+				"eider acl add --zone example.com --key certbot --allow update --own --shared --name "+
 					"_acme-challenge.example.com --type TXT",
-				"eider acl add --zone example.com --key acme --allow update --owner subtree:_acme-challenge.www.example.com --type TXT",
-				"eider acl add --zone example.com --token acme --allow update --owner subtree:_acme-challenge.example.com --type TXT",
-				"eider acl add --zone example.com --user carol --allow update --owner www.example.com --type A,AAAA",
+				"eider acl add --zone example.com --key acme --allow update --name subtree:_acme-challenge.www.example.com --type TXT",
+				"eider acl add --zone example.com --token acme --allow update --name subtree:_acme-challenge.example.com --type TXT",
+				"eider acl add --zone example.com --user carol --allow update --name www.example.com --type A,AAAA",
 				"eider acl add --zone example.com --key secondary --prefix 192.0.2.0/24 --allow transfer",
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
 				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # other "+
@@ -115,7 +116,7 @@ func aclCommands() *cli.Command {
 				boolFlag("own", "limit the key, token or user to its own records"),
 				boolFlag("shared", "with --own: allow adding records next to those of others"),
 				stringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
-				&cli.StringFlag{Name: "owner", Value: "any", Usage: "`OWNER` names that may be updated"},
+				&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
 				&cli.StringSliceFlag{
 					Name:  "type",
 					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; default: all",

@@ -159,7 +159,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Allow |= op
 	}
-	if r.Match, r.Owner, err = access.ParseOwner(c.String("owner")); err != nil {
+	if r.Match, r.Owner, err = access.ParseOwner(c.String("name")); err != nil {
 		return r, err
 	}
 	for _, text := range splitLists(c.StringSlice("type")) {

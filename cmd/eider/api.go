@@ -31,7 +31,7 @@ func apiCommand() *cli.Command {
 			"eider api '/eider/v1/zones/example.com/rrsets?type=MX'",
 			"eider api PATCH /eider/v1/zones/example.com/settings '{\"serial\":\"unixtime\"}'",
 			"eider api POST '/eider/v1/zones/example.com/import?dry_run=1' - < example.com.zone"),
-		connectionFlags(timeoutFlag(apiTimeout)),
+		connectionFlags(timeoutFlag(apiTimeout), boolFlag("json", "list the routes as JSON; responses are always printed as they are")),
 		callAPI)
 }
 
@@ -120,6 +120,9 @@ func listRoutes(c *cli.Context, word string) error {
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b *route.Route) int { return strings.Compare(a.Path, b.Path) })
+	if c.Bool("json") {
+		return writeJSON(c, describeRoutes(rows))
+	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", r.Method, r.Path, r.Sum)

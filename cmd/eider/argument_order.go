@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,99 +8,130 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// normalizeArgs rewrites a command line for the flag package that cli uses: the short form `eider
-// -n 0 -c FILE -z FILE` gets its command name, and flags after arguments are moved before them, up
-// to "--". It returns a usageError for a command line that would not do what it seems to.
+// normalizeArgs rewrites a command line for the flag package that cli uses: the names of the command
+// come first, then the flags up to "--", then the arguments. It returns a usageError for a command
+// line that would not do what it seems to.
 func normalizeArgs(app *cli.App, args []string) ([]string, error) {
-	if len(args) > 1 && args[1] == "--version" { // the common way to ask for the version
-		args = slices.Concat(args[:1], []string{"version"}, args[2:])
-	}
-	if len(args) > 1 && strings.HasPrefix(args[1], "-") && !isHelpFlag(args[1]) {
-		args = slices.Insert(slices.Clone(args), 1, "node")
-	}
-	if len(args) > 2 && args[1] == "help" { // the help command of cli supports only one name
-		args = append(slices.Concat(args[:1], args[2:]), "--help")
-	}
 	if len(args) < 2 {
 		return args, nil
 	}
-	found, words := findCommand(app, args[1:])
-	if len(found.Subcommands) > 0 && len(found.Flags) == 0 { // a group that is not a command itself
-		return args, nil
-	}
-	command := args[:len(args)-len(words)]
-	if i := subcommandIndex(found, words); i >= 0 { // it would not see the flags before its name
-		return normalizeArgs(app, slices.Concat(command, words[i:i+1], words[:i], words[i+1:]))
+	found, names, words := findCommand(app, withImpliedCommand(args[1:]))
+	command := slices.Concat(args[:1], names)
+	if isGroup(found) { // it shows its help, or reports the first word that it does not know
+		i := firstArgument(found, words)
+		if i == len(words) && slices.ContainsFunc(words, isHelpFlag) {
+			return append(command, "--help"), nil
+		}
+		return slices.Concat(command, words[i:]), nil
 	}
 	flags, rest := splitFlags(found.Flags, words)
-	help, err := checkFlags(found.Flags, flags)
-	if help { // cli would take an argument for a help topic
-		return slices.Concat(command, flags), nil
+	help, err := checkFlags(app.ErrWriter, found.Flags, flags)
+	if help || slices.Equal(rest, []string{"help"}) { // cli would take an argument for a help topic
+		return append(command, "--help"), nil
+	}
+	if err == nil {
+		err = checkDashes(found.Flags, words)
 	}
 	if err == nil && takesRecordData(found) {
 		rest, err = checkRecordData(app.ErrWriter, found, words, rest)
 	}
 	if err != nil {
-		return nil, newUsageError(strings.Join(command[1:], " "), err)
+		return nil, newUsageError(strings.Join(names, " "), err)
 	}
 	return slices.Concat(command, flags, rest), nil
 }
 
-// subcommandIndex returns the index of the first argument among words if it names a subcommand of
-// cmd, or else -1.
-func subcommandIndex(cmd *cli.Command, words []string) int {
-	for i, word := range words {
-		if cmd.Command(word) == nil {
-			continue
-		}
-		_, args := splitFlags(cmd.Flags, words[:i+1])
-		if slices.Equal(args, []string{word}) || slices.Equal(args, []string{"--", word}) {
-			return i
+// withImpliedCommand adds the command to `eider --version`, and to the short form `eider -n 0 -c
+// FILE -z FILE`, which has no arguments.
+func withImpliedCommand(words []string) []string {
+	if words[0] == "--version" {
+		return slices.Concat([]string{"version"}, words[1:])
+	}
+	_, args := splitFlags(nodeFlags(), words)
+	if len(args) == 0 && findFlag(nodeFlags(), words[0]) != nil {
+		return slices.Concat([]string{"node"}, words)
+	}
+	return words
+}
+
+// findCommand returns the command that words name, its names as typed, and the other words. Flags
+// may precede each name, and the name "help" becomes the flag. If words name no command, it returns
+// a group of all commands.
+func findCommand(app *cli.App, words []string) (found *cli.Command, names, rest []string) {
+	found = &cli.Command{Subcommands: app.Commands}
+	for len(found.Subcommands) > 0 {
+		i := firstArgument(found, words)
+		switch {
+		case i == len(words):
+			return found, names, words
+		case words[i] == "help" || words[i] == "h":
+			words = slices.Concat([]string{"--help"}, words[:i], words[i+1:])
+		case found.Command(words[i]) != nil:
+			found, names = found.Command(words[i]), append(names, words[i])
+			words = slices.Concat(words[:i], words[i+1:])
+		default:
+			return found, names, words
 		}
 	}
-	return -1
+	return found, names, words
+}
+
+// isGroup reports whether a command only has subcommands, and no action of its own.
+func isGroup(cmd *cli.Command) bool {
+	return len(cmd.Subcommands) > 0 && !slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f != cli.HelpFlag })
+}
+
+// firstArgument returns the index of the first word that is neither a flag of cmd or its subcommands
+// nor the value of one, or len(words).
+func firstArgument(cmd *cli.Command, words []string) int {
+	if len(words) == 0 || !strings.HasPrefix(words[0], "-") { // the usual case needs no list of all flags
+		return 0
+	}
+	takesValue := flagsTakingValues(allFlags(cmd))
+	for i := 0; i < len(words); i++ {
+		name, _, inline := strings.Cut(strings.TrimLeft(words[i], "-"), "=")
+		hasValue, known := takesValue[name]
+		switch {
+		case words[i] == "--":
+			return i + 1
+		case !known || !strings.HasPrefix(words[i], "-"):
+			return i
+		case hasValue && !inline:
+			i++
+		}
+	}
+	return len(words)
+}
+
+// allFlags returns the flags of a command and of all commands below it.
+func allFlags(cmd *cli.Command) []cli.Flag {
+	flags := slices.Clone(cmd.Flags)
+	for _, sub := range cmd.Subcommands {
+		flags = append(flags, allFlags(sub)...)
+	}
+	return flags
+}
+
+// findFlag returns the flag that a word such as -n or --node=0 names, or nil.
+func findFlag(known []cli.Flag, word string) cli.Flag {
+	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	for _, f := range known {
+		if strings.HasPrefix(word, "-") && slices.Contains(f.Names(), name) {
+			return f
+		}
+	}
+	return nil
+}
+
+// flagWord returns the name of a flag with its hyphens.
+func flagWord(name string) string {
+	if len(name) == 1 {
+		return "-" + name
+	}
+	return "--" + name
 }
 
 func isHelpFlag(word string) bool { return word == "-h" || word == "--help" || word == "-help" }
-
-// mayBeEmpty lists the flags that accept an empty value: the systemd unit passes --node even if it
-// has no ID, and a loop over pages of zones starts with an empty --after.
-var mayBeEmpty = []string{flagNode, "n", "after"}
-
-// checkFlags reports whether the flags from splitFlags request help. Otherwise it returns an error
-// if one has an empty value. That is probably an unset shell variable, and the default may select
-// another node, identity or zone.
-func checkFlags(known []cli.Flag, flags []string) (help bool, err error) {
-	takesValue := flagsTakingValues(known)
-	for i := 0; i < len(flags); i++ {
-		if isHelpFlag(flags[i]) {
-			return true, nil
-		}
-		flag, value, inline := strings.Cut(flags[i], "=")
-		name := strings.TrimLeft(flag, "-")
-		if !takesValue[name] || !inline && i+1 == len(flags) {
-			continue
-		}
-		if !inline {
-			i++
-			value = flags[i]
-		}
-		if value == "" && !slices.Contains(mayBeEmpty, name) {
-			err = fmt.Errorf("%s is empty; specify a value, or omit the option", flag)
-		}
-	}
-	return false, err
-}
-
-// findCommand returns the command that the first words name, and the other words. If they name
-// none, it returns a group of all commands.
-func findCommand(app *cli.App, words []string) (found *cli.Command, rest []string) {
-	found = &cli.Command{Subcommands: app.Commands}
-	for len(words) > 0 && found.Command(words[0]) != nil {
-		found, words = found.Command(words[0]), words[1:]
-	}
-	return found, words
-}
 
 // longFlag matches a word that can only be meant as a flag, unlike -all or -----BEGIN in a text.
 var longFlag = regexp.MustCompile(`^--[a-zA-Z][^\s=]*(=|$)`)
@@ -132,14 +162,18 @@ func splitFlags(known []cli.Flag, args []string) (flags, rest []string) {
 	return flags, rest
 }
 
-// flagsTakingValues reports for each name of a flag whether it takes a value.
+// flagsTakingValues reports for each name whether a flag of that name takes a value.
 func flagsTakingValues(known []cli.Flag) map[string]bool {
 	takesValue := make(map[string]bool)
 	for _, f := range append(known, cli.HelpFlag) {
-		doc, ok := f.(cli.DocGenerationFlag)
 		for _, name := range f.Names() {
-			takesValue[name] = ok && doc.TakesValue()
+			takesValue[name] = takesValue[name] || needsValue(f)
 		}
 	}
 	return takesValue
+}
+
+func needsValue(f cli.Flag) bool {
+	doc, ok := f.(cli.DocGenerationFlag)
+	return ok && doc.TakesValue()
 }

@@ -26,7 +26,7 @@ func certificateCommands() *cli.Command {
 				"eider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
 				"eider certificate init -c cluster-config.json",
 				"eider certificate init --days 3650"),
-			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag()},
+			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), jsonFlag()},
 			withCertificates(0, 0, "no argument", initCA)),
 		localCommand("node", "issue certificates for nodes", "ID...",
 			helpText("It writes the cert_file and key_file of the node. "+
@@ -37,7 +37,7 @@ func certificateCommands() *cli.Command {
 				"eider certificate node --all --force --days 90"),
 			[]cli.Flag{
 				configFlag(), boolFlag("all", "issue certificates for all configured nodes"),
-				daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag(),
+				daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag(), jsonFlag(),
 			},
 			withCertificates(0, -1, "", issueNodeCertificates)),
 		localCommand("operator", "issue a certificate for remote administration", "NAME",
@@ -46,7 +46,7 @@ func certificateCommands() *cli.Command {
 				"Only the admin port accepts it, not the cluster port.",
 				"eider certificate operator alice",
 				"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
-			[]cli.Flag{configFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag()},
+			[]cli.Flag{configFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), jsonFlag()},
 			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
 		localCommand("rotate-ca", "create a new CA next to the current one", "",
 			helpText("Replace a CA in three steps, while all nodes run. "+
@@ -57,7 +57,7 @@ func certificateCommands() *cli.Command {
 				"eider certificate node --all --force",
 				"eider certificate operator alice --force",
 				"eider certificate retire-ca"),
-			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag()},
+			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), jsonFlag()},
 			withCertificates(0, 0, "no argument", rotateCA)),
 		localCommand("retire-ca", "trust only the newest CA", "",
 			helpText("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
@@ -65,7 +65,9 @@ func certificateCommands() *cli.Command {
 				"that use certificates of removed CAs. "+
 				"The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.",
 				"eider certificate retire-ca"),
-			[]cli.Flag{configFlag(), boolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag()},
+			[]cli.Flag{
+				configFlag(), boolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag(), jsonFlag(),
+			},
 			withCertificates(0, 0, "no argument", retireCA)),
 		localCommand("show", "show the owner and expiration of certificates", "[FILE...]",
 			helpText("Without FILE it shows the CA, all configured nodes, and the operator certificates in the directory of the CA.",

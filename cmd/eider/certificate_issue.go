@@ -31,12 +31,15 @@ func initCA(c *cli.Context, s *certificateStore, validity time.Duration) error {
 	if err := pki.WriteBundle(s.caFile, []*x509.Certificate{ca.Cert}); err != nil {
 		return err
 	}
-	printLine(c, "created %s and %s: the CA of cluster %q; keep the key away from the nodes", s.caFile, s.caKey, s.conf.Cluster)
+	printWritten(c, s.caFile, "ca", "", "created %s and %s: the CA of cluster %q; keep the key away from the nodes",
+		s.caFile, s.caKey, s.conf.Cluster)
 	if err := s.issueNodes(c, ca, s.conf.Nodes, pki.DefaultNodeLife, false); err != nil {
 		return err
 	}
 	if !s.conf.TLS() {
-		printLine(c, "add to %s on every node: \"tls\": {\"ca_file\": %q}", s.configPath, s.caFile)
+		printAdvice(c, func(c *cli.Context) {
+			printLine(c, "add to %s on every node: \"tls\": {\"ca_file\": %q}", s.configPath, s.caFile)
+		})
 	}
 	return nil
 }
@@ -69,7 +72,7 @@ func (f *certificateStore) issueNodes(c *cli.Context, ca *pki.CA, nodes []config
 		if err != nil {
 			return err
 		}
-		printLine(c, "created %s: node %s", file, n.ID)
+		printWritten(c, file, "node", n.ID, "created %s: node %s", file, n.ID)
 	}
 	return nil
 }
@@ -87,7 +90,7 @@ func issueOperatorCertificate(c *cli.Context, s *certificateStore, validity time
 	if err := issueCertificate(ca, name, nil, certFile, keyFile, validity, c.Bool("force")); err != nil {
 		return err
 	}
-	printLine(c, "created %s: operator %s", certFile, name.ID)
+	printWritten(c, certFile, "operator", name.ID, "created %s: operator %s", certFile, name.ID)
 	return nil
 }
 
@@ -115,7 +118,7 @@ func rotateCA(c *cli.Context, s *certificateStore, validity time.Duration) error
 	if err := ca.WriteKey(s.caKey); err != nil {
 		return err
 	}
-	printLine(c,
+	printWritten(c, s.caFile, "ca", "",
 		"created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators",
 		s.caFile, operator.Count(len(old), "older CA"))
 	return nil
@@ -135,7 +138,7 @@ func retireCA(c *cli.Context, s *certificateStore, _ time.Duration) error {
 	if err := os.Remove(s.caKey + ".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	printLine(c, "%s contains only the newest CA: copy it to every node", s.caFile)
+	printWritten(c, s.caFile, "ca", "", "%s contains only the newest CA: copy it to every node", s.caFile)
 	return nil
 }
 

@@ -39,6 +39,7 @@ func clusterCommands() *cli.Command {
 				stringFlag("secret",
 					"secret_file `FILE` of a lost cluster, needed to decrypt the keys in its backups; default: a new secret"),
 				&cli.StringFlag{Name: "operator", Value: initialOperator, Usage: "operator `NAME` for the audit log"},
+				jsonFlag(),
 			},
 			initCluster),
 		localCommand("files", "export the files that a node needs", "ID [DIR]",
@@ -99,7 +100,8 @@ func clusterCommands() *cli.Command {
 				"eider cluster join 3 --wait                              (wait until it is a voter)",
 				"eider cluster join read-7 --non-voter                    (answers queries but never votes)"),
 			connectionFlags(boolFlag("non-voter", "admit the node as a permanent non-voter", "no-vote"),
-				boolFlag("wait", "wait until the node has joined and, unless it is a non-voter, votes"), timeoutFlag(catchUpTimeout)),
+				boolFlag("wait", "wait until the node has joined and, unless it is a non-voter, votes"),
+				timeoutFlag(catchUpTimeout), jsonFlag()),
 			nodeIDArg, joinNode),
 		clientCommand("leave", "remove a running node from the cluster and stop it", "[ID]",
 			helpText("Only the connected node can leave: give its ID, or select it with -n, -d or --socket. "+
@@ -107,7 +109,7 @@ func clusterCommands() *cli.Command {
 				"and exits with status 0. Its data directory can never join again. Remove the node from your NS records first.",
 				"eider cluster leave ns3                                  (on the host of ns3)",
 				"eider cluster leave -c node3.json -n 3"),
-			connectionFlags(timeoutFlag(30*time.Second)),
+			connectionFlags(timeoutFlag(30*time.Second), jsonFlag()),
 			parseLeavingNode, leaveCluster),
 		clientCommand("remove", "remove a failed node permanently", "ID",
 			helpText("The data directory of the node can never join again; "+
@@ -115,7 +117,7 @@ func clusterCommands() *cli.Command {
 				"remaining nodes would not have a reachable majority. It also revokes an admission (cluster join).\n"+
 				"Healthy nodes should leave with `eider cluster leave`, which transfers leadership first; --force removes them anyway.",
 				"eider cluster remove 2"),
-			connectionFlags(boolFlag("force", "remove the node even if it is healthy"), timeoutFlag(defaultTimeout)),
+			requestFlags(boolFlag("force", "remove the node even if it is healthy")),
 			nodeIDArg, removeNode),
 		clientCommand("replace", "replace a failed node with a new one", "OLD NEW",
 			helpText("Start NEW with --join, before or after this command. "+
@@ -123,23 +125,23 @@ func clusterCommands() *cli.Command {
 				"removed, so the cluster keeps its majority. The command waits for this. If you interrupt it,\n"+
 				"the cluster continues the replacement.",
 				"eider cluster replace 2 3"),
-			connectionFlags(timeoutFlag(catchUpTimeout)),
+			connectionFlags(timeoutFlag(catchUpTimeout), jsonFlag()),
 			parseNodeReplacement, replaceNode),
 		clientCommand("promote", "make a node a voter", "ID",
 			helpText("The node becomes a voter as soon as it has caught up; the command waits for that.",
 				"eider cluster promote 3"),
-			connectionFlags(timeoutFlag(time.Minute)),
+			connectionFlags(timeoutFlag(time.Minute), jsonFlag()),
 			nodeIDArg, promoteNode),
 		clientCommand("demote", "make a node a non-voter; it still answers queries", "ID",
 			helpText("Refused if the remaining voters would not have a reachable majority. A leader transfers leadership first.",
 				"eider cluster demote 3"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			nodeIDArg, demoteNode),
 		clientCommand("transfer-leader", "transfer leadership to another node", "[ID]",
 			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes,\n"+
 				"and a witness only if no full node is available.",
 				"eider cluster transfer-leader 1"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			optionalArg("at most one node ID"), transferLeadership),
 		clientCommand("cleanup", "remove failed nodes automatically (default: off)", "DURATION|off",
 			helpText(fmt.Sprintf("Nodes that are unreachable for DURATION (%v to %v) are removed, "+
@@ -148,7 +150,7 @@ func clusterCommands() *cli.Command {
 				cluster.MinCleanup, cluster.MaxCleanup, cluster.CleanupVoters),
 				"eider cluster cleanup 24h",
 				"eider cluster cleanup off"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			parseCleanupDelay, setCleanup),
 		clientCommand("upgrade", "show or finish a rolling upgrade", "[finish]",
 			helpText("After all nodes run a new release, "+
@@ -157,7 +159,7 @@ func clusterCommands() *cli.Command {
 				"upgrade_after (cluster-config.json), a week by default.",
 				"eider cluster upgrade                                    (show the downgrade deadline and pending features)",
 				"eider cluster upgrade finish                             (downgrades are no longer possible)"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			parseUpgradeAction, upgradeCluster),
 		localCommand("recover", "recover a cluster that permanently lost its majority", "[DIR...]",
 			helpText(`Without DIR the connected node inspects itself and all reachable nodes; with DIR the command reads

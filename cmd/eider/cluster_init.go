@@ -59,7 +59,7 @@ func initCluster(c *cli.Context) error {
 	if err := n.writeFiles(c); err != nil {
 		return err
 	}
-	n.printNextSteps(c)
+	printAdvice(c, n.printNextSteps)
 	return nil
 }
 
@@ -169,24 +169,26 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 		if err := n.ca.WriteKey(n.caKey); err != nil {
 			return err
 		}
-		printLine(c, "created %s: the private key of the CA of cluster %q; do not copy it to nodes", n.caKey, n.conf.Cluster)
+		printWritten(c, n.caKey, "ca-key", "", "created %s: the private key of the CA of cluster %q; do not copy it to nodes",
+			n.caKey, n.conf.Cluster)
 	}
 	if err := pki.WriteBundle(n.caFile, n.trustedCAs); err != nil {
 		return err
 	}
-	printLine(c, "created %s: the CA certificate, for every node", n.caFile)
+	printWritten(c, n.caFile, "ca", "", "created %s: the CA certificate, for every node", n.caFile)
 	for _, node := range n.conf.Nodes {
 		file, err := n.issueNode(n.ca, node, pki.DefaultNodeLife, false)
 		if err != nil {
 			return err
 		}
-		printLine(c, "created %s and its key: node %s", file, node.ID)
+		printWritten(c, file, "node", node.ID, "created %s and its key: node %s", file, node.ID)
 	}
 	cert, key := config.OperatorFiles(filepath.Dir(n.caFile), n.operator.ID)
 	if err := issueCertificate(n.ca, n.operator, nil, cert, key, pki.DefaultOperatorLife, false); err != nil {
 		return err
 	}
-	printLine(c, "created %s and its key: operator %s, valid for %d days", cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
+	printWritten(c, cert, "operator", n.operator.ID, "created %s and its key: operator %s, valid for %d days",
+		cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
 	seal, from := access.Init, ""
 	if n.oldSecretFile != "" {
 		seal, from = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }, ", copied from "+n.oldSecretFile
@@ -194,11 +196,12 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 	if err := seal(n.secretFile()); err != nil {
 		return err
 	}
-	printLine(c, "created %s: the secret that encrypts TSIG and DNSSEC keys%s; every node needs it", n.secretFile(), from)
+	printWritten(c, n.secretFile(), "secret", "", "created %s: the secret that encrypts TSIG and DNSSEC keys%s; every node needs it",
+		n.secretFile(), from)
 	if err := newfile.Create(n.configPath, n.configText, 0o644); err != nil {
 		return err
 	}
-	printLine(c, "created %s: the configuration, for every node", n.configPath)
+	printWritten(c, n.configPath, "configuration", "", "created %s: the configuration, for every node", n.configPath)
 	return nil
 }
 

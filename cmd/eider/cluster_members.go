@@ -132,8 +132,7 @@ func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id strin
 	case c.Bool("wait"):
 		missing = func(m map[string]cluster.Member) string { return missingToJoin(m[id], id, op.Vote) }
 	case err == nil && slices.ContainsFunc(before.Nodes, isMember):
-		printLine(c, "UNCHANGED: node %s is already a member; if its disk was lost, restart it with an empty data directory", id)
-		return nil
+		return printUnchanged(c, "node "+id+" is already a member; if its disk was lost, restart it with an empty data directory")
 	}
 	if err := changeMembers(ctx, c, node, op, missing); err != nil {
 		return err
@@ -240,11 +239,10 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id s
 }
 
 func transferLeadership(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
-	err := node.TransferLeadership(ctx, id)
-	if err == nil {
-		printLine(c, "OK")
+	if err := node.TransferLeadership(ctx, id); err != nil {
+		return err
 	}
-	return err
+	return printOutcome(c, lineAnswer{Status: "OK"}, "OK")
 }
 
 // parseCleanupDelay parses a duration, or "off" as 0.
@@ -278,11 +276,17 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 	if err != nil {
 		return err
 	}
-	printLine(c, "OK index=%d", done.Index)
+	err = printOutcome(c, memberOutcome{"OK", done}, "OK index=%d", done.Index)
 	for _, f := range done.FormerServers {
 		printNotice(c, "%s", f)
 	}
-	return nil
+	return err
+}
+
+// memberOutcome is the output of a membership change with --json.
+type memberOutcome struct {
+	Status string `json:"status"`
+	client.MemberResult
 }
 
 // isHealthy reports whether a node is reachable from the others and reports no problems. It returns

@@ -30,12 +30,12 @@ func recoverCluster(c *cli.Context) error {
 func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) error {
 	if c.Bool("yes") {
 		done, err := node.Recover(ctx, c.Bool("force"))
-		if err == nil {
-			printLine(c,
-				"OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty",
-				done.Epoch)
+		if err != nil {
+			return err
 		}
-		return err
+		return printOutcome(c, memberOutcome{"OK", done},
+			"OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty",
+			done.Epoch)
 	}
 	disks, err := node.Disks(ctx)
 	if err != nil {
@@ -102,10 +102,10 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 	if err := cluster.RecoverDisk(disks[best].Where, points[best], log); err != nil {
 		return err
 	}
-	printLine(c, "OK node=%s epoch=%d; start this node first; "+
+	outcome := map[string]any{"status": "OK", "node": disks[best].ID, "epoch": disks[best].Epoch + 1}
+	return printOutcome(c, outcome, "OK node=%s epoch=%d; start this node first; "+
 		"former members that start later keep data that matches this history, or quarantine their files and rejoin empty",
 		disks[best].ID, disks[best].Epoch+1)
-	return nil
 }
 
 // printDisks prints the state of disks and returns the position of the most recent one.

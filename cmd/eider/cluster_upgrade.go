@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -13,6 +14,15 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
+const noUpgrade = "no upgrade is in progress"
+
+// upgradeState is the output of `cluster upgrade --json`.
+type upgradeState struct {
+	InProgress bool             `json:"in_progress"`
+	Upgrade    *cluster.Upgrade `json:"upgrade,omitempty"` // once all nodes run the new release
+	Notes      []string         `json:"notes"`             // the lines of the text output
+}
+
 func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, finish bool) error {
 	if !finish {
 		st, err := node.Cluster(ctx)
@@ -20,11 +30,8 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 			return err
 		}
 		steps := monitor.UpgradeWarnings(st)
-		if len(steps) == 0 {
-			steps = []string{"no upgrade is in progress"}
-		}
-		printLine(c, "%s", strings.Join(steps, "\n"))
-		return nil
+		state := upgradeState{InProgress: len(steps) > 0, Upgrade: st.Upgrade(), Notes: steps}
+		return printOutcome(c, state, "%s", cmp.Or(strings.Join(steps, "\n"), noUpgrade))
 	}
 	done, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
 	var answer *client.RequestError
@@ -34,11 +41,9 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 	case err != nil:
 		return err
 	case done.Index == 0:
-		printLine(c, "UNCHANGED: no upgrade is in progress")
-	default:
-		printLine(c, "OK index=%d", done.Index)
+		return printUnchanged(c, noUpgrade)
 	}
-	return nil
+	return printMemberChange(c, done, nil)
 }
 
 func parseUpgradeAction(c *cli.Context) (finish bool, err error) {

@@ -135,9 +135,9 @@ func parseTypeArg(c *cli.Context, text string) (record.Type, error) {
 
 // deleteFrom deletes the named item of a route.
 func deleteFrom(route string) requestFunc[string] {
-	return func(ctx context.Context, _ *cli.Context, node *client.Client, name string) error {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
 		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, route+"/"+url.PathEscape(name), nil)
-		return err
+		return printQuietOutcome(c, err)
 	}
 }
 

@@ -2,55 +2,83 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 )
 
 // The scripts never pass "--" to the program: it may be an earlier release, which would then run
-// the command. They pass "-" for an incomplete flag, and the shell selects the matching ones.
+// the command. They pass "-" for an incomplete flag, and the current word in EIDER_WORD. If the
+// program prints nothing, the shell completes files.
 
+// Bash splits words at "=" and ":", as in host:8053, and replaces only the last part, which is $2.
 const bashCompletion = `_eider_complete() {
-  local word cur="${COMP_WORDS[COMP_CWORD]}"
-  local words=("${COMP_WORDS[@]:0:COMP_CWORD}")
+  local line="${COMP_LINE:0:COMP_POINT}" words=() n=-1 word cur
   COMPREPLY=()
+  for word in "${COMP_WORDS[@]:0:COMP_CWORD}"; do
+    [[ $n -lt 0 || "$line" == [[:space:]]* ]] && n=$((n + 1))
+    line="${line#*"$word"}"
+    word="${word//[\'\"\\]/}"
+    words[n]+="${word/#\~\//$HOME/}"
+  done
+  cur="${line##*[[:space:]]}"
+  if [[ "$cur" == "$line" ]]; then
+    cur="${words[n]}$cur"
+    unset 'words[n]'
+  fi
   for word in "${words[@]}"; do
     [[ "$word" == -- ]] && return
   done
   [[ "$cur" == -* ]] && words+=(-)
-  COMPREPLY=($(compgen -W "$(EIDER_WORD="$cur" "${words[@]}" --generate-bash-completion 2>/dev/null)" -- "$cur"))
+  while IFS= read -r word; do
+    [[ "$word" == "$cur"* ]] && COMPREPLY+=("${word#"${cur%"$2"}"}")
+  done < <(EIDER_WORD="$cur" "${words[@]}" --generate-bash-completion 2>/dev/null </dev/null)
+  [[ "${COMPREPLY[*]}" == *= ]] && compopt -o nospace 2>/dev/null
+  return 0
 }
 complete -o bashdefault -o default -F _eider_complete eider
 `
 
+// Zsh either sources the script, or runs it as the function _eider from its fpath.
 const zshCompletion = `#compdef eider
 _eider_complete() {
   local -a opts before
   local cur="${words[CURRENT]}"
-  before=("${words[@]:0:$((CURRENT-1))}")
+  before=("${(@Q)words[1,CURRENT-1]}")
+  before=("${(@)before/#\~\//$HOME/}")
   [[ "$cur" == -* ]] && before+=(-)
   if (( ! ${before[(Ie)--]} )); then
-    opts=("${(@f)$(EIDER_WORD="$cur" "${before[@]}" --generate-bash-completion 2>/dev/null)}")
+    opts=(${(f)"$(EIDER_WORD="$cur" "${before[@]}" --generate-bash-completion 2>/dev/null </dev/null)"})
   fi
-  if [[ -n "${opts[1]}" ]]; then
-    _describe 'eider' opts
+  if (( $#opts )); then
+    compadd -S '' -- ${(M)opts:#*=}
+    compadd -- ${opts:#*=}
   else
+    [[ "$cur" == *=* ]] && compset -P '*='
     _files
   fi
 }
 compdef _eider_complete eider
+if [[ "${funcstack[1]}" == _eider ]]; then
+  _eider_complete
+fi
 `
 
-// fishZoneCompletion completes zone names. It is appended to the script that cli generates for
-// fish, which completes only commands and flags.
-const fishZoneCompletion = `
-function __eider_zones
-  set -l words (commandline -opc)
-  contains -- -- $words; and return
+const fishCompletion = `function __eider_complete
+  set -l words (commandline -opc | string replace -r '^~/' "$HOME/")
   set -lx EIDER_WORD (commandline -ct)
-  command eider $words[2..-1] --generate-bash-completion 2>/dev/null
+  set -l opts
+  if not contains -- -- $words
+    string match -q -- '-*' "$EIDER_WORD"; and set -a words -
+    command -q $words[1]; or set words[1] eider
+    set opts (command $words --generate-bash-completion 2>/dev/null </dev/null)
+  end
+  if set -q opts[1]
+    printf '%s\n' $opts
+  else
+    __fish_complete_path "$EIDER_WORD"
+  end
 end
-complete -c eider -n 'test (count (commandline -opc)) -ge 3' -a '(__eider_zones)'
+complete -c eider -f -a '(__eider_complete)'
 `
 
 // completionShells is the argument of the completion command.
@@ -58,7 +86,9 @@ const completionShells = "bash|zsh|fish"
 
 func completionCommand() *cli.Command {
 	return localCommand("completion", "print the completion script of a shell", completionShells,
-		helpText("The script completes commands, flags, and the zone names of the node that the command would connect to.",
+		helpText("The script completes commands, options and zone settings. From the node that the command would connect to,\n"+
+			"it also completes the names of zones, nodes, keys, tokens, users, views and templates. "+
+			"It waits at most one second for the node.",
 			`source <(eider completion bash)`, `eider completion fish > ~/.config/fish/completions/eider.fish`),
 		nil,
 		writeCompletion)
@@ -74,11 +104,7 @@ func writeCompletion(c *cli.Context) error {
 	case "zsh":
 		fmt.Fprint(c.App.Writer, zshCompletion)
 	case "fish":
-		script, err := c.App.ToFishCompletion()
-		if err != nil {
-			return err
-		}
-		fmt.Fprint(c.App.Writer, strings.TrimSpace(script)+"\n"+fishZoneCompletion)
+		fmt.Fprint(c.App.Writer, fishCompletion)
 	default:
 		return usageErrorf(c, "unsupported shell %q; supported are bash, zsh and fish", shell)
 	}

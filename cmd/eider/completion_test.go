@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // No words that a completion script passes make a command or one of its hooks run.
@@ -26,13 +29,16 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 		for _, cmd := range commands {
 			cmd.Action, cmd.Before, cmd.After = forbidden, forbidden, forbidden
 			for _, name := range cmd.Names() {
-				words := slices.Concat(path, []string{name})
-				starts = append(starts, words, slices.Concat([]string{"help"}, words), slices.Concat([]string{"--"}, words))
-				for _, f := range cmd.Flags {
-					starts = append(starts, slices.Concat(words, []string{"--" + f.Names()[0]}))
-				}
-				walk(words, cmd.Subcommands)
+				starts = append(starts, slices.Concat(path, []string{name}))
 			}
+			words := slices.Concat(path, []string{cmd.Name})
+			for _, f := range cmd.Flags {
+				starts = append(starts, slices.Concat(words, []string{"--" + f.Names()[0]}))
+			}
+			for _, first := range []string{"help", "--", "--json"} {
+				starts = append(starts, slices.Concat([]string{first}, words))
+			}
+			walk(words, cmd.Subcommands)
 		}
 	}
 	walk(nil, app.Commands)
@@ -46,6 +52,16 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 			}
 			if status := runApp(t.Context(), app, line); status != want {
 				t.Errorf("%q: status %d", line, status)
+			}
+		}
+	}
+}
+
+func TestCompletedSettingsAreValid(t *testing.T) {
+	for key := range settingValues {
+		for _, word := range settingWords(nil, key+"=") {
+			if _, err := zoneconfig.ParseSettings(record.Root, []string{word}); err != nil {
+				t.Errorf("%s: %v", word, err)
 			}
 		}
 	}

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
-
-	"github.com/eider-dns/eider/cluster/client"
 )
 
 const (
@@ -24,7 +22,7 @@ const (
 	currentWordVariable = "EIDER_WORD"
 	// completionTimeout limits how long the Tab key blocks.
 	completionTimeout = time.Second
-	// maxCompletions limits the output; another letter narrows it down.
+	// maxCompletions limits the number of zones; another letter narrows it down.
 	maxCompletions = 1000
 )
 
@@ -33,102 +31,169 @@ const (
 var errCompletionAsArgument = errors.New("nothing was done: the last word " + completionFlag +
 	` requests shell completion; as the text of a record, write '"` + completionFlag + `"'`)
 
-// safeZoneName matches names that are safe to complete: bash expands the words it receives, so a
-// zone name could otherwise run commands in the shell of another user.
-var safeZoneName = regexp.MustCompile(`^[A-Za-z0-9._/-]+$`)
+// safeWord matches words that are safe to complete: bash inserts them without quotes, so a zone name
+// could otherwise run commands in the shell of another user.
+var safeWord = regexp.MustCompile(`^[A-Za-z0-9._/@=+-]+$`)
 
-// complete prints the commands, flags or zone names that can follow words. If the last word is an
-// incomplete flag, it prints the flags that start with it. For everything else it prints nothing,
-// and the shell completes files.
+// completion is a command line up to the word at the cursor.
+type completion struct {
+	cmd   *cli.Command
+	names []string // of the command and its group, without aliases
+	known []cli.Flag
+	words []string // after the names of the command
+	word  string   // the incomplete word, or the value after --flag=
+}
+
+// complete prints the words that can follow words. If it prints nothing, the shell completes files.
 //
 // It only reads the definitions of commands and never runs app, so no words can lead to an action.
 // The completion of package cli runs the command if one of the words is "--".
 func complete(ctx context.Context, app *cli.App, words []string) {
-	if len(words) > 0 && words[0] == "help" {
-		words = words[1:]
-	} else if len(words) > 0 && strings.HasPrefix(words[0], "-") { // the short form of normalizeArgs
-		words = slices.Concat([]string{"node"}, words)
-	}
-	cmd, words := findCommand(app, words)
-	last, before := "", words
-	if n := len(words); n > 0 {
-		last, before = words[n-1], words[:n-1]
-	}
-	flags, args := splitFlags(cmd.Flags, words)
-	firstArg, _, _ := strings.Cut(strings.Trim(cmd.ArgsUsage, "[]"), " ")
-	switch {
-	case slices.Contains(before, "--"):
-	case last == "--zone" && hasFlag(cmd.Flags, "zone"):
-		flags, _ = splitFlags(cmd.Flags, before)
-		completeZones(ctx, app.Writer, cmd, flags)
-	case strings.HasPrefix(last, "-"):
-		completeFlags(app.Writer, cmd, last, before)
-	case len(args) > 0:
-	case firstArg == "ZONE" || firstArg == "OWNER":
-		completeZones(ctx, app.Writer, cmd, flags)
-	case firstArg == completionShells:
-		fmt.Fprintln(app.Writer, strings.ReplaceAll(completionShells, "|", "\n"))
-	default:
-		for _, sub := range cmd.VisibleCommands() {
-			fmt.Fprintln(app.Writer, strings.Join(sub.Names(), "\n"))
-		}
-		if len(cmd.Subcommands) > 0 { // cli adds this command only when it runs the program
-			fmt.Fprintln(app.Writer, "help\nh")
-		}
-	}
-}
-
-// completeFlags prints the flags of cmd that start with prefix and are not among the used words.
-func completeFlags(w io.Writer, cmd *cli.Command, prefix string, used []string) {
-	for _, f := range append(cmd.VisibleFlags(), cli.HelpFlag) {
-		for _, name := range f.Names() {
-			word := "--" + name
-			if len(name) == 1 {
-				word = "-" + name
-			}
-			if strings.HasPrefix(word, prefix) && word != prefix && !slices.Contains(used, word) {
-				fmt.Fprintln(w, word)
-			}
-		}
-	}
-}
-
-// completeZones prints the zone names of the node that cmd would connect to with these flags. It
-// prints nothing if the flags are invalid or no node responds.
-func completeZones(ctx context.Context, w io.Writer, cmd *cli.Command, flags []string) {
-	if !hasFlag(cmd.Flags, "socket") {
+	line, prefix := parseCompletion(app, words)
+	if slices.Contains(line.words, "--") {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	lister := &cli.App{
-		Flags: cmd.Flags, HideHelp: true, DisableSliceFlagSeparator: true,
-		Reader: strings.NewReader(""), // never prompt for a token
-		Writer: io.Discard, ErrWriter: io.Discard, ExitErrHandler: func(*cli.Context, error) {},
-		Action: func(c *cli.Context) error { return printZoneNames(c, w) },
+	found := make(chan []string, 1)
+	go func() { found <- line.candidates(ctx) }() // reading a named pipe does not end with ctx
+	select {
+	case <-time.After(completionTimeout + completionTimeout/10): // after the timeout, a source returns what it has
+	case candidates := <-found:
+		for _, word := range candidates {
+			if strings.HasPrefix(word, line.word) && safeWord.MatchString(word) {
+				fmt.Fprintln(app.Writer, prefix+word)
+			}
+		}
 	}
-	_ = lister.RunContext(ctx, slices.Concat([]string{"eider"}, flags))
 }
 
-// printZoneNames prints the zone names that start with the current word.
-func printZoneNames(c *cli.Context, w io.Writer) error {
-	node, err := connect(c)
-	if err != nil {
-		return err
+// parseCompletion parses the words of a script. If the current word is --flag=value, prefix is the
+// part before the value.
+func parseCompletion(app *cli.App, words []string) (line completion, prefix string) {
+	word, hasWord := os.LookupEnv(currentWordVariable)
+	if last := len(words) - 1; last >= 0 && strings.HasPrefix(words[last], "-") {
+		cmd, _, _ := findCommand(app, words)
+		if !hasWord && findFlag(allFlags(cmd), words[last]) == nil { // the scripts of the first release
+			word = words[last]
+		}
+		if strings.HasPrefix(word, "-") {
+			words = words[:last]
+		}
 	}
-	defer node.Close()
-	word, left := os.Getenv(currentWordVariable), maxCompletions
-	_, err = node.Zones(c.Context, func(z client.ZoneInfo) error {
-		name := z.Zone
-		if !strings.HasPrefix(name, word) || !safeZoneName.MatchString(name) {
-			return nil
+	line.word = word
+	if flag, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(word, "-") {
+		words, prefix, line.word = slices.Concat(words, []string{flag}), flag+"=", value
+	}
+	var typed []string
+	line.cmd, typed, line.words = findCommand(app, words)
+	for i := range typed {
+		cmd, _, _ := findCommand(app, typed[:i+1])
+		line.names = append(line.names, cmd.Name)
+	}
+	switch {
+	case len(typed) == 0:
+		line.known = withGlobalFlags(nodeFlags()) // for the short form of `eider node`
+	case isGroup(line.cmd):
+		line.known = withGlobalFlags(nil)
+	default:
+		line.known = line.cmd.VisibleFlags()
+	}
+	return line, prefix
+}
+
+// withGlobalFlags adds the flags that most commands have.
+func withGlobalFlags(flags []cli.Flag) []cli.Flag {
+	for _, f := range connectionFlags(jsonFlag()) {
+		if !hasFlag(flags, f.Names()[0]) {
+			flags = append(flags, f)
 		}
-		left--
-		if left < 0 {
-			return context.Canceled
+	}
+	return flags
+}
+
+// candidates returns the possible words at the cursor. Not all of them start with the current word.
+func (l *completion) candidates(ctx context.Context) []string {
+	flags, args := splitFlags(l.known, l.words)
+	if f := flagWithoutValue(l.known, flags); f != nil {
+		flags, _ = splitFlags(l.known, l.words[:len(l.words)-1])
+		return l.lookUp(ctx, flagValues(f), flags)
+	}
+	if strings.HasPrefix(l.word, "-") {
+		return l.unusedFlags(flags)
+	}
+	var words []string
+	if len(l.cmd.Subcommands) > 0 && firstArgument(l.cmd, l.words) == len(l.words) {
+		words = append(commandNames(l.cmd), "help")
+	}
+	placeholder := placeholderAt(l.cmd.ArgsUsage, len(args))
+	return slices.Concat(words, literalWords(placeholder), l.lookUp(ctx, l.argumentValues(placeholder), flags))
+}
+
+// flagWithoutValue returns the last of the flags from splitFlags if its value is missing, or nil.
+func flagWithoutValue(known []cli.Flag, flags []string) cli.Flag {
+	for i := 0; i < len(flags); i++ {
+		f := findFlag(known, flags[i])
+		if !needsValue(f) || strings.Contains(flags[i], "=") {
+			continue
 		}
-		_, err := fmt.Fprintln(w, name)
-		return err
+		i++
+		if i == len(flags) {
+			return f
+		}
+	}
+	return nil
+}
+
+// unusedFlags returns the flags that are repeatable or not among the used words, without former names.
+func (l *completion) unusedFlags(used []string) (words []string) {
+	for _, f := range slices.Concat(l.known, []cli.Flag{cli.HelpFlag}) {
+		if !isRepeatable(f) && slices.ContainsFunc(used, func(word string) bool { return findFlag([]cli.Flag{f}, word) != nil }) {
+			continue
+		}
+		for i, name := range f.Names() {
+			if i == 0 || len(name) == 1 {
+				words = append(words, flagWord(name))
+			}
+		}
+	}
+	return words
+}
+
+// placeholderAt returns the word of ArgsUsage, without brackets, that describes argument i, or "".
+func placeholderAt(usage string, i int) string {
+	words := strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(usage))
+	switch {
+	case i < len(words):
+		return strings.TrimSuffix(words[i], "...")
+	case len(words) > 0 && strings.HasSuffix(words[len(words)-1], "..."):
+		return strings.TrimSuffix(words[len(words)-1], "...")
+	}
+	return ""
+}
+
+// literalWords returns the alternatives of a placeholder that stand for themselves, as in DURATION|off.
+func literalWords(placeholder string) []string {
+	return slices.DeleteFunc(strings.Split(placeholder, "|"), func(word string) bool {
+		return word == "" || strings.ContainsFunc(word, func(r rune) bool { return r < 'a' || r > 'z' })
 	})
-	return err
+}
+
+// lookUp returns the values of a source, which may be nil. The source sees the flags of the command
+// line. It returns nothing if these are invalid, or if no node responds.
+func (l *completion) lookUp(ctx context.Context, source valueSource, flags []string) (values []string) {
+	if source == nil {
+		return nil
+	}
+	parser := &cli.App{
+		Flags: l.known, HideHelp: true, DisableSliceFlagSeparator: true,
+		Reader: strings.NewReader(""), // never prompt for a token
+		Writer: io.Discard, ErrWriter: io.Discard, ExitErrHandler: func(*cli.Context, error) {},
+		Action: func(c *cli.Context) error {
+			values = source(c, l.word)
+			return nil
+		},
+	}
+	_ = parser.RunContext(ctx, slices.Concat([]string{"eider"}, flags))
+	return values
 }

@@ -30,7 +30,7 @@ func consoleCommand() *cli.Command {
 		connectionFlags(&cli.BoolFlag{
 			DisableDefaultText: true, Name: "stop-on-error",
 			Usage: "stop after the first line that fails; each line waits for the answer to the previous one",
-		}),
+		}, jsonFlag()),
 		func(c *cli.Context) error {
 			return withNode(c, func(ctx context.Context, node *client.Client) error { return runConsole(ctx, c, node) })
 		})
@@ -101,13 +101,28 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (
 		if typed {
 			text = trimLineNumber(text)
 		}
-		fmt.Fprint(c.App.Writer, markLine(c, text))
+		printConsoleAnswer(c, text)
 		if typed {
 			fmt.Fprint(c.App.ErrWriter, prompt)
 		}
 		out.answered(status)
 	}
 	return good, bye, err
+}
+
+// consoleAnswer is the output of --json.
+type consoleAnswer struct {
+	lineAnswer
+	Text string `json:"text"` // the whole answer
+}
+
+func printConsoleAnswer(c *cli.Context, text string) {
+	if !c.Bool("json") {
+		fmt.Fprint(c.App.Writer, markLine(c, text))
+		return
+	}
+	text = strings.TrimSpace(text)
+	writeJSON(c, consoleAnswer{parseAnswer(text), markLine(c, text)}) //nolint:errcheck // the remaining answers must still be read
 }
 
 // isTerminal reports whether a stream is a terminal.

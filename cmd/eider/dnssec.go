@@ -56,12 +56,12 @@ func dnssecCommands() *cli.Command {
 				"eider zone load example.com --from-primary 192.0.2.1",
 				"eider dnssec import example.com /var/cache/bind/Kexample.com.*.private",
 				"eider zone set example.com dnssec=on"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			parseKeyImport, importZoneKeys),
 		clientCommand("export", "export the keys of a zone in BIND format", "ZONE [DIR]",
 			helpText("These files allow signing for the zone: keep them secret. Existing files are not overwritten.",
 				"eider dnssec export example.com keys"),
-			connectionFlags(),
+			connectionFlags(jsonFlag()),
 			parseKeyExportDir, exportZoneKeys))
 }
 

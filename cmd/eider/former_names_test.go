@@ -11,6 +11,7 @@ func TestFormerNamesKeepWorking(t *testing.T) {
 		"eider person add alice --role read",
 		"eider person forget-factor alice --json",
 		"eider acl add --person alice",
+		"eider acl add --owner self",
 		"eider view map --remove",
 		"eider zone where --json",
 		"eider zone load --patience 1s",

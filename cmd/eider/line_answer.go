@@ -104,3 +104,8 @@ func zoneSerials(zones []client.ZoneInfo) (out []zoneSerial) {
 	}
 	return out
 }
+
+// printUnchanged prints the outcome of a command that had nothing to do.
+func printUnchanged(c *cli.Context, reason string) error {
+	return printOutcome(c, lineAnswer{Status: "UNCHANGED", Reason: reason}, "UNCHANGED: %s", reason)
+}

@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -152,24 +151,14 @@ type statusError int
 
 func (e statusError) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// formerNames maps commands to the names that earlier releases used for them.
-var formerNames = map[string][]string{
-	"user":                    {"person"},
-	"user remove-2fa":         {"forget-factor"},
-	"view geoip":              {"map"},
-	"zone propagation":        {"where"},
-	"cluster transfer-leader": {"transfer"},
-}
-
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:     "eider",
 		HelpName: "eider",
 		Usage:    "authoritative DNS server, replicated with Raft",
-		UsageText: "eider COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
+		UsageText: "eider [OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
 			"   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
 		HideVersion:               true, // there is a version command
-		Suggest:                   true,
 		DisableSliceFlagSeparator: true, // file names may contain commas
 		Reader:                    stdin,
 		Writer:                    stdout,
@@ -189,17 +178,25 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			category("Tools", consoleCommand(), apiCommand(), versionCommand(), completionCommand(), manCommand()),
 		),
 	}
-	for _, cmd := range app.Commands {
-		cmd.OnUsageError = onUsageError
-		cmd.Aliases = formerNames[cmd.Name]
-		addDryRun(cmd.Name, cmd)
-		for _, sub := range cmd.Subcommands {
-			sub.OnUsageError = onUsageError
-			sub.Aliases = formerNames[cmd.Name+" "+sub.Name]
-			addDryRun(cmd.Name+" "+sub.Name, sub)
-		}
-	}
+	prepareCommands("", app.Commands)
 	return app
+}
+
+// prepareCommands adds what all commands have in common. prefix is the start of their full names.
+func prepareCommands(prefix string, commands []*cli.Command) {
+	for _, cmd := range commands {
+		name := prefix + cmd.Name
+		cmd.OnUsageError = onUsageError
+		cmd.Aliases = slices.Concat(cmd.Aliases, formerNames[name])
+		if len(cmd.Subcommands) == 0 { // cli would take the argument "h" for a request for help
+			cmd.HideHelpCommand, cmd.CustomHelpTemplate = true, cli.CommandHelpTemplate
+		} else if !isGroup(cmd) {
+			cmd.Action = suggestingVerbs(cmd.Action)
+		}
+		addDryRun(name, cmd)
+		prepareCommands(name+" ", cmd.Subcommands)
+	}
+	addSynonyms(commands)
 }
 
 // category puts commands under a heading of the help.
@@ -213,57 +210,6 @@ func category(name string, commands ...*cli.Command) []*cli.Command {
 // group returns a command that only has subcommands.
 func group(name, usageText string, verbs ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usageText, Subcommands: verbs, Action: unknownCommand}
-}
-
-// unknownCommand reports a missing or unknown subcommand.
-func unknownCommand(c *cli.Context) error {
-	var names []string
-	for _, cmd := range c.Command.Subcommands {
-		if !cmd.Hidden && cmd.Name != "help" {
-			names = append(names, cmd.Name)
-		}
-	}
-	list := strings.Join(names, ", ")
-	see := commandPath(c)
-	what := commandName(c)
-	if what != "" {
-		what += ": "
-	}
-	if word := c.Args().First(); word != "" {
-		return &usageError{err: fmt.Errorf("%sunknown command %q; valid commands: %s", what, word, list), helpCommand: see}
-	}
-	return &usageError{err: fmt.Errorf("%smissing command; valid commands: %s", what, list), helpCommand: see}
-}
-
-func onUsageError(c *cli.Context, err error, _ bool) error {
-	return usageErrorf(c, "%w", explainFlagError(c, err))
-}
-
-// invalidFlagValue matches the errors of package flag for values it cannot parse.
-var invalidFlagValue = regexp.MustCompile(`^invalid value ("(?:[^"\\]|\\.)*") for flag -([^:]+): parse error$`)
-
-// explainFlagError adds a valid example to the error for an invalid flag value, and the use of "--"
-// to that for an unknown flag.
-func explainFlagError(c *cli.Context, err error) error {
-	if strings.HasPrefix(err.Error(), "flag provided but not defined: ") && c.Command != nil && c.Command.ArgsUsage != "" {
-		return fmt.Errorf("%w; if it is an argument, write -- before it", err)
-	}
-	m := invalidFlagValue.FindStringSubmatch(err.Error())
-	if m == nil || c.Command == nil {
-		return err
-	}
-	for _, f := range c.Command.Flags {
-		if !slices.Contains(f.Names(), m[2]) {
-			continue
-		}
-		switch f.(type) {
-		case *cli.DurationFlag:
-			return fmt.Errorf("--%s: invalid duration %s; for example 30s, 10m or 24h", m[2], m[1])
-		case *cli.IntFlag, *cli.UintFlag, *cli.Uint64Flag, *cli.Int64Flag:
-			return fmt.Errorf("--%s: invalid number %s", m[2], m[1])
-		}
-	}
-	return err
 }
 
 // helpText appends examples to the help of a command.

@@ -30,7 +30,7 @@ func writeManual(app *cli.App, dir string) error {
 	nouns := slices.DeleteFunc(slices.Clone(app.Commands), func(c *cli.Command) bool { return c.Hidden || c.Name == "help" })
 	var first bytes.Buffer
 	writePageHeader(&first, "eider", app.Usage)
-	first.WriteString(".SH SYNOPSIS\n.B eider\nCOMMAND [VERB] [OPTIONS] [ARGUMENTS]\n.SH COMMANDS\n")
+	first.WriteString(".SH SYNOPSIS\n.B eider\n[OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n.SH COMMANDS\n")
 	for _, noun := range nouns {
 		fmt.Fprintf(&first, ".TP\n.BR eider\\-%s (1)\n%s\n", escapeRoff(noun.Name), escapeRoff(noun.Usage))
 	}

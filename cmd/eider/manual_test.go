@@ -300,6 +300,11 @@ func TestNamedCommands(t *testing.T) {
 
 // commandLineError describes an unknown command or option in a command line, or returns "".
 func commandLineError(app *cli.App, words []string) string {
+	if len(words) > 1 && !isHelpFlag(words[1]) { // options may precede the command
+		if _, names, rest := findCommand(app, words[1:]); len(names) > 0 {
+			words = slices.Concat(words[:1], names, rest)
+		}
+	}
 	commands, flags := app.Commands, []cli.Flag{cli.HelpFlag}
 	at := 1
 	for ; at < len(words) && !strings.HasPrefix(words[at], "-"); at++ {

@@ -20,7 +20,7 @@ func TestNodeScripts(t *testing.T) {
 		Dir:                 "testdata/node",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"status": status},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"status": status, "json": checkJSON},
 		Setup:               nodeForScript,
 	})
 }
@@ -37,6 +37,8 @@ func nodeForScript(env *testscript.Env) error {
 	env.Defer(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
 	env.Setenv("EIDER_SOCKET", socket)
+	env.Setenv("SERVER", fmt.Sprintf("@127.0.0.1:%d", free[1]))
+	env.Setenv("PRIMARY", fmt.Sprintf("127.0.0.1@%d", free[1]))
 	env.Setenv("GORACE", os.Getenv("GORACE"))
 	examples, err := filepath.Abs("../../examples")
 	if err != nil {
@@ -45,11 +47,12 @@ func nodeForScript(env *testscript.Env) error {
 	env.Setenv("EXAMPLES", examples)
 	conf := filepath.Join(dir, "cluster-config.json")
 	text := fmt.Sprintf(`{"nodes": {"0": {"raft_loc": "127.0.0.1:%d", "query_loc": "127.0.0.1:%d", "admin_loc": %q}}, `+
-		`"timeouts": {"propose": "1m"}}`,
-		free[0], free[1], socket)
+		`"timeouts": {"propose": "1m"}, "secret_file": %q}`,
+		free[0], free[1], socket, filepath.Join(dir, "secret.key"))
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 		return err
 	}
+	env.Setenv("CONFIG", conf)
 	node := exec.Command("eider", "node", "-n", "0", "-c", conf, "-d", filepath.Join(dir, "data"))
 	var stderr bytes.Buffer
 	node.Stderr = &stderr

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"io"
 
@@ -19,11 +18,9 @@ func printStream[T any](
 		w = unescaped(w)
 	}
 	out := bufio.NewWriter(w)
-	enc := json.NewEncoder(out)
-	enc.SetEscapeHTML(false)
 	index, err := list(func(item T) error {
 		if c.Bool("json") {
-			return enc.Encode(item)
+			return encodeJSON(out, item)
 		}
 		return show(out, item)
 	})
@@ -54,10 +51,44 @@ func writeJSON(c *cli.Context, v any) error {
 	return encodeJSON(unescaped(c.App.Writer), v)
 }
 
-func encodeJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+// printOutcome prints the outcome of a command: with --json the value v, else the formatted line.
+func printOutcome(c *cli.Context, v any, format string, a ...any) error {
+	if c.Bool("json") {
+		return writeJSON(c, v)
+	}
+	printLine(c, format, a...)
+	return nil
+}
+
+// printQuietOutcome ends a command that prints nothing on success, except with --json.
+func printQuietOutcome(c *cli.Context, err error) error {
+	if err != nil || !c.Bool("json") {
+		return err
+	}
+	return writeJSON(c, lineAnswer{Status: "OK"})
+}
+
+// fileOutcome is the output of --json for a file that a command writes.
+type fileOutcome struct {
+	Status string `json:"status"`
+	File   string `json:"file"`
+	Kind   string `json:"kind"`           // ca, ca-key, node, operator, secret or configuration
+	Name   string `json:"name,omitempty"` // of the node or operator
+}
+
+// printWritten reports a file that the command has written, without --json as the formatted line.
+func printWritten(c *cli.Context, file, kind, name, format string, a ...any) {
+	_ = printOutcome(c, fileOutcome{"OK", file, kind, name}, format, a...) // the remaining files must still be written
+}
+
+// printAdvice calls advise, whose lines go to standard error if standard output is JSON.
+func printAdvice(c *cli.Context, advise func(*cli.Context)) {
+	if c.Bool("json") {
+		stdout := c.App.Writer
+		c.App.Writer = c.App.ErrWriter
+		defer func() { c.App.Writer = stdout }()
+	}
+	advise(c)
 }
 
 // printLine prints a line to standard output.

@@ -19,19 +19,26 @@ Examples:
    eider query www.example.org
    eider query @127.0.0.1:10063 example.org MX
    eider query --tcp --dnssec @[::1]:10053 example.org SOA
+   eider query -x 192.0.2.1
    eider query --class CH id.server TXT`,
 		[]cli.Flag{
 			&cli.BoolFlag{Name: "tcp", Usage: "query over TCP; truncated UDP responses are always retried over TCP"},
 			&cli.BoolFlag{Name: "dnssec", Usage: "set the DO bit"},
 			&cli.BoolFlag{Name: "short", Usage: "print only the RDATA of answers"},
 			&cli.StringFlag{Name: "class", Value: "IN", Usage: "query `CLASS`: IN or CH"},
+			stringFlag("reverse", "query the PTR record of `ADDRESS`, in place of NAME and TYPE", "x"),
+			jsonFlag(),
 			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Second, Usage: "time limit `DURATION`"},
 		},
 		query)
 }
 
 func query(c *cli.Context) error {
-	server, m, err := parseQuery(c.Args().Slice(), c.String("class"))
+	args, err := queryArgs(c)
+	if err != nil {
+		return err
+	}
+	server, m, err := parseQuery(args, c.String("class"))
 	if err != nil {
 		return err
 	}
@@ -48,16 +55,43 @@ func query(c *cli.Context) error {
 		r, took, err = conn.Exchange(m, server)
 	}
 	if err != nil {
-		return prefixError("query", fmt.Errorf("no response from %s: %w", server, err))
+		return fmt.Errorf("no response from %s: %s; to select a server, add @HOST[:PORT]", server, describeDialError(err))
 	}
-	if c.Bool("short") {
-		for _, rr := range r.Answer {
-			fmt.Fprintln(c.App.Writer, strings.TrimPrefix(rr.String(), rr.Header().String()))
+	if !c.Bool("short") {
+		return printOutcome(c, describeResponse(r, server, conn.Net, took),
+			"%v\n;; %s, %s, %v, %d bytes", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
+	}
+	var data []string
+	for _, rr := range describeRecords(r.Answer) {
+		data = append(data, rr.RData)
+	}
+	if c.Bool("json") {
+		return writeJSON(c, data)
+	}
+	return printEach(c, data, func(rdata *string) string { return *rdata })
+}
+
+// queryArgs returns the arguments of the command, with the name and the type that -x stands for.
+func queryArgs(c *cli.Context) ([]string, error) {
+	args := c.Args().Slice()
+	for _, arg := range args {
+		switch {
+		case strings.HasPrefix(arg, "+") && hasFlag(c.Command.Flags, arg[1:]):
+			return nil, usageErrorf(c, "unknown option %s; did you mean --%s?", arg, arg[1:])
+		case arg == "@": // probably an unset shell variable
+			return nil, usageErrorf(c, "the server after @ is missing")
+		case c.IsSet("reverse") && !strings.HasPrefix(arg, "@"):
+			return nil, usageErrorf(c, "unexpected argument %q; -x determines the name and the type", arg)
 		}
-		return nil
 	}
-	fmt.Fprintf(c.App.Writer, "%v\n;; %s, %s, %v, %d bytes\n", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
-	return nil
+	if !c.IsSet("reverse") {
+		return args, nil
+	}
+	name, err := dns.ReverseAddr(c.String("reverse"))
+	if err != nil {
+		return nil, usageErrorf(c, "-x: invalid address %q; for example 192.0.2.1 or 2001:db8::1", c.String("reverse"))
+	}
+	return append(args, name, "PTR"), nil
 }
 
 // serverAddress returns HOST or HOST:PORT with a port.

@@ -88,7 +88,7 @@ func suggestZones(view *store.View, apex record.Name) string {
 	for zone := range view.Zones() {
 		n++
 		name := zone.Apex.Lower().String()
-		steps := editDistance(want, name)
+		steps := operator.EditDistance(want, name)
 		if zone.Apex.In(apex) || apex.In(zone.Apex) && zone.Apex != record.Root {
 			steps = 0
 		}
@@ -105,26 +105,6 @@ func suggestZones(view *store.View, apex record.Name) string {
 		names = append(names, a.name)
 	}
 	return "; similar names: " + strings.Join(names, ", ")
-}
-
-// editDistance returns the Levenshtein distance of two strings.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		before := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			next := before
-			if a[i] != b[j] {
-				next = min(before, row[j], row[j+1]) + 1
-			}
-			before, row[j+1] = row[j+1], next
-		}
-	}
-	return row[len(b)]
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither

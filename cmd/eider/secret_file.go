@@ -49,13 +49,13 @@ func initSecret(c *cli.Context) error {
 			return err
 		}
 	} else if nodeCreatesIt && access.CheckSecret(conf.SecretFile) == nil {
-		printLine(c, "%s already exists and stays as it is", conf.SecretFile)
-		return nil
+		unchanged := fileOutcome{Status: "UNCHANGED", File: conf.SecretFile, Kind: "secret"}
+		return printOutcome(c, unchanged, "%s already exists and stays as it is", conf.SecretFile)
 	}
 	if err := access.Init(conf.SecretFile); err != nil {
 		return err
 	}
-	printLine(c, "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
+	printWritten(c, conf.SecretFile, "secret", "", "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
 	return nil
 }
 

@@ -23,7 +23,7 @@ func templateCommands() *cli.Command {
 				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.",
 				"eider template set web web.records dnssec=on",
 				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n@ TXT "v=spf1 mx -all"\n' | eider template set mail -`),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			parseTemplate, setTemplate),
 		clientCommand("list", "list the templates, or show one", "[NAME]",
 			helpText("With NAME it prints the template in the format of `eider template set`.",
@@ -32,7 +32,7 @@ func templateCommands() *cli.Command {
 			optionalArg("[NAME]"), listTemplates),
 		clientCommand("remove", "remove a template", "NAME",
 			helpText("Zones created from the template do not change.", "eider template remove web"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			oneArg("NAME"), deleteFrom(templatesRoute)))
 }
 
@@ -112,7 +112,7 @@ func parseTemplate(c *cli.Context) (t zoneconfig.Template, err error) {
 	return t, nil
 }
 
-func setTemplate(ctx context.Context, _ *cli.Context, node *client.Client, t zoneconfig.Template) error {
+func setTemplate(ctx context.Context, c *cli.Context, node *client.Client, t zoneconfig.Template) error {
 	_, err := client.Call[zoneconfig.Template](ctx, node, "POST", templatesRoute, t)
-	return err
+	return printQuietOutcome(c, err)
 }

@@ -24,7 +24,7 @@ func viewCommands() *cli.Command {
 				"eider view set office 10.0.0.0/8 2001:db8:5::/48",
 				"eider view set dach country=DE,AT,CH",
 				"eider record set www.example.org@office A 10.0.0.10"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			parseView, setView),
 		clientCommand("geoip", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
 			helpText("It is required for views by country or continent. The cluster copies it to all nodes; "+
@@ -41,7 +41,7 @@ func viewCommands() *cli.Command {
 			optionalArg("[NAME]"), listViews),
 		clientCommand("remove", "remove a view", "NAME",
 			helpText("A view cannot be removed while records refer to it; `eider view list NAME` shows them.", "eider view remove office"),
-			connectionFlags(timeoutFlag(defaultTimeout)),
+			requestFlags(),
 			oneArg("NAME"), deleteFrom(viewsRoute)))
 }
 
@@ -85,8 +85,8 @@ func setView(ctx context.Context, c *cli.Context, node *client.Client, v record.
 	if _, err := client.Call[record.ClientView](ctx, node, "POST", viewsRoute, v); err != nil {
 		return err
 	}
-	if !c.Bool("json") {
-		printLine(c, "OK view=%s", v.Name)
+	if err := printOutcome(c, map[string]string{"status": "OK", "view": v.Name}, "OK view=%s", v.Name); err != nil {
+		return err
 	}
 	if v.HasLocations() {
 		return warnNoGeoIP(ctx, c, node)

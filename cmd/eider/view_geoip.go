@@ -52,7 +52,7 @@ func parseGeoIPFile(c *cli.Context) (string, error) {
 func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path string) (err error) {
 	if c.Bool("remove") {
 		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, countriesRoute, nil)
-		return err
+		return printQuietOutcome(c, err)
 	}
 	method, database := http.MethodGet, []byte(nil)
 	if path != "" {

@@ -71,7 +71,8 @@ func zoneCommands() *cli.Command {
 				Usage:   "write to `FILE`, which is created after the dump is complete",
 			},
 				checkedFlag("owner", "write only the records that zone sync manages as the owner `NAME`; needs a quorum",
-					operator.ParseOwner)),
+					operator.ParseOwner),
+				boolFlag("json", "print one JSON object for each record, without comments")),
 			zoneArg, dumpZone),
 		readCommand("list", "list zones, their serials and types", "",
 			helpText("At consistency level local it does not need a quorum. --json prints one object a line. "+
@@ -200,7 +201,7 @@ func zoneCommands() *cli.Command {
 				"eider zone refresh example.com",
 				"eider zone refresh --force example.com",
 				"eider zone refresh --confirm-removals catalog.example"),
-			connectionFlags(boolFlag("force", "transfer the whole zone, ignoring its serial and guards"),
-				boolFlag("confirm-removals", "apply the pending removals and resets of a catalog"), timeoutFlag(defaultTimeout)),
+			requestFlags(boolFlag("force", "transfer the whole zone, ignoring its serial and guards"),
+				boolFlag("confirm-removals", "apply the pending removals and resets of a catalog")),
 			parseRefresh, refreshZone))
 }

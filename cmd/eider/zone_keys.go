@@ -64,11 +64,12 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	if err := node.ImportZoneKeys(ctx, apex, keys); err != nil {
 		return err
 	}
-	printLine(c, "OK zone=%s keys=%d; to sign the zone with them: `eider zone set %s dnssec=on`", apex, len(keys), apex)
+	err = printOutcome(c, map[string]any{"status": "OK", "zone": apex.String(), "keys": len(keys)},
+		"OK zone=%s keys=%d; to sign the zone with them: `eider zone set %s dnssec=on`", apex, len(keys), apex)
 	for _, dnskey := range missing {
 		printWarning(c, "the files do not contain key %d of %s; import it before you set dnssec=on", dnssec.KeyTag(dnskey), apex)
 	}
-	return nil
+	return err
 }
 
 func parseKeyExportDir(c *cli.Context) (record.Name, error) {
@@ -99,7 +100,10 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		if err := errors.Join(newfile.Create(path+".key", public, 0o644), newfile.Create(path+".private", private, 0o600)); err != nil {
 			return err
 		}
-		printLine(c, "%s.private", path)
+		files := map[string]any{"tag": dnssec.KeyTag(k.DNSKEY), "public_file": path + ".key", "private_file": path + ".private"}
+		if err := printOutcome(c, files, "%s.private", path); err != nil {
+			return err
+		}
 	}
 	return nil
 }

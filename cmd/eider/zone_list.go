@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/zonesync"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // errLimitReached stops a list at --limit.
@@ -53,7 +52,7 @@ func formatDeletedZone(z history.DeletedZone) string {
 
 func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	dump := func(w io.Writer) error {
-		index, err := node.Dump(ctx, apex, w)
+		index, err := writeDump(ctx, c, node, apex, w)
 		printIndex(c, w, index, err)
 		return err
 	}
@@ -66,7 +65,7 @@ func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		if err != nil {
 			return err
 		}
-		dump = func(w io.Writer) error { return zonefile.Format(w, apex, soaFirst(content.RRsets())) }
+		dump = func(w io.Writer) error { return writeRRsets(c, w, apex, soaFirst(content.RRsets())) }
 	}
 	if path := c.String("output"); path != "" && path != "-" {
 		return newfile.Replace(path, 0o644, dump)

@@ -16,6 +16,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// refreshOutcome is the output of --json. The numbers are those of --confirm-removals.
+type refreshOutcome struct {
+	Status   string `json:"status"`
+	Zone     string `json:"zone"`
+	Serial   uint32 `json:"serial,omitempty"`
+	Removals int    `json:"removals,omitempty"`
+	Resets   int    `json:"resets,omitempty"`
+}
+
 // confirmRemovals applies the pending removals of the current version of a catalog.
 func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	z, err := node.Zone(ctx, apex)
@@ -25,8 +34,7 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 	case z.Catalog == nil:
 		return fmt.Errorf("%v is not a catalog consumer; to make it one: `eider zone set %v catalog=consumer`", apex, apex)
 	case !z.Catalog.Held:
-		printLine(c, "UNCHANGED zone=%s no pending removals", apex)
-		return nil
+		return printOutcome(c, refreshOutcome{Status: "UNCHANGED", Zone: apex.String()}, "UNCHANGED zone=%s no pending removals", apex)
 	}
 	results, err := node.Propose(ctx, []record.Change{zoneconfig.ConfirmRemovals(apex, z.Catalog.Serial)})
 	if err != nil {
@@ -35,8 +43,8 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 	if res := results[0]; res.Status == record.Refused {
 		return fmt.Errorf("refused: %s", res.Reason)
 	}
-	printLine(c, "OK zone=%s serial=%d removals=%d resets=%d confirmed", apex, z.Catalog.Serial, z.Catalog.Remove, z.Catalog.Reset)
-	return nil
+	done := refreshOutcome{Status: "OK", Zone: apex.String(), Serial: z.Catalog.Serial, Removals: z.Catalog.Remove, Resets: z.Catalog.Reset}
+	return printOutcome(c, done, "OK zone=%s serial=%d removals=%d resets=%d confirmed", apex, done.Serial, done.Removals, done.Resets)
 }
 
 // printCatalogStatus prints the state of a catalog consumer.
@@ -119,6 +127,5 @@ func refreshZone(ctx context.Context, c *cli.Context, node *client.Client, apex 
 	if err := node.Refresh(ctx, apex, c.Bool("force")); err != nil {
 		return err
 	}
-	printLine(c, "OK zone=%s refresh started", apex)
-	return nil
+	return printOutcome(c, refreshOutcome{Status: "OK", Zone: apex.String()}, "OK zone=%s refresh started", apex)
 }

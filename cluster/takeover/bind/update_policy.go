@@ -47,7 +47,7 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 		}
 		for _, rule := range converted {
 			if i := firstOverlap(denied, rule); i >= 0 {
-				r.plan.NotImported(s.at, "narrower rules, with --owner and --type",
+				r.plan.NotImported(s.at, "narrower rules, with --name and --type",
 					"%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
 				continue
 			}

@@ -20,7 +20,7 @@ const (
 var scriptOptions = plan.OptionTable{
 	"lua-prequery-script": plan.Restrictive(access.Query, "`eider acl add --allow query` for the clients that the script allows"),
 	"lua-dnsupdate-policy-script": plan.Restrictive(access.Update,
-		"`eider acl add --owner OWNER --type TYPE --allow update` for the updates that the script allows"),
+		"`eider acl add --name NAMES --type TYPE --allow update` for the updates that the script allows"),
 }
 
 // configOptions are the settings of pdns.conf.

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// valueSource returns the values for the completion of a word. It may omit those that do not start
+// with the word. It changes nothing, and returns nothing after an error.
+type valueSource func(c *cli.Context, word string) []string
+
+// namedThings has the source of the names of each kind of thing. The key is both the group of commands
+// that manages the things, and the flag that refers to one.
+var namedThings = map[string]valueSource{
+	"key":      listedBy((*client.Client).Keys, func(k access.KeyInfo) string { return k.Name }),
+	"token":    listedBy((*client.Client).Tokens, func(t tokens.Token) string { return t.Name }),
+	"user":     listedBy((*client.Client).Users, func(u tokens.User) string { return u.Name }),
+	"view":     listedBy(getList[record.ClientView](viewsRoute), func(v record.ClientView) string { return v.Name }),
+	"template": listedBy(getList[zoneconfig.Template](templatesRoute), func(t zoneconfig.Template) string { return t.Name }),
+}
+
+// flagValues returns the source for the value of a flag, or nil.
+func flagValues(f cli.Flag) valueSource {
+	name, usage := f.Names()[0], ""
+	if doc, ok := f.(cli.DocGenerationFlag); ok {
+		usage = doc.GetUsage()
+	}
+	switch {
+	case strings.Contains(usage, "`ZONE`"):
+		return zoneNames
+	case name == flagNode && strings.Contains(usage, "`ID`"):
+		return firstOf(configuredNodes, memberIDs)
+	}
+	return namedThings[name]
+}
+
+// argumentValues returns the source for the argument with a placeholder, or nil.
+func (l *completion) argumentValues(placeholder string) valueSource {
+	if placeholder == "" {
+		return nil
+	}
+	noun, verb := l.names[0], l.names[len(l.names)-1]
+	switch {
+	case placeholder == "KEY=VALUE":
+		return settingWords
+	case placeholder == "ZONE", noun == "record" && strings.HasPrefix(placeholder, "OWNER"):
+		return zoneNames
+	case verb == "add" || verb == "join": // the name is new
+		return nil
+	case placeholder == "NAME":
+		return namedThings[noun]
+	case noun != "cluster" && noun != "certificate":
+		return nil
+	case placeholder == "ID" || placeholder == "OLD":
+		return firstOf(memberIDs, configuredNodes)
+	}
+	return nil
+}
+
+// settingValues has the common values of the zone settings that take keywords.
+var settingValues = map[string][]string{
+	"serial":            {"increment", "unixtime", "dateserial"},
+	"zonemd":            {"sha384", "sha512", "off"},
+	"reverse":           {"auto", "exclude", "off"},
+	"dnssec":            {"on", "off"},
+	"dnssec-validation": {"log", "enforce", "off"},
+	"parent":            {"auto", "off"},
+	"catalog":           {"producer", "consumer"},
+}
+
+// settingWords returns the keys of zone settings, or the values of a complete key.
+func settingWords(_ *cli.Context, word string) (words []string) {
+	if key, _, ok := strings.Cut(word, "="); ok {
+		for _, value := range settingValues[key] {
+			words = append(words, key+"="+value)
+		}
+		return words
+	}
+	for _, key := range zoneconfig.SettingKeys() {
+		words = append(words, key+"=")
+	}
+	return words
+}
+
+// firstOf returns a source with the values of first, or with those of second if first has none.
+func firstOf(first, second valueSource) valueSource {
+	return func(c *cli.Context, word string) []string {
+		if values := first(c, word); len(values) > 0 {
+			return values
+		}
+		return second(c, word)
+	}
+}
+
+func configuredNodes(c *cli.Context, _ string) []string {
+	conf, err := config.Load(cmp.Or(c.String(flagConfig), localConfigPath()))
+	if err != nil {
+		return nil
+	}
+	return conf.IDs()
+}
+
+var memberIDs = listedBy(func(node *client.Client, ctx context.Context) ([]cluster.Member, error) { //nolint:revive // as a method of Client
+	members, err := node.Members(ctx)
+	return members.Nodes, err
+}, func(m cluster.Member) string { return m.ID })
+
+func zoneNames(c *cli.Context, word string) []string {
+	return namesFromNode(c, func(node *client.Client) (names []string) {
+		_, _ = node.Zones(c.Context, func(z client.ZoneInfo) error {
+			if strings.HasPrefix(z.Zone, word) {
+				names = append(names, z.Zone)
+			}
+			if len(names) == maxCompletions {
+				return errLimitReached
+			}
+			return nil
+		})
+		return names
+	})
+}
+
+// listedBy returns a source with the names of the items that a node lists.
+func listedBy[T any](list func(*client.Client, context.Context) ([]T, error), name func(T) string) valueSource {
+	return func(c *cli.Context, _ string) []string {
+		return namesFromNode(c, func(node *client.Client) (names []string) {
+			items, _ := list(node, c.Context)
+			for _, item := range items {
+				names = append(names, name(item))
+			}
+			return names
+		})
+	}
+}
+
+func getList[T any](route string) func(*client.Client, context.Context) ([]T, error) {
+	return func(node *client.Client, ctx context.Context) ([]T, error) { //nolint:revive // as a method of Client
+		return client.Call[[]T](ctx, node, http.MethodGet, route, nil)
+	}
+}
+
+// namesFromNode returns the names that list reads from the node to which the command would connect,
+// except for those that look like flags.
+func namesFromNode(c *cli.Context, list func(*client.Client) []string) []string {
+	if !hasFlag(c.App.Flags, "socket") {
+		return nil
+	}
+	node, err := connect(c)
+	if err != nil {
+		return nil
+	}
+	defer node.Close()
+	return slices.DeleteFunc(list(node), func(name string) bool { return strings.HasPrefix(name, "-") })
+}
