@@ -137,6 +137,23 @@ func decodeTable(first []byte, setting func(record.Setting) []byte) (*memberTabl
 	return t.clone(), binary.BigEndian.Uint64(first[2:]), nil
 }
 
+// StoredMembers is the part of the table of members that a backup is compared by.
+type StoredMembers struct {
+	Founding datadir.Token // differs between clusters, even if they have the same configuration
+	IDs      []string      // sorted
+	Cleanup  time.Duration // see MemberCleanup
+}
+
+// MembersIn reads the table of members from the settings of a state. The result is zero if there is
+// no valid table.
+func MembersIn(setting func(record.Setting) []byte) StoredMembers {
+	t, _, err := decodeTable(setting(record.SettingMembers), setting)
+	if err != nil {
+		return StoredMembers{}
+	}
+	return StoredMembers{t.Founding, slices.Sorted(maps.Keys(t.Nodes)), t.Cleanup}
+}
+
 // settingReader is a state machine with settings.
 type settingReader interface {
 	Setting(record.Setting) []byte // returns a copy; safe for concurrent use

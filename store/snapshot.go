@@ -22,6 +22,12 @@ func (s *Store) Snapshot() (*Copy, error) {
 	return s.file.Snapshot()
 }
 
+// SnapshotOf is like Snapshot for the state after the changes of a preview so far.
+func (s *Store) SnapshotOf(p *Preview) (*Copy, error) {
+	root, entries, at := p.State()
+	return s.file.SnapshotOf(file.State{Root: root, Entries: entries, At: at})
+}
+
 // Verify reads the whole file at path and checks its pages, checksums and values, their number and
 // their sum. It does not use bbolt, which exits on some kinds of damage (package boltfile), so any
 // file is safe. It returns ErrLocked if a process has the file open.

@@ -41,7 +41,7 @@ func (s *Server) newSandbox(before operator.Reader, caller operator.Caller) (*Sa
 		Proposer: b, Reader: func() operator.Reader { return b.View() },
 		Wait:      func(context.Context, uint64) error { return nil },
 		ReadIndex: func(context.Context) (uint64, error) { return b.View().Index(), nil },
-		Local:     s.localStatus, Checks: s.checks, Catalogs: s.catalogs, DryRun: s.dryRun,
+		Local:     s.localStatus, Nodes: s.nodes, Checks: s.checks, Catalogs: s.catalogs, DryRun: s.dryRun,
 		Version: s.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, Patience: s.scaleTimeout, Clock: s.clock,
 	}
 	b.server, err = s.sandboxServer(b, o)
@@ -67,6 +67,13 @@ func (b *Sandbox) View() *store.View {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.preview.View()
+}
+
+// Snapshot writes the state after the changes so far to a temporary file next to that of st.
+func (b *Sandbox) Snapshot(st *store.Store) (*store.Copy, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return st.SnapshotOf(b.preview.Preview)
 }
 
 // effect returns the effect of the changes so far.

@@ -32,9 +32,9 @@ type ListedSession struct {
 var sessionList = slots.Declare(slots.List[ListedSession]{
 	Kind: slots.Kind{
 		Name: "session", Plural: "sessions", First: record.SettingSession, Limit: record.MaxSessions,
-		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: 1, Restore: slots.NotRestored,
+		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: 1, Restore: slots.WithCredentials,
 	},
-	Describe: describeSession,
+	Key: sessionKey, Describe: describeSession, Merge: mergeSessions,
 })
 
 // describeSession omits the user who signed in or out, who is the author of the change.

@@ -123,7 +123,7 @@ type storedToken struct {
 var tokenList = slots.Declare(slots.List[storedToken]{
 	Kind: slots.Kind{
 		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials, ReleasedLimit: record.MaxTokens,
-		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, Restore: slots.NotRestored,
+		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, Restore: slots.WithCredentials,
 	},
 	Key:   func(t storedToken) string { return t.Name },
 	Terms: func(t storedToken) []string { return []string{string(t.Hash)} },

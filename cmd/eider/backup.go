@@ -31,8 +31,18 @@ func backupCommand() *cli.Command {
 
 func backupVerifyCommand() *cli.Command {
 	return localCommand("verify", "verify a backup and print a summary", "FILE",
-		helpText("Status 1: the backup is damaged and cannot be restored.", "eider backup verify eider.backup"),
-		[]cli.Flag{jsonFlag()},
+		helpText("With --deep it restores the backup into a temporary node in $TMPDIR, and compares the result with the backup. "+
+			"That node answers no queries and contacts no other server.\n"+
+			"Status 1: the backup is damaged or cannot be restored completely. "+
+			"Status 3: the temporary node could not be started, or the test was interrupted.",
+			"eider backup verify eider.backup",
+			"eider backup verify --deep --secret-file /etc/eider/secret.key eider.backup"),
+		[]cli.Flag{
+			boolFlag("deep", "restore the backup into a temporary node, and compare"),
+			stringFlag(flagSecretFile, "with --deep: copy of the cluster's secret_file, a `FILE` that must decrypt all keys"),
+			boolFlag(withoutKeys, "with --deep: test everything except the encrypted keys"),
+			jsonFlag(),
+		},
 		verifyBackup)
 }
 
@@ -99,6 +109,14 @@ func createBackup(c *cli.Context) error {
 func verifyBackup(c *cli.Context) error {
 	if err := checkArgs(c, 1, 1, "FILE"); err != nil {
 		return err
+	}
+	switch hasSecret := c.String(flagSecretFile) != ""; {
+	case hasSecret && c.Bool(withoutKeys):
+		return usageErrorf(c, "use only one of --%s and --%s", flagSecretFile, withoutKeys)
+	case c.Bool("deep"):
+		return withRestorer(c, (*restorer).testBackup)
+	case hasSecret || c.Bool(withoutKeys):
+		return usageErrorf(c, "--%s and --%s require --deep", flagSecretFile, withoutKeys)
 	}
 	f, err := backup.Open(c.Args().First(), "")
 	if err != nil {

@@ -97,7 +97,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 // interpret entries.
 func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Change {
 	edit := kind.Edit(view)
-	edit.Write(kind.First, []byte(`{"name":"sample"}`))
+	edit.Write(kind.First, []byte(`{"name":"sample","hash":"`+strings.Repeat("A", 43)+`="}`)) // a token needs the hash
 	if kind.Counter.Lists > 0 {
 		edit.SetUsed(kind, 1)
 	}
@@ -152,8 +152,12 @@ type testNode struct {
 	client *client.Client
 }
 
-func startTestNode(t *testing.T) testNode {
-	c, err := eidertest.New("", t.TempDir(), 1, map[string]any{"limits": map[string]any{"tune_threads": false, "workers": 1}})
+func startTestNode(t *testing.T) testNode { return startTestNodeWith(t, map[string]any{}) }
+
+// startTestNodeWith adds keys to the configuration.
+func startTestNodeWith(t *testing.T, keys map[string]any) testNode {
+	keys["limits"] = map[string]any{"tune_threads": false, "workers": 1}
+	c, err := eidertest.New("", t.TempDir(), 1, keys)
 	check(t, err)
 	n := testNode{&inProcess{t, c.Config, map[string]func(){}}, client.New(c.Nodes[0].Socket)}
 	check(t, n.Start(c.Nodes[0]))
@@ -215,7 +219,7 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 		zones[n] = apex
 	}
 	path, saved := source.backUp()
-	target.mustRun("restore", path)
+	target.mustRun("restore", "--with-credentials", path)
 	_, restored := target.backUp()
 
 	for kind := range slots.Kinds() {

@@ -25,6 +25,8 @@ type dryRun struct {
 	command string          // full name
 	sandbox *client.Sandbox // nil until the command connects
 	held    []byte          // the last JSON value of the command, to which the effect is added
+
+	listsDifferences bool // the command prints the effect itself
 }
 
 type dryRunKey struct{}
@@ -41,7 +43,7 @@ var sandboxed = []string{
 	"record add", "record remove", "record set", "record ttl", "record comment", "console", "undo", "confirm",
 	"zone create", "zone delete", "zone undelete", "zone load", "zone edit", "zone set", "zone rollback", "zone refresh",
 	"owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
-	"dnssec roll", "dnssec ds-seen", "dnssec import",
+	"dnssec roll", "dnssec ds-seen", "dnssec import", "restore",
 }
 
 // addDryRun adds --dry-run to the command with that full name, if it is in sandboxed. The command
@@ -81,6 +83,10 @@ func (d *dryRun) enter(c *cli.Context, node *client.Client) (_ *client.Client, e
 
 // finish prints the effect of the command.
 func (d *dryRun) finish(c *cli.Context) error {
+	if d.listsDifferences {
+		printNotice(c, "dry run: nothing was changed")
+		return d.release(c)
+	}
 	effect, err := d.sandbox.Effect(c.Context)
 	if err != nil {
 		return errors.Join(err, d.release(c))

@@ -21,7 +21,6 @@ var withoutDryRun = []string{
 	"template set", "template remove", "view geoip",
 	"node", // -z only imports zones that have never existed
 	"api",  // the routes have the parameter dry_run
-	"restore",
 }
 
 func TestChangingCommandsHaveDryRun(t *testing.T) {

@@ -275,7 +275,11 @@ var allowedImports = map[string][]string{
 		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft",
 		"store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
-		"cluster/leases", "cluster/zonesync", "nameserver/reverse", "store/slots", "store/zonemd",
+		"cluster/leases", "cluster/zonesync", "cmd/eider/internal/statediff", "nameserver/reverse", "store/slots", "store/zonemd",
+	},
+	"cmd/eider/internal/statediff": {
+		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
+		"nameserver/countries", "store", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",
 	},
 	"cmd/eider-bench": {
 		"cluster/pki", "cluster/raftlog/segments", "cmd/eidertest", "cmd/eidertest/mesh", "cmd/eidertest/others", "github.com/miekg/dns",

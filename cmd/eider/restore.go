@@ -33,19 +33,28 @@ const maxSettingsData = 64 << 10
 // leaderRetryInterval is the interval between attempts while there is no leader.
 const leaderRetryInterval = 200 * time.Millisecond
 
+// restorePatience is the default of --retry-for.
+const restorePatience = time.Minute
+
+const flagWithCredentials = "with-credentials"
+
 func restoreCommand() *cli.Command {
 	return localCommand("restore", "restore a backup into a new or existing cluster", "FILE",
 		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: "+
 			"every node needs the secret_file of the original cluster.\n"+
 			"Then it restores each zone on all nodes. "+
 			"A zone changes at once, with a new serial that is later than any it may have had since the backup,\n"+
-			"so that secondaries transfer it. Keys, access rules, zone settings, owners and leases are restored, too. "+
+			"so that secondaries transfer it. Keys, access rules, settings, owners, leases and drained addresses are restored, too. "+
 			"Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
 			"unless --exact is set. Concurrent changes to a zone are lost. "+
-			"Members and tokens are not restored, so revoked tokens stay revoked. You can repeat the command after an interruption.\n"+
+			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
+			"You can repeat the command after an interruption.\n"+
+			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
 			"With --zone it restores only that zone and its settings, without keys and access rules. "+
 			"The zone may already have been deleted when the backup was made.",
+			"eider restore --dry-run eider.backup",
 			"eider restore eider.backup",
+			"eider restore --with-credentials eider.backup",
 			"eider restore --exact eider.backup",
 			"eider restore --zone example.com eider.backup",
 			"eider restore --zone example.com --as old.example.com eider.backup"),
@@ -53,9 +62,11 @@ func restoreCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
 			stringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
 			boolFlag("exact", "remove zones, keys and access rules that are not in the backup"),
+			boolFlag(flagWithCredentials, "also restore the users and tokens that the cluster lacks, even if they were revoked"),
+			boolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			boolFlag(withoutKeys,
 				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
-			retryFlag(time.Minute)),
+			retryFlag(restorePatience)),
 		restore)
 }
 
@@ -63,35 +74,38 @@ func restore(c *cli.Context) error {
 	if err := checkArgs(c, 1, 1, "FILE"); err != nil {
 		return err
 	}
+	return withRestorer(c, func(r *restorer) error {
+		r.withCredentials = c.Bool(flagWithCredentials)
+		return withNode(c, func(ctx context.Context, node *client.Client) error {
+			r.node = node
+			return r.restoreAndReport(ctx)
+		})
+	})
+}
+
+// withRestorer opens the backup that the argument names, and calls do with a restorer that has no
+// node yet. It then removes all temporary copies.
+func withRestorer(c *cli.Context, do func(*restorer) error) error {
 	defer surviveLostTerminal(c)()
 	f, err := backup.Open(c.Args().First(), "")
 	if err != nil {
 		return err
 	}
-	view := f.Store.View()
-	zones, err := zonesToRestore(c, view)
+	r := &restorer{
+		c: c, file: f, view: f.Store.View(), patience: c.Duration(flagRetryFor),
+		savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
+		keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
+	}
+	zones, err := zonesToRestore(c, r.view)
+	for i := range zones {
+		r.zones, r.savedZones[zones[i].Apex.Lower()] = append(r.zones, &zones[i]), &zones[i]
+	}
 	if err == nil {
-		err = withNode(c, func(ctx context.Context, node *client.Client) error {
-			r := &restorer{
-				c: c, node: node, view: view, backupTime: f.Made,
-				savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
-				keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
-			}
-			defer r.discardCurrent()
-			for i := range zones {
-				r.zones, r.savedZones[zones[i].Apex.Lower()] = append(r.zones, &zones[i]), &zones[i]
-			}
-			if err := r.inspectCluster(ctx, f.ClusterID); err != nil {
-				return err
-			}
-			return r.run(ctx)
-		})
+		err = do(r)
 	}
-	view.Close()
-	if closing := f.Close(); err == nil && closing != nil {
-		return closing
-	}
-	return err
+	r.discardCurrent()
+	r.view.Close()
+	return cmp.Or(err, f.Close())
 }
 
 // surviveLostTerminal lets the command remove its temporary copies if its terminal or the reader of
@@ -114,9 +128,9 @@ func surviveLostTerminal(c *cli.Context) (stop func()) {
 type restorer struct {
 	c              *cli.Context
 	node           *client.Client
-	view           *store.View
-	zones          []*savedZone // zones to restore
-	backupTime     time.Time
+	file           *backup.File
+	view           *store.View       // of file
+	zones          []*savedZone      // zones to restore
 	startTime      time.Time         // by the clocks of the nodes
 	clocks         leases.Comparison // see readClocks
 	level          uint16            // feature level of the cluster
@@ -129,7 +143,12 @@ type restorer struct {
 	workingKeys    []record.Name                // see access.RestoreOptions
 	leaseEnds      map[recordID]int64           // see findLeaseEnds
 	copyRules      []access.Rule                // see planCopy
+	deferredLeases map[recordID]bool            // see leasesForContent
 	failures       int
+
+	patience        time.Duration // see retryWithoutLeader
+	withCredentials bool
+	isTest          bool // the node is a temporary one
 
 	isAccessDeferred bool         // finishAccess has keys or access rules to remove
 	currentFile      *backup.File // see currentState
@@ -153,16 +172,14 @@ type currentZone struct {
 // upToDateNode returns the client for a read after which the node has all acknowledged changes,
 // even if it lagged behind.
 func (r *restorer) upToDateNode() *client.Client {
-	return r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.c.Duration(flagRetryFor)})
+	return r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.patience})
 }
 
 // inspectCluster reads the current state of the zones and checks whether the backup can be
 // restored. It changes nothing.
-func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
-	members, err := r.node.Members(ctx)
-	r.isSameCluster = err == nil && members.ClusterID == cluster // older nodes may not return it
+func (r *restorer) inspectCluster(ctx context.Context) error {
 	var here []record.Name
-	_, err = r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
+	_, err := r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if err == nil && r.savedZones[apex.Lower()] != nil {
 			here = append(here, apex)
@@ -187,6 +204,10 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
 		return err
 	}
+	if _, err := r.currentState(ctx); err != nil {
+		return err
+	}
+	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
 	if err := r.readClocks(ctx); err != nil {
 		return err
 	}
@@ -199,21 +220,20 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	if !r.isWhole() {
 		return r.inspectRestrictions(ctx)
 	}
+	if r.isTest { // it has no keys to keep; see restoreForTest
+		return nil
+	}
 	return r.inspectTSIGKeys(ctx)
 }
 
 // checkLimits returns an error if the entries that zones depend on, such as views and access rules,
 // do not fit next to those that remain.
 func (r *restorer) checkLimits(ctx context.Context) error {
-	lists := r.savedLists(slots.BeforeZones)
-	if !r.isWhole() && len(lists) == 0 {
-		return nil
-	}
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
 	}
-	for _, kind := range lists {
+	for _, kind := range r.savedLists(slots.BeforeZones) {
 		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.view, !r.isWhole()).Errors...))
 	}
 	if err == nil && r.isWhole() {
@@ -263,7 +283,7 @@ func (r *restorer) forceProposer() operator.Proposer {
 	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
 }
 
-// run restores the backup.
+// run restores the backup. Failures that do not end it are printed and counted.
 func (r *restorer) run(ctx context.Context) error {
 	whole, exact, hasEarlyZones := r.isWhole(), r.c.Bool("exact"), len(r.earlyZones) > 0
 	for _, step := range []struct {
@@ -271,18 +291,20 @@ func (r *restorer) run(ctx context.Context) error {
 		do     func(context.Context) error
 	}{
 		{true, r.warnPendingChanges},
-		{true, r.warnUnconfirmedInBackup},
+		{!r.isTest, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
 		{true, r.findLeaseEnds},
 		{true, r.startGracePeriod}, // before the loads, which restore some leases
 		{true, r.restrictCopy},
 		{true, func(ctx context.Context) error { return r.restoreLists(ctx, slots.BeforeZones) }},
 		{true, r.restoreGeoIP},
+		{whole, r.restoreOverrides}, // before the zones, which would otherwise serve drained addresses for a moment
 		{hasEarlyZones && exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, true) }},
 		{hasEarlyZones, func(ctx context.Context) error { return r.loadZones(ctx, true) }},
 		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 		{true, func(ctx context.Context) error { return r.loadZones(ctx, false) }},
 		{true, r.startGracePeriod},
+		{true, r.addDeferredLeases},
 		{true, r.restoreComments}, // before the owners, which disabled records have, too
 		{true, r.restoreOwners},   // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
@@ -290,8 +312,12 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{whole, func(ctx context.Context) error { return r.restoreLists(ctx, slots.AfterZones) }},
+		{whole, r.restoreOverrides}, // again, since the leader removes those that no pool has used for a while
+		{whole, r.restoreCleanup},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},
-		{whole, r.finishAccess},    // last, since the replaced and deleted zones would otherwise be public for a moment
+		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
+		// After the access rules, of which newer ones may name a token or user of the backup.
+		{r.withCredentials, func(ctx context.Context) error { return r.restoreLists(ctx, slots.WithCredentials) }},
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew
 	} {
 		if !step.wanted {
@@ -301,16 +327,16 @@ func (r *restorer) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.failures > 0 {
-		return quietError{}
-	}
 	return nil
 }
 
 // loadZones restores the content of the early zones, or of the others.
 func (r *restorer) loadZones(ctx context.Context, early bool) error {
 	loader := draft.Loader{
-		Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration(flagRetryFor), Signing: signingProgress(r.c)},
+		Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.patience},
+	}
+	if !r.isTest {
+		loader.Signing = signingProgress(r.c)
 	}
 	for _, zone := range slices.Clone(r.zones) {
 		here := r.currentZones[zone.Apex.Lower()]
@@ -364,7 +390,11 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 			} else {
 				o.Note = cmp.Or(o.Note, r.remainingSteps(zone))
 			}
-			printLoaded(r.c, o)
+			if !r.isTest {
+				printLoaded(r.c, o)
+			} else if o.Err != nil {
+				printNotice(r.c, "restore: %v", o.Err)
+			}
 			return nil
 		},
 	}

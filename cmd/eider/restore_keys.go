@@ -214,7 +214,7 @@ func (r *restorer) keepWorkingKey(name record.Name) {
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
 	err := do()
-	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, operator.ErrNoLeader) &&
+	for end := time.Now().Add(r.patience); errors.Is(err, operator.ErrNoLeader) &&
 		time.Now().Before(end) && ctx.Err() == nil; {
 		select {
 		case <-time.After(leaderRetryInterval):

@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -75,7 +77,7 @@ func recordIDOf(rec *claimedRecord, saved record.Claim) recordID {
 // one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
 // without a lease, and removes those that the backup has disabled.
 func (r *restorer) findLeaseEnds(ctx context.Context) error {
-	r.leaseEnds = map[recordID]int64{}
+	r.leaseEnds, r.deferredLeases = map[recordID]int64{}, map[recordID]bool{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
 			continue
@@ -106,28 +108,89 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 // change is for the records of a small zone.
 const maxLoadedLeaseData = record.MaxChange - record.MaxEntry
 
+// deferredLeasesPerChange is the maximum number of records that addDeferredLeases adds at once. It
+// allows for their signatures.
+const deferredLeasesPerChange = 128
+
+// servedRecordID returns the ID of a record of a zone in the backup.
+func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
+	return recordID{zone.Apex.Lower(), rrsetID{set.Owner.Lower(), set.Type}, string(data)}
+}
+
 // leasesForContent returns the ops that give the unowned records which the load adds their leases in
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
-// made permanent.
+// made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
 func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
 		return nil
 	}
 	size := 0
 	for set := range r.claimableRRsets(zone) {
+		claims := r.savedClaims(zone, set.Owner, set.Type)
 		for _, data := range set.Data {
-			saved := r.savedClaims(zone, set.Owner, set.Type).Of(set.Type, data)
-			_, exists := r.leaseEnds[recordIDOf(&claimedRecord{zone: zone.Apex, name: set.Owner, t: set.Type}, saved)]
+			saved := claims.Of(set.Type, data)
+			_, exists := r.leaseEnds[servedRecordID(zone, &set, saved.RData)]
 			if saved.Owner != "" || saved.Expires == 0 || exists {
 				continue
 			}
 			op := record.SetClaim(zone.Apex, set.Owner, set.Type, saved)
 			size += opSize(&op)
-			if size > maxLoadedLeaseData {
-				return ops
+			if size <= maxLoadedLeaseData {
+				ops = append(ops, op)
+			} else if r.hasOwnSerials(zone) && record.HasRData(set.Type, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data, data) {
+				r.deferredLeases[servedRecordID(zone, &set, data)] = true
 			}
-			ops = append(ops, op)
 		}
 	}
 	return ops
+}
+
+// withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.
+func (r *restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if len(r.deferredLeases) == 0 {
+		return sets
+	}
+	return func(yield func(record.RRset) bool) {
+		for set := range sets {
+			all := len(set.Data)
+			set.Data = slices.DeleteFunc(slices.Clone(set.Data), func(d []byte) bool {
+				return r.deferredLeases[servedRecordID(zone, &set, d)]
+			})
+			if (all == 0 || len(set.Data) > 0) && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// addDeferredLeases adds the records that the loads have omitted, each in one change with its lease.
+func (r *restorer) addDeferredLeases(ctx context.Context) error {
+	if len(r.deferredLeases) == 0 {
+		return nil
+	}
+	for _, zone := range r.zones {
+		var ops []record.Op
+		for set := range r.view.RRsets(zone.ID, "") {
+			for _, data := range set.Data {
+				if !r.deferredLeases[servedRecordID(zone, &set, data)] {
+					continue
+				}
+				add := record.Op{
+					Kind: record.OpAdd, Flags: record.OpLenient, Zone: zone.Apex,
+					Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: [][]byte{data},
+				}
+				claim := r.savedClaims(zone, set.Owner, set.Type).Of(set.Type, data)
+				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, claim))
+			}
+		}
+		for len(ops) > 0 {
+			n := chunkLen(ops[:min(len(ops), 2*deferredLeasesPerChange)])
+			n += n % 2 // a record and its lease belong together
+			if err := r.propose(ctx, "leased records of zone "+zone.Apex.String(), ops[:n:n]); err != nil {
+				return err
+			}
+			ops = ops[n:]
+		}
+	}
+	return nil
 }

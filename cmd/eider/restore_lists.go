@@ -24,7 +24,7 @@ func (r *restorer) restoreLists(ctx context.Context, step slots.RestoreStep) err
 	for _, kind := range r.savedLists(step) {
 		var failures []error
 		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
-			plan := kind.PlanRestore(current, r.view, !r.isWhole())
+			plan := kind.PlanRestore(current, r.view, !r.isWhole() || step == slots.WithCredentials)
 			for _, warning := range plan.Warnings {
 				printNotice(r.c, "restore: warning: %s", warning)
 			}

@@ -30,7 +30,7 @@ func (r *restorer) restoredSerial(zone *savedZone) uint32 {
 		return zone.Serial
 	}
 	policy := record.SerialPolicy(r.setting(zone, record.ZoneSerialPolicy))
-	return policy.Restored(last, r.backupTime, r.startTime)
+	return policy.Restored(last, r.file.Made, r.startTime)
 }
 
 // hasOwnSerials reports whether the cluster chooses the serials of a zone. Otherwise they come from

@@ -30,6 +30,8 @@ func zonesToRestore(c *cli.Context, view *store.View) (list []savedZone, err err
 	switch {
 	case len(names) > 0 && c.Bool("exact"):
 		return nil, usageErrorf(c, "--exact removes all other zones, and --zone keeps them; use only one of them")
+	case len(names) > 0 && c.Bool(flagWithCredentials):
+		return nil, usageErrorf(c, "--zone restores no users and tokens; use only one of --zone and --%s", flagWithCredentials)
 	case as != "" && len(names) != 1:
 		return nil, usageErrorf(c, "--as renames one zone, so it requires exactly one --zone")
 	case len(names) == 0:
@@ -159,7 +161,7 @@ func (r *restorer) isCatalogProducer(zone *savedZone) bool {
 // zoneContent returns the RRsets of a zone. For a catalog it omits the records that the cluster
 // generates from its members.
 func (r *restorer) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
-	sets := r.replaceSerial(zone, renameRRsets(zone, r.view.RRsets(zone.ID, "")))
+	sets := r.replaceSerial(zone, renameRRsets(zone, r.withoutDeferredLeases(zone, r.view.RRsets(zone.ID, ""))))
 	if !r.isCatalogProducer(zone) {
 		return sets
 	}

@@ -2,6 +2,7 @@ package eidertest_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -73,5 +74,29 @@ func TestLeaseReturnsInPlaceOfAPool(t *testing.T) {
 		if out := run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "expires=") {
 			t.Errorf("after %s, the record has no lease: %s", command, out)
 		}
+	}
+}
+
+// No interruption leaves a record without its lease, even if the leases of a zone exceed one change.
+func TestInterruptedRestoreKeepsManyLeases(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	const count = 100
+	var lines strings.Builder
+	for i := range count { // large records exceed the change sooner
+		fmt.Fprintf(&lines, "h%d.zone.test 60 TXT%s\n", i, strings.Repeat(" "+strings.Repeat("x", 250), 12))
+	}
+	writeFile(t, filepath.Join(c.Dir, "records"), lines.String())
+	runLines(t, c, "record add --expires 2h --split --file records", "backup saved", "zone delete zone.test")
+	leased := 0
+	restoreInSteps(t, c, func() {
+		out, _ := c.Run("record", "list", "-c", c.Config) // fails while there is no zone
+		leased = strings.Count(out, "expires=")
+		if all := strings.Count(out, "\tTXT\t\"x"); all != leased {
+			t.Errorf("%d of %d records have a lease", leased, all)
+		}
+	}, "saved")
+	if leased != count {
+		t.Errorf("%d records have a lease, want %d", leased, count)
 	}
 }

@@ -134,6 +134,8 @@ type Options struct {
 	// always the leader.
 	Leader func(ctx context.Context, question []byte) ([]byte, error)
 	Log    *slog.Logger
+
+	Offline bool // no sockets are opened; Leading must return false
 }
 
 // Sender notifies secondaries. It is safe for concurrent use.

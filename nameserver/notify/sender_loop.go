@@ -94,7 +94,9 @@ func newState(s *Sender) *senderState {
 
 func (s *Sender) run(ctx context.Context) {
 	st := newState(s)
-	st.openSockets(ctx)
+	if !s.options.Offline {
+		st.openSockets(ctx)
+	}
 	defer func() {
 		for _, c := range st.sockets {
 			if c != nil {

@@ -49,6 +49,7 @@ type Options struct {
 	// those of the system.
 	Resolvers func() resolver.Servers
 	Log       *slog.Logger
+	Offline   bool // no queries are sent to parent zones and other signers
 
 	// Plan is the former name of Preview.
 	//
@@ -117,7 +118,9 @@ func Open(o Options) *Signer {
 	} else {
 		s.markClocksCompared()
 	}
-	s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.pollServers) })
+	if !o.Offline {
+		s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.pollServers) })
+	}
 	s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.syncParentDS) })
 	s.running.Go(s.revalidateZones)
 	return s

@@ -79,6 +79,9 @@ func localDS(view *store.View, apex record.Name, now time.Time) (r parentRespons
 }
 
 func (v *Validator) queryParent(ctx context.Context, q parentQuery, fresh bool) parentResponse {
+	if v.options.Offline {
+		return parentResponse{}
+	}
 	if cached, ok := v.parents.Load(q); ok && !fresh {
 		return *cached.(*parentResponse)
 	}

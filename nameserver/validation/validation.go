@@ -25,6 +25,7 @@ type Options struct {
 	Leading   func() bool                     // reports whether this node is the leader
 	Resolvers func() resolver.Servers         // find the name servers of parent zones
 	Log       *slog.Logger
+	Offline   bool // parent zones on other servers count as unreachable
 }
 
 // Validator validates versions of zones according to their Policy. It is safe for concurrent use.

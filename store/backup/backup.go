@@ -58,6 +58,11 @@ func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 		return h, err
 	}
 	defer file.Close()
+	return WriteCopy(file, h, w)
+}
+
+// WriteCopy is like Write for a copy of a store.
+func WriteCopy(file *store.Copy, h Header, w io.Writer) (_ Header, err error) {
 	if _, h.Zones, err = store.Examine(file.Name()); err != nil {
 		return h, fmt.Errorf("verify the store before the backup: %w", err)
 	}

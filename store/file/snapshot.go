@@ -36,20 +36,40 @@ func (c *Copy) Close() error {
 // reader blocks nothing. It returns ErrDamaged if the file cannot be read; use Verify to check the
 // copy.
 func (f *File) Snapshot() (*Copy, error) {
+	return f.spool(func(spool disk.File, c *Copy) error {
+		return f.db.Load().view(func(tx *bbolt.Tx) error {
+			m, _, err := readMeta(tx)
+			if err != nil {
+				return err
+			}
+			c.Meta = m.Meta
+			c.Size, err = tx.WriteTo(spool)
+			return err
+		})
+	})
+}
+
+// SnapshotOf is like Snapshot for a state in memory. It may be called at any time.
+func (f *File) SnapshotOf(state State) (*Copy, error) {
+	return f.spool(func(spool disk.File, c *Copy) (err error) {
+		m := fileMeta{Meta: state.At}
+		if err := f.writeTo(spool, state, &m); err != nil {
+			return err
+		}
+		c.Meta = m.Meta
+		c.Size, err = spool.Seek(0, io.SeekEnd)
+		return err
+	})
+}
+
+// spool returns a temporary file with the content that write gives it.
+func (f *File) spool(write func(disk.File, *Copy) error) (*Copy, error) {
 	spool, err := f.o.Disk.OpenFile(f.path+spoolSuffix+rand.Text(), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("create spool file: %w", err)
 	}
 	c := &Copy{File: disk.Of(spool), disk: f.o.Disk}
-	err = f.db.Load().view(func(tx *bbolt.Tx) error {
-		m, _, err := readMeta(tx)
-		if err != nil {
-			return err
-		}
-		c.Meta = m.Meta
-		c.Size, err = tx.WriteTo(spool)
-		return err
-	})
+	err = write(spool, c)
 	if err == nil {
 		_, err = spool.Seek(0, io.SeekStart)
 	}

@@ -38,6 +38,8 @@ type Content interface {
 	Text(id record.Setting, value []byte) string
 	// PlanRestore restores the entries of saved in current. With onlyMissing, it replaces none.
 	PlanRestore(current, saved Reader, onlyMissing bool) RestorePlan
+	// Entries returns the encoded entries by their keys. It is empty for a list without List.Key.
+	Entries(view Reader) map[string]string
 }
 
 // List is a Kind whose entries are JSON values of type T. The functions are optional.

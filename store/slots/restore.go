@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -10,7 +11,8 @@ import (
 // RestoreStep is the step of `eider restore` that restores a list. A backup contains all lists.
 type RestoreStep uint8
 
-// The steps. The first two need a List.Key, and keep the entries that are not in the backup.
+// The steps. Those that PlanRestore serves need a List.Key, and keep the entries that are not in the
+// backup.
 const (
 	// BeforeZones is for entries to which zones refer. They are restored in one change, whose failure
 	// ends the restore. A restore of single zones adds the missing ones.
@@ -20,7 +22,10 @@ const (
 	AfterZones
 	// WithZones is for keys and access rules, whose changes alternate with those of their zones.
 	WithZones
-	// NotRestored is for credentials, which must stay revoked, and for temporary entries.
+	// WithCredentials is like AfterZones, but only on request, since the entries may have been revoked
+	// after the backup. They replace no entry of the cluster.
+	WithCredentials
+	// NotRestored is for temporary entries.
 	NotRestored
 )
 
@@ -33,15 +38,23 @@ type RestorePlan struct {
 
 // PlanRestore implements Content.
 func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan RestorePlan) {
-	entries := l.Sorted(saved)
+	entries, slotOf := l.Sorted(saved), map[string]int{}
+	for slot, entry := range l.All(current) {
+		slotOf[l.Key(entry)] = slot
+	}
+	exists := func(entry T) bool { _, ok := slotOf[l.Key(entry)]; return ok }
 	if l.Merge != nil {
 		entries, plan.Warnings = l.Merge(l.Sorted(current), entries, onlyMissing)
 	} else if onlyMissing {
-		entries = slices.DeleteFunc(entries, func(entry T) bool { return l.Has(current, l.Key(entry)) })
+		entries = slices.DeleteFunc(entries, exists)
 	}
 	e := l.Edit(current)
 	for i, entry := range entries {
-		l.Put(e, entry)
+		if slot, ok := slotOf[l.Key(entry)]; ok {
+			l.Set(e, slot, entry)
+		} else {
+			l.Add(e, entry)
+		}
 		if l.Restore == BeforeZones && i < len(entries)-1 {
 			continue
 		}
@@ -55,4 +68,16 @@ func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan Res
 		}
 	}
 	return plan
+}
+
+// Entries implements Content.
+func (l *List[T]) Entries(view Reader) map[string]string {
+	entries := map[string]string{}
+	for _, entry := range l.All(view) {
+		value, _ := json.Marshal(entry) // another release may have encoded it differently
+		if l.Key != nil {
+			entries[l.Key(entry)] = string(value)
+		}
+	}
+	return entries
 }

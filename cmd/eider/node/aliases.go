@@ -18,7 +18,7 @@ func (n *Node) newAliasFollower() *alias.Follower {
 	var known targets // used only by the goroutine of the follower
 	return alias.Open(alias.Options{
 		View:    func() alias.View { return aliasView{n.store.View(), &known} },
-		Propose: n.proposer.Propose, Leading: n.isLeader, Resolvers: n.resolvers, Log: n.log,
+		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
 	})
 }
 

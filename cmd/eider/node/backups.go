@@ -38,17 +38,21 @@ func (n *Node) writeBackup(w io.Writer) error {
 	if err := fsm.Checkpoint(); err != nil {
 		return err
 	}
+	_, err := backup.Write(n.store, n.backupHeader(), w)
+	fsm.Rotten(err)
+	return err
+}
+
+// backupHeader describes the origin of a backup that is made now.
+func (n *Node) backupHeader() backup.Header {
 	id := n.store.Cluster()
-	h := backup.Header{
+	return backup.Header{
 		Cluster:   n.settings.Config.Cluster,
 		ClusterID: hex.EncodeToString(id[:]),
 		Node:      n.settings.Node.ID,
 		Version:   n.settings.Version,
 		Made:      time.Now().UTC(),
 	}
-	_, err := backup.Write(n.store, h, w)
-	fsm.Rotten(err)
-	return err
 }
 
 // backupSchedule creates backups at regular intervals.

@@ -11,6 +11,7 @@ import (
 func (n *Node) newValidator() *validation.Validator {
 	return validation.New(validation.Options{
 		View: func() *store.View { return n.store.View() }, Leading: n.isLeader, Resolvers: n.resolvers, Log: n.log,
+		Offline: n.settings.offline,
 		CatchUp: func(ctx context.Context) error {
 			_, err := n.proposer.ReadIndex(ctx)
 			return err

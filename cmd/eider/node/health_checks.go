@@ -28,7 +28,7 @@ func (n *Node) newChecker() *checks.Checker {
 			}
 			return checksView{v}
 		},
-		Propose: n.proposer.Propose, Leading: n.isLeader,
+		Propose: n.proposer.Propose, Leading: n.leadsOnline,
 		Nodes: func() []string {
 			if c := n.proposer.get(); c != nil {
 				return slices.Collect(maps.Keys(c.Addresses()))

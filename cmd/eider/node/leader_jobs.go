@@ -13,6 +13,9 @@ func (n *Node) isLeader() bool {
 	return c != nil && c.IsLeader()
 }
 
+// leadsOnline is isLeader for the components that contact other servers.
+func (n *Node) leadsOnline() bool { return !n.settings.offline && n.isLeader() }
+
 // startLeaderJobs starts the jobs of the leader that belong to no component, and the clock that they
 // depend on. stop cancels their proposals and waits for them.
 func (n *Node) startLeaderJobs() (stop func()) {

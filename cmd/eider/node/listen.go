@@ -87,7 +87,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.catalogs = catalog.Open(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
 		Propose:     n.proposer.Propose,
-		Leading:     n.isLeader,
+		Leading:     n.leadsOnline,
 		Secondaries: n.countSecondaries,
 		Log:         n.log,
 	})
@@ -195,7 +195,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 func (n *Node) newPuller() *secondary.Puller {
 	return secondary.Open(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
-		Leading: n.isLeader, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
+		Leading: n.leadsOnline, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile),
 		Tell:  n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
 	})

@@ -34,6 +34,8 @@ type Settings struct {
 	Log     *slog.Logger // repeated warnings are logged once a minute
 
 	CreateSecret bool // create Config.SecretFile if this is a single node without keys
+
+	offline bool // see StartTemporary
 }
 
 // ErrAnew is returned by Run if the process has to be restarted. The new process quarantines

@@ -29,6 +29,7 @@ func (n *Node) newSigner() *signer.Signer {
 		HasQueries: hasUDPQueries.Load,
 		Resolvers:  n.resolvers,
 		Log:        n.log,
+		Offline:    n.settings.offline,
 	})
 }
 

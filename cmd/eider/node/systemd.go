@@ -49,7 +49,7 @@ func (n *Node) reportToSystemd() (ended func()) {
 // notifySystemd sends lines of sd_notify(3). Errors are only logged.
 func (n *Node) notifySystemd(lines string) {
 	socket := os.Getenv(systemdSocket)
-	if socket == "" {
+	if socket == "" || n.settings.offline {
 		return
 	}
 	conn, err := net.Dial("unixgram", socket)

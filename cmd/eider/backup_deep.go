@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const flagSecretFile = "secret-file"
+
+// exitUntested is the status of `backup verify --deep` if it has no result.
+const exitUntested = 3
+
+// testedBackup is the output of `backup verify --deep --json`.
+type testedBackup struct {
+	backupSummary
+	Status      string     `json:"status"` // OK or ERROR
+	NotRestored []omission `json:"not_restored"`
+}
+
+// testBackup runs `eider backup verify --deep`.
+func (r *restorer) testBackup() error {
+	c, secretFile := r.c, r.c.String(flagSecretFile)
+	if secretFile != "" {
+		if err := access.CheckSecret(secretFile); err != nil {
+			return usageErrorf(c, "--%s: %w", flagSecretFile, err)
+		}
+	} else if !c.Bool(withoutKeys) && r.hasEncryptedKeys() {
+		return usageErrorf(c, "the backup has encrypted keys; to test them, give a copy of the cluster's secret_file with --%s, "+
+			"or use --%s", flagSecretFile, withoutKeys)
+	}
+	temporary, err := node.StartTemporary(c.Context, secretFile, currentBuild().Version)
+	if err != nil {
+		printNotice(c, "backup verify: cannot start a temporary node: %v", err)
+		return statusError(exitUntested)
+	}
+	r.node, r.isTest, r.withCredentials, r.patience = client.New(temporary.Socket), true, true, restorePatience
+	report, err := r.restoreForTest(c.Context)
+	r.node.Close()
+	if err := temporary.Close(); err != nil {
+		printWarning(c, "cannot remove the data of the temporary node: %v", err)
+	}
+	if err != nil && c.Context.Err() != nil {
+		printNotice(c, "backup verify: the test was interrupted")
+		return statusError(exitUntested)
+	}
+	if err != nil {
+		return fmt.Errorf("the backup cannot be restored: %w", err)
+	}
+	return r.printTestResult(&report)
+}
+
+// hasEncryptedKeys reports whether the backup has TSIG keys or signed zones.
+func (r *restorer) hasEncryptedKeys() bool {
+	isSigned := func(zone *savedZone) bool { return r.setting(zone, record.ZoneDNSSEC) != nil }
+	return access.KeyCount(r.view) > 0 || slices.ContainsFunc(r.zones, isSigned)
+}
+
+// restoreForTest restores the backup, and counts each TSIG key that the node cannot decrypt as a
+// failure.
+func (r *restorer) restoreForTest(ctx context.Context) (report restoreReport, err error) {
+	if err := r.inspectCluster(ctx); err != nil {
+		return report, err
+	}
+	if err := r.run(ctx); err != nil {
+		return report, err
+	}
+	keys, err := r.node.Keys(ctx)
+	if err != nil {
+		return report, err
+	}
+	for _, key := range keys {
+		if !key.Usable && !r.c.Bool(withoutKeys) {
+			r.failures++
+			printNotice(r.c, "backup verify: %s does not decrypt the TSIG key %s", r.c.String(flagSecretFile), key.Name)
+		}
+	}
+	after, err := r.finalState(ctx)
+	if err != nil {
+		return report, err
+	}
+	return r.report(after), nil
+}
+
+// printTestResult prints the summary of the backup, or the items that should have been restored.
+func (r *restorer) printTestResult(report *restoreReport) (err error) {
+	out := testedBackup{summarizeBackup(r.file), "OK", report.NotRestored}
+	lost := slices.DeleteFunc(slices.Clone(report.NotRestored), func(o omission) bool { return o.Reason != "" })
+	if len(lost) > 0 || r.failures > 0 {
+		out.Status, err = "ERROR", errors.New("the backup cannot be restored completely")
+	}
+	switch {
+	case r.c.Bool("json"):
+		return errors.Join(writeJSON(r.c, out), err)
+	case err == nil:
+		printBackup(r.c, out.backupSummary)
+	default:
+		r.printOmissions(lost)
+	}
+	return err
+}

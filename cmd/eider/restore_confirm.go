@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// confirm asks a user at a terminal before existing zones are replaced or deleted.
+func (r *restorer) confirm(ctx context.Context) error {
+	c := r.c
+	if c.Bool("yes") || dryRunOf(c) != nil || !isInteractive(c.App.Reader) || !isInteractive(unescaped(c.App.Writer)) {
+		return nil
+	}
+	var replaced, deleted []string
+	_, err := r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		switch zone := r.savedZones[apex.Lower()]; {
+		case zone != nil && !zone.isCopy(): // a copy replaces nothing
+			replaced = append(replaced, z.Zone)
+		case zone == nil && c.Bool("exact"):
+			deleted = append(deleted, z.Zone)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var actions []string
+	if len(replaced) > 0 {
+		actions = append(actions, "replace "+operator.Count(len(replaced), "existing zone")+" ("+listSome(replaced)+")")
+	}
+	if len(deleted) > 0 {
+		actions = append(actions, "delete "+operator.Count(len(deleted), "zone")+" ("+listSome(deleted)+")")
+	}
+	if len(actions) == 0 {
+		return nil
+	}
+	printNotice(c, "the backup of %s will %s; --dry-run shows the differences",
+		r.file.Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
+	if promptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {
+		return errors.New("nothing was changed, since the restore was not confirmed")
+	}
+	return nil
+}
+
+// isInteractive is like isTerminal, but false for the null device, which cron and systemd provide.
+func isInteractive(stream any) bool {
+	f, ok := stream.(*os.File)
+	if !ok || !isTerminal(f) {
+		return false
+	}
+	info, err := f.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && !os.SameFile(info, null)
+}

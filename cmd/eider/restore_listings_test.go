@@ -1,0 +1,275 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// listing is a command that prints replicated data. Its output may differ after a restore only if
+// the restore names a kind in whole, or in the lines with an item that it names of a kind in items.
+type listing struct {
+	command string
+	args    []string // one run for each
+	items   []string
+	whole   string
+}
+
+var listedZones = []string{"plain.test", "signed.test", "child.signed.test", "2.0.192.in-addr.arpa", "catalog.test", "secondary.test"}
+
+var listings = []listing{
+	{command: "zone list", args: []string{"", "--deleted"}, items: []string{"deleted zones"}},
+	{command: "zone show", args: listedZones},
+	{command: "zone dump", args: listedZones},
+	{command: "zone history", args: []string{"plain.test"}, whole: "history"},
+	{command: "changes", whole: "history"},
+	{command: "record list", args: []string{"", "--zone plain.test"}},
+	{command: "record show", args: []string{"www.plain.test", "pool.plain.test", "lease.plain.test"}},
+	{command: "record explain", args: []string{"www.plain.test A"}},
+	{command: "owner list", args: []string{"", "plain.test --owner dhcp"}},
+	{command: "confirm", args: []string{"--list"}, items: []string{"pending changes"}},
+	{command: "dnssec status", args: []string{"signed.test"}},
+	{command: "dnssec ds", args: []string{"signed.test"}},
+	{command: "view list"},
+	{command: "view geoip"},
+	{command: "template list"},
+	{command: "check"},
+	{command: "check list"},
+	{command: "key list"},
+	{command: "key export", args: []string{"ddns"}},
+	{command: "acl list"},
+	{command: "token list", items: []string{"tokens"}},
+	{command: "user list", items: []string{"users"}},
+	{command: "session list", items: []string{"sessions"}},
+	{command: "cluster members", items: []string{"members"}},
+	{command: "cluster status", whole: "members"},
+	{command: "cluster health", whole: "members"},
+}
+
+// notListings contains the other commands, except for those in sandboxed.
+var notListings = []string{
+	// They change something.
+	"zone replace", "zone sync", "import", "template set", "template remove", "key add", "key remove", "key init-secret",
+	"acl add", "acl remove", "token add", "token remove", "user add", "user reset", "user set-role", "user remove-2fa", "user remove",
+	"session end", "web", "node", "config reload", "cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
+	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
+	// They use local files.
+	"zone check", "dnssec export", "backup", "backup verify", "verify", "version", "completion", "man", "config check", "config show",
+	"cluster init", "cluster files", "certificate init", "certificate node", "certificate operator", "certificate rotate-ca",
+	"certificate retire-ca", "certificate show",
+	// They show queries, other servers, or the data of a listing.
+	"query", "compare", "tail", "api", "zone propagation", "dnssec check", "zone diff", "cluster wait",
+}
+
+// changingParts matches the parts of all listings that a kind explains.
+var changingParts = map[string]*regexp.Regexp{
+	"serials":    regexp.MustCompile(`serial[= ]\d+|\sSOA\s+\S+ \S+ \d+|\sZONEMD\s.*|\d+\tprimary`),
+	"signatures": regexp.MustCompile(`.*\sRRSIG\s.*|(valid until|waiting +until|publish before) \S+|signatures`),
+	"history":    regexp.MustCompile(`index=\d+`),
+	// Each leader has its own schedule for transfers.
+	"members": regexp.MustCompile(` id [0-9a-f]{32}|next refresh at .*|failed \d+ times?: .*`),
+}
+
+func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
+	var names []string
+	var walk func(prefix string, commands []*cli.Command)
+	walk = func(prefix string, commands []*cli.Command) {
+		for _, cmd := range commands {
+			name := prefix + cmd.Name
+			names = append(names, name)
+			walk(name+" ", cmd.Subcommands)
+			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
+			isListing := slices.ContainsFunc(listings, func(l listing) bool { return l.command == name })
+			if !isGroup && !isListing && !slices.Contains(notListings, name) && !slices.Contains(sandboxed, name) {
+				t.Errorf("eider %s: add it to listings if it prints replicated data, else to notListings", name)
+			}
+		}
+	}
+	walk("", newApp(nil, nil, nil).Commands)
+	for _, name := range notListings {
+		if !slices.Contains(names, name) {
+			t.Errorf("there is no command %q", name)
+		}
+	}
+}
+
+// output runs a command line whose arguments contain no spaces. It must succeed.
+func (n testNode) output(line string) string {
+	n.t.Helper()
+	out, status := n.Run(append(strings.Fields(line), "-c", n.config)...)
+	if status != exitOK {
+		n.t.Fatalf("%s: %s", line, out)
+	}
+	return out
+}
+
+// fillCluster adds something for each listing. silent is an address of the test that never responds.
+func fillCluster(t *testing.T, n testNode, silent string) {
+	dir := t.TempDir()
+	geoIP, err := mapfile.Write(dir, [][3]string{{"198.51.100.0/24", "AT", "EU"}})
+	check(t, err)
+	template := filepath.Join(dir, "template")
+	check(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
+	for _, line := range []string{
+		"key add ddns", "token add ci --role rules", "user add alice --role rules", "cluster cleanup 24h",
+		"view geoip " + geoIP, "view set office 10.0.0.0/8 country=AT", "template set web " + template + " notify=off",
+		"zone create catalog.test --ns invalid catalog=producer notify=off",
+		"zone create plain.test notify=off zonemd=sha384 journal=count:50 member=catalog.test,blue",
+		"zone create signed.test notify=off dnssec=on parent=off", "zone create child.signed.test notify=off dnssec=on",
+		"zone create 2.0.192.in-addr.arpa notify=off reverse=auto", "zone create secondary.test notify=off primaries=" + silent,
+		"zone create deleted.test notify=off", "zone delete deleted.test",
+		"record add www.plain.test A 192.0.2.1", "record add www.plain.test@office A 10.0.0.1", "record comment www.plain.test A moves",
+		"record add www.signed.test AAAA 2001:db8::1", "record add --owner dhcp --expires 2h lease.plain.test A 192.0.2.2",
+		"record add --expires 2h unowned.plain.test TXT text", "record set pool.plain.test 60 POOL 198.51.100.1 198.51.100.2",
+		"record set pool.plain.test@office 60 POOL 198.51.100.1 198.51.100.3",
+		"check drain 198.51.100.1 --for 2h", "record add pending.plain.test TXT text --confirm 1h",
+		"acl add --zone plain.test --key ddns --allow transfer", "acl add --zone plain.test --key ddns --allow update",
+		"acl add --zone plain.test --token ci --allow update", "acl add --zone signed.test --user alice --allow update", "acl remove 1",
+	} {
+		n.output(line)
+	}
+	n.mustRun("zone", "set", "plain.test", "guard=@ NS")
+	disable, err := record.NoteOp(record.MustName("plain.test."), record.MustName("www.plain.test."), record.TypeA, 60, nil,
+		[][]byte{{192, 0, 2, 9}})
+	check(t, err)
+	n.mustPropose(record.Change{Ops: []record.Op{disable}})
+	_, view := n.backUp()
+	sessions, until := slots.KindOf(record.SettingSession), time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	edit := sessions.Edit(view)
+	edit.Write(sessions.First, fmt.Appendf(nil, `{"id":"0123abcd","until":%q,"session":{"k":"link","n":"operator","u":%[1]q}}`, until))
+	edit.SetUsed(sessions, 1)
+	change, err := edit.Change()
+	check(t, err)
+	n.mustPropose(change)
+	check(t, eidertest.Until("the leader has added its records", func() bool {
+		records := n.output("record list")
+		return strings.Count(records, "\tPTR\t") >= 3 && strings.Contains(n.output("zone dump signed.test"), "\tNSEC\t")
+	}))
+}
+
+// runListings returns the output of all listings by their command lines.
+func runListings(n testNode) map[string]string {
+	outputs := map[string]string{}
+	for _, l := range listings {
+		for _, line := range l.commandLines() {
+			outputs[line], _ = n.Run(append(strings.Fields(line), "-c", n.config)...)
+		}
+	}
+	return outputs
+}
+
+func (l *listing) commandLines() (lines []string) {
+	for _, args := range l.args {
+		lines = append(lines, l.command+" "+args)
+	}
+	if lines == nil {
+		return []string{l.command}
+	}
+	return lines
+}
+
+var notRestoredLine = regexp.MustCompile(`(?m)^eider: not restored: ([^(]+) \((.*)\)(; .*)?$`)
+
+// unexplained returns the output of a listing without the parts that the output of a restore names.
+func (l *listing) unexplained(out, restoreOutput string) string {
+	lines := strings.SplitAfter(out, "\n")
+	var masks []*regexp.Regexp
+	for _, m := range notRestoredLine.FindAllStringSubmatch(restoreOutput, -1) {
+		kind, names := m[1], strings.Split(m[2], ", ")
+		if kind == l.whole {
+			return ""
+		}
+		if mask := changingParts[kind]; mask != nil {
+			masks = append(masks, mask)
+		}
+		if slices.Contains(l.items, kind) {
+			lines = slices.DeleteFunc(lines, func(line string) bool {
+				fields := strings.Fields(line)
+				return len(fields) > 0 && slices.Contains(names, fields[0])
+			})
+		}
+	}
+	out = strings.Join(lines, "")
+	for _, mask := range masks {
+		out = mask.ReplaceAllString(out, "")
+	}
+	return strings.Join(strings.Fields(out), " ")
+}
+
+// After a total loss and a restore, each listing is the same, or the restore has named the difference.
+func TestRestoreNamesEveryDifference(t *testing.T) {
+	if eidertest.Signed() {
+		t.Skip("decides itself which zones are signed")
+	}
+	ports, err := eidertest.FreePorts(1) // reserved for UDP and TCP
+	check(t, err)
+	silent, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
+	check(t, err)
+	t.Cleanup(func() { silent.Close() })
+	secret := filepath.Join(t.TempDir(), "secret.key")
+	check(t, access.Init(secret))
+	keys := map[string]any{"secret_file": secret, "resolvers": []string{silent.LocalAddr().String()}}
+	source := startTestNodeWith(t, keys)
+	fillCluster(t, source, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
+	path, _ := source.backUp()
+	before := runListings(source)
+	if out, status := source.Run("backup", "verify", "--deep", "--secret-file", secret, path); status != exitOK {
+		t.Errorf("backup verify --deep: %s", out)
+	}
+
+	for _, option := range []string{"--with-credentials=false", "--with-credentials"} {
+		t.Run(option, func(t *testing.T) {
+			target := startTestNodeWith(t, keys)
+			preview := target.output("restore --dry-run " + option + " " + path)
+			if out := target.output("zone list") + target.output("key list"); strings.Contains(out, "test") ||
+				strings.Contains(out, "ddns") {
+				t.Fatalf("the dry run has changed the cluster: %s", out)
+			}
+			out := target.output("restore " + option + " " + path)
+			if got, want := notRestoredLine.FindAllString(preview, -1), notRestoredLine.FindAllString(out, -1); !slices.Equal(got, want) {
+				t.Errorf("the dry run names\n%q\nbut the restore\n%q", got, want)
+			}
+			for _, m := range notRestoredLine.FindAllStringSubmatch(out, -1) {
+				if m[3] == "" {
+					t.Errorf("there is no reason for: %s", m[0])
+				}
+			}
+			for _, text := range []string{"tokens (ci)", "users (alice)", "token ci does not exist", "user alice does not exist"} {
+				if got, want := strings.Contains(out, text), option != "--with-credentials"; got != want {
+					t.Errorf("the output has %q: %t, want %t", text, got, want)
+				}
+			}
+			var differences []string
+			_ = eidertest.Until("the leader has added its records", func() bool { // the differences are the better message
+				differences = nil
+				after := runListings(target)
+				for _, l := range listings {
+					for _, line := range l.commandLines() {
+						if l.unexplained(before[line], out) != l.unexplained(after[line], out) {
+							differences = append(differences, fmt.Sprintf("eider %s was\n%sand is\n%s", line, before[line], after[line]))
+						}
+					}
+				}
+				return differences == nil ||
+					os.Getenv("ONCE") != "" && func() bool { time.Sleep(time.Second); tries++; return tries%4 == 0 }()
+			})
+			for _, text := range differences {
+				t.Errorf("the restore does not name a difference: %s", text)
+			}
+		})
+	}
+}

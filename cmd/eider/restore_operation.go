@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Drained addresses and `cluster cleanup` concern the present operation of a cluster. A restore
+// therefore adds those of the backup, and replaces none.
+
+// restoreOverrides restores drained addresses, and those that were set up or down. The leader then
+// updates the names of their pools.
+func (r *restorer) restoreOverrides(ctx context.Context) error {
+	saved := statediff.OverridesIn(r.view, r.clocks.Now().Latest)
+	if len(saved) == 0 {
+		return nil
+	}
+	r.discardCurrent()
+	return r.applyPlan(ctx, "drained addresses", func(current *store.View) (changes []record.Change, _ error) {
+		var ops []record.Op
+		for _, subject := range slices.Sorted(maps.Keys(saved)) {
+			if _, exists := current.Observation(subject); !exists {
+				override := saved[subject]
+				ops = append(ops, record.Observe(subject, nil, &override))
+			}
+		}
+		for part := range chunkOps(ops) {
+			changes = append(changes, record.Change{Ops: part})
+		}
+		return changes, nil
+	})
+}
+
+// restoreCleanup restores the automatic removal of failed nodes.
+func (r *restorer) restoreCleanup(ctx context.Context) error {
+	delay := cluster.MembersIn(r.view.Setting).Cleanup
+	if delay == 0 || dryRunOf(r.c) != nil { // a sandbox has no members; see finalState
+		return nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil || cluster.MembersIn(current.Setting).Cleanup != 0 {
+		return err
+	}
+	err = r.retryWithoutLeader(ctx, func() error {
+		_, err := r.node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup, For: delay})
+		return err
+	})
+	if err != nil {
+		r.failures++
+		printNotice(r.c, "restore: %v; to set it later: eider cluster cleanup %v", err, delay)
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// A dry run shows what a restore replaces, and the restore lists what it omits.
+func TestRestoreShowsDifferences(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "the manual shows an unsigned zone")
+	c := newCluster(t, 1, nil)
+	must(t, c.StartAll())
+	leaderIndex(t, c)
+	runLines(t, c, "zone create example.org notify=off", "token add certbot --role rules",
+		"record add shop.example.org 300 A 192.0.2.7", "acl add --zone example.org --token certbot --allow update", "backup eider.backup",
+		"record set shop.example.org 300 A 192.0.2.8", "zone set example.org zonemd=sha384", "token remove certbot")
+	before := run(t, c, "zone", "dump", "example.org")
+	checkShownOutput(t, "restore-dry-run", run(t, c, "restore", "--dry-run", "eider.backup"))
+	lines := strings.Split(strings.TrimSpace(run(t, c, "restore", "--dry-run", "--json", "eider.backup")), "\n")
+	var report struct {
+		Status      string
+		Changes     []struct{ Change, Kind, Name string }
+		NotRestored []struct{ Kind, Name, Reason string } `json:"not_restored"`
+	}
+	must(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
+	if report.Status != "DRY-RUN" || len(report.Changes) < 3 || len(report.NotRestored) == 0 {
+		t.Errorf("--json: %s", lines)
+	}
+	if run(t, c, "zone", "dump", "example.org") != before {
+		t.Error("the dry run has changed the zone")
+	}
+
+	fresh := newCluster(t, 1, nil)
+	must(t, fresh.StartAll())
+	leaderIndex(t, fresh)
+	checkShownOutput(t, "restore", run(t, fresh, "restore", filepath.Join(c.Dir, "eider.backup")))
+}
+
+// Credentials and drained addresses of the cluster are newer than those of the backup.
+func TestRestoreKeepsNewerCredentialsAndOverrides(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "token add ci --role admin", "cluster cleanup 24h", "record set pool.zone.test 60 POOL 192.0.2.1 192.0.2.2",
+		"backup saved", "token remove ci", "token add ci --role read", "cluster cleanup 48h", "check drain 192.0.2.1")
+	out := run(t, c, "restore", "--with-credentials", "--exact", "saved")
+	if !strings.Contains(out, "tokens (ci); the cluster keeps") || !strings.Contains(out, "cluster cleanup (24h0m0s); the cluster keeps") {
+		t.Errorf("restore: %s", out)
+	}
+	if out := run(t, c, "token", "list"); strings.Contains(out, "admin") {
+		t.Errorf("the revoked token is back: %s", out)
+	}
+	waitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "192.0.2.2")
+}
+
+// countContacts returns a port of the test, and the number of packets and connections that reach it.
+func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	addr, contacts := fmt.Sprintf("127.0.0.1:%d", ports[0]), new(atomic.Int64)
+	udp, err := net.ListenPacket("udp", addr)
+	must(t, err)
+	tcp, err := net.Listen("tcp", addr)
+	must(t, err)
+	t.Cleanup(func() { udp.Close(); tcp.Close() })
+	go func() {
+		for _, _, err := udp.ReadFrom(make([]byte, 1)); err == nil; _, _, err = udp.ReadFrom(make([]byte, 1)) {
+			contacts.Add(1)
+		}
+	}()
+	go func() {
+		for conn, err := tcp.Accept(); err == nil; conn, err = tcp.Accept() {
+			contacts.Add(1)
+			conn.Close()
+		}
+	}()
+	return ports[0], contacts
+}
+
+func TestDeepVerification(t *testing.T) {
+	t.Parallel()
+	c := startSigningCluster(t, 1, "on")
+	port, contacts := countContacts(t)
+	server := fmt.Sprintf("127.0.0.1@%d", port)
+	runLines(t, c, "key add ddns", "zone set example.org notify=only:"+server+" parent="+server, "zone set zone.test notify=only:"+server,
+		"zone create secondary.test primaries="+server, "backup saved")
+	must(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
+	_, err := c.Nodes[0].Stop()
+	must(t, err)
+	other := startSigningCluster(t, 1, "on")
+	runLines(t, other, "zone delete example.org", "key add ddns", "backup keys")
+	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))
+	before := contacts.Load()
+	for _, tt := range []struct {
+		rule, args string
+		status     int
+		want       string
+	}{
+		{"a good backup passes", "--secret-file secret.key saved", 0, "OK cluster="},
+		{"keys can be skipped", "--without-keys --json saved", 0, `"status":"OK"`},
+		{"keys are not skipped silently", "saved", 2, "--secret-file"},
+		{
+			"the secret must decrypt the keys of zones",
+			"--secret-file " + filepath.Join(other.Dir, "secret.key") + " saved", 1, "example.org",
+		},
+		{"the secret must decrypt TSIG keys", "--secret-file secret.key " + filepath.Join(other.Dir, "keys"), 1, "TSIG key ddns."},
+		{"a damaged backup fails", "--without-keys damaged", 1, "damaged or incomplete"},
+	} {
+		dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
+		must(t, err)
+		cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
+		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
+		out, _ := cmd.CombinedOutput()
+		isOneLine := strings.Count(string(out), "\n") == 1
+		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || tt.status == 0 && !isOneLine {
+			t.Errorf("%s: %v: %s", tt.rule, cmd.ProcessState, out)
+		}
+		if err := os.Remove(dir); err != nil {
+			t.Errorf("%s: temporary files remain: %v", tt.rule, err)
+		}
+	}
+	if n := contacts.Load() - before; n > 0 {
+		t.Errorf("the temporary node has contacted another server %d times", n)
+	}
+}
