@@ -18,9 +18,12 @@ func (m *Manager) credential(caller operator.Caller, sessionID string, authentic
 	return func() ([]record.Precondition, error) {
 		// Preconditions are read first, so that they fail after any change that authenticate misses.
 		var pre []record.Precondition
-		if caller.Token != "" {
+		switch {
+		case caller.Token != "":
 			pre = append(pre, m.opts.Tokens.Unchanged(caller.Token))
-		} else if caller.Person != "" && !strings.HasPrefix(caller.Person, tokens.SSOPrefix) {
+		case caller.Certificate != nil:
+			pre = append(pre, m.opts.Tokens.RevocationsUnchanged())
+		case caller.Person != "" && !strings.HasPrefix(caller.Person, tokens.SSOPrefix):
 			pre = append(pre, m.users.Unchanged(caller.Person))
 		}
 		if sessionID != "" {

@@ -122,6 +122,7 @@ var (
 	ErrNoCredentials = errors.New("authentication required: use an operator certificate (--cert) or a token (--token-file); " +
 		"create them with `eider certificate operator` or `eider token add`")
 	ErrInvalidCertificate = errors.New("invalid certificate: its CA is no longer trusted by the cluster")
+	ErrRevokedCertificate = errors.New("invalid certificate: it was revoked; `eider certificate revoked` lists the revocations")
 	ErrInvalidToken       = errors.New("invalid token: it was removed, has expired or belongs to another cluster")
 )
 
@@ -137,7 +138,11 @@ func (m *Manager) Operator(conn *tls.ConnectionState, from string) (operator.Cal
 		m.CountRefusal()
 		return operator.Caller{}, ErrInvalidCertificate
 	}
-	return operator.Caller{Who: "operator " + name.ID, Role: tokens.Admin, From: from}, nil
+	caller, err := m.VerifyOperator(tokens.CertificateOf(name.ID, conn.PeerCertificates[0]), from)
+	if err != nil {
+		m.CountRefusal()
+	}
+	return caller, err
 }
 
 // CheckRuleSubject returns an error unless the token or user that an access rule names exists and

@@ -156,6 +156,9 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err error) {
 	switch session.Kind {
 	case tokens.ByLink:
+		if name, ok := strings.CutPrefix(session.Name, operatorPrefix); ok {
+			return m.operatorCaller(tokens.CertificateFromMark(name, session.Mark))
+		}
 		out.Who, out.Role = session.Name, tokens.Admin
 	case tokens.ByToken:
 		t, ok := m.opts.Tokens.Named(session.Name)
@@ -223,6 +226,9 @@ func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 			return WebLink{}, ErrInvalidToken
 		}
 		session.Kind, session.Name, session.Mark = tokens.ByToken, name, t.Mark[:]
+	}
+	if c.Certificate != nil { // the link becomes invalid with the certificate
+		session.Mark = c.Certificate.Mark()
 	}
 	text, err := m.opts.Sessions.Sign(tokens.ForLink, session)
 	return WebLink{Link: m.WebURL() + signInPath + text, Who: c.Who, Until: session.Until}, err

@@ -112,6 +112,9 @@ func (s *Server) readAuthLine(c *adminConn) (operator.Caller, error) {
 	if err == nil && line.Text == "" { // sent by Client to select the line protocol
 		line, err = console.ReadLine(c.in)
 	}
+	if err == nil {
+		err = s.recheckConn(c)
+	}
 	if err != nil {
 		return operator.Caller{}, err
 	}
@@ -132,11 +135,16 @@ func (s *Server) readAuthLine(c *adminConn) (operator.Caller, error) {
 }
 
 // recheckConn reports whether the credentials of an open connection are still valid: its token may
-// have been removed or expired, or its CA removed.
+// have been removed or expired, its certificate revoked, or its CA removed.
 func (s *Server) recheckConn(c *adminConn) error {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
 		if state := conn.ConnectionState(); len(state.PeerCertificates) > 0 && !c.keys.Trusts(state, pki.RoleOperator) {
 			return accounts.ErrInvalidCertificate
+		}
+	}
+	if c.certificate != nil {
+		if _, err := s.VerifyOperator(*c.certificate, ""); err != nil {
+			return err
 		}
 	}
 	if c.token != "" {

@@ -34,7 +34,7 @@ func (s *Server) httpServer() *http.Server {
 	s.mux.HandleFunc(client.SandboxPath+"/{id}/", s.serveInSandbox)
 	s.mux.Handle("GET "+ProfilePath, profileHandler())
 	return &http.Server{
-		Handler:           httppanic.Recover(s.log, s.admitRequest(s.mux)),
+		Handler:           httppanic.Recover(s.log, s.admitRequest(s.applyOnce(s.mux))),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       client.IdleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,

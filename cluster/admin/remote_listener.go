@@ -59,8 +59,13 @@ func (s *Server) handshake(c *adminConn) error {
 		if err != nil {
 			return err
 		}
-		c.caller.Who, c.caller.Role = "operator "+name.ID, tokens.Admin
-		s.markAuthenticated(c)
+		cert := tokens.CertificateOf(name.ID, state.PeerCertificates[0])
+		c.certificate = &cert
+		// If it is revoked, the connection stays unauthenticated, and its first request gets the reason.
+		if caller, err := s.VerifyOperator(cert, c.caller.From); err == nil {
+			c.caller = caller
+			s.markAuthenticated(c)
+		}
 	}
 	return nil
 }

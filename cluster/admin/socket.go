@@ -269,11 +269,15 @@ func (s *Server) serveConn(c *adminConn) {
 
 // serveConnLines serves the line protocol on a connection.
 func (s *Server) serveConnLines(c *adminConn) {
+	ctx, serve := operator.WithCaller(s.ctx, c.caller), false
 	target, err := s.selectConsole(c)
 	if err == nil {
-		err = target.Serve(operator.WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
+		ctx, serve, err = s.readRequestLine(ctx, c)
 	}
-	for _, authErr := range []error{accounts.ErrInvalidToken, accounts.ErrInvalidCertificate} {
+	if serve {
+		err = target.Serve(ctx, c.caller.Who, &idleReader{c}, &idleWriter{c})
+	}
+	for _, authErr := range []error{accounts.ErrInvalidToken, accounts.ErrInvalidCertificate, accounts.ErrRevokedCertificate} {
 		if errors.Is(err, authErr) {
 			s.CountRefusal()
 			setDeadline(c.SetWriteDeadline, rejectTimeout)
@@ -321,10 +325,11 @@ type adminConn struct {
 	in     *bufio.Reader
 	server *Server
 
-	keys                *pki.Keeper     // nil for local connections
-	caller              operator.Caller // authenticated client
-	token               string          // token of a line connection, if it used one
-	unauthenticatedHost string          // address under which it is counted as unauthenticated; guarded by server.mu
+	keys                *pki.Keeper         // nil for local connections
+	caller              operator.Caller     // authenticated client
+	certificate         *tokens.Certificate // operator certificate, if it presented one
+	token               string              // token of a line connection, if it used one
+	unauthenticatedHost string              // address under which it is counted as unauthenticated; guarded by server.mu
 }
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }

@@ -154,6 +154,7 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 	if err != nil || res.Cause != record.CauseSignatures {
 		return res, plan.Omissions, err
 	}
+	ctx = operator.WithoutRequest(ctx)
 	var steps history.Plan
 	for i := range t.Zones {
 		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))

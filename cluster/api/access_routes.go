@@ -33,6 +33,11 @@ func accessRoutes() []*endpoint.Route {
 		actionRoute(del, endpoint.EiderPath+"/people/{name}/factor",
 			"remove the second factor of a user who has lost it", 200, removeLostFactor).WithAdmin(),
 
+		endpoint.NewRoute(get, endpoint.EiderPath+"/revocations", tokens.Read, "list revoked operator certificates",
+			nil, nil, []tokens.Revocation{}, 200, endpoint.OnView(getRevocations)),
+		actionRoute(post, endpoint.EiderPath+"/revocations", "revoke the certificates of an operator, or one of them",
+			200, revokeCertificate).WithAdmin(),
+
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
 		actionRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),

@@ -27,6 +27,10 @@ const (
 	IndexHeader = "Eider-Index"              // applied index of the response's data
 	ChangesType = "application/octet-stream" // Content-Type of encoded changes
 
+	// RequestHeader contains the operator.Request of a change. The response repeats it if the outcome
+	// of all earlier attempts is known, and has the status 208 with a ChangeResult if one was applied.
+	RequestHeader = "Eider-Request"
+
 	IdleTimeout = 2 * time.Minute  // time after which the node closes an unused connection
 	MaxTimeout  = 10 * time.Minute // maximum timeout that a client may request
 )
@@ -52,7 +56,8 @@ type Client struct {
 	tls              *tls.Config // nil: not encrypted
 	token            string      // sent with each request, unless empty
 	level            Level
-	sandbox          string // ID of the sandbox that receives the requests; empty: none
+	sandbox          string    // ID of the sandbox that receives the requests; empty: none
+	failover         *failover // nil: it uses only this node
 }
 
 // WithLevel returns a client that reads at another consistency level.
@@ -110,6 +115,7 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 	if err != nil || c.tls == nil {
 		return conn, err
 	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	conn.SetDeadline(time.Now().Add(setupTimeout))
 	secured, err := pki.Handshake(conn, c.tls, true)
 	if err != nil {
@@ -122,6 +128,7 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 
 // RoundTrip adds the token to a request and sends it.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
+	c = c.node()
 	if c.token != "" {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+c.token)
@@ -129,19 +136,27 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.transport.RoundTrip(r)
 }
 
-// Addr returns the address of the node.
-func (c *Client) Addr() string { return c.address }
+// Addr returns the address of the node that is in use.
+func (c *Client) Addr() string { return c.node().address }
 
 // Close closes idle connections.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.transport.CloseIdleConnections()
+	if c.failover != nil {
+		for _, node := range c.failover.nodes {
+			node.Close()
+		}
+	}
+}
 
 // DialLines opens a connection for the line protocol, which has one response line per line. The
 // caller must close it.
 func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
-	conn, err := c.dial(ctx)
+	conn, err := c.node().dial(ctx)
 	if err != nil {
 		return nil, err
 	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if _, err := conn.Write([]byte("\n")); err != nil { // selects the line protocol
 		conn.Close()
 		return nil, err
@@ -190,6 +205,9 @@ func setTimeout(ctx context.Context, q url.Values) {
 	}
 }
 
+// deadlineKey is the context key of the deadline that withGrace has extended.
+type deadlineKey struct{}
+
 // withGrace extends the deadline of ctx, so that the node can report a timeout before the client
 // gives up.
 func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -197,7 +215,8 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !ok {
 		return context.WithCancel(ctx)
 	}
-	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(responseGrace))
+	detached := context.WithValue(context.WithoutCancel(ctx), deadlineKey{}, deadline)
+	extended, cancel := context.WithDeadline(detached, deadline.Add(responseGrace))
 	stop := context.AfterFunc(ctx, func() {
 		if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			cancel()

@@ -2,12 +2,9 @@ package client
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"net/url"
 	"strconv"
 
@@ -66,24 +63,27 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n
 	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}}))
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, r.Method, c.base+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", ChangesType)
-	resp, err := c.http.Do(req)
-	if err != nil {
-		var op *net.OpError
-		if errors.As(err, &op) && op.Op == "dial" {
-			return nil, fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, errors.Unwrap(err))
+	var results []record.Result
+	var last *attempt
+	err := c.run(ctx, byOwnIDs, true, func(ctx context.Context, a *attempt) error {
+		last = a
+		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
+		if err != nil {
+			return err
 		}
-		return nil, fmt.Errorf("%w: %w", operator.ErrUnknown, err)
+		defer resp.Body.Close()
+		partial, err := readResultFrames(bufio.NewReader(resp.Body), n)
+		if len(partial) > len(results) {
+			results = partial
+		}
+		a.responded = err == nil || errors.As(err, new(*operator.OutcomeError)) // otherwise the response was interrupted
+		a.unavailable = operator.OutcomeOf(err) != operator.Failed
+		return err
+	})
+	if err != nil && !last.sent.Load() && !errors.Is(err, operator.ErrUnknown) {
+		err = fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, err)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, readError(resp)
-	}
-	return readResultFrames(bufio.NewReader(resp.Body), n)
+	return results, err
 }
 
 // Preview returns the result of a change without applying it.

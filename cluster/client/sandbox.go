@@ -72,13 +72,14 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 		cancel()
 		return nil, sandboxError(err)
 	}
-	s := &Sandbox{node: c, close: func() { cancel(); resp.Body.Close() }}
+	node := c.node() // only this one has the sandbox
+	s := &Sandbox{node: node, close: func() { cancel(); resp.Body.Close(); c.Close() }}
 	var info SandboxInfo
 	if err := json.NewDecoder(resp.Body).Decode(&info); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%w: reading the node's response: %w", operator.ErrNoLeader, err)
 	}
-	inside := *c
+	inside := *node.WithLevel(c.level)
 	inside.sandbox, inside.base = info.ID, c.base+SandboxPath+"/"+url.PathEscape(info.ID)
 	s.Client = &inside
 	return s, nil
@@ -102,7 +103,4 @@ func (s *Sandbox) Effect(ctx context.Context) (Effect, error) {
 }
 
 // Close discards the sandbox, and closes idle connections.
-func (s *Sandbox) Close() {
-	s.close()
-	s.node.Close()
-}
+func (s *Sandbox) Close() { s.close() }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -78,7 +77,7 @@ func Call[Out any](ctx context.Context, c *Client, method, path string, in any) 
 			return out, err
 		}
 	}
-	resp, err := c.Request(ctx, method, path, body)
+	resp, err := c.request(ctx, ruleFor(method, path), method, path, body)
 	if err != nil {
 		return out, err
 	}
@@ -177,24 +176,6 @@ func (c *Client) copyBody(ctx context.Context, r *route.Route, q url.Values, nam
 		return 0, fmt.Errorf("%s was interrupted: %w", name, err)
 	}
 	return headerIndex(resp), nil
-}
-
-// Request sends a request and returns the response if its status is 2xx. The caller must close the
-// body. `eider api` lists the routes.
-func (c *Client) Request(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode/100 != 2 {
-		defer resp.Body.Close()
-		return nil, readError(resp)
-	}
-	return resp, nil
 }
 
 // isUnknownRoute reports whether the node does not know the route, since it runs an older release.

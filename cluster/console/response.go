@@ -8,6 +8,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// ResponseLine returns the response line for the result of a change, without the line end.
+func ResponseLine(res record.Result) string { return formatResult(res) }
+
 // formatResult returns the response line for an applied or refused change, without the line end.
 func formatResult(res record.Result, notes ...string) string {
 	if res.Status == record.Refused {

@@ -28,6 +28,8 @@ type NodeStatus struct {
 
 	Witness bool `json:"witness,omitempty"` // it answers no queries, and leads only while no full node can
 
+	OperatorAddr string `json:"operator_addr,omitempty"` // its operator_loc, if it has one
+
 	Epoch     uint64 `json:"epoch"`      // incremented by each recovery of the cluster
 	Voters    int    `json:"voters"`     // number of voters known to this node
 	NonVoters int    `json:"non_voters"` // number of non-voters

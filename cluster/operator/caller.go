@@ -23,6 +23,8 @@ type Caller struct {
 	Groups  []string // groups of the user that access rules may name
 	WaitAll bool     // wait for all nodes before responding to a change
 
+	Certificate *tokens.Certificate `json:"-"` // its operator certificate, if it used one
+
 	Credential Credential `json:"-"` // nil: its access does not depend on the replicated state
 }
 

@@ -11,14 +11,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Credential verifies the token or session of a caller again, with the current data of this node.
+// Credential verifies the token, session or certificate of a caller again, with the current data of this node.
 // It returns preconditions that hold until the token, the user or the session changes. Errors wrap
 // ErrRevoked or ErrDemoted.
 type Credential func() ([]record.Precondition, error)
 
 // Errors about a caller who lost access after the request was authenticated.
 var (
-	// ErrRevoked: the token or session is no longer valid.
+	// ErrRevoked: the token, session or certificate is no longer valid.
 	ErrRevoked = errors.New("access was revoked")
 	// ErrDemoted: the caller no longer has the role or the access rules that authorized the request.
 	ErrDemoted = errors.New("the role was changed")

@@ -282,6 +282,8 @@ const (
 	// SettingGrace is the time before which no lease ends, as encoded by cluster/leases. Releases up
 	// to ff0ed9c0 store and ignore it.
 	SettingGrace Setting = 13
+	// SettingRevocations is the version counter of revoked operator certificates.
+	SettingRevocations Setting = 14
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000
@@ -309,6 +311,9 @@ const (
 	// SettingSession is the first of MaxSessions settings, each of which describes a browser
 	// session (cluster/tokens). Releases up to f4d0e8bb store and ignore them.
 	SettingSession Setting = 0xA000
+	// SettingRevocation is the first of MaxRevocations settings, each of which revokes certificates of
+	// an operator (cluster/tokens).
+	SettingRevocation Setting = 0xB000
 )
 
 // IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
@@ -317,6 +322,9 @@ func IsGeoIPSetting(t Setting) bool { return t >= SettingMapParts && t < Setting
 // MaxSessions is the maximum number of sessions that a cluster lists. Each uses one setting until
 // it expires, which takes at most a day.
 const MaxSessions = 4096
+
+// MaxRevocations is the maximum number of revocations. Each request with a certificate reads all.
+const MaxRevocations = 1024
 
 // MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64

@@ -28,6 +28,7 @@ var features = []struct {
 	{version7, "access rules that share names or impose a lease (--shared, --expires)"},
 	{version7, "4,096 tokens, users, keys and access rules; rules for several zones, and for the name of a token (self)"},
 	{version7, "owners, leases, comments and disabled records in the history, and in undo and rollback"},
+	{version7, "revoking operator certificates (certificate revoke)"},
 	{version7, "loads that keep automatic PTR records and the DS records of child zones"},
 	{version7, "guards that count records replaced by leased ones as removed"},
 	{version7, "zones that automatic PTR records do not use (reverse=exclude)"},

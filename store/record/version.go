@@ -31,6 +31,9 @@ const SessionLimitLevel = version7
 // access rules that list several zones or compare the name of a token.
 const CredentialsLevel = version7
 
+// RevocationLevel is the feature level from which all nodes reject revoked operator certificates.
+const RevocationLevel = version7
+
 // ValidationLevel is the feature level that ZoneValidation requires.
 const ValidationLevel = version6
 

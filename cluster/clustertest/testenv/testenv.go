@@ -1,7 +1,7 @@
 // Package testenv prepares the environment for tests that start programs. Importing it is
 // sufficient.
 //
-// It changes PATH and the directory for temporary files of the process and its children, so that
+// It changes PATH, the contexts and the directory for temporary files of the process and its children, so that
 // tests behave identically for every user and system.
 package testenv
 
@@ -26,6 +26,13 @@ const maxSocketPath = 103
 
 func init() {
 	_ = os.Setenv("PATH", withDaemons(os.Getenv("PATH")))
+	// Commands must never reach the clusters of the user. With a relative path, each test has its own
+	// contexts. A test binary that runs as the program keeps the environment that its test has set.
+	if filepath.Base(os.Args[0]) != "eider" {
+		_ = os.Setenv("EIDER_CONTEXTS_FILE", "contexts.json")
+		_ = os.Unsetenv("EIDER_CONTEXT")
+		_ = os.Unsetenv("EIDER_TOKEN")
+	}
 	for _, variable := range []string{"GOTMPDIR", "TMPDIR"} { // t.TempDir prefers the former
 		if dir := os.Getenv(variable); len(dir)+socketRoom > maxSocketPath {
 			_ = os.Setenv(variable, "/tmp")

@@ -16,6 +16,7 @@ func (n *Node) status() monitor.NodeStatus {
 		st = monitor.StatusOf(c.Status())
 	}
 	st.Clock, st.Witness = time.Now(), n.settings.Node.Witness
+	st.OperatorAddr = n.settings.Node.OperatorLoc
 	st.SecretID = n.secret.Fingerprint()
 	st.ID, st.Labels = n.settings.Node.ID, n.activeConfig().node.Labels
 	durable := n.store.Durable()

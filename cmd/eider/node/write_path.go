@@ -58,7 +58,7 @@ func (n *Node) commit(ctx context.Context, changes []record.Change) ([]record.Re
 	return n.write(ctx, destination{
 		view: n.proposer.signatures.view, validator: n.proposer.validator, signatures: n.proposer.signatures,
 		apply: func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-			return operator.ProposeAsCaller(ctx, n.proposer.get(), changes)
+			return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(n.proposer.get()), changes)
 		},
 	}, changes)
 }

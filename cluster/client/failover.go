@@ -1,0 +1,205 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// probeInterval is the time that a request waits before its node is probed, and between probes.
+	probeInterval = 500 * time.Millisecond
+	// shortSilence is the time without a response to a probe after which a request moves to another
+	// node. A request that cannot be repeated fails after longSilence, since the node may only be busy.
+	shortSilence, longSilence = time.Second, 10 * time.Second
+	// catchUpTimeout limits the time that another node takes to apply all acknowledged changes. It
+	// covers an election.
+	catchUpTimeout = 2 * time.Second
+	// A node that has no leader responds after about two seconds. The request is repeated up to
+	// maxUnavailable times within electionWindow.
+	maxUnavailable, electionWindow = 2, 3 * time.Second
+)
+
+var errNodeHangs = errors.New("the node has stopped responding")
+
+// failover contains the nodes of a cluster among which a Client switches.
+type failover struct {
+	nodes         []*Client
+	current       atomic.Pointer[Client]
+	hasRequestIDs bool // all nodes support operator.Request
+}
+
+// WithFailover returns a client that uses the selected node, and continues on another of nodes if
+// that one fails or hangs. The nodes must belong to one cluster. Closing the client closes all.
+func (s Selection) WithFailover(ctx context.Context, nodes []*Client) *Client {
+	f := &failover{nodes: nodes, hasRequestIDs: s.Status.ClusterLevel >= record.FirstStatedLevel}
+	f.current.Store(s.Node)
+	if s.Node != nodes[0] { // the previous command may have used the first one
+		s.catchUp(ctx)
+	}
+	c := *s.Node
+	c.failover = f
+	return &c
+}
+
+// catchUp waits until the selected node has applied the changes that other nodes have acknowledged.
+// Without a quorum, it serves the data that it has.
+func (s Selection) catchUp(ctx context.Context) {
+	if KnowsLeader(&s.Status) {
+		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		_, _ = s.Node.WithLevel(Level{Consistency: Linearizable, Wait: catchUpTimeout}).Trials(ctx) // any short read
+	}
+}
+
+// node returns the client of the node that is in use.
+func (c *Client) node() *Client {
+	if c.failover == nil {
+		return c
+	}
+	return c.failover.current.Load()
+}
+
+// attempt is one transmission of a request to a node.
+type attempt struct {
+	node    *Client
+	request string // text of the operator.Request; empty: none
+
+	sent        atomic.Bool // the node may have received the change
+	responded   bool        // the error, if any, is the response of the node
+	unavailable bool        // the response says that the node cannot reach a leader, or is stopping
+	settled     bool        // the response accounts for the earlier attempts
+}
+
+// run calls send until a node responds, as far as how allows. If a change may have been applied, but
+// no response says so, the error wraps operator.ErrUnknown.
+func (c *Client) run(ctx context.Context, how repetition, isChange bool, send func(context.Context, *attempt) error) error {
+	f, start := c.failover, time.Now()
+	if how == byRequest && (f == nil || !f.hasRequestIDs) {
+		how = ifNotSent
+	}
+	request := operator.Request{ID: operator.NewRequestID()}
+	sentEarlier, unavailable := false, 0
+	for ; ; request.Attempt++ {
+		a := &attempt{node: c.node()}
+		if how == byRequest {
+			a.request = request.String()
+		}
+		next, err := f.sendWatched(ctx, how, a, send)
+		if err == nil {
+			return nil
+		}
+		repeat := f != nil && ctx.Err() == nil && request.Attempt+1 < operator.MaxAttempts && how.allowsRepeat(a)
+		if a.responded {
+			unavailable++
+			repeat = repeat && a.unavailable && unavailable <= maxUnavailable && time.Since(start) < electionWindow && hasTimeLeft(ctx)
+		}
+		if repeat && next.Node == nil {
+			next = selectWithin(ctx, append(f.others(a.node), a.node))
+		}
+		if !repeat || next.Node == nil {
+			if isChange && (sentEarlier && !a.settled || a.sent.Load() && !a.responded) {
+				return unknownOutcome(err)
+			}
+			return err
+		}
+		sentEarlier = sentEarlier || a.sent.Load()
+		f.current.Store(next.Node)
+		if !a.responded {
+			next.catchUp(ctx)
+		}
+	}
+}
+
+func (r repetition) allowsRepeat(a *attempt) bool {
+	return r != never && (r != ifNotSent || !a.sent.Load())
+}
+
+// unknownOutcome returns an error that wraps only operator.ErrUnknown, and has the text of err.
+func unknownOutcome(err error) error {
+	if errors.Is(err, operator.ErrUnknown) {
+		return err
+	}
+	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, err.Error())
+}
+
+// sendWatched calls send, and interrupts it if watch finds a better node. The context of send stays
+// valid after a success, for reading a long response.
+func (f *failover) sendWatched(
+	ctx context.Context, how repetition, a *attempt, send func(context.Context, *attempt) error,
+) (next Selection, err error) {
+	if f == nil {
+		return next, send(ctx, a)
+	}
+	sending, interrupt := context.WithCancel(ctx)
+	watching, stopWatching := context.WithCancel(ctx)
+	found := make(chan Selection, 1)
+	go func() {
+		next := f.watch(watching, a.node, how != never && how != ifNotSent)
+		if next.Node != nil {
+			interrupt()
+		}
+		found <- next
+	}()
+	err = send(sending, a)
+	stopWatching()
+	next = <-found
+	if next.Node != nil && (!a.responded || how == harmless && err == nil) { // the rest of the response is cut off
+		a.responded = false
+		return next, fmt.Errorf("%s: %w", a.node.address, errNodeHangs)
+	}
+	return next, err
+}
+
+// watch probes a node until ctx is done. It returns another node if this one hangs while the other
+// responds, or, for a request that can be repeated, if only the other one knows a leader.
+func (f *failover) watch(ctx context.Context, node *Client, canRepeat bool) Selection {
+	silence := longSilence
+	if canRepeat {
+		silence = shortSilence
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return Selection{}
+		case <-time.After(probeInterval):
+		}
+		probing, cancel := context.WithTimeout(ctx, silence)
+		status, err := node.Status(probing)
+		cancel()
+		if ctx.Err() != nil || err == nil && (!canRepeat || KnowsLeader(&status)) {
+			continue
+		}
+		other := selectWithin(ctx, f.others(node))
+		if ctx.Err() == nil && other.Node != nil && (err != nil || KnowsLeader(&other.Status)) {
+			return other
+		}
+	}
+}
+
+// others returns all nodes but one, starting with its successor.
+func (f *failover) others(node *Client) []*Client {
+	i := slices.Index(f.nodes, node)
+	return slices.Concat(f.nodes[i+1:], f.nodes[:i])
+}
+
+func selectWithin(ctx context.Context, nodes []*Client) Selection {
+	ctx, cancel := context.WithTimeout(ctx, longSilence)
+	defer cancel()
+	return Select(ctx, nodes, KnowsLeader)
+}
+
+// hasTimeLeft reports whether the deadline of ctx, without the responseGrace, allows another attempt.
+func hasTimeLeft(ctx context.Context) bool {
+	deadline, ok := ctx.Value(deadlineKey{}).(time.Time)
+	if !ok {
+		deadline, ok = ctx.Deadline()
+	}
+	return !ok || time.Until(deadline) > time.Second
+}

@@ -1,0 +1,93 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// fakeNode serves the reads that failover needs, and passes other requests to serve. It responds to
+// nothing once hangs is set.
+func fakeNode(t *testing.T, level int, hangs *atomic.Bool, serve http.HandlerFunc) *Client {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch {
+		case hangs.Load():
+			<-r.Context().Done()
+		case r.URL.Path == "/v1/status":
+			fmt.Fprintf(w, `{"leader":"0","cluster_level":%d}`, level)
+		case r.URL.Path == "/v1/trials":
+			fmt.Fprint(w, "[]")
+		default:
+			serve(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return New(server.Listener.Addr().String())
+}
+
+func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
+	call := func(method, path string) func(*Client) error {
+		return func(c *Client) error { _, err := Call[struct{}](t.Context(), c, method, path, nil); return err }
+	}
+	propose := func(c *Client) error { _, err := c.Propose(t.Context(), []record.Change{{}}); return err }
+	for _, tt := range []struct {
+		rule           string
+		level          int
+		send           func(*Client) error
+		hangs, refuses bool // the first node hangs instead of closing the connection; the second one responds with 401
+		moves, unknown bool
+	}{
+		{rule: "a read", level: 7, send: call("GET", "/v1/keys"), moves: true},
+		{rule: "a change", level: 7, send: call("POST", "/v1/keys"), moves: true},
+		{rule: "a change at a node that hangs", level: 7, send: call("POST", "/v1/keys"), hangs: true, moves: true},
+		{rule: "a change during an upgrade", level: 6, send: call("POST", "/v1/keys"), unknown: true},
+		{rule: "changes with IDs during an upgrade", level: 6, send: propose, moves: true},
+		{rule: "a refusal says nothing about the first attempt", level: 7, send: propose, refuses: true, moves: true, unknown: true},
+		{rule: "an unlisted route", level: 7, send: call("POST", "/eider/v1/other"), unknown: true},
+		{rule: "a request about the node", level: 7, send: call("POST", "/v1/members/leave"), unknown: true},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			var hangs, moved atomic.Bool
+			var firstID atomic.Value
+			nodes := []*Client{
+				fakeNode(t, tt.level, &hangs, func(_ http.ResponseWriter, r *http.Request) {
+					firstID.Store(r.Header.Get(RequestHeader))
+					hangs.Store(tt.hangs)
+					if tt.hangs {
+						<-r.Context().Done()
+					}
+					panic(http.ErrAbortHandler)
+				}),
+				fakeNode(t, tt.level, new(atomic.Bool), func(w http.ResponseWriter, r *http.Request) {
+					moved.Store(true)
+					if want := strings.Replace(firstID.Load().(string), "/0", "/1", 1); r.Header.Get(RequestHeader) != want {
+						t.Errorf("request ID %q, want %q", r.Header.Get(RequestHeader), want)
+					}
+					switch {
+					case tt.refuses:
+						w.WriteHeader(http.StatusUnauthorized)
+					case r.URL.Path == "/v1/propose":
+						_, _ = w.Write(AppendResultFrames(nil, 1, []record.Result{{Status: record.OK}}, nil))
+					default:
+						fmt.Fprint(w, "{}")
+					}
+				}),
+			}
+			c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
+			defer c.Close()
+			err := tt.send(c)
+			if moved.Load() != tt.moves || errors.Is(err, operator.ErrUnknown) != tt.unknown || err != nil && !tt.unknown {
+				t.Errorf("moved %t, error %v", moved.Load(), err)
+			}
+		})
+	}
+}

@@ -1,0 +1,41 @@
+package tokens
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestRevocationCoversItsCertificates(t *testing.T) {
+	store, _, now := newTestStore()
+	for _, r := range []Revocation{{Operator: "alice"}, {Operator: "bob", Serial: "00AB"}} {
+		if _, err := store.Revoke(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	earlier, later := now.Add(-time.Hour), now.Add(time.Second)
+	for _, tt := range []struct {
+		rule string
+		cert Certificate
+		want bool
+	}{
+		{"any certificate of the name", Certificate{"alice", "1", earlier}, true},
+		{"a later certificate of the name", Certificate{"alice", "2", later}, false},
+		{"the serial", Certificate{"bob", "ab", later}, true},
+		{"another serial", Certificate{"bob", "ac", earlier}, false},
+		{"the serial of another operator", Certificate{"carol", "ab", earlier}, false},
+		{"a session without a mark", CertificateFromMark("bob", nil), true},
+	} {
+		if store.IsRevoked(tt.cert) != tt.want || store.IsRevoked(CertificateFromMark(tt.cert.Operator, tt.cert.Mark())) != tt.want {
+			t.Errorf("%s: want revoked %t", tt.rule, tt.want)
+		}
+	}
+}
+
+func TestRestoreNeverWeakensARevocation(t *testing.T) {
+	at := func(name string, seconds int64) Revocation { return Revocation{Operator: name, Revoked: time.Unix(seconds, 0)} }
+	got, _ := laterRevocations([]Revocation{at("a", 2), at("b", 2)}, []Revocation{at("a", 1), at("b", 3), at("c", 1)}, false)
+	if want := []Revocation{at("b", 3), at("c", 1)}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}
