@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
@@ -25,6 +27,7 @@ func apiCommand() *cli.Command {
 	return localCommand("api", "send an HTTP request to a node, or list the API routes", "[METHOD] PATH [BODY] | [WORD]",
 		helpText("It prints the body of the response. Use - as BODY to read it from standard input. "+
 			"The default METHOD is GET, or POST with a BODY.\n"+
+			"The default of --timeout grows by the time that the parameters seconds, timeout or within request.\n"+
 			"Without a PATH it lists all routes; with a WORD the matching routes, their parameters and the required role.",
 			"eider api",
 			"eider api rollback",
@@ -50,6 +53,11 @@ func callAPI(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if !c.IsSet("timeout") {
+		if err := c.Set("timeout", (apiTimeout + requestedDuration(req.path)).String()); err != nil {
+			return err
+		}
+	}
 	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		resp, err := node.Request(ctx, req.method, req.path, req.body)
 		if err != nil {
@@ -65,6 +73,27 @@ func callAPI(c *cli.Context) error {
 		}
 		return nil
 	})
+}
+
+// defaultProfileTime is the duration of a CPU profile without the parameter seconds.
+const defaultProfileTime = 30 * time.Second
+
+// requestedDuration returns the time for which the parameters of a path make the node record or wait.
+func requestedDuration(path string) (longest time.Duration) {
+	u, err := url.Parse(path)
+	if err != nil {
+		return 0
+	}
+	query := u.Query()
+	if u.Path == admin.ProfilePath+"profile" {
+		longest = defaultProfileTime
+	}
+	for _, text := range []string{query.Get("seconds") + "s", query.Get("timeout"), query.Get("within")} {
+		if d, err := time.ParseDuration(text); err == nil {
+			longest = max(longest, d)
+		}
+	}
+	return longest
 }
 
 // lastByteWriter remembers the last byte written.

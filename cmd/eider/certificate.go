@@ -48,6 +48,7 @@ func certificateCommands() *cli.Command {
 				"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), jsonFlag()},
 			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
+		revokeCommand(), revokedCommand(),
 		localCommand("rotate-ca", "create a new CA next to the current one", "",
 			helpText("Replace a CA in three steps, while all nodes run. "+
 				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -224,12 +225,12 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 			"  tar -cf - %s %s %s %s %s | ssh %s 'sudo tar -C %s -xpf - && sudo chown -R eider: %s && sudo systemctl enable --now eider'\n",
 			config.FileName, config.SecretFileName, config.InitialCAFile, cert, key, host, serviceConfigDir, serviceConfigDir)
 	}
-	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
-	// Absolute paths work in any directory.
-	fmt.Fprintf(&next, "  export EIDER_SOCKET=%s EIDER_CA=$PWD/%s EIDER_CERT=$PWD/%s\n", first.OperatorLoc, config.InitialCAFile, cert)
+	n.printContextSteps(&next)
 	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
 	if n.oldSecretFile != "" {
-		printLine(c, "\nnext:\n%s\nthen restore a backup: `eider restore FILE`", next.String())
+		printLine(c, "\nnext:\n%s  eider zone list\n\n"+
+			"if this lists your zones, a node has kept its data and you are done: a backup would overwrite newer changes.\n"+
+			"only if all nodes have lost their data and the list is empty, continue with `eider restore FILE`", next.String())
 		return
 	}
 	fmt.Fprintf(&next, "  eider zone create example.org%s\n  eider record add www.example.org A 192.0.2.10\n",
@@ -254,6 +255,38 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 		"to add a node later: add it to %s here, run `eider certificate node ID%s`, copy its files to it (eider cluster files ID), "+
 		"start it with --join %s or, as a service, with \"join\": [\"%s\"] in the configuration, and run `eider cluster join ID`",
 		config.FileName, keyFlag, first.RaftLoc, first.RaftLoc)
+}
+
+// printContextSteps prints the commands that create and select a context for the cluster. They replace
+// an existing context only if it has the same addresses.
+func (n *newCluster) printContextSteps(w io.Writer) {
+	var addresses, variables []string
+	for _, node := range n.conf.Nodes {
+		addresses = append(addresses, node.OperatorLoc)
+	}
+	name, force := n.conf.Cluster, ""
+	if f, err := loadContexts(); err == nil {
+		for i := 2; f.Contexts[name].Addresses != nil && !slices.Equal(f.Contexts[name].Addresses, addresses); i++ {
+			name = fmt.Sprintf("%s-%d", n.conf.Cluster, i)
+		}
+		if _, exists := f.Contexts[name]; exists {
+			force = " --force"
+		}
+	}
+	for _, variable := range []string{contextVariable, socketVariable, caVariable, certVariable, tokenFileVariable, tokenVariable} {
+		if os.Getenv(variable) != "" {
+			variables = append(variables, variable)
+		}
+	}
+	if len(variables) > 0 { // they would take precedence
+		fmt.Fprintf(w, "  unset %s\n", strings.Join(variables, " "))
+	}
+	for i := range addresses {
+		addresses[i] = shellQuote(addresses[i])
+	}
+	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
+	fmt.Fprintf(w, "  eider context add %s %s --ca %s --cert %s%s\n", name, strings.Join(addresses, " "), config.InitialCAFile, cert, force)
+	fmt.Fprintf(w, "  eider context use %s\n", name)
 }
 
 // nameServerFlags returns --ns flags for the nodes that answer on a non-local address and port 53.

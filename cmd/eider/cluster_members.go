@@ -230,7 +230,7 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id s
 			return err
 		} else if st.Asked != id {
 			return fmt.Errorf("connected to node %s, but only the connected node can leave; "+
-				"run the command on the host of %s, or select its socket with --socket",
+				"run the command on the host of %s, or select it with -n or --socket",
 				st.Asked, id)
 		}
 	}

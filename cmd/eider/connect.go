@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -27,65 +27,206 @@ const (
 	lastProbeTimeout = 10 * time.Second
 )
 
-// connect connects to the first node that responds. The addresses come from --socket, else from -n
-// and -c, else from the data directory, else from the environment, else from the defaults: the
-// working directory or the local service. In a dry run, it returns the client of a sandbox on
-// that node. The caller closes the client.
+// connect connects to a node. The addresses come from the flags, else from the environment, else from
+// the defaults: the working directory, the current context or the local service. In a dry run, it
+// returns the client of a sandbox on that node. The caller closes the client.
 func connect(c *cli.Context) (*client.Client, error) {
-	how, err := parseCredentials(c)
+	t, err := parseTarget(c)
 	if err != nil {
 		return nil, err
 	}
-	places, err := nodeAddresses(c, how.isRemote())
+	node, err := t.connect(c)
+	if d := dryRunOf(c); err == nil && d != nil {
+		return d.enter(c, node)
+	}
+	return node, err
+}
+
+// target contains the nodes to which a command may connect.
+type target struct {
+	places      []nodeAddress
+	credentials credentials
+	open        func(addr string) (*client.Client, error)
+	nodeID      string // of the only acceptable node; empty: any
+}
+
+func parseTarget(c *cli.Context) (*target, error) {
+	given, err := parseCredentials(c)
 	if err != nil {
 		return nil, err
 	}
-	open, err := how.clientFactory(c)
-	if err != nil {
+	t := &target{credentials: given, nodeID: c.String(flagNode)}
+	chosen, err := chooseContext(c, given)
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	var refused error
-	denied := false
-	var tried []string
-	for i, p := range places {
-		wait := probeTimeout
-		if i == len(places)-1 {
-			wait = lastProbeTimeout
-		}
-		conn, err := open(p.addr)
-		if err != nil {
+	case chosen != nil:
+		t.places, t.credentials = chosen.addresses(c), chosen.complete(given)
+	default:
+		if t.places, err = nodeAddresses(c, given.isRemote()); err != nil {
 			return nil, err
 		}
-		ctx, cancel := context.WithTimeout(c.Context, wait)
-		_, err = conn.Status(ctx)
-		cancel()
-		if d := dryRunOf(c); err == nil && d != nil {
-			return d.enter(c, conn)
+		if c.IsSet("socket") || c.IsSet(flagDataDir) || c.IsSet(flagConfig) || exists(defaultConfig) {
+			t.nodeID = "" // these have selected the node
 		}
-		if err == nil {
-			return conn, nil
-		}
-		conn.Close()
-		if why := rejection(p, err, how.isRemote()); why != nil {
-			refused = cmp.Or(refused, why)
-		}
-		denied = denied || errors.Is(err, os.ErrPermission)
-		tried = append(tried, fmt.Sprintf("   %s (%s): %s", p.addr, p.source, describeDialError(err)))
 	}
-	if refused != nil {
-		return nil, refused
+	t.open, err = t.credentials.clientFactory(c)
+	return t, err
+}
+
+// isRemoteCluster reports whether all addresses are the operator_loc of nodes of one cluster.
+func (t *target) isRemoteCluster() bool {
+	return t.credentials.isRemote() && !slices.ContainsFunc(t.places, func(p nodeAddress) bool {
+		network, _ := client.SplitAddr(p.addr)
+		return network == "unix"
+	})
+}
+
+func (t *target) connect(c *cli.Context) (*client.Client, error) {
+	nodes := make([]*client.Client, len(t.places))
+	for i, p := range t.places {
+		var err error
+		if nodes[i], err = t.open(p.addr); err != nil {
+			return nil, err
+		}
+	}
+	found := t.selectNode(c.Context, nodes)
+	if found.Node != nil && t.nodeID == "" && len(nodes) > 1 && t.isRemoteCluster() {
+		return found.WithFailover(c.Context, nodes), nil
+	}
+	for _, node := range nodes {
+		if node != found.Node {
+			node.Close()
+		}
+	}
+	switch {
+	case found.Node == nil:
+		return nil, t.explainFailure(found.Errors)
+	case t.nodeID != "" && found.Status.ID != t.nodeID:
+		defer found.Node.Close()
+		return t.connectThrough(c, found)
+	}
+	return found.Node, nil
+}
+
+// selectNode returns the first node that responds. In a remote cluster, it prefers the node with the
+// nodeID, or else one that knows a leader.
+func (t *target) selectNode(ctx context.Context, nodes []*client.Client) client.Selection {
+	preferred := client.KnowsLeader
+	if t.nodeID != "" {
+		preferred = func(st *monitor.NodeStatus) bool { return st.ID == t.nodeID }
+	}
+	selectWithin := func(timeout time.Duration, nodes ...*client.Client) client.Selection {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return client.Select(ctx, nodes, preferred)
+	}
+	if t.isRemoteCluster() {
+		return selectWithin(lastProbeTimeout, nodes...)
+	}
+	var failures []error
+	for i, node := range nodes { // one at a time, since they may belong to different clusters
+		timeout := probeTimeout
+		if i == len(nodes)-1 {
+			timeout = lastProbeTimeout
+		}
+		found := selectWithin(timeout, node)
+		if found.Node != nil {
+			return found
+		}
+		failures = append(failures, found.Errors...)
+	}
+	return client.Selection{Errors: failures}
+}
+
+// connectThrough connects to the node with the nodeID, whose address it gets from another node.
+func (t *target) connectThrough(c *cli.Context, other client.Selection) (*client.Client, error) {
+	if !t.isRemoteCluster() {
+		return nil, fmt.Errorf("-n %s: the node on this host is %s; to connect to other hosts, create a context: eider context add",
+			t.nodeID, other.Status.ID)
+	}
+	ctx, cancel := context.WithTimeout(c.Context, lastProbeTimeout)
+	defer cancel()
+	status, err := other.Node.Cluster(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("-n %s: %w", t.nodeID, err)
+	}
+	addr, err := operatorAddress(status.Nodes, t.nodeID)
+	if err != nil {
+		return nil, fmt.Errorf("-n: %w", err)
+	}
+	direct := &target{
+		places:      []nodeAddress{{addr, "operator_loc of node " + t.nodeID}},
+		credentials: t.credentials, open: t.open,
+	}
+	node, err := direct.connect(c)
+	if err != nil {
+		return nil, err
+	}
+	if st, err := node.Status(ctx); err != nil || st.ID != t.nodeID {
+		node.Close()
+		return nil, fmt.Errorf("-n: node %s does not respond at its operator_loc %s; select its address with --socket", t.nodeID, addr)
+	}
+	return node, nil
+}
+
+// operatorAddress returns the address at which one of nodes accepts operators.
+func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
+	var ids []string
+	for i := range nodes {
+		n := &nodes[i]
+		ids = append(ids, n.ID)
+		host, port, err := net.SplitHostPort(n.OperatorAddr)
+		switch {
+		case n.ID != id:
+			continue
+		case n.Role == monitor.RoleUnreachable:
+			return "", fmt.Errorf("node %s does not respond; omit -n to use another node", id)
+		case err != nil:
+			return "", fmt.Errorf("node %s reports no operator_loc; run the command on its host, or select its address with --socket", id)
+		case host == "" || net.ParseIP(host).IsUnspecified():
+			host, _, _ = net.SplitHostPort(n.RaftAddr)
+		}
+		return net.JoinHostPort(host, port), nil
+	}
+	return "", fmt.Errorf("unknown node %q; valid nodes: %s", id, strings.Join(ids, ", "))
+}
+
+// explainFailure returns the error for the failures of all addresses.
+func (t *target) explainFailure(failures []error) error {
+	denied := false
+	var tried []string
+	for i, p := range t.places {
+		if why := rejection(p, failures[i], t.credentials.isRemote()); why != nil {
+			return why
+		}
+		denied = denied || errors.Is(failures[i], os.ErrPermission)
+		tried = append(tried, fmt.Sprintf("   %s (%s): %s", p.addr, p.source, describeDialError(failures[i])))
 	}
 	if denied {
-		return nil, deniedError(strings.Join(tried, "\n"))
+		return deniedError(strings.Join(tried, "\n"))
+	}
+	return fmt.Errorf("no node responds; tried\n%s\n%s", strings.Join(tried, "\n"), t.startHint())
+}
+
+// startHint returns the advice for a command that has found no node.
+func (t *target) startHint() string {
+	if t.isRemoteCluster() {
+		return "check that the nodes run (on their hosts: systemctl status eider), and that this host can reach their operator_loc"
 	}
 	hint := "start a node with `eider node`, run the command in the directory of a node, or select a socket with --socket"
-	if service := serviceAddresses(); len(service) > 0 && !slices.Contains(places, service[0]) {
-		hint += "; the local service uses " + service[0].addr
+	service := serviceAddresses()
+	usesOtherNode := len(service) > 0 && !slices.ContainsFunc(t.places, func(p nodeAddress) bool { return p.addr == service[0].addr })
+	switch {
+	case usesOtherNode:
+		hint = "start that node, or select a socket with --socket; the local service uses " + service[0].addr
+	case isServiceInstalled(): // `eider node` would start an empty node that is unrelated to it
+		hint = "start the service: sudo systemctl start eider; if it fails, see journalctl -u eider"
 	}
-	if cert := localOperatorCert(); cert != "" && !how.isRemote() {
+	if cert := localOperatorCert(); cert != "" && !t.credentials.isRemote() {
 		hint += "; to connect to another host, use --cert " + cert
 	}
-	return nil, fmt.Errorf("no node responds; tried\n%s\n%s", strings.Join(tried, "\n"), hint)
+	return hint
 }
 
 // deniedError is returned if the user has no permission to connect to any node. It contains the
@@ -141,6 +282,8 @@ func describeDialError(err error) string {
 		return "connection refused"
 	case errors.Is(err, os.ErrPermission):
 		return "permission denied; only the user of the node can use the socket"
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return "no response in time"
 	case errors.As(err, &op):
 		return op.Err.Error()
 	}

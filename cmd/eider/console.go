@@ -60,7 +60,7 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed):
-		return fmt.Errorf("connection lost: %w", err)
+		return fmt.Errorf("connection lost: %w; the outcome of lines without an answer is unknown", err)
 	case out.stopped.Load():
 		return fmt.Errorf("stopped after an error; nothing after line %d was sent", out.last.Load())
 	case !good:

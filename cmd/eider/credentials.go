@@ -22,6 +22,7 @@ type credentials struct {
 	ca        string
 	cert, key string
 	token     string
+	ofContext bool // the configuration in the working directory does not apply
 }
 
 // maxTokenFile is the maximum size of a token file, in bytes.
@@ -30,43 +31,56 @@ const maxTokenFile = 1024
 // Environment variables for the credentials. They are not default values of the flags, since a flag
 // also takes precedence over the variables of the other kind of credential.
 const (
-	certVariable    = "EIDER_CERT"
-	certKeyVariable = "EIDER_CERT_KEY"
-	tokenVariable   = "EIDER_TOKEN_FILE"
+	caVariable        = "EIDER_CA"
+	certVariable      = "EIDER_CERT"
+	certKeyVariable   = "EIDER_CERT_KEY"
+	tokenFileVariable = "EIDER_TOKEN_FILE"
+	tokenVariable     = "EIDER_TOKEN"
 )
+
+var errNoCA = errors.New("--ca is missing: it names the file of the cluster's CA, which authenticates its nodes")
+
+// flagOrVariable returns the value of a flag. If it is not set, it returns that of a variable, unless
+// --context is set, which contains credentials itself.
+func flagOrVariable(c *cli.Context, flag, variable string, useVariable bool) string {
+	if c.IsSet(flag) || !useVariable || c.IsSet(flagContext) {
+		return c.String(flag)
+	}
+	return os.Getenv(variable)
+}
 
 // credentialFiles returns the files of the certificate, its key and the token, from the flags or
 // else from the environment.
 func credentialFiles(c *cli.Context) (cert, key, token string) {
-	value := func(flag, variable string, useVariable bool) string {
-		if c.IsSet(flag) || !useVariable {
-			return c.String(flag)
-		}
-		return os.Getenv(variable)
-	}
-	cert = value("cert", certVariable, c.String("token-file") == "")
-	token = value("token-file", tokenVariable, c.String("cert") == "")
+	cert = flagOrVariable(c, "cert", certVariable, c.String("token-file") == "")
+	token = flagOrVariable(c, "token-file", tokenFileVariable, c.String("cert") == "")
 	otherCert := os.Getenv(certVariable) // the key in the environment belongs to it
-	key = value("cert-key", certKeyVariable, cert != "" && (otherCert == "" || otherCert == cert || sameFile(otherCert, cert)))
+	key = flagOrVariable(c, "cert-key", certKeyVariable, cert != "" && (otherCert == "" || otherCert == cert || sameFile(otherCert, cert)))
 	return cert, key, token
 }
 
 // parseCredentials reads the credentials that the flags or the environment refer to.
 func parseCredentials(c *cli.Context) (credentials, error) {
 	cert, key, file := credentialFiles(c)
-	p := credentials{ca: c.String("ca"), cert: cert, key: key}
+	p := credentials{ca: flagOrVariable(c, "ca", caVariable, true), cert: cert, key: key}
+	variable := tokenFileVariable
+	if file == "" && !c.IsSet("cert") && !c.IsSet(flagContext) {
+		p.token, variable = strings.TrimSpace(os.Getenv(tokenVariable)), tokenVariable
+	}
 	switch {
 	case key != "" && cert == "":
 		return p, usageErrorf(c, "--cert-key requires --cert")
 	case cert != "" && file != "" && c.IsSet("cert"):
 		return p, usageErrorf(c, "--cert and --token-file name different identities; use one of them")
-	case cert != "" && file != "":
-		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
-			certVariable, tokenVariable)
+	case cert != "" && (file != "" || p.token != ""):
+		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file", certVariable, variable)
 	case cert != "" && key == "":
 		p.key = strings.TrimSuffix(cert, ".pem") + ".key"
-	}
-	if file != "" {
+	case p.token != "":
+		if _, err := tokens.Parse(p.token); err != nil {
+			return p, fmt.Errorf("$%s: %w", tokenVariable, err)
+		}
+	case file != "":
 		text, err := readToken(c, file)
 		if err != nil {
 			return p, fmt.Errorf("--token-file: %w", err)
@@ -131,6 +145,9 @@ func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 // defines it. With --ca, the configuration in the working directory is used only if it has the same
 // CA: it may belong to another cluster, or be invalid.
 func (p credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
+	if p.ofContext {
+		return p.ca, "", nil
+	}
 	path := c.String(flagConfig)
 	if path == "" {
 		path = defaultConfig
@@ -147,7 +164,7 @@ func (p credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
 		return "", "", err
 	}
 	if p.ca == "" {
-		return "", "", errors.New("--ca is missing: it names the file of the cluster's CA, which authenticates its nodes")
+		return "", "", errNoCA
 	}
 	if conf != nil {
 		cluster = conf.Cluster

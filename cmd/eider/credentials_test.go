@@ -24,6 +24,10 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 		{rule: "certificate flag", env: "EIDER_TOKEN_FILE=-", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
 		{rule: "key of another certificate", env: "EIDER_CERT=a.pem EIDER_CERT_KEY=k", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
 		{rule: "only the key from the environment", env: "EIDER_CERT_KEY=k", args: "--cert b.pem", cert: "b.pem", key: "k"},
+		{rule: "token in the environment", env: "EIDER_TOKEN=" + tokens.New().Text(), hasToken: true},
+		{rule: "token file before token", env: "EIDER_TOKEN=invalid EIDER_TOKEN_FILE=-", hasToken: true},
+		{rule: "certificate flag before token", env: "EIDER_TOKEN=invalid", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
+		{rule: "certificate and token variables", env: "EIDER_CERT=a.pem EIDER_TOKEN=x", err: "unset one"},
 		{rule: "both flags", args: "--cert b.pem --token-file -", err: "use one of them"},
 		{rule: "both variables", env: "EIDER_CERT=a.pem EIDER_TOKEN_FILE=-", err: "unset one"},
 	} {

@@ -111,6 +111,10 @@ func socketFlag() cli.Flag {
 	return &cli.StringFlag{Name: "socket", Usage: "admin socket of the node, a `PATH` or host:port; default: $" + socketVariable}
 }
 
+func contextFlag() cli.Flag {
+	return stringFlag(flagContext, "`NAME` of the context; default: $"+contextVariable+", or the current one")
+}
+
 func jsonFlag() cli.Flag {
 	return &cli.BoolFlag{DisableDefaultText: true, Name: "json", Usage: "print JSON"}
 }
@@ -137,21 +141,19 @@ func zoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", 
 
 // connectionFlags adds the flags that select a node and authenticate to it.
 func connectionFlags(more ...cli.Flag) []cli.Flag {
-	more = append(more, socketFlag(), nodeFlag(), configFlag(), dataDirFlag())
+	more = append(more, contextFlag(), socketFlag(), nodeFlag(), configFlag(), dataDirFlag())
 	return append(more, remoteFlags()...)
 }
 
 // remoteFlags returns the flags for the credentials to connect to a node on another host.
 func remoteFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{
-			Name:    "ca",
-			EnvVars: []string{"EIDER_CA"},
-			Usage:   "for remote nodes: `FILE` of the cluster's CA; default: the one in the configuration",
-		},
+		stringFlag("ca", "for remote nodes: `FILE` of the cluster's CA; default: $"+caVariable+", or the one in the configuration"),
 		stringFlag("cert", "for remote nodes: `FILE` of an operator certificate; default: $"+certVariable),
 		stringFlag("cert-key", "private key `FILE` of the certificate; default: $"+certKeyVariable+", or the --cert file with .key"),
-		stringFlag("token-file", "for remote nodes: `FILE` with a token, - for standard input; default: $"+tokenVariable),
+		stringFlag("token-file",
+			"for remote nodes: `FILE` with a token, - for standard input; default: $"+tokenFileVariable+
+				", or the token in $"+tokenVariable),
 	}
 }
 

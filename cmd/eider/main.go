@@ -173,7 +173,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(),
 				ownerCommands(), confirmCommand()),
 			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
-			category("Operation", clusterCommands(), configCommands(), tailCommand(), verifyCommand()),
+			category("Operation", clusterCommands(), contextCommands(), configCommands(), tailCommand(), verifyCommand()),
 			category("Security", keyCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),
 			category("Tools", consoleCommand(), apiCommand(), versionCommand(), completionCommand(), manCommand()),
 		),

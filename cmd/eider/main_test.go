@@ -39,7 +39,11 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("EIDER_SOCKET", "")
 			env.Setenv("GORACE", os.Getenv("GORACE"))
-			return nil
+			free, err := eidertest.FreePorts(3)
+			for i, port := range free { // addresses at which nothing listens
+				env.Setenv(fmt.Sprintf("UNUSED%d", i), fmt.Sprintf("127.0.0.1:%d", port))
+			}
+			return err
 		},
 	})
 }

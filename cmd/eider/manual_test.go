@@ -52,7 +52,7 @@ var commandGroups = []struct {
 	{"dnssec", "DNSSEC commands", []string{"dnssec"}},
 	{"views", "View and failover commands", []string{"view", "check"}},
 	{"access", "Access commands", []string{"key", "acl", "token", "user", "session", "web", "certificate"}},
-	{"cluster", "Node and cluster commands", []string{"node", "cluster", "config"}},
+	{"cluster", "Node and cluster commands", []string{"node", "cluster", "context", "config"}},
 	{"data", "Migration and backup commands", []string{"import", "compare", "backup", "restore", "verify"}},
 	{"tools", "Tools", []string{"query", "tail", "api", "version", "completion"}},
 }

@@ -37,7 +37,7 @@ func nodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	switch {
 	case c.String("socket") != "":
 		return []nodeAddress{{c.String("socket"), "--socket"}}, nil
-	case c.IsSet(flagConfig) || c.IsSet(flagNode):
+	case c.IsSet(flagConfig) || c.IsSet(flagNode) && exists(defaultConfig):
 		path := c.String(flagConfig)
 		if path == "" {
 			path = defaultConfig
@@ -123,6 +123,16 @@ func localConfigPath() string {
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, os.ErrNotExist)
+}
+
+// isServiceInstalled reports whether this host has the system service, running or not.
+func isServiceInstalled() bool {
+	return slices.ContainsFunc([]string{
+		serviceDir, serviceConfigDir, "/etc/systemd/system/eider.service", "/usr/lib/systemd/system/eider.service",
+	}, func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	})
 }
 
 // serviceAddresses returns the admin sockets of the local service, if there is one.

@@ -1,15 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -38,35 +34,13 @@ func printAnswer(c *cli.Context, reply string) error {
 	return printResult(c, a, reply)
 }
 
-// sendLines sends lines and returns the answer to each.
+// sendLines sends the lines of one change and returns the answer to each.
 func sendLines(ctx context.Context, node *client.Client, lines []string) ([]string, error) {
-	conn, err := node.DialLines(ctx)
-	if err != nil {
-		return nil, err
+	replies, err := node.SubmitLines(ctx, lines)
+	for i := range replies {
+		replies[i] = trimLineNumber(replies[i])
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
-	sent := make(chan error, 1)
-	go func() { // concurrently, because the node answers before it has read everything
-		_, err := io.WriteString(conn, strings.Join(lines, "\n")+"\n")
-		sent <- err
-	}()
-	replies := make([]string, 0, len(lines))
-	for answers := bufio.NewReader(conn); len(replies) < len(lines); {
-		reply, err := answers.ReadString('\n')
-		var timeout net.Error
-		switch {
-		case errors.As(err, &timeout) && timeout.Timeout():
-			return nil, fmt.Errorf("%w: timeout; check the result before you repeat the command", operator.ErrUnknown)
-		case err != nil:
-			return nil, fmt.Errorf("%w: the node closed the connection: %w", operator.ErrUnknown, err)
-		}
-		replies = append(replies, trimLineNumber(strings.TrimSuffix(reply, "\n")))
-	}
-	if err := <-sent; err != nil {
-		return nil, fmt.Errorf("%w: %w", operator.ErrUnknown, err)
-	}
-	return replies, nil
+	return replies, err
 }
 
 // submitLines submits lines as one change and prints the result: the first line that failed, else

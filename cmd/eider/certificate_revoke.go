@@ -1,0 +1,90 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+const revocationsRoute = api.EiderPrefix + "revocations"
+
+func revokeCommand() *cli.Command {
+	return clientCommand("revoke", "revoke the certificates of an operator", "[NAME]",
+		helpText("With NAME it revokes all certificates of that operator whose validity has started; "+
+			"the validity starts an hour before a certificate is issued.\n"+
+			"With --file it revokes only that certificate. All nodes reject it, also on open connections, "+
+			"and its web sessions end.\nA revocation cannot be undone. Tokens and users that the operator has created stay valid.",
+			"eider certificate revoke alice",
+			"eider certificate revoke --file tls/operator-alice.pem"),
+		requestFlags(stringFlag("file", "`FILE` of the only certificate to revoke")),
+		parseRevocation, revokeCertificates)
+}
+
+func revokedCommand() *cli.Command {
+	return clientCommand("revoked", "list the revoked operator certificates", "",
+		helpText("SERIAL is all if the revocation covers all certificates whose validity had started by then.",
+			"eider certificate revoked"),
+		requestFlags(), noArgs, printList(revocations, "OPERATOR\tSERIAL\tREVOKED\tBY", formatRevocation))
+}
+
+// revocationRequest selects the certificates to revoke.
+type revocationRequest struct {
+	Operator string `json:"operator"`
+	Serial   string `json:"serial"`
+}
+
+func parseRevocation(c *cli.Context) (revocationRequest, error) {
+	file := c.String("file")
+	if file == "" {
+		name := c.Args().First()
+		if err := checkArgs(c, 1, 1, "the NAME of an operator"); err != nil {
+			return revocationRequest{}, err
+		}
+		if _, err := pki.ReadCertificates(name); err == nil {
+			return revocationRequest{}, usageErrorf(c, "%q is a certificate, not the name of an operator; use --file", name)
+		}
+		return revocationRequest{Operator: name}, nil
+	}
+	if err := checkArgs(c, 0, 0, "either NAME or --file"); err != nil {
+		return revocationRequest{}, err
+	}
+	certs, err := pki.ReadCertificates(file)
+	if err != nil {
+		return revocationRequest{}, err
+	}
+	name, err := pki.NameOf(certs[0])
+	if err != nil || name.Role != pki.RoleOperator {
+		return revocationRequest{}, fmt.Errorf("%s is not the certificate of an operator; "+
+			"to withdraw that of a node, replace the CA: eider certificate rotate-ca", file)
+	}
+	return revocationRequest{name.ID, tokens.CertificateOf(name.ID, certs[0]).Serial}, nil
+}
+
+func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client, r revocationRequest) error {
+	done, err := client.Call[client.Changed](ctx, node, http.MethodPost, revocationsRoute, r)
+	if err := printChanged(c, done, err); err != nil {
+		return err
+	}
+	if r.Serial == "" {
+		printNotice(c, "certificates that are issued for %s within the next hour are revoked, too; until then, use another name",
+			r.Operator)
+	}
+	return nil
+}
+
+func revocations(node *client.Client, ctx context.Context) ([]tokens.Revocation, error) { //nolint:revive // as a method of Client
+	return client.Call[[]tokens.Revocation](ctx, node, http.MethodGet, revocationsRoute, nil)
+}
+
+func formatRevocation(r *tokens.Revocation) string {
+	return fmt.Sprintf("%s\t%s\t%s\t%s", r.Operator, cmp.Or(r.Serial, "all"), r.Revoked.Format(time.RFC3339), orDash(r.By))
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// A revoked certificate is rejected by all nodes, on open connections, and in the sessions that it started.
+func TestRevokedCertificate(t *testing.T) {
+	t.Parallel()
+	r := startRemoteCluster(t)
+	r.run("eider zone create example.test --timeout 1m")
+	r.addContext("bob", "bob", r.addresses[1]) // -n finds the other nodes
+	_, link, _ := strings.Cut(r.run("eider web --context bob -n 2"), "#link=")
+	signIn := func() int {
+		resp, err := http.Post("http://"+r.Nodes[2].HTTP+"/eider/v1/session", "application/json", strings.NewReader(`{"link":"`+link+`"}`))
+		check(t, err)
+		defer resp.Body.Close()
+		return resp.StatusCode
+	}
+	if status := signIn(); status/100 != 2 {
+		t.Fatalf("sign-in before the revocation: status %d", status)
+	}
+
+	console := r.command("exec eider console --context bob")
+	in, err := console.StdinPipe()
+	check(t, err)
+	out, err := console.StdoutPipe()
+	check(t, err)
+	check(t, console.Start())
+	defer func() { in.Close(); _ = console.Wait() }()
+	answers := bufio.NewReader(out)
+	add := func(name string) string {
+		_, _ = io.WriteString(in, "ADD: "+name+".example.test A 192.0.2.1\n")
+		answer, _ := answers.ReadString('\n')
+		return answer
+	}
+	r.run("eider certificate revoke carol --timeout 1m")
+	if answer := add("before"); !strings.HasPrefix(answer, "OK ") {
+		t.Errorf("after the revocation of another operator: %s", answer)
+	}
+	r.run("eider certificate revoke --file $TLS/operator-bob.pem --timeout 1m")
+	if answer := add("after"); !strings.Contains(answer, "revoked") {
+		t.Errorf("on an open connection: %s", answer)
+	}
+
+	r.waitForAll()
+	for _, addr := range r.addresses {
+		r.fails("eider zone list --context bob --socket "+addr, "it was revoked")
+	}
+	if status := signIn(); status != http.StatusUnauthorized {
+		t.Errorf("sign-in after the revocation: status %d", status)
+	}
+	if list := r.run("eider certificate revoked"); strings.Count(list, "operator alice") != 2 || !strings.Contains(list, "\nbob ") {
+		t.Errorf("certificate revoked:\n%s", list)
+	}
+
+	r.run(fmt.Sprintf("cd %s && eider certificate operator bob --force", r.Dir))
+	r.run("eider zone list --context bob")
+	r.run("eider certificate revoke bob --timeout 1m")
+	r.waitForAll()
+	r.fails("eider zone list --context bob", "it was revoked")
+	r.fails("eider certificate revoke --file $TLS/node-0.pem", "not the certificate of an operator")
+	r.fails("eider certificate revoke 'a b'", "invalid operator name")
+
+	token := r.run("eider token add ci --role read --timeout 1m")
+	r.waitForAll()
+	if session := r.run(tokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
+		t.Errorf("$%s does not replace the certificate of the current context: %s", tokenVariable, session)
+	}
+}

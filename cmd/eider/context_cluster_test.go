@@ -1,0 +1,109 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// remoteCluster is a cluster of three nodes with certificates, and a laptop that has only contexts.
+type remoteCluster struct {
+	*eidertest.Cluster
+	t         *testing.T
+	addresses []string // operator_loc of each node
+	laptop    string   // working directory of the commands
+}
+
+// startRemoteCluster starts the nodes. The current context, "all", has their addresses in order, and
+// the certificate of the operator alice.
+func startRemoteCluster(t *testing.T) *remoteCluster {
+	if testing.Short() {
+		t.Skip("it starts a cluster")
+	}
+	bin, err := exec.LookPath("eider")
+	check(t, err)
+	c, err := eidertest.New(bin, t.TempDir(), 3,
+		map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
+	check(t, err)
+	r := &remoteCluster{Cluster: c, t: t, laptop: t.TempDir()}
+	ports, err := eidertest.FreePorts(len(c.Nodes))
+	check(t, err)
+	for i, node := range c.Nodes {
+		r.addresses = append(r.addresses, fmt.Sprintf("127.0.0.1:%d", ports[i]))
+		check(t, node.Own(map[string]any{"operator_loc": r.addresses[i]}))
+	}
+	for _, line := range []string{"key init-secret", "certificate init", "certificate operator alice", "certificate operator bob"} {
+		if out, err := c.Run(strings.Fields(line)...); err != nil {
+			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+	}
+	t.Cleanup(c.StopAll)
+	check(t, c.StartAll())
+	r.addContext("all", "alice", r.addresses...)
+	r.run("eider context use all")
+	r.waitForAll()
+	return r
+}
+
+func (r *remoteCluster) addContext(name, operator string, addresses ...string) {
+	r.t.Helper()
+	r.run(fmt.Sprintf("eider context add --force %s %s --ca $TLS/ca.pem --cert $TLS/operator-%s.pem",
+		name, strings.Join(addresses, " "), operator))
+}
+
+func (r *remoteCluster) waitForAll() {
+	r.t.Helper()
+	r.run("eider cluster wait --all --timeout 2m")
+	check(r.t, eidertest.Until("the feature level is set", func() bool {
+		return strings.Count(r.run("eider cluster status --json"), `"cluster_level":`) == len(r.Nodes)
+	}))
+}
+
+// command returns a shell command on the laptop.
+func (r *remoteCluster) command(line string) *exec.Cmd {
+	cmd := exec.Command("sh", "-c", line)
+	cmd.Dir = r.laptop
+	cmd.Env = append(os.Environ(), "TLS="+filepath.Join(r.Dir, "tls"), socketVariable+"=",
+		contextsFileVariable+"="+filepath.Join(r.laptop, "contexts.json"))
+	return cmd
+}
+
+// try runs a shell command, and returns its output and its error messages.
+func (r *remoteCluster) try(line string) (string, error) {
+	out, err := r.command(line).CombinedOutput()
+	return string(out), err
+}
+
+// run runs a shell command that must succeed, and returns its standard output.
+func (r *remoteCluster) run(line string) string {
+	r.t.Helper()
+	var stderr bytes.Buffer
+	cmd := r.command(line)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		r.t.Fatalf("%s: %v\n%s%s", line, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// fails runs a shell command that must fail with a message.
+func (r *remoteCluster) fails(line, message string) {
+	r.t.Helper()
+	if out, err := r.try(line); err == nil || !strings.Contains(out, message) {
+		r.t.Errorf("%s: %v, want an error with %q:\n%s", line, err, message, out)
+	}
+}
+
+// leader returns the position of the leader.
+func (r *remoteCluster) leader() int {
+	id := r.run("eider cluster wait --leader --timeout 2m >&2 && eider cluster status --leader")
+	return slices.IndexFunc(r.Nodes, func(n *eidertest.Node) bool { return n.ID == id })
+}
