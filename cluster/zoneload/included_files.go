@@ -85,7 +85,8 @@ func includedFiles(src Source) (found []string) {
 // includedNames returns the arguments of the $INCLUDE directives of a regular file. Loading the
 // file reports read errors.
 func includedNames(path string) (names []string) {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
 	file, err := os.Open(path)
@@ -94,7 +95,7 @@ func includedNames(path string) (names []string) {
 	}
 	defer file.Close()
 	lines := bufio.NewScanner(text.NewReader(file))
-	lines.Buffer(nil, maxScannedLine)
+	lines.Buffer(make([]byte, min(info.Size()+1, bufio.MaxScanTokenSize)), maxScannedLine) // most files are small
 	for lines.Scan() {
 		if !bytes.HasPrefix(lines.Bytes(), []byte("$")) {
 			continue

@@ -87,8 +87,11 @@ func (b *batchState) reportSkipped(res *record.Result) {
 // written. err is its outcome. These writes are final and do not count as an effect of the change.
 func (b *batchState) storeConflicts(err error) {
 	plan := b.ch.limited
-	var refused *refusal
-	if plan == nil || errors.As(err, &refused) && refused.cause != record.CauseOwner {
+	if plan == nil {
+		return
+	}
+	var refused *refusal // allocated, so declared only here
+	if errors.As(err, &refused) && refused.cause != record.CauseOwner {
 		return
 	}
 	hash := sha256.Sum256([]byte(b.ch.writer.ID)) // an ID is too long for a key
