@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// exitPartlyUndone is the exit status of `undo` if later changes prevented a part of it.
+// exitPartlyUndone is the exit status of an undo or a rollback if later changes prevented a part of it.
 const exitPartlyUndone = 3
 
 func undoCommand() *cli.Command {
@@ -45,16 +45,16 @@ func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number
 	if done.Status == record.Unchanged.String() && done.Note == "" {
 		done.Note = "nothing to undo: the records of the change were already reverted or replaced, or the cluster generates them"
 	}
-	if err := printRestored(c, done); err != nil {
+	return finishRestoring(c, node, done)
+}
+
+// finishRestoring prints the result of an undo or a rollback, and returns its exit status.
+func finishRestoring(c *cli.Context, node *client.Client, done client.ChangeResult) error {
+	if err := printChangeDone(c, done, fmt.Sprintf("%s index=%d", done.Status, done.Index)); err != nil {
 		return err
 	}
 	if err := waitForSecondaries(c, node, zoneSerials(done.Zones)...); err != nil || len(done.NotUndone) == 0 {
 		return err
 	}
 	return statusError(exitPartlyUndone)
-}
-
-// printRestored prints the result of an undo or a rollback.
-func printRestored(c *cli.Context, done client.ChangeResult) error {
-	return printChangeDone(c, done, fmt.Sprintf("%s index=%d", done.Status, done.Index))
 }

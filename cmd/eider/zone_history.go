@@ -89,8 +89,5 @@ func rollbackZone(ctx context.Context, c *cli.Context, node *client.Client, v zo
 	if err != nil {
 		return err
 	}
-	if err := printRestored(c, done); err != nil {
-		return err
-	}
-	return waitForSecondaries(c, node, zoneSerials(done.Zones)...)
+	return finishRestoring(c, node, done)
 }

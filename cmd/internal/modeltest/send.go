@@ -131,11 +131,10 @@ func (c *cluster) runChange(args ...string) response {
 	if status == usageError {
 		failf("%s: %s", strings.Join(args, " "), text)
 	}
-	isPartial := status == partlyUndone || status == 0 && strings.Contains(text, "not reverted, since") // a rollback
 	if strings.Contains(text, "record remove: not-found: ") {
 		status = 0
 	}
-	return response{Outcome: model.Outcome{Refused: status == refused, Partial: isPartial}, text: text}
+	return response{Outcome: model.Outcome{Refused: status == refused, Partial: status == partlyUndone}, text: text}
 }
 
 // send sends operations through the interface of w.
