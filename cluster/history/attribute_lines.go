@@ -15,6 +15,7 @@ import (
 type AttributeLine struct {
 	Sign     string         `json:"sign"` // "-" before, "+" after
 	Owner    string         `json:"owner"`
+	TTL      *uint32        `json:"ttl,omitempty"` // of a disabled record, if it has changed
 	Type     string         `json:"type"`
 	RData    string         `json:"rdata,omitempty"`
 	OwnerID  record.OwnerID `json:"owned_by,omitempty"`
@@ -77,7 +78,8 @@ func attributeLines(d *store.Diff) (lines []AttributeLine) {
 func appendAttributeLines(lines []AttributeLine, sign string, a *store.AttributeDiff, shown, opposite [][]byte) []AttributeLine {
 	this, other := &a.Removed, &a.Added
 	onlyHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
-	if this.Note.TTL != other.Note.TTL {
+	changedTTL := this.Note.TTL != other.Note.TTL && len(other.Note.Disabled) > 0
+	if changedTTL {
 		onlyHere = this.Note.Disabled
 	}
 	data := slices.Clone(onlyHere)
@@ -102,6 +104,9 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 			Expires:  r.Expires,
 			Disabled: disabled,
 		})
+		if disabled && changedTTL {
+			lines[len(lines)-1].TTL = &this.Note.TTL
+		}
 	}
 	for _, c := range this.Note.UserComments() {
 		if !slices.Contains(other.Note.Comments, c) {

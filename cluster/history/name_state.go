@@ -23,11 +23,12 @@ type rrsetID struct {
 
 // rrsetState is an RRset with its attributes. The zero value is an RRset that does not exist.
 type rrsetState struct {
-	owner            record.Name // in its original letter case
-	ttl, disabledTTL uint32
-	records          []recordState // sorted by rdata
-	sigs             [][]byte      // by another server
-	comments         []record.Comment
+	owner     record.Name   // in its original letter case
+	ttl       uint32        // of the records of users, served or disabled
+	servedTTL uint32        // applies if only generated records or signatures are served
+	records   []recordState // sorted by rdata
+	sigs      [][]byte      // by another server
+	comments  []record.Comment
 }
 
 // recordState is a record with its attributes. The zero value is a record that does not exist.
@@ -85,16 +86,9 @@ func (s *rrsetState) servesWritten() bool {
 	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.disabled && !r.generated })
 }
 
-// sharedTTL returns the TTL of the served records of users, or else that of the disabled ones. It is
-// -1 if there are none.
-func (s *rrsetState) sharedTTL() int64 {
-	switch {
-	case s.servesWritten():
-		return int64(s.ttl)
-	case slices.ContainsFunc(s.records, func(r recordState) bool { return r.disabled }):
-		return int64(s.disabledTTL)
-	}
-	return -1
+// hasWritten reports whether the RRset has a record that is not generated.
+func (s *rrsetState) hasWritten() bool {
+	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.generated })
 }
 
 // attributes returns the claims and the note of the RRset as the store has them.
@@ -105,7 +99,7 @@ func (s *rrsetState) attributes() record.Attributes {
 			a.Claims = append(a.Claims, r.Claim)
 		}
 		if r.disabled {
-			a.Note.TTL, a.Note.Disabled = s.disabledTTL, append(a.Note.Disabled, r.RData)
+			a.Note.TTL, a.Note.Disabled = s.ttl, append(a.Note.Disabled, r.RData)
 		}
 	}
 	return a
@@ -188,6 +182,9 @@ func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
 	for _, id := range rrsetsOf(n) {
 		set := n[id]
 		data := set.served()
+		if !set.servesWritten() {
+			set.ttl = set.servedTTL
+		}
 		if id.view == "" && len(data)+len(set.sigs) > 0 {
 			sets = append(sets, record.RRset{Owner: cmp.Or(set.owner, name), Type: id.t, TTL: set.ttl, Data: data, Sigs: set.sigs})
 		}
@@ -207,7 +204,7 @@ func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
 // addServed adds the records of a stored RRset.
 func (n nameState) addServed(set *record.RRset) {
 	if set.Type != record.TypeView {
-		s := rrsetState{owner: set.Owner, ttl: set.TTL, sigs: set.Sigs}
+		s := rrsetState{owner: set.Owner, ttl: set.TTL, servedTTL: set.TTL, sigs: set.Sigs}
 		for _, data := range set.Data {
 			s.records = append(s.records, recordState{Claim: record.Claim{RData: data}, exists: true})
 		}
@@ -218,7 +215,7 @@ func (n nameState) addServed(set *record.RRset) {
 		v, _ := record.SplitInView(data)
 		id := rrsetID{v.View, v.Type}
 		s := n[id]
-		s.owner, s.ttl = set.Owner, v.TTL
+		s.owner, s.ttl, s.servedTTL = set.Owner, v.TTL, v.TTL
 		s.put(v.Type, v.RData, recordState{Claim: record.Claim{RData: v.RData}, exists: true})
 		n[id] = s
 	}
@@ -227,7 +224,10 @@ func (n nameState) addServed(set *record.RRset) {
 // addAttributes adds the attributes of a stored RRset. Claims without a record are ignored.
 func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	s := n[rrsetID{t: t}]
-	s.disabledTTL, s.comments = a.Note.TTL, a.Note.Comments
+	s.comments = a.Note.Comments
+	if len(a.Note.Disabled) > 0 {
+		s.ttl = a.Note.TTL // unless markGenerated finds served records of users
+	}
 	for _, data := range a.Note.Disabled {
 		if _, served := s.search(t, data); !served || t.Address() && n.hasAddressSource() { // an equal address may be generated
 			s.put(t, data, recordState{Claim: record.Claim{RData: data}, exists: true, disabled: true})
@@ -259,6 +259,9 @@ func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
 		for i := range set.records {
 			r := &set.records[i]
 			r.generated = !r.disabled && classes.ClassOf(name, id.t, r.Claim) == record.ClassGenerated
+		}
+		if set.servesWritten() {
+			set.ttl = set.servedTTL
 		}
 		n[id] = set
 	}

@@ -227,7 +227,8 @@ func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 		}
 		want, was, is := wanted[id], from[id], current[id]
 		staleClaims := z.returnsToVersion() && len(is.attributes().Claims) > 0 && len(want.records) > 0
-		if err := z.writeAttributes(name, id.t, &want, &was, staleClaims); err != nil {
+		staleTTL := was.servesWritten() && !want.servesWritten() && want.hasWritten() // releases did not update that of disabled records
+		if err := z.writeAttributes(name, id.t, &want, &was, staleClaims || staleTTL); err != nil {
 			return err
 		}
 	}
@@ -243,8 +244,9 @@ func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, f
 		return !stays
 	})
 	sameClaims := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
+	extendsLease := slices.ContainsFunc(want.Claims, func(c record.Claim) bool { return c.Expires > left.Claims.Of(t, c.RData).Expires })
 	apex := z.current.zone.Apex
-	if z.attributeLevel && (always || !sameClaims || !want.Note.Equal(&left.Note)) {
+	if z.attributeLevel && (always || !sameClaims || extendsLease || !want.Note.Equal(&left.Note)) {
 		op, err := record.SetAttributes(apex, name, t, &want)
 		z.attributes = append(z.attributes, op)
 		return err

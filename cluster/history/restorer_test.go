@@ -66,7 +66,8 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			c.Ops = append(c.Ops, removal)
 		case "disable":
 			removal := op(record.OpRemove)
-			note, _ := record.NoteOp(z.apex, removal.Owner, removal.Type, 60, nil, removal.Data)
+			note, _ := record.NoteOp(z.apex, removal.Owner, removal.Type,
+				storetest.Op(z.t, record.OpAdd, name+".z.test. "+rest).TTL, nil, removal.Data)
 			c.Ops = append(c.Ops, removal, note)
 		case "comment":
 			note, _ := record.NoteOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)

@@ -106,6 +106,9 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetState {
 	wanted := *past
 	wanted.records = current.records
+	holdsTTL := func(r recordState) bool {
+		return r.isServed() || r.exists && !current.servesWritten() && !past.servesWritten()
+	}
 	for _, data := range rdataOf(t, past, current) {
 		was, is := past.written(t, data), current.written(t, data)
 		restored, leaseEnded := z.restoredRecord(was, is)
@@ -113,7 +116,7 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 		switch {
 		case leaseEnded && !is.exists:
 			z.plan.EndedLeases++
-		case foreign && (!was.same(is) || is.isServed() && past.ttl != current.ttl):
+		case foreign && (!was.same(is) || holdsTTL(is) && past.ttl != current.ttl):
 			z.plan.OtherOwners++
 		case !foreign:
 			wanted.put(t, data, restored)
@@ -122,12 +125,14 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 			}
 		}
 	}
-	keepsTTL := func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) }
-	if !past.servesWritten() && len(past.sigs) == 0 || slices.ContainsFunc(wanted.records, keepsTTL) {
-		wanted.owner, wanted.ttl = current.owner, current.ttl
+	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) })
+	if !past.servesWritten() && len(past.sigs) == 0 || servesForeign {
+		wanted.owner, wanted.servedTTL = current.owner, current.servedTTL
 	}
-	if !slices.ContainsFunc(past.records, func(r recordState) bool { return r.disabled }) {
-		wanted.disabledTTL = current.disabledTTL
+	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
+	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return z.isForeign(r.Claim) })
+	if !past.hasWritten() || servesForeign || staysDisabled && hasForeign {
+		wanted.ttl = current.ttl
 	}
 	switch {
 	case len(past.records) > 0 && len(wanted.records) == 0:

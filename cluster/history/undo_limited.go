@@ -27,12 +27,9 @@ func (c *contentUndo) confine(name record.Name, wanted, after, current nameState
 	}
 	for id, want := range wanted {
 		is := current[id]
-		changesTTL := is.servesWritten() && want.ttl != is.ttl
+		changesTTL := want.ttl != is.ttl
 		if slices.ContainsFunc(is.records, isForeign) && (changesTTL || !slices.Equal(want.comments, is.comments)) {
-			want.comments = is.comments
-			if changesTTL {
-				want.ttl = is.ttl
-			}
+			want.ttl, want.comments = is.ttl, is.comments
 			wanted[id], shared[id] = want, true
 		}
 		if !slices.ContainsFunc(want.records, func(r recordState) bool { return !r.Shared && !is.written(id.t, r.RData).exists }) {

@@ -26,8 +26,7 @@ func (u *rrsetUndo) run() {
 	overtaken := u.undoRecords()
 	reverts := !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
 	u.conflict = u.conflict || overtaken && reverts // the removed record may have a replacement
-	u.undoTTLs()
-	u.undoTTLAcrossDisabling()
+	u.undoTTL()
 	if u.conflict {
 		u.wanted, u.endedLeases, u.changedAgain = u.current, 0, true
 		return
@@ -69,20 +68,16 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 	return overtaken
 }
 
-// undoTTLs restores the TTLs, unless a later change has set them.
-func (u *rrsetUndo) undoTTLs() {
-	hadDisabled := len(u.before.attributes().Note.Disabled) > 0
-	if hadDisabled && (u.current.disabledTTL == u.after.disabledTTL || u.current.disabledTTL == 0) {
-		u.wanted.disabledTTL = u.before.disabledTTL
+// undoTTL restores the TTL, unless a later change has set it.
+func (u *rrsetUndo) undoTTL() {
+	if !u.current.servesWritten() && (u.before.servesWritten() || len(u.current.served()) == 0) { // otherwise generated records remain
+		u.wanted.owner, u.wanted.servedTTL = u.before.owner, u.before.servedTTL
 	}
-	hadRecords, leftRecords := u.before.servesWritten(), u.after.servesWritten()
+	hadRecords, leftRecords := u.before.hasWritten(), u.after.hasWritten()
 	changedTTL := hadRecords && leftRecords && u.before.ttl != u.after.ttl
 	switch {
-	case !u.current.servesWritten():
-		if hadRecords || len(u.current.served()) == 0 { // otherwise only generated records remain
-			u.wanted.owner, u.wanted.ttl = u.before.owner, u.before.ttl
-		}
-		u.changedAgain = u.changedAgain || changedTTL
+	case !u.current.hasWritten():
+		u.wanted.ttl, u.changedAgain = u.before.ttl, u.changedAgain || changedTTL
 	case !leftRecords:
 	case u.current.ttl == u.after.ttl:
 		if hadRecords {
@@ -95,27 +90,12 @@ func (u *rrsetUndo) undoTTLs() {
 	}
 }
 
-// undoTTLAcrossDisabling corrects the TTL of an RRset that has only disabled records at some point.
-// Records keep the TTL when they are disabled or enabled.
-func (u *rrsetUndo) undoTTLAcrossDisabling() {
-	before, after, current := u.before.sharedTTL(), u.after.sharedTTL(), u.current.sharedTTL()
-	switch {
-	case before < 0 || after < 0 || current < 0:
-	case current != after: // a later TTL stays
-		if !u.current.servesWritten() && u.wanted.servesWritten() {
-			u.wanted.ttl = uint32(current)
-		}
-	case before == after:
-	case u.wanted.servesWritten():
-		u.wanted.ttl = uint32(before)
-	default:
-		u.wanted.disabledTTL = uint32(before)
-	}
-}
-
-// hasLaterRecord reports whether a record was added after the change.
+// hasLaterRecord reports whether a record was added or enabled after the change.
 func (u *rrsetUndo) hasLaterRecord() bool {
-	return len(record.WithoutRDataFold(u.t, u.current.served(), u.after.served())) > 0
+	return slices.ContainsFunc(u.current.records, func(r recordState) bool {
+		at, existed := u.after.search(u.t, r.RData)
+		return !existed || u.after.records[at].disabled && !r.disabled
+	})
 }
 
 // servesWrittenByChange reports whether a record that the change added or enabled is still served.

@@ -104,7 +104,7 @@ func (s *versions) isCurrentContent(i int) bool {
 		for _, id := range rrsetsOf(was, is) {
 			a, b := was[id], is[id]
 			differs := func(data []byte) bool { return !a.written(id.t, data).same(b.written(id.t, data)) }
-			ttlDiffers := a.servesWritten() && a.ttl != b.ttl
+			ttlDiffers := a.hasWritten() && a.ttl != b.ttl
 			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || ttlDiffers || !slices.Equal(a.comments, b.comments) {
 				return false
 			}

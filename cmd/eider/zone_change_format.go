@@ -44,6 +44,9 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s ; comment %q", text, l.Comment))
 			continue
 		}
+		if l.TTL != nil {
+			text = fmt.Sprintf("%s %s %d %s", l.Sign, l.Owner, *l.TTL, l.Type)
+		}
 		if l.Disabled {
 			state = "disabled"
 		}

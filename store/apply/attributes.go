@@ -33,6 +33,8 @@ type decodedRRset struct {
 	served [][]byte
 	ttl    uint32
 	record.Attributes
+
+	generated bool // served has the addresses of a POOL or an ALIAS
 }
 
 func (s *storedRRset) decode() decodedRRset {
@@ -46,6 +48,11 @@ func (s *decodedRRset) serves(rdata []byte) bool { return record.HasRData(s.t, s
 
 func (s *decodedRRset) has(rdata []byte) bool {
 	return s.serves(rdata) || record.HasRData(s.t, s.Note.Disabled, rdata)
+}
+
+// servesWritten reports whether the RRset serves records of users.
+func (s *decodedRRset) servesWritten() bool {
+	return !s.generated && slices.ContainsFunc(s.served, func(d []byte) bool { return s.Claims.Of(s.t, d).Owner != record.OwnerReverse })
 }
 
 func (s *decodedRRset) hasRecords() bool { return len(s.served)+len(s.Note.Disabled) > 0 }
@@ -156,13 +163,13 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 	stored := is.Attributes
 	if b.isGenerated(s) {
 		is.served = nil // they belong to their POOL or ALIAS
+		was.generated = bytes.Equal(previous.set, current.set)
 	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
 		is.Note.Comments = nil
 	}
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
-	onlyDisabledRemain := len(was.served) > 0 && len(current.set) == 0 && len(is.Note.Disabled) > 0
-	if onlyDisabledRemain && was.Note.Equal(&is.Note) && !b.ch.restoring {
-		is.Note.TTL = was.ttl // it may have changed since they were disabled
+	if len(is.Note.Disabled) > 0 && is.servesWritten() && (z.edited || z.annotated || z.created) { // not for the signer
+		is.Note.TTL = is.ttl // an RRset has one TTL
 	}
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
 	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) { // not against the signer and the primary
@@ -202,13 +209,15 @@ func leasesDisabledRecord(was, is *decodedRRset) bool {
 // or restored by an undo or a rollback.
 func (b *batchState) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
 	writer := b.ch.writer.ID
+	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesWritten() && !is.servesWritten() // otherwise it follows the served ones
 	for _, c := range was.Claims {
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue
 		}
 		now, served := is.Claims.Of(is.t, c.RData), is.serves(c.RData)
 		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
-		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || served && was.ttl != is.ttl {
+		changesTTL := served && was.ttl != is.ttl || changesDisabledTTL
+		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || changesTTL {
 			owners = append(owners, c.Owner)
 		}
 	}

@@ -120,7 +120,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 		return []record.Op{op}
 	}
 	if len(served) > 0 || len(disabled) > 0 && !b.ch.restoring {
-		op.Flags |= record.OpKeepTTL
+		b.keepSharedTTL(s, &op)
 	}
 	if op.Flags&record.OpNoted == 0 && b.isGenerated(s) {
 		own = nil // they are disabled, and removing served addresses would be refused
@@ -144,6 +144,18 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 		part(record.OpAdd, given)
 	}
 	return ops
+}
+
+// keepSharedTTL makes an op keep the TTL of an RRset with records of others, and warns if it has another.
+func (b *batchState) keepSharedTTL(s claimedSet, op *record.Op) {
+	served, ttl := b.recordsIn(s.z.id, s)
+	if len(served) == 0 {
+		ttl = b.readNote(b.notesID(s.z), s.name, s.t).TTL
+	}
+	if op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && len(addedData(op)) > 0 {
+		b.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+	}
+	op.Flags |= record.OpKeepTTL
 }
 
 // servesOwn reports whether an RRset has the records own, or is generated from a POOL or an ALIAS of

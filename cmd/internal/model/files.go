@@ -4,7 +4,7 @@ import "slices"
 
 // File returns the content of a dump. The owners and leases of its records are their marks.
 func (z Zone) File() Zone {
-	file := Zone{z.Clone().Records, map[Set]string{}, nil}
+	file := Zone{z.Clone().Records, map[Set]string{}}
 	file.remove(func(_ Record, v Value) bool { return v.Disabled })
 	return file
 }
@@ -16,13 +16,13 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 	for r, line := range file.Records {
 		v := z.Records[r]
-		isWritten := v.TTL == 0 || asDifference && v.TTL != line.TTL
+		isWritten := v.TTL == 0 || v.Disabled || asDifference && v.TTL != line.TTL
 		if isWritten && v.Owner == "" && r.View == "" {
 			v.Owner = w.Owner
 		}
 		v.Disabled = false
 		next.Records[r] = v
-		next.setTTL(r.Set, line.TTL)
+		next.setPartTTL(r.Set, line.TTL, false)
 	}
 	if w.Violates(z, next) {
 		return z, refused
@@ -65,7 +65,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			v.TTL = z.ttl(r.Set)
 		}
 		next.Records[r] = v
-		next.setTTL(r.Set, v.TTL) // also of managed records whose lines are skipped
+		next.setPartTTL(r.Set, v.TTL, false) // also of managed records whose lines are skipped
 	}
 	conflicts := next.invalidSets()
 	for _, set := range allSets(z, next) { // a conflict skips the name in all views

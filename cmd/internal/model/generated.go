@@ -9,7 +9,7 @@ import (
 func poolOf(set Set) Set { return Set{set.Name, set.View, "POOL"} }
 
 // isGenerated reports whether an RRset has the addresses of a POOL.
-func (z Zone) isGenerated(set Set) bool { return set.Type == "A" && z.ttl(poolOf(set)) != 0 }
+func (z Zone) isGenerated(set Set) bool { return set.Type == "A" && z.serves(poolOf(set)) }
 
 // Answer returns the sorted data that a client outside all views gets for an RRset.
 func (z Zone) Answer(set Set) []string {

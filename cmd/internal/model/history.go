@@ -62,7 +62,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 	out.Partial = next.keepValid(z) || out.Partial
 	needsForce := next.Has(func(r Record, v Value) bool {
 		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
-		return isNew || w.isForeign(v) && z.Records[r] != v
+		return isNew || w.isForeign(v) && differs(z, next, r)
 	})
 	if w.Violates(z, next) || needsForce && !w.Force || out.Partial && next.tidy().Equal(z) {
 		return z, refused
@@ -80,7 +80,7 @@ func (z Zone) confine(w Writer, current Zone, c Change) bool {
 	}
 	for r := range wanted.Records {
 		if w.isForeign(current.Records[r]) && current.terms(r).exists {
-			z.setTTL(r.Set, cmp.Or(current.ttl(r.Set), z.ttl(r.Set)))
+			z.setTTL(r.Set, current.ttl(r.Set))
 			z.Comments[r.Set] = current.Comments[r.Set]
 		}
 		atName, inSet := func(o Record) bool { return o.Name == r.Name }, func(o Record) bool { return o.Set == r.Set }
@@ -113,14 +113,6 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 		}
 	}
 	ttl, ok = z.undoTTL(c, set)
-	sharedTTL := func(version Zone) int { return cmp.Or(version.ttl(set), version.DisabledTTLs[set]) }
-	switch before, after, current := sharedTTL(c.Before), sharedTTL(c.After), sharedTTL(z); { // disabled records keep it
-	case before == 0 || after == 0 || current == 0:
-	case current != after:
-		ttl = current
-	case before != after:
-		ttl = before
-	}
 	return records, ttl, ok && (!isReverted || len(records) == 0)
 }
 
@@ -137,7 +129,8 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 		})
 	}
 	wrote := after != 0 && (before != 0 && before != after || servesNew(c.Before, c.After))
-	return current, !wrote || current == before || servesNew(c.After, z)
+	hasLater := servesNew(c.After, z) || z.Has(func(r Record, _ Value) bool { return r.Set == set && !c.After.terms(r).exists })
+	return current, !wrote || current == before || hasLater
 }
 
 // Rollback returns the records that w may change to an earlier version.
@@ -155,7 +148,10 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 			next.Comments[set] = earlier.Comments[set]
 		}
 		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
-		if z.Has(func(r Record, v Value) bool { return r.Set == set && stays(r) && w.isForeign(v) && !v.Disabled }) {
+		onlyDisabled := !z.serves(set) && !next.serves(set)
+		if z.Has(func(r Record, v Value) bool {
+			return r.Set == set && stays(r) && w.isForeign(v) && (!v.Disabled || onlyDisabled)
+		}) {
 			ttl = z.ttl(set)
 		}
 		next.setTTL(set, ttl)

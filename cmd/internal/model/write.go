@@ -24,7 +24,16 @@ func (w Writer) isForeign(v Value) bool { return v.Owner != w.Owner && (v.Owner 
 
 // Violates reports whether a change alters a record of another owner without an override.
 func (w Writer) Violates(before, after Zone) bool {
-	return !w.Force && before.Has(func(r Record, v Value) bool { return w.isForeign(v) && after.Records[r] != v })
+	return !w.Force && before.Has(func(r Record, v Value) bool { return w.isForeign(v) && differs(before, after, r) })
+}
+
+// differs reports whether a record was changed. A disabled record follows the TTL of the served ones.
+func differs(before, after Zone, r Record) bool {
+	was, is := before.Records[r], after.Records[r]
+	if was.Disabled && (before.serves(r.Set) || after.serves(r.Set)) {
+		was.TTL = is.TTL
+	}
+	return was != is
 }
 
 // Outcome is the part of a response that the model predicts.
@@ -145,7 +154,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 			return isVisible && match(r)
 		})
 	}
-	isExcluded := z.isGenerated(op.Set) || op.Type == "CNAME" && len(op.Data) > 0 && z.ttl(poolOf(op.Set)) != 0
+	isExcluded := z.isGenerated(op.Set) || op.Type == "CNAME" && len(op.Data) > 0 && z.serves(poolOf(op.Set))
 	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
 		return r.Set == poolOf(op.Set) && w.isForeign(v)
 	})
@@ -160,7 +169,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 	case Delete:
 		removeIf(func(r Record) bool { return r.Set == op.Set })
 	case SetTTL:
-		z.setTTL(op.Set, op.TTL)
+		z.setPartTTL(op.Set, op.TTL, false)
 	case Comment:
 		z.Comments[op.Set] = op.Data[0]
 		return z.exists(op.Set) || op.Data[0] == ""
@@ -182,15 +191,15 @@ func (z Zone) apply(w Writer, op Op) bool {
 // add writes the records of an operation.
 func (z Zone) add(w Writer, op Op) {
 	ttl := op.TTL
-	isShared := z.Has(func(r Record, v Value) bool { return r.Set == op.Set && w.isForeign(v) && !v.Disabled })
-	if op.Kind == Disable || isShared && (op.Kind != Replace || w.Limited) {
+	isShared := z.Has(func(r Record, v Value) bool { return r.Set == op.Set && w.isForeign(v) && (!v.Disabled || w.Limited) })
+	if isShared && (op.Kind == Add || w.Limited) {
 		ttl = z.ttl(op.Set)
 	}
 	for _, data := range op.Data {
 		r := Record{op.Set, data}
 		v, exists := z.Records[r]
 		togglesOnly := exists && v.Disabled != (op.Kind == Disable)
-		v.Disabled, v.TTL = op.Kind == Disable, 0
+		v.Disabled = op.Kind == Disable
 		if op.View == "" && (!exists || !w.isForeign(v)) {
 			v.Owner = w.Owner
 			if op.Kind == Add && !togglesOnly {
@@ -202,7 +211,7 @@ func (z Zone) add(w Writer, op Op) {
 		}
 		z.Records[r] = v
 	}
-	z.setTTL(op.Set, ttl)
+	z.setPartTTL(op.Set, ttl, op.Kind == Disable)
 }
 
 // SetOwner gives the records of a name to an owner. If from is not empty, only its records change.

@@ -25,7 +25,7 @@ func (l *Lease) hasEnded(now int) bool { return l != nil && l.End <= now }
 
 // Value holds the TTL and the attributes of a record.
 type Value struct {
-	TTL      int // the same for all served records of an RRset; 0 while the record is disabled
+	TTL      int // the same for all records of an RRset
 	Owner    string
 	Lease    *Lease // nil if the record is permanent
 	Disabled bool
@@ -36,17 +36,13 @@ type Value struct {
 type Zone struct {
 	Records  map[Record]Value
 	Comments map[Set]string
-
-	// DisabledTTLs has the TTLs of RRsets with only disabled records. The model does not predict
-	// them: the caller enters them for each version.
-	DisabledTTLs map[Set]int
 }
 
 // NewZone returns an empty zone.
-func NewZone() Zone { return Zone{map[Record]Value{}, map[Set]string{}, map[Set]int{}} }
+func NewZone() Zone { return Zone{map[Record]Value{}, map[Set]string{}} }
 
 // Clone returns a copy that shares the leases of z.
-func (z Zone) Clone() Zone { return Zone{maps.Clone(z.Records), maps.Clone(z.Comments), map[Set]int{}} }
+func (z Zone) Clone() Zone { return Zone{maps.Clone(z.Records), maps.Clone(z.Comments)} }
 
 // Equal reports whether two versions differ in nothing but renewals.
 func (z Zone) Equal(other Zone) bool {
@@ -81,19 +77,30 @@ func (z Zone) exists(set Set) bool {
 	return z.isGenerated(set) || z.Has(func(r Record, _ Value) bool { return r.Set == set })
 }
 
-// ttl returns the TTL of an RRset, or 0 if it has no served records.
-func (z Zone) ttl(set Set) int {
+// serves reports whether an RRset has records that are not disabled.
+func (z Zone) serves(set Set) bool { return len(z.Served(set)) > 0 }
+
+// ttl returns the TTL of an RRset, or 0 if it has no records. Until a change is complete, its
+// disabled records may have another TTL than the served ones.
+func (z Zone) ttl(set Set) (ttl int) {
 	for r, v := range z.Records {
-		if r.Set == set && !v.Disabled {
-			return v.TTL
+		if r.Set == set && (!v.Disabled || ttl == 0) {
+			ttl = v.TTL
 		}
 	}
-	return 0
+	return ttl
 }
 
+// setTTL sets the TTL of all records of an RRset.
 func (z Zone) setTTL(set Set, ttl int) {
+	z.setPartTTL(set, ttl, false)
+	z.setPartTTL(set, ttl, true)
+}
+
+// setPartTTL sets the TTL of the served or of the disabled records of an RRset.
+func (z Zone) setPartTTL(set Set, ttl int, disabled bool) {
 	for r, v := range z.Records {
-		if r.Set == set && !v.Disabled {
+		if r.Set == set && v.Disabled == disabled {
 			v.TTL = ttl
 			z.Records[r] = v
 		}
@@ -122,8 +129,13 @@ func (z Zone) copyName(from Zone, set Set) {
 	}
 }
 
-// tidy removes the comments of RRsets without records, and returns z.
+// tidy removes the comments of RRsets without records, gives each RRset one TTL, and returns z.
 func (z Zone) tidy() Zone {
+	for r, v := range z.Records {
+		if v.Disabled {
+			z.setTTL(r.Set, z.ttl(r.Set))
+		}
+	}
 	maps.DeleteFunc(z.Comments, func(set Set, text string) bool { return text == "" || !z.exists(set) })
 	return z
 }

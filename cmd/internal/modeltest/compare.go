@@ -121,12 +121,14 @@ func (e *episode) readDisabled(apex string, z model.Zone) {
 	e.get(&zone, "%s%s", powerDNSZones, apex)
 	for _, s := range zone.RRsets {
 		set := model.Set{Name: s.Name, Type: s.Type}
+		showsAutomaticTTL := z.Has(func(r model.Record, v model.Value) bool { return r.Set == set && v.Owner == automaticOwner })
 		for _, r := range s.Records {
+			key, ttl := model.Record{Set: set, Data: r.Content}, s.TTL
+			if showsAutomaticTTL { // until the leader removes that record, which the comparison waits for
+				ttl = e.zones[apex].Records[key].TTL
+			}
 			if r.Disabled {
-				z.Records[model.Record{Set: set, Data: r.Content}] = model.Value{Disabled: true}
-				if current, exists := e.zones[apex]; exists {
-					current.DisabledTTLs[set] = s.TTL
-				}
+				z.Records[key] = model.Value{TTL: ttl, Disabled: true}
 			}
 		}
 		if len(s.Comments) > 0 && z.Comments[set] == "" {

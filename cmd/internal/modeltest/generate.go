@@ -120,9 +120,6 @@ func (e *episode) randomOp(w writer, apex string) model.Op {
 		r := e.randomRecord(apex)
 		op := model.Op{Kind: pick(e, kinds[w.via]...), Set: r.Set, TTL: pick(e, 60, 60, 300), Data: []string{r.Data}}
 		op.WithDisabled = w.removesDisabled()
-		if op.Kind == model.Disable {
-			op.TTL = 60 // the model has no TTL for disabled records, so it would miss a change of only that
-		}
 		hasDisabled := e.zones[apex].Has(func(other model.Record, v model.Value) bool { return other.Name == r.Name && v.Disabled })
 		isSingle := r.Type == "CNAME" || r.Type == "POOL"
 		switch {

@@ -156,9 +156,6 @@ func (e *episode) write() bool {
 	apex, w := e.randomApex(), e.randomWriter()
 	ops := e.randomOps(w, apex)
 	e.addDeadline(&w, apex, ops)
-	if w.Limited {
-		e.useTTLsOfDisabled(w, apex, ops)
-	}
 	e.logf("%v: %v", w, ops)
 	after, want := e.zones[apex].Write(w.Writer, ops)
 	e.commit(apex, w, after, want, func() response { return e.send(w, apex, ops) })
@@ -173,22 +170,6 @@ func (e *episode) write() bool {
 		e.pending = &last
 	}
 	return true
-}
-
-// useTTLsOfDisabled gives ops the current TTL of their RRset if it has disabled records of others. A
-// limited writer cannot change that TTL, which the model does not store.
-func (e *episode) useTTLsOfDisabled(w writer, apex string, ops []model.Op) {
-	for i := range ops {
-		op := &ops[i]
-		if !e.zones[apex].Has(func(r model.Record, v model.Value) bool { return r.Set == op.Set && v.Disabled && v.Owner != w.Owner }) {
-			continue
-		}
-		var page struct{ RRsets []struct{ TTL int } }
-		e.get(&page, "/eider/v1/zones/%s/rrsets?details=1&name=%s&type=%s", apex, op.Name, op.Type)
-		if len(page.RRsets) > 0 {
-			op.TTL = page.RRsets[0].TTL
-		}
-	}
 }
 
 func (e *episode) setOwner() bool {

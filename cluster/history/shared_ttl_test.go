@@ -1,0 +1,86 @@
+package history_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+const short1, short2 = "www 5 A 192.0.2.1", "www 5 A 192.0.2.2"
+
+func TestServedAndDisabledRecordsHaveOneTTL(t *testing.T) {
+	for _, tt := range []struct {
+		rule    string
+		changes []string
+		want    string
+	}{
+		{"a served record sets it", []string{"disable " + a1, "add " + short2}, "www 5 192.0.2.1 disabled, www 5 192.0.2.2"},
+		{"a disabled record does not", []string{"add " + a1, "disable " + short2}, "www 60 192.0.2.1, www 60 192.0.2.2 disabled"},
+		{
+			"it outlives the served records",
+			[]string{"disable " + a1, "add " + short2, "remove " + short2 + "; comment www a"},
+			"#a, www 5 192.0.2.1 disabled",
+		},
+	} {
+		z := newSharedZone(t)
+		z.run(tt.changes...)
+		if z.content() != tt.want {
+			t.Errorf("%s:\n got %s\nwant %s", tt.rule, z.content(), tt.want)
+		}
+	}
+}
+
+func TestOwnerProtectsTTLOfDisabledRRset(t *testing.T) {
+	const want = "www 5 192.0.2.1 git disabled"
+	z := newSharedZone(t)
+	z.run("disable " + a1 + "; owner=git")
+	serial := z.history()[0].To
+	z.run("add x 60 TXT x", "disable "+short1+"; owner=git")
+	change := z.history()[0].Change
+	if res := z.apply(z.change("disable " + a2)); res.Status != record.Refused {
+		t.Errorf("another disabled record: %v, %s", res.Status, z.content())
+	}
+	if _, err := z.undo(change, ""); err == nil {
+		t.Errorf("undo: %s", z.content())
+	}
+	if plan, err := z.rollback(serial, ""); err != nil || plan.OtherOwners != 1 || z.content() != want {
+		t.Errorf("rollback: %v, %d records of others, %s", err, plan.OtherOwners, z.content())
+	}
+}
+
+func TestLaterTTLIsAConflictAlsoAfterDisabling(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add www 300 A 192.0.2.1", "add x 60 TXT x; set "+a1)
+	change := z.history()[0].Change
+	z.run("set "+short1, "disable "+short1)
+	plan, err := z.undo(change, "")
+	if err != nil || len(plan.NotUndone) != 1 || z.content() != "www 5 192.0.2.1 disabled" {
+		t.Errorf("%v, not undone: %q, %s", err, plan.NotUndone, z.content())
+	}
+}
+
+func TestLimitedWriterIsToldThatItsTTLIsIgnored(t *testing.T) {
+	for _, other := range []string{"add " + a2, "disable " + a2} {
+		z := newSharedZone(t)
+		z.run("add "+a1+"; limited", other)
+		if res := z.apply(z.change("set " + short1 + "; limited")); !strings.Contains(res.Reason, "keeps its TTL of 60") {
+			t.Errorf("%s: %v %q", other, res.Status, res.Reason)
+		}
+	}
+}
+
+func TestRollbackRestoresLongerLeaseOfRecordThatWasAddedAgain(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add " + a1 + "; lease=999")
+	serial := z.history()[0].To
+	z.run("remove "+a1, "add "+a1+"; lease=5")
+	if _, err := z.rollback(serial, ""); err != nil {
+		t.Fatal(err)
+	}
+	z.run("wait")
+	z.apply(z.change("expire www"))
+	if z.content() != www1+" leased" {
+		t.Errorf("got %q, want the record with its earlier lease", z.content())
+	}
+}
