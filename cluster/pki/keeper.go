@@ -3,13 +3,13 @@ package pki
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// pollInterval is the interval at which the files are checked for changes with three stat
-	// calls. Programs that renew certificates therefore need not notify the node.
+	// pollInterval is the interval at which the files are checked for changes. Programs that renew
+	// certificates therefore need not notify the node.
 	pollInterval = 2 * time.Second
 	// WarnBefore is the time before the expiration of a certificate at which warnings start. It is
 	// long enough for a vacation.
@@ -68,12 +68,9 @@ type certificates struct {
 	cas   []*x509.Certificate
 }
 
-// fileVersion identifies the version of a file. It may change without a new content: an additional
-// reload has no effect.
-type fileVersion struct {
-	modified time.Time
-	size     int64
-}
+// fileVersion is the hash of a file, or zero if it cannot be read. A renewed certificate usually has
+// the same size, and archives and package stores may give it the same modification time.
+type fileVersion [sha256.Size]byte
 
 // Open loads the files and follows them until Close. For a public certificate, it returns a Keeper
 // and an error if the files are still unusable.
@@ -210,8 +207,8 @@ func (s *certificates) equal(other *certificates) bool {
 
 func (k *Keeper) fileVersions() (out [3]fileVersion) {
 	for i, path := range [3]string{k.o.Files.CA, k.o.Files.Cert, k.o.Files.Key} {
-		if info, err := os.Stat(path); err == nil {
-			out[i] = fileVersion{info.ModTime(), info.Size()}
+		if data, err := readFile(path); err == nil {
+			out[i] = sha256.Sum256(data)
 		}
 	}
 	return out

@@ -312,3 +312,23 @@ func TestExpiryIsLogged(t *testing.T) {
 		})
 	}
 }
+
+func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
+	f := newTestFiles(t)
+	ca := f.ca()
+	issue := func(lifetime time.Duration) {
+		f.issue(ca, self, lifetime)
+		for _, path := range []string{f.files.Cert, f.files.Key} {
+			f.must(os.Truncate(path, 4096))
+			f.must(os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)))
+		}
+	}
+	issue(-time.Minute)
+	k, err := f.open()
+	f.must(err)
+	issue(time.Hour)
+	k.poll()
+	if expires, _ := k.Expiry(); expires.Before(time.Now()) {
+		t.Errorf("the expired certificate is still in use: %s", k.LoadError())
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -139,15 +140,22 @@ func writeNodeFiles(dir string, files []nodeFile) error {
 // writeArchive writes files as a tar archive, the configuration last.
 func writeArchive(w io.Writer, files []nodeFile) error {
 	out := tar.NewWriter(w)
+	now := time.Now().Truncate(time.Second) // running nodes detect new files by their modification time
 	folders := map[string]bool{".": true}
 	for _, f := range append(slices.Clone(files[1:]), files[0]) {
 		if dir := path.Dir(f.path); !folders[dir] {
 			folders[dir] = true
-			if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o700}); err != nil {
+			if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o700, ModTime: now}); err != nil {
 				return err
 			}
 		}
-		err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: f.path, Mode: int64(f.mode), Size: int64(len(f.text))})
+		err := out.WriteHeader(&tar.Header{
+			Typeflag: tar.TypeReg,
+			Name:     f.path,
+			Mode:     int64(f.mode),
+			Size:     int64(len(f.text)),
+			ModTime:  now,
+		})
 		if err != nil {
 			return err
 		}
