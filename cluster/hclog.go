@@ -13,22 +13,25 @@ import (
 
 // raftLog forwards log messages of the Raft library to slog. Info messages become debug messages,
 // since this package logs the relevant events itself. Errors become warnings, since the node keeps
-// running.
+// running, and debug messages during a shutdown, which closes the library's connections.
 type raftLog struct {
 	hclog.Logger // null logger for methods that are not overridden
 	log          *slog.Logger
+	isStopping   func() bool
 	args         []any
 }
 
-func newRaftLog(l *slog.Logger) hclog.Logger {
-	return &raftLog{Logger: hclog.NewNullLogger(), log: l.With(slog.String("part", "raft"))}
+func newRaftLog(l *slog.Logger, isStopping func() bool) hclog.Logger {
+	return &raftLog{Logger: hclog.NewNullLogger(), log: l.With(slog.String("part", "raft")), isStopping: isStopping}
 }
 
 func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	switch level {
 	case hclog.Warn, hclog.Error:
-		to = slog.LevelWarn
+		if !l.isStopping() {
+			to = slog.LevelWarn
+		}
 	case hclog.Trace, hclog.Off, hclog.NoLevel:
 		return
 	}
@@ -101,7 +104,7 @@ func (l *raftLog) IsWarn() bool { return true }
 func (l *raftLog) IsError() bool { return true }
 
 func (l *raftLog) With(args ...any) hclog.Logger {
-	return &raftLog{Logger: l.Logger, log: l.log, args: append(l.args[:len(l.args):len(l.args)], args...)}
+	return &raftLog{Logger: l.Logger, log: l.log, isStopping: l.isStopping, args: append(l.args[:len(l.args):len(l.args)], args...)}
 }
 
 func (l *raftLog) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {

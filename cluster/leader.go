@@ -36,7 +36,7 @@ func (n *Node) setLeader(l leader) {
 	scheduling.RecordActivity()
 	if l.id != "" {
 		n.log.Info("leader known", slog.String("leader", l.id), slog.String("address", l.address))
-	} else {
+	} else if !n.stopping.Load() {
 		n.log.Warn("leader lost")
 	}
 }

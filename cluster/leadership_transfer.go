@@ -226,7 +226,7 @@ func (r *raftInstance) prepareShutdown(ctx context.Context) {
 	if r.raft.State() == raft.Leader && len(r.servers()) > 1 {
 		transfer, cancel := context.WithTimeout(ctx, r.node.Patience(transferTimeout))
 		if err := r.transferLeadership(transfer, ""); err != nil { // also waits for the new leader, which may need the vote of this node
-			r.node.log.Warn("failed to transfer leadership", slog.Any("err", err))
+			r.node.log.Info("stopping without a successor as leader", slog.Any("err", err)) // normal if all nodes stop
 		}
 		cancel()
 	}

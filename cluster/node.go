@@ -72,6 +72,7 @@ type Node struct {
 
 	ctx      context.Context // canceled when the shutdown starts
 	cancel   context.CancelFunc
+	stopping atomic.Bool   // Shutdown was called
 	stopped  chan struct{} // closed when the shutdown starts, to release waiting calls
 	done     chan struct{} // closed when supervise returns
 	stopOnce sync.Once
@@ -286,6 +287,7 @@ func (n *Node) Applied() uint64 { return n.fsm.waiters.applied.Load() }
 // is already done, these are skipped, as in a crash.
 func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopOnce.Do(func() {
+		n.stopping.Store(true)
 		if r := n.running.Load(); r != nil && ctx.Err() == nil {
 			r.prepareShutdown(ctx)
 		}

@@ -59,7 +59,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // a removed node keeps answering queries and reports its removal
 	c.BatchApplyCh = false     // it would disable the enqueue timeout, and one entry is in flight at a time
-	c.Logger = newRaftLog(n.log)
+	c.Logger = newRaftLog(n.log, n.stopping.Load)
 	return c
 }
 

@@ -38,3 +38,19 @@ func TestCleanStopDuringStartup(t *testing.T) {
 	must(t, node.Start())
 	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
+
+// This holds for the leader, for a follower, and for the last node.
+func TestCleanStopLogsNoWarnings(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	leader := leaderIndex(t, c)
+	for i := range c.Nodes {
+		node := c.Nodes[(leader+i)%len(c.Nodes)]
+		_, err := node.Stop()
+		must(t, err)
+		_, log, _ := strings.Cut(node.Log(), "msg=stopping")
+		if strings.Contains(log, "level=WARN") || strings.Contains(log, "level=ERROR") {
+			t.Errorf("node %s logged while it stopped:\n%s", node.ID, log)
+		}
+	}
+}
