@@ -127,6 +127,8 @@ type Options struct {
 	// Left returns the remaining seconds until a secondary zone expires; ok is false for other
 	// zones, whose SOA applies. It runs in the query path, so it must not lock.
 	Left func(zone uint32) (seconds uint32, ok bool)
+	// Now returns the time for TSIG. It must not block; nil means time.Now.
+	Now func() time.Time
 	// Update answers UPDATE messages (RFC 2136); nil: NOTIMP. It may block, and up to maxUpdates
 	// goroutines call it. It gets one message, or in order those that one connection sent without
 	// waiting for replies. A nil reply means no answer. It owns the packets.

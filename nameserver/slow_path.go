@@ -61,6 +61,13 @@ func (s *Server) answerSlowTCP(c *clientConn, w *scratch, packet []byte) bool {
 	return s.answerSlow(w, packet, c.from, c.transport, out.send) == nil && out.flush(time.Now()) == nil
 }
 
+func (s *Server) tsigTime() time.Time {
+	if s.options.Now == nil {
+		return time.Now()
+	}
+	return s.options.Now()
+}
+
 // hasValidTSIG reports whether a message is signed with a key of the cluster, which proves that its
 // source address is not forged.
 func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
@@ -71,7 +78,7 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 	if snapshot == nil {
 		return false
 	}
-	_, sig, _, err := snapshot.Verify(packet, w.from, time.Now())
+	_, sig, _, err := snapshot.Verify(packet, w.from, s.tsigTime())
 	return err == nil && sig != nil && sig.Good()
 }
 
@@ -113,7 +120,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	if snapshot == nil {
 		snapshot = new(access.Snapshot)
 	}
-	client, sig, _, err := snapshot.Verify(packet, w.from, time.Now())
+	client, sig, _, err := snapshot.Verify(packet, w.from, s.tsigTime())
 	var reply []byte
 	switch {
 	case errors.Is(err, access.ErrUndecryptableKey): // the key exists, but this node cannot decrypt it; another node may be able to answer
@@ -128,7 +135,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	case !sig.Good():
 		reply = s.emptyReply(w, packet, t, message.NotAuth, edeNone)
 		if reply != nil {
-			reply = sig.Sign(reply, time.Now())
+			reply = sig.Sign(reply, s.tsigTime())
 		}
 	default:
 		w.signature = verifiedTSIG{key: client.Key, size: sig.Size()}
@@ -137,7 +144,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		}
 		reply = s.respond(w, packet, t)
 		if reply != nil {
-			reply = sig.Sign(reply, time.Now())
+			reply = sig.Sign(reply, s.tsigTime())
 		}
 	}
 	return sendReply(send, reply)

@@ -40,7 +40,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	signed, _, err := tsig.Verify(packet, func(name record.Name) (key *tsig.Key) {
 		key, keyUnavailable = snapshot.Key(name)
 		return key
-	}, p.options.Now())
+	}, p.options.AgreedTime())
 	switch {
 	case errors.Is(err, tsig.ErrFormat):
 		code = rcodeFormErr
@@ -84,7 +84,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 		}
 	}
 	if signed != nil {
-		return signed.Sign(reply, p.options.Now())
+		return signed.Sign(reply, p.options.AgreedTime())
 	}
 	return reply
 }

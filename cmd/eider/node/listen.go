@@ -34,6 +34,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
 		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		WithClient: withClientAddress,
+		Now:        n.clock.Time,
 		LeaseLimits: func() update.LeaseLimits {
 			l := &n.activeConfig().config.Limits
 			return update.LeaseLimits{Min: l.UpdateLeaseMin, Max: l.UpdateLeaseMax, MaxKey: l.UpdateKeyLeaseMax}
@@ -72,6 +73,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 			return n.puller.Notify(packet, from, t)
 		},
 		Left: n.remainingValidity,
+		Now:  n.clock.Time,
 		Log:  n.log,
 	}); err != nil {
 		return err

@@ -30,6 +30,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		CatchUp:      n.catchUpForQuery,
 		Down:         func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
 		Left:         n.remainingValidity,
+		Now:          n.clock.Time,
 		Max:          n.settings.Config.Limits.Transfers,
 		Rate:         transferRate(&n.settings.Config.Limits),
 		MaxUDP:       n.settings.Config.Limits.UDPSize,
