@@ -35,13 +35,19 @@ type signedSet struct {
 	set      record.Set
 	fresh    bool // newly signed, so it is verified even with Zone.Verified
 	valid    int
-	messages []string
+	problems []Problem
 
 	external externalResult
 }
 
 func (s *signedSet) report(format string, args ...any) {
-	s.messages = append(s.messages, fmt.Sprintf(format, args...))
+	s.problems = append(s.problems, Problem{Owner: s.owner, Type: s.t, Text: fmt.Sprintf(format, args...)})
+}
+
+// reportTime adds a problem that depends on the current time.
+func (s *signedSet) reportTime(format string, args ...any) {
+	s.report(format, args...)
+	s.problems[len(s.problems)-1].Kind = KindTime
 }
 
 // worker holds the state of one verifying goroutine.
@@ -89,9 +95,7 @@ func (c *checker) verifyQueued() {
 	for i := range c.sets {
 		s := &c.sets[i]
 		c.valid += s.valid
-		for _, text := range s.messages {
-			c.problems = append(c.problems, Problem{Owner: s.owner, Type: s.t, Text: text})
-		}
+		c.problems = append(c.problems, s.problems...)
 		if c.external != nil {
 			c.collectExternal(s)
 		}
@@ -177,13 +181,13 @@ func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	}
 	switch {
 	case left < 0:
-		s.report(" has a signature that expired %s", until)
+		s.reportTime(" has a signature that expired %s", until)
 		return false
 	case int32(c.now-inception) < 0:
-		s.report(" has a signature that is not valid yet; check the clocks")
+		s.reportTime(" has a signature that is not valid yet; check the clocks")
 		return false
 	case int64(left) < minLeft:
-		s.report(" has a signature that expires %s", until)
+		s.reportTime(" has a signature that expires %s", until)
 	}
 	return true
 }
