@@ -24,6 +24,7 @@ func TestLongNeedsAttention(t *testing.T) {
 		t.Errorf("want the pool once in the status:\n%s", out)
 	}
 	p.waitForText("transfer of zone secondary.test. failed")
+	p.waitForText("critical: pool_down")
 	p.inspect("attention-overview")
 	p.navigate("#/zones/secondary.test.")
 	p.wait(`document.querySelector('.notice')?.innerText.includes('transfer of zone secondary.test. failed')`)

@@ -1,4 +1,5 @@
-// What needs attention: the list that `eider cluster status` prints, with links to the zones.
+// What needs attention: the list that `eider cluster health` prints, with links to the zones.
+import { badge } from './components.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
@@ -29,7 +30,7 @@ function problemItem(p) {
   return h(
     'li',
     null,
-    h('p', null, problemText(p)),
+    h('p', null, problemText(p), badge(`${p.severity}: ${p.code}`, p.severity === 'critical' ? 'stop' : 'off')),
     zone && h('a.button', { href: zoneLink(zone) + (tabs[kind] ?? ''), title: displayName(zone) }, t.openProblem[kind] ?? t.openZone),
     change && isAdmin() && h('button', { type: 'button', onclick: () => confirmTrial(change) }, t.confirmRemains),
   );

@@ -11,7 +11,7 @@
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
  *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
  * NodeStatus
- * @typedef {{text: string, kind?: string, zone?: string, change?: string}} Problem
+ * @typedef {{code: string, severity: string, text: string, kind?: string, zone?: string, change?: string}} Problem
  * @typedef {{asked: string, nodes: NodeStatus[], problems?: Problem[]}} Cluster
  */
 
