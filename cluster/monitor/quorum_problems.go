@@ -46,8 +46,8 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 	}
 	if len(notYetValid) > 0 {
 		l.addAtNode(codeClockWrong, asked,
-			fmt.Sprintf("its clock shows %s, when the certificate of node %s is not valid yet",
-				formatTime(asked.Clock), strings.Join(notYetValid, " and ")),
+			fmt.Sprintf("its clock shows %s, at which time the certificates of other nodes (%s) are not valid yet",
+				formatTime(asked.Clock), strings.Join(notYetValid, ", ")),
 			nextSetClock)
 	}
 }

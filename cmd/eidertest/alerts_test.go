@@ -25,7 +25,7 @@ type alertChecker struct {
 // waitAlert waits until an alert fires or resolves. It ignores the alert's "for" duration.
 func (a alertChecker) waitAlert(alert string, fires bool) {
 	a.Helper()
-	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: ((?:.+ or\n)*.+)$`).FindStringSubmatch(a.rules)
+	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: ((?:.+(?: or|,)\n)*.+)$`).FindStringSubmatch(a.rules)
 	if expr == nil {
 		a.Fatalf("unknown alert %s", alert)
 	}
@@ -55,6 +55,7 @@ func TestManualAlerts(t *testing.T) {
 	a := alertChecker{t, startPrometheus(t, prometheus, node), string(rules)}
 	for _, alert := range []string{
 		"EiderNoBackup", "EiderCertificateEnds", "EiderZonesNotPulled", "EiderZonesExpired", "EiderDown", "EiderNoLeader",
+		"EiderCriticalProblem",
 	} {
 		a.waitAlert(alert, false)
 	}
@@ -77,6 +78,12 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderCertificateEnds", true)
 	runShell(t, c, "eider certificate node 0 --force -c "+c.Config)
 	a.waitAlert("EiderCertificateEnds", false)
+
+	a.waitAlert("EiderProblem", false)
+	runShell(t, c, "eider token add soon --expires 1h")
+	a.waitAlert("EiderProblem", true)
+	runShell(t, c, "eider token remove soon")
+	a.waitAlert("EiderProblem", false)
 
 	// A primary that is down.
 	free, err := eidertest.FreePorts(1)
