@@ -49,6 +49,7 @@ var listings = []listing{
 	{command: "template list"},
 	{command: "check"},
 	{command: "check list"},
+	{command: "certificate revoked"},
 	{command: "key list"},
 	{command: "key export", args: []string{"ddns"}},
 	{command: "acl list"},
@@ -65,12 +66,13 @@ var notListings = []string{
 	// They change something.
 	"zone replace", "zone sync", "import", "template set", "template remove", "key add", "key remove", "key init-secret",
 	"acl add", "acl remove", "token add", "token remove", "user add", "user reset", "user set-role", "user remove-2fa", "user remove",
+	"certificate revoke",
 	"session end", "web", "node", "config reload", "cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
 	// They use local files.
 	"zone check", "dnssec export", "backup", "backup verify", "verify", "version", "completion", "man", "config check", "config show",
 	"cluster init", "cluster files", "certificate init", "certificate node", "certificate operator", "certificate rotate-ca",
-	"certificate retire-ca", "certificate show",
+	"certificate retire-ca", "certificate show", "context add", "context use", "context list", "context remove",
 	// They show queries, other servers, or the data of a listing.
 	"query", "compare", "tail", "api", "zone propagation", "dnssec check", "zone diff", "cluster wait",
 }
@@ -125,7 +127,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	template := filepath.Join(dir, "template")
 	check(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
 	for _, line := range []string{
-		"key add ddns", "token add ci --role rules", "user add alice --role rules", "cluster cleanup 24h",
+		"key add ddns", "token add ci --role rules", "user add alice --role rules", "cluster cleanup 24h", "certificate revoke bob",
 		"view geoip " + geoIP, "view set office 10.0.0.0/8 country=AT", "template set web " + template + " notify=off",
 		"zone create catalog.test --ns invalid catalog=producer notify=off",
 		"zone create plain.test notify=off zonemd=sha384 journal=count:50 member=catalog.test,blue",
@@ -264,8 +266,7 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 						}
 					}
 				}
-				return differences == nil ||
-					os.Getenv("ONCE") != "" && func() bool { time.Sleep(time.Second); tries++; return tries%4 == 0 }()
+				return differences == nil
 			})
 			for _, text := range differences {
 				t.Errorf("the restore does not name a difference: %s", text)

@@ -90,16 +90,19 @@ func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
 
 func TestDeepVerification(t *testing.T) {
 	t.Parallel()
-	c := startSigningCluster(t, 1, "on")
+	skipIfSigned(t, "it signs its own zones")
 	port, contacts := countContacts(t)
 	server := fmt.Sprintf("127.0.0.1@%d", port)
-	runLines(t, c, "key add ddns", "zone set example.org notify=only:"+server+" parent="+server, "zone set zone.test notify=only:"+server,
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.1/32"}})
+	runLines(t, c, "key init-secret", "key add ddns", "zone set zone.test notify=only:"+server,
+		"zone create example.org dnssec=on notify=only:"+server+" parent="+server,
+		fmt.Sprintf("record set pool.zone.test 60 POOL 127.0.0.1 check=tcp:%d", port),
 		"zone create secondary.test primaries="+server, "backup saved")
 	must(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
 	_, err := c.Nodes[0].Stop()
 	must(t, err)
-	other := startSigningCluster(t, 1, "on")
-	runLines(t, other, "zone delete example.org", "key add ddns", "backup keys")
+	other := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, other, "key init-secret", "key add ddns", "backup keys")
 	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))

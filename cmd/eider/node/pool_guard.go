@@ -28,6 +28,9 @@ func (n *Node) newCheckGuard() *checks.Guard {
 
 // checkPool returns an error if a pool is not allowed.
 func (n *Node) checkPool(p *record.Pool) error {
+	if n.settings.offline { // it probes nothing, and does not know the check_allow of the cluster
+		return nil
+	}
 	if err := n.checkGuard.CheckPool(p); err != nil || n.checks == nil {
 		return err
 	}
