@@ -103,4 +103,5 @@ var (
 	codeChangeNotUndone    = declare("change_not_undone", Warning)
 	codeChangePartlyUndone = declare("change_partly_undone", Warning)
 	codeFormerNameServer   = declare("former_name_server", Warning)
+	codeMNAMEOutdated      = declare("mname_outdated", Notice)
 )

@@ -1,9 +1,9 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"net"
-	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -56,12 +56,8 @@ func FormerServers(view operator.Reader, formerHosts map[string]string) (out []F
 			name := record.Name(data)
 			node := formerHosts[strings.TrimSuffix(name.Lower().String(), ".")]
 			if serverZone, ok := view.ZoneOf(name); ok && node == "" {
-				for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-					for _, address := range draft.RRsetIn(view, serverZone.ID, name, t).Data {
-						if a, ok := netip.AddrFromSlice(address); ok && node == "" {
-							node = formerHosts[a.String()]
-						}
-					}
+				for _, address := range addressesOf(view, serverZone, name) {
+					node = cmp.Or(node, formerHosts[address.String()])
 				}
 			}
 			if node == "" {

@@ -111,6 +111,8 @@ type NodeStatus struct {
 	Left          map[string]string `json:"left,omitempty"`           // see cluster.Status
 	FormerServers []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
 
+	OutdatedMNAMEs []OutdatedMNAME `json:"outdated_mnames,omitempty"` // reported by the node that collects the status of all nodes
+
 	Unfit []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
 
 	AliasErrors   []alias.UnresolvedTarget `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader

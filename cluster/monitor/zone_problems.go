@@ -28,6 +28,7 @@ func (l *problemList) addZones(n *NodeStatus) {
 	l.addDNSSECFindings(n)
 	l.addConflicts(n)
 	l.addUnconfirmedChanges(n)
+	l.addOutdatedMNAMEs(n)
 	for _, f := range n.ReverseErrors {
 		l.add(codePTROutdated, Problem{
 			Zone: f.Zone,

@@ -42,7 +42,7 @@ func dryRunOf(c *cli.Context) *dryRun {
 var sandboxed = []string{
 	"record add", "record remove", "record set", "record ttl", "record comment", "console", "undo", "confirm",
 	"zone create", "zone delete", "zone undelete", "zone load", "zone edit", "zone set", "zone rollback", "zone refresh",
-	"owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
+	"zone mname", "owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
 	"dnssec roll", "dnssec ds-seen", "dnssec import", "restore",
 }
 

@@ -78,30 +78,39 @@ func zoneCommands() *cli.Command {
 			helpText("At consistency level local it does not need a quorum. --json prints one object a line. "+
 				"--deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\n"+
 				"Secondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n"+
-				"`eider cluster status` lists zones whose transfers fail.",
+				"`eider cluster status` lists zones whose transfers fail.\n"+
+				"--format prints the configuration with which a resolver sends the zones to all nodes that answer queries, "+
+				"without DNSSEC validation. These nodes must be running.",
 				"eider zone list", "eider zone list --json", "eider zone list --limit 100 --after example.com",
-				"eider zone list --deleted"),
+				"eider zone list --deleted", "eider zone list --format unbound"),
 			readFlags(boolFlag("deleted", "list deleted zones that can be restored"),
+				checkedFlag("format", "print the configuration for `RESOLVER`: unbound, dnsmasq, bind, knot-resolver or pdns-recursor",
+					parseResolverFormat),
 				&cli.IntFlag{Name: "limit", Usage: "list at most `N` zones"},
 				stringFlag("after", "start after `ZONE`, in canonical order (sorted by the last label first)"), jsonFlag()),
 			parseZoneListStart, listZones),
-		clientCommand("create", "create a zone", "ZONE [KEY=VALUE...]",
+		clientCommand("create", "create a zone", "ZONE|NETWORK [KEY=VALUE...]",
 			helpText("It creates the SOA record, NS records, and the addresses of name servers in the zone. "+
 				"Name servers in other zones have their addresses there.\n"+
 				"Hints about missing delegations and records are printed to standard error. The default name server is ns1 in the zone.\n"+
+				"For a NETWORK it creates the reverse zone, or several if the prefix requires it: four for an IPv4 /22.\n"+
 				"If a zone of that name was deleted, the new one continues its serials.\n"+
 				"Settings are those of `eider zone set`. With primaries the zone is secondary, and empty until the first transfer.",
 				"eider zone create example.com --ns ns1.example.com=192.0.2.1 --ns ns2.example.com=198.51.100.2,2001:db8::2",
 				"eider zone create example.com --ns ns1.example.net --ns ns2.example.net",
 				"eider zone create home.arpa --ns ns1.home.arpa=192.168.1.2 --ns ns2.home.arpa=192.168.1.3 --reverse 192.168.1.0/24",
+				"eider zone create 192.168.2.0/24 --ns ns1.home.arpa --ns ns2.home.arpa reverse=auto",
+				"eider zone create example.com --ns ns1.example.net --ns ns2.example.net --mname update.example.com",
 				"eider zone create example.com --template web",
 				"eider zone create example.com --if-absent",
 				"eider zone create example.com primaries=192.0.2.1%transfer-key"),
 			connectionFlags(
 				&cli.StringSliceFlag{
 					Name:  "ns",
-					Usage: "name server `NAME[=ADDRESS,...]`; repeatable, the first one is that of the SOA record",
+					Usage: "name server `NAME[=ADDRESS,...]`; repeatable, the first one is the default MNAME of the SOA record",
 				},
+				stringFlag("mname", "MNAME `NAME[=ADDRESS,...]` of the SOA record; "+
+					"a name in the zone gets the addresses of all nodes, so that DNS updates find a running one"),
 				stringFlag("rname", "responsible mailbox `NAME` of the SOA record, for example hostmaster.example.com"),
 				&cli.StringSliceFlag{
 					Name:  "reverse",
@@ -110,7 +119,7 @@ func zoneCommands() *cli.Command {
 				stringFlag("template", "template `NAME` for initial records and settings"),
 				boolFlag("if-absent", "do nothing if the zone exists or has existed"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
-			parseNewZone, createZone),
+			parseNewZones, createZones),
 		clientCommand("delete", "delete a zone and its records", "ZONE",
 			helpText("`eider zone undelete` can restore the zone for limits.deleted_for, 30 days by default. "+
 				"A new zone of that name continues its serials,\n"+
@@ -143,6 +152,16 @@ func zoneCommands() *cli.Command {
 				"eider zone set example.com serial="),
 			connectionFlags(changeFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseZoneSettings, setZone),
+		clientCommand("mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
+			helpText("Clients such as nsupdate send DNS updates to the MNAME of the SOA record. The command makes NAME the MNAME.\n"+
+				"A NAME in the zone gets the addresses of all nodes that answer queries, or the given ones. "+
+				"Repeat the command after you add or remove a node.\n"+
+				"A NAME in another zone has its addresses there.",
+				"eider zone mname example.com update.example.com",
+				"eider zone mname 2.0.192.in-addr.arpa update.example.com",
+				"eider zone mname example.com update.example.com=192.0.2.1,198.51.100.2"),
+			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
+			parseMNAMEChange, changeMNAME),
 		readCommand("show", "show a zone and its settings", "ZONE",
 			helpText("At consistency level local it does not need a quorum. An asterisk marks settings that differ from the default.",
 				"eider zone show example.com", "eider zone show --json example.com"),

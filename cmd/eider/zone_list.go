@@ -81,6 +81,9 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 	if c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after")) || c.IsSet("limit") && c.Int("limit") < 1 {
 		return "", usageErrorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
 	}
+	if c.IsSet("format") && (c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")) {
+		return "", usageErrorf(c, "--format cannot be combined with --deleted, --json or --show-index")
+	}
 	if !c.IsSet("after") {
 		return "", nil
 	}
@@ -88,6 +91,9 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 }
 
 func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
+	if c.IsSet("format") {
+		return printResolverConfig(ctx, c, node, after)
+	}
 	if c.Bool("deleted") {
 		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) {
 			return node.DeletedZones(ctx, each)

@@ -4,31 +4,27 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// parseReverseNetwork parses a value of --reverse: a network that corresponds to one reverse zone.
+// parseReverseNetwork parses a network that is to get reverse zones.
 func parseReverseNetwork(text string) (netip.Prefix, error) {
 	network, err := netip.ParsePrefix(text)
-	bits := network.Bits()
-	switch {
-	case err != nil:
+	if err != nil || network.Bits() == 0 || network.IsSingleIP() {
 		return network, fmt.Errorf("invalid network %q; for example 192.168.1.0/24 or fd00:1::/64", text)
-	case network.Addr().Is4() && bits != 8 && bits != 16 && bits != 24:
-		return network, fmt.Errorf("%s is not one reverse zone; use /8, /16 or /24, and repeat the option for several zones", text)
-	case bits%4 != 0 || bits == 0 || bits == 128:
-		return network, fmt.Errorf("%s is not one reverse zone; use a prefix length that is a multiple of 4, from /4 to /124", text)
 	}
 	return network.Masked(), nil
 }
 
-// reverseZoneOps returns the operations that create the reverse zone of a network. The zone has the
-// name servers and the mailbox of the zone that create creates, and PTR records for those addresses
-// of the name servers that are in the network. If settings contains reverse=auto, the leader adds
-// these records instead.
-func reverseZoneOps(network netip.Prefix, create record.Op, addresses, settings []record.Op) []record.Op {
-	create.Owner = record.MustName(diagnose.ReverseName(network) + ".")
+// reverseZoneOps returns the operations that create a reverse zone. The zone has the SOA record and
+// the name servers of the zone that create creates, and PTR records for those addresses of the name
+// servers that belong in it. If settings contains reverse=auto, the leader adds these records
+// instead.
+func reverseZoneOps(apex record.Name, create record.Op, addresses, settings []record.Op) []record.Op {
+	create.Owner = apex
 	ops := []record.Op{create}
 	for _, op := range settings {
 		op.Owner = create.Owner
@@ -37,11 +33,22 @@ func reverseZoneOps(network netip.Prefix, create record.Op, addresses, settings 
 		}
 	}
 	for _, op := range addresses {
-		if addr, _ := netip.AddrFromSlice(op.Data[0]); network.Contains(addr) {
-			owner := record.MustName(diagnose.ReverseName(netip.PrefixFrom(addr, addr.BitLen())) + ".")
+		addr, _ := netip.AddrFromSlice(op.Data[0])
+		if owner, ok := reverse.NameIn(apex, addr); ok {
 			ops = append(ops,
 				record.Op{Kind: record.OpAdd, Owner: owner, Type: record.TypePTR, TTL: op.TTL, Data: [][]byte{[]byte(op.Owner)}})
 		}
 	}
 	return ops
+}
+
+// noteClassless prints what the reverse zone of a network needs if it is classless.
+func noteClassless(c *cli.Context, network netip.Prefix) {
+	if !network.Addr().Is4() || network.Bits() <= 24 {
+		return
+	}
+	apex := reverse.ZonesOf(network)[0]
+	printNotice(c, "zone %s is classless (RFC 2317): resolvers find its records only through CNAME records in %s; "+
+		"in a private network, create the zone of %s instead",
+		apex, apex.Parent(), netip.PrefixFrom(network.Addr(), 24).Masked())
 }

@@ -71,6 +71,7 @@ type Node struct {
 	dns               *nameserver.Server
 	secret            *access.Secret
 	access            *access.Cache
+	mnames            monitor.MNAMEChecker
 	updates           *update.Server
 	transfers         *transfer.Server
 	notifies          *notify.Sender

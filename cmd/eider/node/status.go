@@ -89,7 +89,16 @@ func (n *Node) nodes(ctx context.Context) []monitor.NodeStatus {
 	if c == nil {
 		return []monitor.NodeStatus{n.admin.Status()}
 	}
-	return monitor.NodesOf(c.ClusterStatus(ctx))
+	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
+	if view := n.adminView(); view != nil {
+		defer view.Close()
+		for i := range nodes {
+			if own := &nodes[i]; own.ID == n.settings.Node.ID {
+				own.OutdatedMNAMEs = n.mnames.Check(view, nodes, own.Left, n.currentAccess().AcceptsDNSUpdates)
+			}
+		}
+	}
+	return nodes
 }
 
 // queryStats returns the numbers of responses by response code, and their latency.

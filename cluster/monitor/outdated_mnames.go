@@ -1,0 +1,166 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// maxOutdatedMNAMEs is the maximum number of OutdatedMNAME values in a status.
+const maxOutdatedMNAMEs = 5
+
+// OutdatedMNAME is a zone that accepts DNS updates, but whose MNAME does not have exactly the
+// addresses of the nodes.
+type OutdatedMNAME struct {
+	Zone    string `json:"zone"`
+	MNAME   string `json:"mname"`
+	Node    string `json:"node"`           // a node that the addresses lack
+	Left    bool   `json:"left,omitempty"` // instead, they include Node, which has left the cluster
+	Command string `json:"command"`        // solves the problem
+}
+
+func (l *problemList) addOutdatedMNAMEs(n *NodeStatus) {
+	for _, m := range n.OutdatedMNAMEs {
+		defect := fmt.Sprintf("lacks the address of node %s", m.Node)
+		if m.Left {
+			defect = fmt.Sprintf("has the address of node %s, which has left the cluster", m.Node)
+		}
+		l.add(codeMNAMEOutdated, Problem{
+			Zone:  m.Zone,
+			Cause: fmt.Sprintf("zone %s accepts DNS updates, but its MNAME %s %s", m.Zone, m.MNAME, defect),
+			Next:  fmt.Sprintf("if clients such as nsupdate look up their server, run `%s`", m.Command),
+		})
+	}
+}
+
+// MNAMEChecker finds outdated MNAMEs. It is safe for concurrent use.
+type MNAMEChecker struct {
+	mu         sync.Mutex
+	list       []OutdatedMNAME
+	nextSearch time.Time
+}
+
+// Check returns the first outdated MNAMEs of a view. left is NodeStatus.Left. A result is reused for
+// formerCostFactor times the duration of its search.
+func (c *MNAMEChecker) Check(
+	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
+) []OutdatedMNAME {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); !now.Before(c.nextSearch) {
+		c.list = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates)
+		c.nextSearch = now.Add(formerCostFactor * time.Since(now))
+	}
+	return c.list
+}
+
+// updateTarget is a node to which an MNAME can lead.
+type updateTarget struct {
+	id        string
+	addrs     []netip.Addr
+	isAssumed bool // the node is unreachable, and addrs is the host of its cluster port
+}
+
+func updateTargets(nodes []NodeStatus) (out []updateTarget) {
+	for i := range nodes {
+		n := &nodes[i]
+		host, _ := netip.ParseAddr(n.RaftHost())
+		if addrs := n.UpdateAddrs(host); len(addrs) > 0 {
+			out = append(out, updateTarget{id: n.ID, addrs: addrs})
+		} else if n.Role == RoleUnreachable && !n.Witness && host.IsGlobalUnicast() {
+			out = append(out, updateTarget{id: n.ID, addrs: []netip.Addr{host}, isAssumed: true})
+		}
+	}
+	return out
+}
+
+func outdatedMNAMEs(
+	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool,
+) (out []OutdatedMNAME) {
+	if len(targets) == 0 || len(targets) == 1 && len(left) == 0 {
+		return nil
+	}
+	for zone := range view.Zones() {
+		if !acceptsUpdates(zone.Apex) || view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
+			continue
+		}
+		mname := mnameOf(view, zone)
+		home, ok := view.ZoneOf(mname)
+		if !ok { // its addresses are unknown
+			continue
+		}
+		node, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
+		if node == "" {
+			continue
+		}
+		out = append(out, OutdatedMNAME{zone.Apex.String(), mname.String(), node, hasLeft, mnameCommand(view, zone, home, mname)})
+		if len(out) == maxOutdatedMNAMEs {
+			break
+		}
+	}
+	return out
+}
+
+// compareWithNodes returns a former node that has one of the addresses, or else a target that has
+// none. If no node has any of them, they may belong to NAT or a load balancer, and the result is "".
+func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[string]string) (node string, hasLeft bool) {
+	for _, addr := range addrs {
+		if id := left[addr.String()]; id != "" {
+			return id, true
+		}
+	}
+	isComparable := len(addrs) == 0
+	for _, target := range targets {
+		if slices.ContainsFunc(target.addrs, func(addr netip.Addr) bool { return slices.Contains(addrs, addr) }) {
+			isComparable = true
+		} else if !target.isAssumed {
+			node = cmp.Or(node, target.id)
+		}
+	}
+	if !isComparable {
+		return "", false
+	}
+	return node, false
+}
+
+// mnameCommand returns the command that corrects the MNAME of a zone. home is the zone that contains
+// the MNAME.
+func mnameCommand(view operator.Reader, zone, home record.Zone, mname record.Name) string {
+	text := func(name record.Name) string { return strings.TrimSuffix(name.String(), ".") }
+	servers := draft.RRsetIn(view, home.ID, home.Apex, record.TypeNS).Data
+	isServer := slices.ContainsFunc(servers, func(data []byte) bool { return mname.Equal(record.Name(data)) })
+	switch {
+	case !isServer && mnameOf(view, home).Equal(mname):
+		return "eider zone mname " + text(home.Apex) + " " + text(mname)
+	case zonefile.IsReverse(zone.Apex): // a name in a forward zone
+		return "eider zone mname " + text(zone.Apex) + " NAME"
+	}
+	return "eider zone mname " + text(zone.Apex) + " update." + text(zone.Apex)
+}
+
+func mnameOf(view operator.Reader, zone record.Zone) (mname record.Name) {
+	for _, soa := range draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeSOA).Data {
+		mname, _, _ = record.NameFromWire(soa)
+	}
+	return cmp.Or(mname, record.Root)
+}
+
+func addressesOf(view operator.Reader, zone record.Zone, name record.Name) (out []netip.Addr) {
+	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
+		for _, data := range draft.RRsetIn(view, zone.ID, name, t).Data {
+			if addr, ok := netip.AddrFromSlice(data); ok {
+				out = append(out, addr)
+			}
+		}
+	}
+	return out
+}

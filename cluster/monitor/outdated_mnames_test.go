@@ -1,0 +1,51 @@
+package monitor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestOutdatedMNAMEs(t *testing.T) {
+	node := func(id int, listen string) NodeStatus {
+		return NodeStatus{ID: fmt.Sprint("n", id), RaftAddr: fmt.Sprintf("10.0.0.%d:1", id), QueryAddrs: strings.Fields(listen)}
+	}
+	first, second, down := node(1, "10.0.0.1:53"), node(2, "0.0.0.0:53"), node(3, "")
+	down.Role = RoleUnreachable
+	const create, repeat = " eider zone mname a.test update.a.test", " eider zone mname a.test all.a.test"
+	for _, tt := range []struct {
+		rule, mname, addresses string
+		nodes                  []NodeStatus
+		want                   string
+	}{
+		{"all nodes", "all", "10.0.0.1 10.0.0.2", []NodeStatus{first, second, node(4, "")}, ""},
+		{"a name server needs a new name", "ns1", "10.0.0.1", []NodeStatus{first, second}, "n2 false" + create},
+		{"a node was added", "all", "10.0.0.2", []NodeStatus{first, second}, "n1 false" + repeat},
+		{"a node has left", "all", "10.0.0.1 10.0.0.9", []NodeStatus{first}, "n9 true" + repeat},
+		{"no address", "all", "", []NodeStatus{first, second}, "n1 false" + repeat},
+		{"the only node of the MNAME is down", "ns1", "10.0.0.3", []NodeStatus{first, down}, "n1 false" + create},
+		{"the addresses of a node that is down are unknown", "all", "10.0.0.1", []NodeStatus{first, down}, ""},
+		{"a load balancer", "all", "192.0.2.1", []NodeStatus{first, second}, ""},
+		{"anycast", "all", "10.0.0.1", []NodeStatus{first, node(2, "10.0.0.2:53 10.0.0.1:53")}, ""},
+		{"other ports", "ns1", "10.0.0.1", []NodeStatus{first, node(2, "10.0.0.2:54")}, ""},
+		{"a name outside the cluster", "ns.example.", "", []NodeStatus{first, second}, ""},
+	} {
+		text := "$ORIGIN a.test.\n$TTL 60\n@ SOA " + tt.mname + " h 1 1 1 1 1\n@ NS ns1\n"
+		for address := range strings.FieldsSeq(tt.addresses) {
+			text += tt.mname + " A " + address + "\n"
+		}
+		view, left, got := storetest.View(t, text), map[string]string{"10.0.0.9": "n9"}, ""
+		for _, m := range new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return true }) {
+			got += fmt.Sprintf("%s %v %s", m.Node, m.Left, m.Command)
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
+		}
+		if list := new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return false }); len(list) > 0 {
+			t.Errorf("%s: a zone without updates is listed: %v", tt.rule, list)
+		}
+	}
+}

@@ -1,0 +1,228 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// resolves reports whether the answer of a resolver ends with a record that has this data. Like a
+// stub resolver, it repeats the query once on the same socket: only that makes dnsmasq try another node.
+func resolves(resolver, name string, qtype uint16, want string) bool {
+	conn, err := dns.Dial("udp", resolver)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	client, query := dns.Client{Timeout: time.Second}, new(dns.Msg).SetQuestion(name, qtype)
+	r, _, err := client.ExchangeWithConn(query, conn)
+	if err != nil {
+		r, _, err = client.ExchangeWithConn(query, conn)
+	}
+	return err == nil && len(r.Answer) > 0 && strings.HasSuffix(r.Answer[len(r.Answer)-1].String(), "\t"+want)
+}
+
+// resolverSetup describes a validating resolver at 127.0.0.1:{port} that uses the file eider.conf as
+// docs/resolvers.md says. Its root server is 198.18.0.1, with the key {tag} and {digest}.
+type resolverSetup struct {
+	format, command string
+	files           map[string]string
+	followsCNAME    bool
+}
+
+var resolverSetups = []resolverSetup{
+	{"unbound", "unbound -d -c conf", map[string]string{"conf": `include-toplevel: "{dir}/eider.conf"
+server:
+  interface: 127.0.0.1@{port}
+  username: ""
+  chroot: ""
+  pidfile: ""
+  use-syslog: no
+  root-hints: "{dir}/hints"
+  trust-anchor: ". DS {tag} 13 2 {digest}"
+  private-address: 10.0.0.0/8
+`}, true},
+	{"dnsmasq", "dnsmasq -d -C conf", map[string]string{"conf": `conf-file={dir}/eider.conf
+port={port}
+no-resolv
+no-hosts
+server=198.18.0.1
+dnssec
+trust-anchor=.,{tag},13,2,{digest}
+bogus-priv
+stop-dns-rebind
+`}, false},
+	{"bind", "named -g -n 1 -c conf", map[string]string{"conf": `options {
+  directory "{dir}"; pid-file none; session-keyfile none; dnssec-validation yes;
+  listen-on port {port} { 127.0.0.1; }; listen-on-v6 { none; };
+};
+controls {};
+trust-anchors { . static-ds {tag} 13 2 "{digest}"; };
+view "default" { zone "." { type hint; file "hints"; }; include "{dir}/eider.conf"; };
+`}, true},
+	{"knot-resolver", "kresd -n -c conf .", map[string]string{"conf": `net.listen('127.0.0.1', {port})
+cache.size = 10 * MB
+modules.load('hints > iterate')
+hints.root({['ns.root.'] = '198.18.0.1'})
+trust_anchors.remove('.')
+trust_anchors.add('. DS {tag} 13 2 {digest}')
+dofile('{dir}/eider.conf')
+`}, false},
+	{"pdns-recursor", "pdns_recursor --config-dir=. --socket-dir=.", map[string]string{"recursor.conf": `local-port={port}
+local-address=127.0.0.1
+threads=1
+security-poll-suffix=
+hint-file={dir}/hints
+dnssec=validate
+lua-config-file={dir}/lua
+forward-zones-file={dir}/eider.conf
+`, "lua": "clearTA()\naddTA('.', '{tag} 13 2 {digest}')\n{lua}\n"}, true},
+}
+
+// start starts the resolver with a generated configuration, and returns its address.
+func (s resolverSetup) start(t *testing.T, generated string, anchor *dns.DS) string {
+	t.Helper()
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	dir := t.TempDir()
+	_, lua, _ := strings.Cut(generated, "\n# ")
+	lua, _, _ = strings.Cut(strings.Replace(lua, "FILE", dir+"/eider.conf", 1), "\n")
+	fill := strings.NewReplacer("{dir}", dir, "{port}", fmt.Sprint(ports[0]), "{tag}", fmt.Sprint(anchor.KeyTag),
+		"{digest}", anchor.Digest, "{lua}", lua)
+	files := map[string]string{"eider.conf": generated, "hints": ". 3600 NS ns.root.\nns.root. 3600 A 198.18.0.1\n"}
+	for name, text := range s.files {
+		files[name] = fill.Replace(text)
+	}
+	for name, text := range files {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	command := strings.Fields(s.command)
+	startDaemon(t, nil, dir, command[0], command[1:]...)
+	return fmt.Sprintf("127.0.0.1:%d", ports[0])
+}
+
+// startSignedRoot starts a root server that has the name outside.public, and returns its trust anchor.
+func startSignedRoot(t *testing.T) (anchor *dns.DS) {
+	t.Helper()
+	c := startWithListeners(t, "198.18.0.1:53")
+	run(t, c, "zone", "create", ".", "--ns", "ns.root=198.18.0.1", "dnssec=on")
+	run(t, c, "record", "add", "outside.public", "A", "198.18.0.9")
+	must(t, eidertest.Until("the root zone is signed", func() bool {
+		r, err := dns.Exchange(new(dns.Msg).SetQuestion(".", dns.TypeDNSKEY), "198.18.0.1:53")
+		for i := 0; err == nil && i < len(r.Answer); i++ {
+			if key, ok := r.Answer[i].(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
+				anchor = key.ToDS(dns.SHA256)
+			}
+		}
+		return anchor != nil
+	}))
+	return anchor
+}
+
+// startWithListeners starts a cluster with one node for each query_loc; "" is a witness.
+func startWithListeners(t *testing.T, listeners ...string) *eidertest.Cluster {
+	t.Helper()
+	c := newCluster(t, len(listeners), map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	for i, n := range c.Nodes {
+		must(t, n.Own(map[string]any{"query_loc": strings.Fields(listeners[i]), "witness": listeners[i] == ""}))
+	}
+	must(t, c.StartAll())
+	must(t, eidertest.Until("all nodes run", func() bool {
+		_, err := c.Run("cluster", "wait", "--all", "-c", c.Config)
+		return err == nil
+	}))
+	return c
+}
+
+// addLoopbackAddresses adds addresses to the network of runInNamespaces.
+func addLoopbackAddresses(t *testing.T, addresses string) {
+	t.Helper()
+	out, err := runProgram(t, nil, "", "sh", "-ec", "ip link set lo up; for a in "+addresses+"; do ip addr add $a dev lo; done")
+	if err != nil {
+		t.Skipf("cannot add addresses: %v: %s", err, out)
+	}
+}
+
+// Each validating resolver accepts its configuration, and answers for all kinds of zones from any
+// node.
+func TestResolverConfigurations(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	for _, s := range resolverSetups {
+		requireTools(t, strings.Fields(s.command)[0])
+	}
+	if !runInNamespaces(t) {
+		return
+	}
+	addLoopbackAddresses(t, "198.18.0.1 192.168.2.11 192.168.2.12 fd00::12")
+	anchor := startSignedRoot(t)
+	// The last zone has a name that dnsmasq cannot express. It sorts last, so that --limit omits it.
+	zones := []string{
+		"home.arpa", "10.in-addr.arpa", "2.168.192.in-addr.arpa", "1.0.d.f.ip6.arpa", "office.lan",
+		"Sub.office.lan", "signed.lan", "zone.test",
+		`+a\"b\\c\032d\010e#f=g,h\;i]]j'k/l%s\.m\200.zz`,
+	}
+	for rule, listeners := range map[string][]string{
+		"port 53":                     {"192.168.2.11:53", "192.168.2.12:53", ""},
+		"other ports, wildcard, IPv6": {":5301", "[fd00::12]:5302", ""},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			c := startWithListeners(t, listeners...)
+			for _, zone := range zones {
+				run(t, c, "zone", "create", zone, "--ns", "ns1.home.arpa")
+				wantLine(t, c.Nodes[0], "ADD: *."+zone+" A 10.0.0.1", "OK")
+			}
+			run(t, c, "zone", "set", "signed.lan", "dnssec=on")
+			run(t, c, "record", "add", "alias.office.lan", "CNAME", "outside.public.")
+			must(t, eidertest.Until("the zone is signed", func() bool {
+				return strings.Contains(run(t, c, "record", "list", "--zone", "signed.lan"), "RRSIG")
+			}))
+			run(t, c, "cluster", "wait", "--all")
+			var resolvers []string
+			for _, s := range resolverSetups {
+				served := zones
+				if s.format == "dnsmasq" {
+					served = zones[:len(zones)-1]
+				}
+				generated := run(t, c, "zone", "list", "--format", s.format, "--limit", fmt.Sprint(len(served)))
+				resolver := s.start(t, generated, anchor)
+				resolvers = append(resolvers, resolver)
+				must(t, eidertest.Until(s.format+" validates other zones", func() bool {
+					r, err := dns.Exchange(new(dns.Msg).SetQuestion("outside.public.", dns.TypeA).SetEdns0(1232, true), resolver)
+					return err == nil && r.AuthenticatedData
+				}))
+				resolves(resolver, "lan.", dns.TypeA, "") // caches the proof that the parent zone does not exist
+				for _, zone := range served {
+					must(t, eidertest.Until(s.format+" resolves "+zone, func() bool {
+						return resolves(resolver, "1."+zone+".", dns.TypeA, "10.0.0.1")
+					}))
+				}
+				if got := resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"); got != s.followsCNAME {
+					t.Errorf("%s follows a CNAME record to another zone: %v, want %v", s.format, got, s.followsCNAME)
+				}
+			}
+			for i, n := range c.Nodes[:2] {
+				n.Kill()
+				out, err := c.Run("zone", "list", "--format", "bind", socket(c.Nodes[2]))
+				if err == nil || !strings.Contains(out, "are unknown") {
+					t.Errorf("configuration while node %s is down: %v: %s", n.ID, err, out)
+				}
+				for j, resolver := range resolvers {
+					must(t, eidertest.Until(resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
+						return resolves(resolver, fmt.Sprintf("down%d.home.arpa.", i), dns.TypeA, "10.0.0.1")
+					}))
+				}
+				must(t, n.Start())
+				run(t, c, "cluster", "wait", "--all", "--timeout", "2m", socket(c.Nodes[2]))
+			}
+		})
+	}
+}
