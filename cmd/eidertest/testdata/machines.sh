@@ -3,14 +3,18 @@
 # as ns1 to ns4.
 # Usage: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash machines.sh
 #
+# $HOSTS can list other addresses within one /24.
+#
 # ssh, sudo and systemctl are stubs: the hosts are local, the caller is already root, and systemd is
 # not running. The systemctl stub runs the commands of the unit with its user and capabilities.
 set -euo pipefail
+hosts=${HOSTS:-192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4}
+first=${hosts%% *}
 mount -t tmpfs tmpfs /run
 mkdir -p /run/tools /run/machines
 ip link set lo up
 ip link add name switch type bridge
-ip addr add 192.0.2.254/24 dev switch
+ip addr add ${first%.*}.254/24 dev switch
 ip link set switch up
 
 cat > /run/tools/ssh <<'END'
@@ -67,7 +71,7 @@ esac
 END
 chmod +x /run/tools/*
 
-for host in 192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4; do
+for host in $hosts; do
 	port=port${host##*.} top=/run/machines/$host
 	ip netns add $host
 	ip link add $port type veth peer name eth0 netns /run/netns/$host
