@@ -89,7 +89,9 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 		}
 	}
 
-	out, _ := runProgram(t, nil, bad.text(), eider, "dnssec", "check", "--file", "-", "--json")
+	out, _ := runProgram(t, nil, bad.text(), eider, "dnssec", "check", "--file", "-")
+	checkShownOutput(t, "dnssec check", out)
+	out, _ = runProgram(t, nil, bad.text(), eider, "dnssec", "check", "--file", "-", "--json")
 	var report struct {
 		Errors   int
 		Problems []string

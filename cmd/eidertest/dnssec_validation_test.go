@@ -73,6 +73,7 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	waitValidationZones(t, c, "refused", 1)
 	leader := c.Nodes[leaderIndex(t, c)]
 	status, _ := c.Run("cluster", "status", "-c", c.Config)
+	checkShownOutput(t, "refused version", status)
 	requireTexts(t, status, "serial 11 of signed.test. failed DNSSEC validation: spoiled.signed.test. A has an invalid signature",
 		"serial 10 is still served, and its signatures are valid until "+s.expiration.UTC().Format(time.RFC3339))
 	if left := metricValue(t, leader, "eider_dnssec_validation_expiry_seconds"); left < 19*86400 || left > 20*86400 {

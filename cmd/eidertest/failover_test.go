@@ -134,6 +134,7 @@ func TestFailover(t *testing.T) {
 	if !regexp.MustCompile(`by="check: 127\.0\.0\.2 down, [23] of [23] nodes" -1`).MatchString(history) {
 		t.Errorf("the history does not explain why the address was removed:\n%s", history)
 	}
+	checkShownOutput(t, "failover", history+runEider(t, c, "check"))
 	a := apiClient{t, c.Nodes[2], token}
 	for _, s := range healthChecks(a) {
 		want := map[string]string{one: "up", two: "down"}[s.Address]

@@ -26,6 +26,7 @@ func TestManualMembers(t *testing.T) {
 	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} {
 		waitData(t, h.node(addr), "www.example.org.", dns.TypeA, "192.0.2.10")
 	}
+	checkShownOutput(t, "init", h.run("cat ../said"))
 	checkShownOutput(t, "status", h.run(manualBlock(t, "status:")))
 	out := h.run(list, "eider zone create zone.test")
 	ns1, ns2 := h.node("192.0.2.1"), h.node("192.0.2.2")

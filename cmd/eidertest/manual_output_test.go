@@ -120,3 +120,28 @@ func TestManualExamples(t *testing.T) {
 			strings.Join(manualBlocks(t, "example:"), ""))
 	checkShownOutput(t, "example", out)
 }
+
+// The plans in docs/zone-sync.md are those of a zone that others also write to.
+func TestManualZoneSync(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it shows an unsigned zone")
+	c := startCluster(t, 1, nil)
+	dir := t.TempDir()
+	must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
+	out, _ := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
+		"sh", "-c", "cd "+dir+`
+		mkdir zones
+		write() { printf '%s\n' '$TTL 3600' '@ SOA ns1 admin 1 3600 900 1209600 300' '@ NS ns1' "$@" > zones/example.com.zone; }
+		write 'ns1 A 192.0.2.1' 'www A 192.0.2.10'
+		eider zone sync --owner git --yes zones
+		eider record add old.example.com A 192.0.2.79
+		eider record add --owner k8s www.example.com A 192.0.2.77
+		write 'ns1 60 A 192.0.2.1' 'old A 192.0.2.79' 'www A 192.0.2.11'
+		eider zone sync --owner git --out plan.json zones
+		eider record ttl --force www.example.com A 120
+		eider zone sync --plan plan.json --yes
+		eider record add --expires 1h pc.example.com A 192.0.2.78
+		write 'ns1 A 192.0.2.1' 'pc CNAME ns1'
+		eider zone sync --owner git --check zones`)
+	checkShownOutput(t, "sync", out)
+}

@@ -32,6 +32,7 @@ func TestRulesShareNamesAndImposeLeases(t *testing.T) {
 	if out := run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "eider owner set") {
 		t.Errorf("the status lacks the conflict:\n%s", out)
 	}
+	checkShownOutput(t, "conflict", run(t, c, "cluster", "status"))
 	if got := metricValue(t, node, `eider_unresolved_conflicts{writer="key:dhcp"}`); got != 1 {
 		t.Errorf("the metric is %d", got)
 	}
