@@ -218,7 +218,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	if err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
 		t.Errorf("%s: %v %s", fix[0], err, out)
 	}
-	runShell(t, c, strings.ReplaceAll(fix[1], "ZONE", "top.test"))
+	runShell(t, c, strings.ReplaceAll(fix[len(fix)-1], "ZONE", "top.test"))
 
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 0)
 }
