@@ -160,7 +160,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Allow |= op
 	}
 	if r.Match, r.Owner, err = access.ParseOwner(c.String("name")); err != nil {
-		return r, err
+		return r, fmt.Errorf("--name: %w", err)
 	}
 	for _, text := range splitLists(c.StringSlice("type")) {
 		t, ok := zonefile.ParseType(text)

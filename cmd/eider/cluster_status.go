@@ -39,7 +39,7 @@ func watchClusterStatus(c *cli.Context) error {
 		// The connected node may restart.
 		err := withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) })
 		if err != nil {
-			printLine(c, "%v", err)
+			printAdvice(c, func(c *cli.Context) { printLine(c, "%v", err) })
 		}
 		select {
 		case <-c.Done():
@@ -67,8 +67,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	case c.Bool("leader") && leader == "":
 		return errors.New("no node knows a leader")
 	case c.Bool("leader"):
-		printLine(c, "%s", leader)
-		return nil
+		return printOutcome(c, map[string]string{"leader": leader}, "%s", leader)
 	case c.Bool("json"):
 		return errors.Join(writeJSON(c, statusReport{st, problems}), checkDiverged(st.Nodes))
 	}

@@ -75,7 +75,8 @@ const fishCompletion = `function __eider_complete
   if set -q opts[1]
     printf '%s\n' $opts
   else
-    __fish_complete_path "$EIDER_WORD"
+    set -l start (string match -r -- '^.*=' "$EIDER_WORD")
+    printf '%s\n' "$start"(__fish_complete_path (string replace -r -- '^.*=' '' "$EIDER_WORD"))
   end
 end
 complete -c eider -f -a '(__eider_complete)'

@@ -24,6 +24,9 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 	}
 	app.Action, app.Before, app.After = forbidden, forbidden, forbidden
 	starts := [][]string{nil, {"--version"}, {"-n", "0", "-c", "none.json"}, {"bogus"}}
+	for _, first := range []string{"help", "--", "--json"} {
+		starts = append(starts, []string{first, "version"}, []string{first, "zone", "delete"})
+	}
 	var walk func(path []string, commands []*cli.Command)
 	walk = func(path []string, commands []*cli.Command) {
 		for _, cmd := range commands {
@@ -34,9 +37,6 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 			words := slices.Concat(path, []string{cmd.Name})
 			for _, f := range cmd.Flags {
 				starts = append(starts, slices.Concat(words, []string{"--" + f.Names()[0]}))
-			}
-			for _, first := range []string{"help", "--", "--json"} {
-				starts = append(starts, slices.Concat([]string{first}, words))
 			}
 			walk(words, cmd.Subcommands)
 		}

@@ -312,7 +312,7 @@ func (r *Rule) Check() error {
 	case r.Match == MatchSelf && r.Key == "" && r.Token == "":
 		return fmt.Errorf("owner self means the name of the key or token; add --key or --token")
 	case r.Token == AnyToken && r.Match != MatchSelf:
-		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --owner self")
+		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --name self")
 	}
 	if err := r.checkName(); err != nil {
 		return err
