@@ -25,7 +25,7 @@ func TestFormsAndLevelsOfRules(t *testing.T) {
 		{`"zone":"a.test.","zones":["b.test."],"token":"x"`, "either zone or zones", 0},
 		{`"zones":["a.test.","*"],"token":"x"`, "part of a list", 0},
 		{`"zones":["a.test.","b.test."],"token":"x","owner":"x.a.test."`, "not in the zone b.test.", 0},
-		{`"zone":"a.test.","token":"*"`, "add --owner self", 0},
+		{`"zone":"a.test.","token":"*"`, "add --name self", 0},
 		{`"zone":"a.test.","token":"x","owner":"self"`, "not a full host name", 0},
 		{`"zone":"a.test.","token":"x.b.test","owner":"self"`, "not in the zone", 0},
 		{`"zone":"a.test.","person":"x.a.test","owner":"self"`, "add --key or --token", 0},

@@ -20,7 +20,7 @@ func (e networkError) Error() string {
 	case e.op.Timeout() && e.op.Op == "dial":
 		return "no response to the connection attempt; check the address of the primary and the firewalls"
 	case e.op.Timeout():
-		return "the primary did not respond in time"
+		return "timeout while waiting for the primary"
 	case errors.As(e.op, &errno):
 		return errno.Error()
 	}

@@ -18,7 +18,7 @@ func TestNetworkErrorsArePlain(t *testing.T) {
 		{"dial", os.NewSyscallError("connect", syscall.ECONNREFUSED), "connection refused; check"},
 		{"dial", os.NewSyscallError("connect", syscall.EHOSTUNREACH), syscall.EHOSTUNREACH.Error()},
 		{"dial", os.ErrDeadlineExceeded, "no response to the connection attempt"},
-		{"read", os.ErrDeadlineExceeded, "the primary did not respond in time"},
+		{"read", os.ErrDeadlineExceeded, "timeout while waiting for the primary"},
 		{"read", os.NewSyscallError("read", syscall.ECONNRESET), syscall.ECONNRESET.Error()},
 	} {
 		err := explainNetworkError(&net.OpError{Op: tt.op, Net: "tcp", Err: tt.cause})
