@@ -25,6 +25,7 @@ type valueSource func(c *cli.Context, word string) []string
 // namedThings has the source of the names of each kind of thing. The key is both the group of commands
 // that manages the things, and the flag that refers to one.
 var namedThings = map[string]valueSource{
+	"context":  contextNames,
 	"key":      listedBy((*client.Client).Keys, func(k access.KeyInfo) string { return k.Name }),
 	"token":    listedBy((*client.Client).Tokens, func(t tokens.Token) string { return t.Name }),
 	"user":     listedBy((*client.Client).Users, func(u tokens.User) string { return u.Name }),
@@ -42,7 +43,7 @@ func flagValues(f cli.Flag) valueSource {
 	case strings.Contains(usage, "`ZONE`"):
 		return zoneNames
 	case name == flagNode && strings.Contains(usage, "`ID`"):
-		return firstOf(configuredNodes, memberIDs)
+		return nodeIDs
 	}
 	return namedThings[name]
 }
@@ -65,7 +66,7 @@ func (l *completion) argumentValues(placeholder string) valueSource {
 	case noun != "cluster" && noun != "certificate":
 		return nil
 	case placeholder == "ID" || placeholder == "OLD":
-		return firstOf(memberIDs, configuredNodes)
+		return nodeIDs
 	}
 	return nil
 }
@@ -95,17 +96,19 @@ func settingWords(_ *cli.Context, word string) (words []string) {
 	return words
 }
 
-// firstOf returns a source with the values of first, or with those of second if first has none.
-func firstOf(first, second valueSource) valueSource {
-	return func(c *cli.Context, word string) []string {
-		if values := first(c, word); len(values) > 0 {
-			return values
-		}
-		return second(c, word)
+func contextNames(*cli.Context, string) []string {
+	contexts, err := loadContexts()
+	if err != nil {
+		return nil
 	}
+	return contexts.names()
 }
 
-func configuredNodes(c *cli.Context, _ string) []string {
+// nodeIDs returns the members of the cluster, or the configured nodes if no node responds.
+func nodeIDs(c *cli.Context, word string) []string {
+	if members := memberIDs(c, word); len(members) > 0 {
+		return members
+	}
 	conf, err := config.Load(cmp.Or(c.String(flagConfig), localConfigPath()))
 	if err != nil {
 		return nil
