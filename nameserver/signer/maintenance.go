@@ -30,9 +30,11 @@ const (
 // for RRsets that need new signatures. The progress is not stored: the next leader determines what
 // is due from the signatures.
 type zoneProgress struct {
-	settings          string        // the stored values of ZoneDNSSEC and ZoneSigning
-	settingsVersion   uint64        // store.View.Settings when settings was read; changes with any setting
-	appliedIndex      uint64        // a log index at which settings applied already
+	policy, state     string        // the stored values of ZoneDNSSEC and ZoneSigning
+	signedWith        string        // signaturesID of the last pass with this policy that found nothing to sign, unless another has begun
+	signedUntil       time.Time     // when that pass has to be repeated
+	settingsVersion   uint64        // store.View.Settings when policy and state were read; changes with any setting
+	appliedIndex      uint64        // a log index at which they applied already
 	zoneID            uint32        // record.Zone.ID; changes when the whole zone is replaced
 	pass              dnssec.Pass   // the current one
 	foundExpired      bool          // it found expired signatures, so resolvers reject the zone until it is done
@@ -108,8 +110,15 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 		return false, nil
 	}
 	cfg, err := readSigningConfig(view, apex)
-	if settings := fmt.Sprintf("%s\x00%s", cfg.setting(record.ZoneDNSSEC), cfg.setting(record.ZoneSigning)); settings != p.settings {
-		*p = zoneProgress{settings: settings, appliedIndex: view.Index()}
+	policy, state := string(cfg.setting(record.ZoneDNSSEC)), string(cfg.setting(record.ZoneSigning))
+	switch {
+	case policy != p.policy:
+		*p = zoneProgress{policy: policy, state: state, appliedIndex: view.Index()}
+	case state != p.state:
+		*p = zoneProgress{
+			policy: policy, state: state, appliedIndex: view.Index(),
+			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil,
+		}
 	}
 	p.settingsVersion = view.Settings()
 	switch {
@@ -126,6 +135,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	case err != nil:
 		return false, err
 	case cfg.state.Ending || cfg.state.isFinished():
+		p.signedWith = ""
 		return true, s.proposeEnding(apex)
 	case p.fullySigned && localNow.Before(p.nextPass): // an overdue pass takes precedence, since rollover checks may always be due
 		return s.advanceRollover(&cfg, view, p)
@@ -136,9 +146,15 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	}
 	if cfg.zone.ID != p.zoneID {
 		p.zoneID, p.pass, p.foundDue, p.fullySigned = cfg.zone.ID, dnssec.Pass{}, false, false
+		p.signedWith = ""
 	}
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, apex, cfg.policy, &cfg.state, &keys)
+	if p.signedWith == signaturesID(&params) && localNow.Before(p.signedUntil) { // most rollover steps affect only the apex
+		p.fullySigned, p.nextPass = true, p.signedUntil
+		return false, nil
+	}
+	p.signedWith = ""
 	// During each pass over a large zone some signatures become due: with the current time, no pass
 	// would ever find nothing.
 	if age := now.Sub(p.dueAt); age < 0 || age > maxDueAge {
@@ -162,9 +178,19 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	p.fullySigned = !p.foundDue
 	if p.fullySigned {
 		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
+		p.signedWith, p.signedUntil = signaturesID(&params), p.nextPass
 	}
 	p.foundDue, p.foundExpired = false, false
 	return !p.fullySigned, nil
+}
+
+// signaturesID identifies the parameters that determine the signatures and denials below the apex.
+func signaturesID(z *dnssec.Zone) string {
+	id := fmt.Sprintf("%d %d %x %v", z.Denial, z.Besides, z.Param, z.Validity)
+	for i := range z.Keys {
+		id += fmt.Sprintf(" %x/%d", z.Keys[i].DNSKEY, z.Keys[i].Signs&dnssec.SignsZone)
+	}
+	return id
 }
 
 // proposeEnding proposes a step that removes signatures, and yields.

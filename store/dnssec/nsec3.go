@@ -31,9 +31,12 @@ const hashSize = sha1.Size
 var base32Hex = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
 
 // hashName returns the NSEC3 hash of a lower-case name (RFC 5155 section 5).
-func hashName(param []byte, name record.Name) [hashSize]byte {
+func hashName(param []byte, name record.Name) [hashSize]byte { return hashWire(param, []byte(name)) }
+
+// hashWire is like hashName. It may append to wire.
+func hashWire(param, wire []byte) [hashSize]byte {
 	salt := param[nsec3Header:]
-	h := sha1.Sum(append([]byte(name), salt...))
+	h := sha1.Sum(append(wire, salt...))
 	for range iterations(param) {
 		h = sha1.Sum(append(h[:], salt...))
 	}
@@ -133,20 +136,17 @@ func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
 
 // linkOf returns the link of a name.
 func (s *signing) linkOf(key []byte, kind nameKind, hasData bool) link {
-	l := link{name: key, key: s.hashKey(hashName(s.param, s.owner(key)))}
+	s.wire, _ = record.AppendKeyName(s.wire[:0], key)
+	l := link{name: key, key: s.hashKey(hashWire(s.param, s.wire))}
 	switch {
 	case kind == occluded:
 	case !hasData: // an empty non-terminal if it has descendants
 		s.key = s.c.After(OfData, key, s.key)
 		l.exists = bytes.HasPrefix(s.key, key) && len(s.key) > 0
-	default:
-		types := s.bitmapTypes(key, kind)
-		secure := kind == authoritative || slices.Contains(types, record.TypeDS)
-		if secure {
-			types = append(types, record.TypeRRSIG)
-		}
-		l.exists = secure || !s.optOut
-		l.bitmap = appendBitmap(nil, types)
+	case kind == authoritative || slices.ContainsFunc(s.nodes, func(ts record.TypeSet) bool { return ts.Type == record.TypeDS }):
+		l.exists, l.bitmap = true, appendBitmap(nil, append(s.bitmapTypes(key, kind), record.TypeRRSIG))
+	case !s.optOut:
+		l.exists, l.bitmap = true, appendBitmap(nil, s.bitmapTypes(key, kind))
 	}
 	return l
 }

@@ -74,7 +74,7 @@ type signing struct {
 	limit, count int // signatures created or removed
 	ops          []record.Op
 	sets         []*pendingSet // to be signed
-	key          []byte        // scratch space
+	key, wire    []byte        // scratch space
 }
 
 func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {

@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -8,9 +9,7 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"crypto/subtle"
-	"encoding/asn1"
 	"encoding/binary"
-	"math/big"
 
 	"github.com/cloudflare/circl/sign/ed448"
 )
@@ -156,10 +155,9 @@ func (k *Key) verifies(text, sig []byte) bool {
 		if len(sig) != p.Params().BitSize/4 {
 			return false
 		}
-		r, s := new(big.Int).SetBytes(sig[:len(sig)/2]), new(big.Int).SetBytes(sig[len(sig)/2:])
-		encoded, err := asn1.Marshal([]*big.Int{r, s})
+		encoded := encodeECDSA(sig)
 		digest, hash := k.digest(text)
-		return err == nil && (k.reproduces(digest, hash, encoded) || ecdsa.VerifyASN1(p, digest, encoded))
+		return k.reproduces(digest, hash, encoded) || ecdsa.VerifyASN1(p, digest, encoded)
 	case ed25519.PublicKey:
 		return k.reproduces(text, crypto.Hash(0), sig) || ed25519.Verify(p, text, sig)
 	case ed448.PublicKey:
@@ -168,4 +166,22 @@ func (k *Key) verifies(text, sig []byte) bool {
 		return p.verifies(k.algorithm, text, sig)
 	}
 	return false
+}
+
+// encodeECDSA converts r and s of a signature (RFC 6605 section 4) to an ASN.1 sequence. With the
+// supported curves, all lengths fit into one byte.
+func encodeECDSA(sig []byte) []byte {
+	const sequence, integer = 0x30, 0x02
+	der := append(make([]byte, 0, len(sig)+8), sequence, 0)
+	for _, number := range [][]byte{sig[:len(sig)/2], sig[len(sig)/2:]} {
+		number = bytes.TrimLeft(number, "\x00")
+		if len(number) == 0 || number[0] >= 0x80 { // it would be empty or negative
+			der = append(der, integer, byte(len(number)+1), 0)
+		} else {
+			der = append(der, integer, byte(len(number)))
+		}
+		der = append(der, number...)
+	}
+	der[1] = byte(len(der) - 2)
+	return der
 }

@@ -98,3 +98,14 @@ func BenchmarkVerify(b *testing.B) {
 		})
 	}
 }
+
+func TestEncodeECDSAMatchesASN1(t *testing.T) {
+	for _, start := range [][]byte{{0x7f}, {0x80}, {0, 0x7f}, {0, 0x80}, {0, 0, 1}, {}} {
+		number := append(start, make([]byte, 48-len(start))...)
+		n := new(big.Int).SetBytes(number)
+		want, err := asn1.Marshal([]*big.Int{n, n})
+		if got := encodeECDSA(slices.Concat(number, number)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%x: got %x, want %x, %v", number, got, want, err)
+		}
+	}
+}
