@@ -176,6 +176,7 @@ func (b *signingSession) signWithEider(in *instance) (cost, error) {
 	if err != nil {
 		return c, err
 	}
+	b.note("load with Eider", "CPU time of the command %.2f s; peak of command and node %d MB", commandCPU.Seconds(), loadPeak)
 	c.cpu, c.peakMB = c.cpu+commandCPU, max(c.peakMB, loadPeak)
 	signatures, err := in.nodes.Nodes[0].Figure("eider_dnssec_signatures_total")
 	b.note("signatures of Eider", "%.0f", signatures)

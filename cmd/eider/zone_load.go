@@ -81,7 +81,7 @@ func loadZones(c *cli.Context) error {
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 			loader.Held = (&zoneload.VersionReader{Node: node}).Held
 		}
-		if os.Getenv("GOGC") == "" && len(sources) <= maxFilesForGCPercent {
+		if os.Getenv("GOGC") == "" && len(sources) > 1 && len(sources) <= maxFilesForGCPercent {
 			defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
 		}
 		err := loader.Load(ctx, sources, func(o zoneload.Loaded) {
@@ -115,7 +115,7 @@ func loadZones(c *cli.Context) error {
 
 // loadGCPercent reduces garbage collection (GOGC) while loading up to maxFilesForGCPercent files:
 // the live heap is small, so it would run very often. With more files, their names take much
-// memory.
+// memory. So does sorting a single large file.
 const (
 	loadGCPercent        = 400
 	maxFilesForGCPercent = 100_000
