@@ -64,7 +64,7 @@ func TestManualBlocksArePortable(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
 		"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history",
-		"guards", "records", "input-lines", "migrate-hosted", "members", "certificates", "dynamic-update",
+		"guards", "records", "input-lines", "migrate-hosted", "members", "certificates", "dynamic-update", "recovery",
 	} {
 		text, err := os.ReadFile("../../docs/" + page + ".md")
 		must(t, err)
