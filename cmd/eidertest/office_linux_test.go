@@ -103,7 +103,7 @@ func TestManualOffice(t *testing.T) {
 	page := adapt.Replace(strings.Join([]string{
 		"export -p > env", ". " + testdata + "/office.sh",
 		"{\n" + manualBlock(t, "office cluster:") + "} > said",
-		`sed -n '/^next:$/,/cluster wait/s/^  //p' said > next; . ./next; export -p > ../env`,
+		`sed -n '/^next:$/,/cluster wait/s/^  //p' said > next; . ./next`,
 		strings.Join(manualBlocks(t, "office:"), ""),
 		"eider key add desktop; eider acl add --zone home.arpa --key desktop --allow update",
 		"eider key export desktop | ssh " + officeDesktop + " 'cat > /root/key'",
@@ -111,7 +111,7 @@ func TestManualOffice(t *testing.T) {
 	}, "\n"))
 	must(t, os.WriteFile(filepath.Join(o.dir, "page"), []byte(page), 0o644))
 	env := []string{
-		"PATH=" + filepath.Dir(eider) + ":" + os.Getenv("PATH"), "HOME=" + o.dir,
+		"PATH=" + filepath.Dir(eider) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
 		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
 	}
 	if out, err := runProgram(t, env, "cd "+o.dir+"; . ./page", "bash", testdata+"/machines.sh"); err != nil {
