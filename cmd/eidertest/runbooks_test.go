@@ -26,6 +26,14 @@ var runbooks = map[string]string{
 	"containers: `permission denied`":             "TestFilesOwnedByRoot",
 	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
+	"contexts: When a node fails":       "TestCommandsSkipAPausedLeader",
+	"contexts: the usual output":        "TestDelayedAttemptHasNoEffect",
+	"contexts: `the change was applied": "TestLostResponses",
+	"contexts: `not done`":              "TestKillTwoOfThree",
+	"contexts: `outcome unknown`":       "TestLostResponses",
+
+	"office: When a host fails": "TestManualOffice",
+
 	"dnssec: When something is wrong":                       "TestManualDNSSECTroubleshooting",
 	"dnssec: `eider_dnssec_expiry_seconds` falls below":     "TestLongSignaturesOutlastQuorumLoss",
 	"dnssec: a key rollover does not continue":              "TestStatusOfBogusZone",
@@ -171,7 +179,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
 	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
-	for _, dir := range []string{".", "../eider-chaos"} {
+	for _, dir := range []string{".", "../eider", "../eider-chaos"} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		must(t, err)
 		for _, file := range files {
