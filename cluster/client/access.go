@@ -115,3 +115,6 @@ func (c *Client) WebLink(ctx context.Context) (accounts.WebLink, error) {
 }
 
 func nameQuery(name string) url.Values { return url.Values{"name": {name}} }
+
+// UsesToken reports whether the client authenticates with a token.
+func (c *Client) UsesToken() bool { return c.token != "" }

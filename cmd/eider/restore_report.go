@@ -158,9 +158,14 @@ func (r *restorer) reasonFor(d statediff.Difference) string {
 	if d.Zone != "" {
 		return r.reasonInZone(d)
 	}
+	isWorkingKey := slices.ContainsFunc(r.workingKeys, func(key record.Name) bool { return key.String() == d.Name })
 	for kind := range slots.Kinds() {
 		switch {
 		case kind.Plural != string(d.Kind):
+		case kind.First == record.SettingKeys && isWorkingKey:
+			return "the cluster keeps its working key of the same name"
+		case kind.First == record.SettingRevocation && d.Change == statediff.Changed:
+			return "the cluster has a later one"
 		case kind.Restore == slots.NotRestored:
 			return "they are temporary"
 		case kind.Restore == slots.WithCredentials && d.Change == statediff.Changed:

@@ -53,10 +53,7 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 }
 
 // maySetGuards reports whether the credentials allow to change guards.
-func (r *restorer) maySetGuards() bool {
-	_, _, token := credentialFiles(r.c)
-	return token == "" || r.isTest
-}
+func (r *restorer) maySetGuards() bool { return !r.node.UsesToken() }
 
 // reportGuards counts each zone whose guard differs from the backup as a failure. It is used if the
 // credentials do not allow to change guards.

@@ -52,8 +52,10 @@ func TestRestoreWithTokenReportsGuards(t *testing.T) {
 	runLines(t, c, "zone create same.test -n 0", "zone create newer.test -n 0", "zone set same.test guard=removals<50% -n 0",
 		"zone set zone.test guard=removals<30% -n 0", "backup saved -n 0",
 		"zone set zone.test guard= -n 0", "zone set newer.test guard=removals<30% -n 0")
-	args := []string{"restore", "--socket", addrs[0], "--ca", "tls/ca.pem", "--token-file", "token", "saved"}
+	args := []string{"restore", "--socket", addrs[0], "--ca", "tls/ca.pem", "saved"}
+	c.Env = append(c.Env, "EIDER_TOKEN="+token)
 	out, err := c.Run(args...)
+	c.Env = c.Env[:len(c.Env)-1]
 	if err == nil || strings.Contains(out, "guard of zone same.test") {
 		t.Errorf("restore: %v %s", err, out)
 	}
@@ -63,7 +65,7 @@ func TestRestoreWithTokenReportsGuards(t *testing.T) {
 		}
 	}
 	runLines(t, c, "zone set zone.test guard=removals<30% -n 0", "zone set newer.test guard= -n 0")
-	runEider(t, c, args...)
+	runEider(t, c, append(args, "--token-file", "token")...)
 }
 
 // A restore warns if a signed zone keeps other keys than those of the backup.
