@@ -124,7 +124,7 @@ func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
 		return nil
 	}
-	size := 0
+	size, mayDefer := 0, r.mayOmitRecords(zone)
 	for set := range r.claimableRRsets(zone) {
 		claims := r.savedClaims(zone, set.Owner, set.Type)
 		for _, data := range set.Data {
@@ -137,12 +137,19 @@ func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 			size += opSize(&op)
 			if size <= maxLoadedLeaseData {
 				ops = append(ops, op)
-			} else if r.hasOwnSerials(zone) && record.HasRData(set.Type, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data, data) {
+			} else if mayDefer && record.HasRData(set.Type, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data, data) {
 				r.deferredLeases[servedRecordID(zone, &set, data)] = true
 			}
 		}
 	}
 	return ops
+}
+
+// mayOmitRecords reports whether the load of a zone may lack records. It must not if the zone gets
+// the signatures and the NSEC chain of the backup.
+func (r *restorer) mayOmitRecords(zone *savedZone) bool {
+	here := r.currentZones[zone.Apex.Lower()]
+	return here != nil && here.isSigned || !r.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.
