@@ -208,6 +208,9 @@ func addressOps(c *endpoint.Call, name record.Name, addresses []netip.Addr) (ops
 	if !ok || !endpoint.IsZoneVisible(view, zone.Apex) {
 		return nil, false, dynDNSErrorf(replyNoHost, "%s is in no zone that %s may change", name, c.Caller.Who)
 	}
+	if cut := hidingAncestor(all, zone, name); cut != "" {
+		return nil, false, dynDNSErrorf(replyRefused, "%s would not be served, because %s is delegated or has a DNAME", name, cut)
+	}
 	for _, a := range addresses {
 		t := record.TypeAAAA
 		if a.Is4() {
@@ -228,6 +231,23 @@ func addressOps(c *endpoint.Call, name record.Name, addresses []netip.Addr) (ops
 		isUnchanged = isUnchanged && slices.EqualFunc(current.Data, ops[i].Data, slices.Equal)
 	}
 	return ops, isUnchanged, nil
+}
+
+// hidingAncestor returns the zone cut or the DNAME that hides the addresses of a name, or "". Glue is
+// not hidden.
+func hidingAncestor(view operator.Reader, zone record.Zone, name record.Name) record.Name {
+	isName := func(server []byte) bool { return name.Equal(record.Name(server)) }
+	for at := name; ; at = at.Parent() {
+		if at != name && len(draft.RRsetIn(view, zone.ID, at, record.TypeDNAME).Data) > 0 {
+			return at
+		}
+		if at.Equal(zone.Apex) {
+			return ""
+		}
+		if servers := draft.RRsetIn(view, zone.ID, at, record.TypeNS).Data; len(servers) > 0 && !slices.ContainsFunc(servers, isName) {
+			return at
+		}
+	}
 }
 
 // reportDynDNSError returns the reply for an error. The reason goes to a header and to the log, since

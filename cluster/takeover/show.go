@@ -63,7 +63,15 @@ func (t *Importer) Show(w io.Writer) {
 	showList(w, "Existing TSIG keys (unchanged)", same)
 	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
 	for i := range t.rules {
-		text := audit.RuleText(&t.rules[i])
+		r := t.rules[i]
+		others := len(r.Zones) - maxShownZones
+		if others > 0 {
+			r = r.WithZones(r.Zones[:maxShownZones]...)
+		}
+		text := audit.RuleText(&r)
+		if others > 0 {
+			text += " (and " + operator.Count(others, "other zone") + ")"
+		}
 		if deniesQueries(t.rules[i]) {
 			text += "  # denies all queries"
 		}
@@ -91,6 +99,9 @@ func (t *Importer) Show(w io.Writer) {
 		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", t.blocker)
 	}
 }
+
+// maxShownZones is the maximum number of zones of a rule in the plan. WriteJSON lists all.
+const maxShownZones = 3
 
 // deniesQueries reports whether r is plan.DenyQueries.
 func deniesQueries(r access.Rule) bool {

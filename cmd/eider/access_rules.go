@@ -59,8 +59,8 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d",
 			rule.Zone, done.Rule)
 	default:
-		printWarning(c, "the rule applies to these zones once they exist: %s. To remove one: eider acl remove %d --zone ZONE",
-			joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)), done.Rule)
+		printWarning(c, "the rule applies to these zones once they exist; `eider acl remove %d --zone ZONE` removes one: %s",
+			done.Rule, joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)))
 	}
 	return nil
 }

@@ -62,6 +62,7 @@ func TestDynDNS(t *testing.T) {
 		t.Errorf("no warning about existing tokens: %s", out)
 	}
 	runLines(t, c, "zone create other.test", "zone create child.zone.test", "record add alias.zone.test CNAME www.zone.test.",
+		"record add sub.zone.test NS ns.sub.zone.test.", "record add old.zone.test DNAME other.test.",
 		"record add slow.zone.test 900 A 192.0.2.5", "acl add --zone zone.test,other.test --token wide --allow update")
 	want := func(who, query, want string, headers ...string) {
 		t.Helper()
@@ -101,6 +102,7 @@ func TestDynDNS(t *testing.T) {
 	want("root", update+"&force=1", "200 nohost")
 	want("wide", "hostname=a.child.zone.test,alias.zone.test,a.none.test,good,"+tokens[home],
 		"200 nohost; dnserr; nohost; notfqdn; notfqdn")
+	want("wide", "hostname=sub.zone.test,a.sub.zone.test,a.old.zone.test", "200 dnserr; dnserr; dnserr")
 	want("wide", "hostname=slow.zone.test&myip=192.0.2.5", "200 nochg 192.0.2.5")
 	want(home, update+strings.Repeat("&hostname=a.zone.test", 20), "200 numhost")
 	want(home, update, "200 badagent", "Sec-Fetch-Site", "cross-site")
@@ -114,6 +116,7 @@ func TestDynDNS(t *testing.T) {
 	waitData(t, node, "home.zone.test.", dns.TypeAAAA, "2001:db8::1")
 
 	want("wide", "hostname=a.zone.test,a.none.test,a.other.test&myip=192.0.2.3", "200 good 192.0.2.3; nohost; good 192.0.2.3")
+	want("wide", "hostname=ns.sub.zone.test", "200 good 127.0.0.1")
 	run(t, c, "acl", "remove", "2", "--zone", "other.test")
 	want("wide", "hostname=a.zone.test,a.other.test&myip=192.0.2.3", "200 nochg 192.0.2.3; nohost")
 	for who, status := range map[string]int{home: http.StatusOK, "acme": http.StatusNotFound} {

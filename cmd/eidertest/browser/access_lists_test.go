@@ -21,10 +21,17 @@ func TestLongManyAccessEntries(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	b := startBrowser(t)
-	c, token := startCluster(t)
+	c, err := eidertest.New(eider, t.TempDir(), 1, map[string]any{"secret_file": "secret.key"})
+	must(t, err)
+	t.Cleanup(c.StopAll)
+	runEider(t, c, "key", "init-secret")
+	must(t, c.StartAll())
+	runEider(t, c, "cluster", "wait", "--timeout", "60s")
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
-	for i := range *accessEntries {
+	token, err := node.AddToken(t.Context(), "alice", tokens.Admin, 0)
+	must(t, err)
+	for i := range *accessEntries - 1 { // one more token exists, and one more rule follows
 		name := fmt.Sprintf("h%04d.zone.test", i)
 		_, errToken := node.AddToken(t.Context(), name, tokens.Rules, 0)
 		_, errUser := node.AddUser(t.Context(), name, tokens.Rules)
@@ -34,7 +41,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 			t.Fatal(errToken, errUser, errKey, errRule)
 		}
 	}
-	admin := openSignedIn(t, b, c.Nodes[0], token)
+	admin := openSignedIn(t, b, c.Nodes[0], token.Token)
 	timed := func(what string, f func()) {
 		start := time.Now()
 		f()
@@ -44,7 +51,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 		admin.navigate("#/access")
 		admin.waitForText("100 of ")
 	})
-	last := fmt.Sprintf("h%04d", *accessEntries-1)
+	last := fmt.Sprintf("h%04d", *accessEntries-2)
 	admin.wantNoText(last)
 	timed("search", func() {
 		admin.typeInto(".search input", last)
