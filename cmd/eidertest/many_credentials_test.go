@@ -139,7 +139,8 @@ func TestLongManyCredentials(t *testing.T) {
 			}
 		}
 		calls := time.Duration(rounds * tt.calls)
-		t.Logf("%s: %v with %d, %v with %d", tt.name, sum[0]/calls, nodes[0].count, sum[1]/calls, nodes[1].count)
+		t.Logf("%s: %v with %d, %v with %d", tt.name, (sum[0] / calls).Round(time.Microsecond), nodes[0].count,
+			(sum[1] / calls).Round(time.Microsecond), nodes[1].count)
 		if sum[1] > 2*sum[0] {
 			t.Errorf("%s: too slow with full lists", tt.name)
 		}

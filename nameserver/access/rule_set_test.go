@@ -78,3 +78,23 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 		t.Errorf("a query is denied, or needs %v allocations", n)
 	}
 }
+
+func BenchmarkMayQuery(b *testing.B) {
+	for _, n := range []int{10, record.MaxCredentials} {
+		zone := record.MustName("test.")
+		var rules []*Rule
+		var last Client
+		for i := range n {
+			last.From = netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0})
+			rules = append(rules, &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(last.From, 24)}})
+		}
+		guards, key := newSnapshot(rules).Guards(nil), zone.Key()
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			for b.Loop() {
+				if !guards.MayQuery(last, key) {
+					b.Fatal("the query is denied")
+				}
+			}
+		})
+	}
+}
