@@ -34,6 +34,7 @@ const (
 // for an election.
 var commandTour = []tourStep{
 	{line: "eider zone create %.test"},
+	{line: "eider zone mname %.test update.example.net"},
 	{line: "eider record add www.%.test A 192.0.2.1"},
 	{line: "eider record add dry.%.test A 192.0.2.1 --dry-run"},
 	{line: "eider record set www.%.test A 192.0.2.2 192.0.2.3"},

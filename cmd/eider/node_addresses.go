@@ -197,7 +197,7 @@ func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
 	}
 	if len(places) == 0 {
 		return nil, fmt.Errorf("%s: no node has an \"operator_loc\" for remote connections; "+
-			"add one, for example \"192.0.2.1:8053\", or omit --cert and --token-file",
+			"add one, for example \"192.0.2.1:8053\", or omit --ca, --cert and --token-file and unset their EIDER_ variables",
 			path)
 	}
 	return places, nil
