@@ -25,9 +25,10 @@ const (
 	FailureHandshake      Failure = "handshake"       // any other rejection, by either node
 )
 
-// IsRunning reports whether the failure shows that a process responds at the node's address.
-func (f Failure) IsRunning() bool {
-	return f != "" && f != FailureNoResponse && f != FailureNotListening
+// ConcernsValidity reports whether the node runs, but a clock or the validity period of a
+// certificate prevents the connection.
+func (f Failure) ConcernsValidity() bool {
+	return f == FailureExpired || f == FailureNotYetValid || f == FailurePeerClock || f == FailureOwnCertificate
 }
 
 // describeFailure returns the kind of an error of a call to another node, and a text for operators.

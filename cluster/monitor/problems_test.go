@@ -149,6 +149,10 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{"a stopped node", func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) }, "node_unreachable", "systemctl start"},
 		{"a node that an older release cannot reach", func(_, b, _ *NodeStatus) { fail(b, "") }, "node_unreachable", "does not respond"},
 		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "node_unreachable node_unreachable no_quorum", "only if"},
+		{
+			"nodes with new disks need a recovery", isolate(cluster.FailureHandshake),
+			"node_unreachable node_unreachable no_quorum", "only if",
+		},
 		{"running nodes rule out a recovery", isolate(cluster.FailureNotYetValid), "clock_wrong no_quorum", "do not recover"},
 		{
 			"expiration depends on the clock", isolate(cluster.FailureExpired),

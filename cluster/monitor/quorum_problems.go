@@ -59,7 +59,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		voters = max(voters, n.Voters)
-		areOthersRunning = areOthersRunning || n.Failure.IsRunning()
+		areOthersRunning = areOthersRunning || n.Failure.ConcernsValidity() // others may run with an empty disk
 		if n.Voter {
 			responding++
 		}

@@ -79,7 +79,7 @@ func (k *Keeper) Peer(cs tls.ConnectionState, role Role, usage x509.ExtKeyUsage)
 	name, err := k.state.Load().verify(cs.PeerCertificates, usage, k.o.Now())
 	name, err = k.checkPeer(name, role, err)
 	if err == nil && role == RoleOperator {
-		k.operators.add(name.ID, cs.PeerCertificates[0].NotAfter, k.o.Now())
+		k.operators.add(name.ID, cs.PeerCertificates[0], k.o.Now())
 	}
 	return name, err
 }

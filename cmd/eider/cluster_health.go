@@ -88,12 +88,15 @@ func fetchClusterStatus(c *cli.Context) (monitor.ClusterStatus, error) {
 
 // connectionProblem returns the problem for an error of fetchClusterStatus.
 func connectionProblem(err error) monitor.Problem {
-	cause := strings.Join(strings.Fields(err.Error()), " ")
-	if errors.Is(err, context.DeadlineExceeded) {
+	cause, next := err.Error(), "if the cause names no remedy, run `sudo eider cluster health` on the host of each node"
+	var noNode *noNodeError
+	switch {
+	case errors.As(err, &noNode):
+		cause, next = "no node responds; tried "+strings.Join(noNode.tried, ";"), noNode.hint
+	case errors.Is(err, context.DeadlineExceeded):
 		cause = "the node did not respond in time"
 	}
-	return monitor.NoConnection("cannot get the status of the cluster: "+cause,
-		"run `sudo systemctl status eider` on the host of the node, and `sudo eider cluster health` on the other hosts")
+	return monitor.NoConnection(strings.Join(strings.Fields(cause), " "), next) // one line
 }
 
 func printProblems(c *cli.Context, problems []monitor.Problem) {

@@ -194,19 +194,33 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 
 // explainFailure returns the error for the failures of all addresses.
 func (t *target) explainFailure(failures []error) error {
-	denied := false
+	denied, hangs := false, false
 	var tried []string
 	for i, p := range t.places {
 		if why := rejection(p, failures[i], t.credentials.isRemote()); why != nil {
 			return why
 		}
 		denied = denied || errors.Is(failures[i], os.ErrPermission)
+		hangs = hangs || errors.Is(failures[i], context.DeadlineExceeded)
 		tried = append(tried, fmt.Sprintf("   %s (%s): %s", p.addr, p.source, describeDialError(failures[i])))
 	}
 	if denied {
 		return deniedError(strings.Join(tried, "\n"))
 	}
-	return fmt.Errorf("no node responds; tried\n%s\n%s", strings.Join(tried, "\n"), t.startHint())
+	if hangs && !t.isRemoteCluster() {
+		return &noNodeError{tried, "the node may be overloaded or hang; if it is a service, restart it: sudo systemctl restart eider"}
+	}
+	return &noNodeError{tried, t.startHint()}
+}
+
+// noNodeError is returned if no address responds.
+type noNodeError struct {
+	tried []string // one indented line for each address
+	hint  string
+}
+
+func (e *noNodeError) Error() string {
+	return "no node responds; tried\n" + strings.Join(e.tried, "\n") + "\n" + e.hint
 }
 
 // startHint returns the advice for a command that has found no node.
@@ -242,15 +256,19 @@ func (e deniedError) Error() string {
 func rejection(p nodeAddress, err error, hasCredentials bool) error {
 	var said *client.RequestError
 	var foreign *pki.RefusedError
+	var validity *pki.ValidityError
 	network, _ := client.SplitAddr(p.addr)
 	switch {
 	case errors.As(err, &said):
 		return fmt.Errorf("%s (%s): %w", p.addr, p.source, said)
+	case errors.As(err, &validity):
+		return fmt.Errorf("%s (%s): %w", p.addr, p.source, validity)
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w", p.addr, p.source, foreign)
 	case isTLSAlert(err):
 		return fmt.Errorf("%s (%s) rejects the client certificate: %s; "+
-			"to issue one: eider certificate operator NAME. To inspect it: eider certificate show FILE",
+			"to issue one: eider certificate operator NAME. To inspect it: eider certificate show FILE. "+
+			"If it is valid, check the clock of the node",
 			p.addr, p.source, describeDialError(err))
 	case errors.Is(err, io.EOF) && network == "tcp" && !hasCredentials:
 		return fmt.Errorf("%s (%s) closes unencrypted connections; "+

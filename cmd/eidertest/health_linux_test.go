@@ -45,7 +45,7 @@ func TestManualProblems(t *testing.T) {
 	}
 	s := startHealthSite(t)
 	s.failingServices()
-	s.failingHosts()
+	s.failingHosts(t)
 	s.wrongClocks()
 }
 
@@ -102,7 +102,7 @@ func (s healthSite) failingServices() {
 	s.run("eider record remove www.example.org POOL", "eider zone set example.org notify=off")
 }
 
-func (s healthSite) failingHosts() {
+func (s healthSite) failingHosts(t *testing.T) {
 	s.on(ns2, "cat /dev/zero > /var/lib/eider/ballast || true")
 	if out := s.on(ns2, s.command(s.waitProblem(ns1, "disk_full"), "sudo du")); !strings.Contains(out, "ballast") {
 		s.Errorf("the advice does not find the file:\n%s", out)
@@ -112,12 +112,14 @@ func (s healthSite) failingHosts() {
 
 	s.on(ns3, "kill -KILL $(cat /run/eider.pid)")
 	start := s.command(s.waitProblem(ns1, "node_unreachable", "not running"), "sudo systemctl")
-	checkHealthExample(s.T, s.on(ns1, "eider cluster health; test $? = 2"))
-	s.waitProblem(ns3, "no_connection")
+	checkShownOutput(t, "health", s.on(ns1, "eider cluster health; test $? = 2"))
+	s.waitProblem(ns3, "no_connection", "sudo systemctl start eider")
 	s.on(ns2, "kill -STOP $(cat /run/eider.pid)")
 	s.waitProblem(ns1, "no_quorum", "eider cluster recover")
+	s.run("eider context add prod "+ns2+" "+ns3+" "+ns1+" --ca tls/ca.pem --cert tls/operator-admin.pem",
+		"(eider cluster health --context prod || test $? = 2) | grep ^CRITICAL.no_quorum")
 	s.run("eider cluster status") // its exit status does not depend on problems
-	s.on(ns2, "eider cluster health --timeout 1s | grep ^CRITICAL.no_connection; kill -CONT $(cat /run/eider.pid)")
+	s.on(ns2, "eider cluster health --timeout 1s | grep systemctl.restart; kill -CONT $(cat /run/eider.pid)")
 	s.on(ns3, start)
 	s.waitHealthy()
 
@@ -138,6 +140,9 @@ func (s healthSite) failingHosts() {
 		"eider zone list --cert tls/operator-bob.pem")
 	s.run(s.command(s.waitProblem(ns2, "operator_certificate_expiring", "operator bob"), "eider certificate"),
 		"eider zone list --cert tls/operator-bob.pem")
+	s.run("eider certificate operator carol --days 3", "eider zone list --cert tls/operator-carol.pem")
+	s.waitProblem(ns1, "operator_certificate_expiring", "operator carol")
+	s.run("eider certificate revoke carol")
 	s.waitHealthy()
 }
 
@@ -167,16 +172,6 @@ func (s healthSite) wrongClocks() {
 	}
 	setClock(0)
 	s.waitHealthy()
-}
-
-// checkHealthExample checks the output at the top of docs/problems.md.
-func checkHealthExample(t *testing.T, out string) {
-	t.Helper()
-	page, err := os.ReadFile("../../docs/problems.md")
-	must(t, err)
-	if shown := regexp.MustCompile("(?s)```text\n(.*?)```").FindSubmatch(page); !strings.Contains(out, string(shown[1])) {
-		t.Errorf("docs/problems.md shows\n%s\nbut the command prints\n%s", shown[1], out)
-	}
 }
 
 // shiftedBinary returns a copy of eider whose wall clock is off. Go programs ignore faketime, so the

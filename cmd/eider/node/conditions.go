@@ -36,10 +36,15 @@ func (n *Node) collectConditions() monitor.Conditions {
 	if stats, isEnabled := n.dnstapStats(); isEnabled {
 		c.DnstapDisconnected = !stats.Connected
 	}
-	if n.keys != nil {
-		c.Operators = n.keys.Operators()
-	}
 	stored := tokens.Store{View: func() tokens.Reader { return n.store.View() }}
+	if n.keys != nil {
+		c.Operators = map[string]time.Time{}
+		for name, cert := range n.keys.Operators() {
+			if !stored.IsRevoked(tokens.CertificateOf(name, cert)) {
+				c.Operators[name] = cert.NotAfter
+			}
+		}
+	}
 	if all, err := stored.List(); err == nil {
 		c.Tokens = monitor.ExpiringTokens(all, n.clock.Time())
 	}
