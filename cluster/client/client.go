@@ -150,9 +150,10 @@ func (c *Client) Close() {
 }
 
 // DialLines opens a connection for the line protocol, which has one response line per line. The
-// caller must close it.
+// caller must close it. With failover, it is also closed if its node hangs before ctx is done.
 func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
-	conn, err := c.node().dial(ctx)
+	node := c.node()
+	conn, err := node.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -171,6 +172,7 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
+	c.failover.onHang(ctx, node, func() { conn.Close() })
 	return conn, nil
 }
 

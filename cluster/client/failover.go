@@ -183,6 +183,19 @@ func (f *failover) watch(ctx context.Context, node *Client, canRepeat bool) Sele
 	}
 }
 
+// onHang calls interrupt if a node hangs before ctx is done. It is for work that cannot move to
+// another node, and does nothing if f is nil.
+func (f *failover) onHang(ctx context.Context, node *Client, interrupt func()) {
+	if f == nil {
+		return
+	}
+	go func() {
+		if f.watch(ctx, node, false).Node != nil {
+			interrupt()
+		}
+	}()
+}
+
 // others returns all nodes but one, starting with its successor.
 func (f *failover) others(node *Client) []*Client {
 	i := slices.Index(f.nodes, node)

@@ -46,13 +46,7 @@ func (c *Client) request(ctx context.Context, rule repeatRule, method, path stri
 		return nil, err
 	}
 	resp.Body = &cancelingBody{resp.Body, cancel}
-	if c.failover != nil {
-		go func() {
-			if c.failover.watch(ctx, node, false).Node != nil {
-				cancel(errNodeHangs)
-			}
-		}()
-	}
+	c.failover.onHang(ctx, node, func() { cancel(errNodeHangs) })
 	return resp, nil
 }
 
