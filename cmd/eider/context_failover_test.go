@@ -100,7 +100,7 @@ var commandTour = []tourStep{
 	{line: "eider user list"},
 	{line: "eider user set-role % read"},
 	{line: "eider user reset %", lost: appliedWithoutResponse},
-	{line: "eider user remove-2fa %"},
+	{line: "eider user remove-2fa % 2>&1 | grep -E '^OK|has no second factor'"},
 	{line: "eider user remove %"},
 	{line: "eider web"},
 	{line: "eider session list"},

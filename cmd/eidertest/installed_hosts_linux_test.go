@@ -50,7 +50,8 @@ func (h *installedHosts) run(lines ...string) string {
 	}
 	cmd := exec.Command("bash", "-c", script)
 	cmd.Dir, cmd.Stdin = h.dist, strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"),
+		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		h.t.Fatalf("%v\n%s", err, out)
