@@ -52,6 +52,7 @@ var commandTour = []tourStep{
 	{line: "eider console <<END\nADD: line.%.test A 192.0.2.1\nEND", lost: "check the result"},
 	{line: "eider changes --zone %.test | sed -n '1s/.*change=\\([0-9]*\\).*/\\1/p' > change"},
 	{line: "eider undo $(cat change)", lost: appliedWithoutResponse},
+	{line: "eider zone mname %.test update.%.test=192.0.2.1"},
 	{line: "eider zone list"},
 	{line: "eider zone show %.test"},
 	{line: "eider zone history %.test"},
