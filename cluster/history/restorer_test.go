@@ -19,14 +19,22 @@ import (
 type sharedZone struct {
 	t *testing.T
 	*storetest.Store
-	apex record.Name
+	apex  record.Name
+	level uint16
 }
 
-func newSharedZone(t *testing.T) *sharedZone {
-	z := &sharedZone{t, storetest.Open(t), record.MustName("z.test")}
-	z.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AttributesLevel}}})
+func newSharedZone(t *testing.T) *sharedZone { return newSharedZoneAt(t, record.AttributesLevel) }
+
+func newSharedZoneAt(t *testing.T, level uint16) *sharedZone {
+	z := &sharedZone{t: t, Store: storetest.Open(t), apex: record.MustName("z.test")}
+	z.setLevel(level)
 	z.LoadText("$ORIGIN z.test.\n@" + apexData)
 	return z
+}
+
+func (z *sharedZone) setLevel(level uint16) {
+	z.level = level
+	z.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, byte(level)}}})
 }
 
 // change builds a change from steps that are separated by "; ". A step is an option such as
@@ -86,7 +94,7 @@ func (z *sharedZone) change(text string) (c record.Change) {
 func (z *sharedZone) now() time.Time { return time.Unix(int64(z.Current().Index)+1, 0) }
 
 func (z *sharedZone) apply(c record.Change) record.Result {
-	c.Level = record.AttributesLevel
+	c.Level = z.level
 	return z.Apply(c)[0]
 }
 
@@ -425,6 +433,20 @@ func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
 	z.Must(record.Observe("192.0.2.7", nil, &record.Observation{State: record.Down, By: "check"}))
 	if _, err := z.undo(load, "force"); err != nil || z.content() != "www 60 192.0.2.7 192.0.2.8, www 60 192.0.2.8" {
 		t.Errorf("%v: %s", err, z.content())
+	}
+}
+
+func TestRollbackAcrossUpgradeKeepsClaimsOfRecordsThatExistAgain(t *testing.T) {
+	for options, claim := range map[string]string{"lease=99": " leased", "owner=git": " git"} {
+		z := newSharedZoneAt(t, record.AttributesLevel-1)
+		z.run("add " + a1 + "; " + options)
+		serial := z.history()[0].To
+		z.run("remove " + a1 + "; force")
+		z.setLevel(record.AttributesLevel)
+		z.run("add "+a1+"; "+options, "add x 60 TXT x")
+		if _, err := z.rollback(serial, "force"); err != nil || z.content() != www1+claim {
+			t.Errorf("%s: %v, got %s", options, err, z.content())
+		}
 	}
 }
 

@@ -29,8 +29,8 @@ type zoneState struct {
 // nameDiff is the difference of one name between a version and its base.
 type nameDiff struct {
 	removed, added map[record.Type]record.RRset
-	attributes     []store.AttributeDiff // in the order from the version to the base
-	lacksOwners    bool                  // a diff without attributes has removed records
+	attributes     []store.AttributeDiff    // in the order from the version to the base
+	unknown        map[record.Type][][]byte // the records that diffs without attributes have removed
 }
 
 // stateAt returns the version with index i.
@@ -56,13 +56,27 @@ func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, err
 			d := state.diffOf(a.Owner)
 			d.attributes = append(d.attributes, a)
 		}
-		for _, set := range path[i].Removed {
-			if path[i].Attribution.FromText && len(path[i].Attributes) == 0 {
-				state.diffOf(set.Owner).lacksOwners = true
-			}
+		if path[i].Attribution.FromText && len(path[i].Attributes) == 0 {
+			state.addUnknown(&path[i])
 		}
 	}
 	return state, nil
+}
+
+// addUnknown notes the records that a diff without attributes has removed.
+func (z *zoneState) addUnknown(diff *store.Diff) {
+	added := map[string][][]byte{} // a new TTL removes and adds all records
+	for _, set := range diff.Added {
+		added[rrsetKey(set.Owner, set.Type)] = set.Data
+	}
+	for _, set := range diff.Removed {
+		d := z.diffOf(set.Owner)
+		if d.unknown == nil {
+			d.unknown = map[record.Type][][]byte{}
+		}
+		d.unknown[set.Type] = append(d.unknown[set.Type],
+			record.WithoutRDataFold(set.Type, set.Data, added[rrsetKey(set.Owner, set.Type)])...)
+	}
 }
 
 // storedState returns the version with index i, whose content is current or retained.
@@ -111,7 +125,10 @@ func (z *zoneState) at(name record.Name) nameState {
 			a = a.Reversed()
 			attributes[a.Type] = a.Apply(attributes[a.Type])
 		}
-		if d.lacksOwners && z.releasedOwner != "" {
+		if d.unknown != nil {
+			d.assumeLaterClaims(attributes, z.baseAttributes.At(name))
+		}
+		if d.unknown != nil && z.releasedOwner != "" {
 			z.assumeOwner(attributes, d, stored)
 		}
 	}
@@ -151,6 +168,21 @@ func (d *nameDiff) revertRecords(apex record.Name, stored map[record.Type]record
 		}
 	}
 	return sets
+}
+
+// assumeLaterClaims gives the records whose claims are unknown those that they have in the base, if
+// they were added again. Otherwise, a rollback would take away their owners and leases.
+func (d *nameDiff) assumeLaterClaims(attributes, base map[record.Type]record.Attributes) {
+	for t, list := range d.unknown {
+		a := attributes[t]
+		for _, data := range list {
+			at, isClaimed := base[t].Claims.Search(t, data)
+			if _, wasClaimed := a.Claims.Search(t, data); isClaimed && !wasClaimed {
+				a.Claims = a.Claims.With(t, base[t].Claims[at])
+			}
+		}
+		attributes[t] = a
+	}
 }
 
 // assumeOwner gives releasedOwner to the removed records that have no claim.
