@@ -65,7 +65,7 @@ func (s *Server) admitRequest(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, remote := r.Context().Value(connKey{}).(*adminConn)
 		if !remote && !isLoopback(r.Host) || r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-			reject(w, http.StatusForbidden, errors.New("requests from browsers are not allowed"))
+			reject(w, http.StatusForbidden, errors.New("requests from browsers are not allowed; send the Host localhost, and no Origin"))
 			return
 		}
 		if remote {

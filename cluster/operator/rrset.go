@@ -130,8 +130,9 @@ func (s *StoredRRset) Format() RRset {
 // FormatWithDetails is Format with RRsetDetails.
 func (s *StoredRRset) FormatWithDetails() RRset {
 	out := s.Format()
-	out.Version, out.Disabled = s.Version(), s.formatRecords(s.Note.Disabled, zonefile.FormatRData)
-	out.Claims = append(out.Claims, s.formatClaims(s.Note.Disabled)...)
+	disabled := record.WithoutRDataFold(s.Type, s.Note.Disabled, s.Data) // releases kept a record there when it was added again
+	out.Version, out.Disabled = s.Version(), s.formatRecords(disabled, zonefile.FormatRData)
+	out.Claims = append(out.Claims, s.formatClaims(disabled)...)
 	if len(s.Data) == 0 {
 		out.TTL = s.Note.TTL
 	}
@@ -141,7 +142,7 @@ func (s *StoredRRset) FormatWithDetails() RRset {
 	if readable := s.formatRecords(s.Data, zonefile.ReadableRData); !slices.Equal(readable, out.Records) {
 		out.ReadableRecords = readable
 	}
-	if readable := s.formatRecords(s.Note.Disabled, zonefile.ReadableRData); !slices.Equal(readable, out.Disabled) {
+	if readable := s.formatRecords(disabled, zonefile.ReadableRData); !slices.Equal(readable, out.Disabled) {
 		out.ReadableDisabled = readable
 	}
 	return out

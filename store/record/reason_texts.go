@@ -650,7 +650,8 @@ var reasons = [...]struct {
 	},
 	ReasonNoteOldDigest: {
 		CauseNone, nil,
-		"the ZONEMD record was removed, since it was for another serial; to generate one with each change: eider zone set %v zonemd=sha384",
+		"the loaded ZONEMD record was omitted, since it was for another serial; " +
+			"with the setting zonemd=sha384, %v gets one with each change",
 	},
 	ReasonNoteLargeDigest: {CauseNone, nil, "no ZONEMD record was generated: the zone is too large for one with each change"},
 	ReasonNoteExists:      {CauseNone, nil, "the zone exists"},

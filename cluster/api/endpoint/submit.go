@@ -84,9 +84,10 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return res, err
 	}
-	if res.HasConflict() {
+	if res.HasConflict() || res.Status != record.Refused && res.Reason != "" { // responses of the PowerDNS API have no note
 		c.SetWarning(res.Reason)
-	} else {
+	}
+	if !res.HasConflict() {
 		c.warnAboutRecords(change.Ops)
 	}
 	err = c.CheckResult(change.Pre, res, nil)
