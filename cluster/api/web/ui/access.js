@@ -84,7 +84,7 @@ function ruleZone(r) {
   const zones = zonesOf(r).toSorted((a, b) => Number(b.includes(search.toLowerCase())) - Number(a.includes(search.toLowerCase())));
   const text = (/** @type {string[]} */ list) => list.map((zone) => (/^\*\.?$/.test(zone) ? t.everyZone : displayName(zone))).join(', ');
   if (zones.length <= maxZones) return text(zones);
-  return h('details', null, h('summary', null, text(zones.slice(0, 1)), t.moreZones(zones.length - 1)), text(zones.slice(1)));
+  return h('details', null, h('summary', null, text(zones.slice(0, 1)), t.otherZonesOfRule(zones.length - 1)), text(zones.slice(1)));
 }
 
 /** @param {Token} x */

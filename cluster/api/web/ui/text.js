@@ -726,7 +726,7 @@ export const t = {
   ruleZone: 'One or several. Default: all zones, including new ones',
   anyToken: 'any token named like a host',
   searchAccess: 'Search names and zones',
-  moreZones: (/** @type {number} */ n) => ` and ${countOf(n, 'other zone')}`,
+  otherZonesOfRule: (/** @type {number} */ n) => ` and ${countOf(n, 'other zone')}`,
   partOfList: (/** @type {number} */ n, /** @type {number} */ all) => `; ${n} of ${all} shown, search for others`,
   names: 'Names',
   nameScopes: {
