@@ -61,6 +61,10 @@ func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
 		reader = c
 	}
+	w.query.Question.Version = 0
+	if versioned, ok := v.(interface{ Version() uint64 }); ok { // all clients see the same NSEC3 records
+		w.query.Question.Version = versioned.Version()
+	}
 	lookup.Resolve(reader, &w.query.Question, &w.answer)
 	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil { // they would keep old data in memory
 		c.Reader, c.records.Source, c.pools = nil, nil, views.PoolReader{}

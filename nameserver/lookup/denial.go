@@ -52,7 +52,7 @@ func (a *Answer) proveNXDomain(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 		a.addNSEC(r, a.wildcardKey(encloser))
 	case denialNSEC3:
-		encloser = a.proveEncloser(r, encloser)
+		encloser = a.proveEncloser(r, encloser, false)
 		if encloser >= 0 {
 			a.addWildcardNSEC3(r, encloser)
 		}
@@ -69,12 +69,13 @@ func (a *Answer) proveNoData(r Reader, q *Question, labels int) {
 	case denialNSEC:
 		a.addNSEC(r, a.name.ancestorKey(labels))
 	case denialNSEC3:
-		owner, set, match := a.findNSEC3(r, a.name.ancestorWire(labels))
+		owner, set, match := a.findAncestorNSEC3(r, labels)
 		switch {
 		case match:
 			a.addDenial(record.TypeNSEC3, owner, set)
 		case labels > a.apex:
-			a.proveEncloser(r, labels-1)
+			a.nextCloser.store(owner, set, false)
+			a.proveEncloser(r, labels-1, true)
 		}
 	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
@@ -102,7 +103,7 @@ func (a *Answer) proveWildcardNoData(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 		a.addNSEC(r, a.wildcardKey(encloser))
 	case denialNSEC3:
-		if a.proveEncloser(r, encloser) >= 0 {
+		if a.proveEncloser(r, encloser, false) >= 0 {
 			a.addWildcardNSEC3(r, encloser)
 		}
 	case denialTooManyIterations:

@@ -39,6 +39,9 @@ type Question struct {
 	// Answer ANY and RRSIG with all RRsets instead of one (RFC 8482 section 4.1); for transports
 	// with a verified client address.
 	All bool
+	// Version identifies the content of the Reader, so that an Answer can reuse the NSEC3 records
+	// of previous queries. It is 0 if that is unknown, or if closing the Reader invalidates its sets.
+	Version uint64
 }
 
 // Outcome is the kind of result of a query.
@@ -123,6 +126,10 @@ type Answer struct {
 	questionApex int    // label count of its apex
 
 	depths record.Depths // of zone
+
+	version                  uint64 // of the question
+	apexNSEC3, wildcardNSEC3 cachedNSEC3
+	nextCloser               cachedNSEC3 // see proveEncloser
 
 	denial      denial           // of zone
 	sets        []record.TypeSet // of the node that was read last

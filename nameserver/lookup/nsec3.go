@@ -78,13 +78,24 @@ func (a *Answer) addAnyNSEC3(r Reader) {
 // returns the label count of the encloser, or -1 if none was found. In a complete chain it is the
 // first one or, with opt-out, one of the next. The search is limited, so a zone cannot force us to
 // hash all ancestors of a deep name.
-func (a *Answer) proveEncloser(r Reader, labels int) int {
+//
+// If isKnown is set, a.nextCloser already has the record that covers the ancestor with one more
+// label.
+func (a *Answer) proveEncloser(r Reader, labels int, isKnown bool) int {
 	for last := labels - a.denial.nsec3.maxHashes(); labels >= a.apex && labels > last; labels-- {
-		if owner, set, match := a.findNSEC3(r, a.name.ancestorWire(labels)); match {
-			a.addDenial(record.TypeNSEC3, owner, set)
-			a.addCoveringNSEC3(r, labels+1)
-			return labels
+		owner, set, match := a.findAncestorNSEC3(r, labels)
+		if !match {
+			a.nextCloser.store(owner, set, false)
+			isKnown = true
+			continue
 		}
+		a.addDenial(record.TypeNSEC3, owner, set)
+		if isKnown {
+			a.addDenial(record.TypeNSEC3, a.nextCloser.owner, a.nextCloser.set)
+		} else {
+			a.addCoveringNSEC3(r, labels+1)
+		}
+		return labels
 	}
 	return -1
 }
@@ -100,7 +111,13 @@ func (a *Answer) addWildcardNSEC3(r Reader, encloser int) {
 	var wild [record.MaxName + 2]byte
 	wild[0], wild[1] = 1, '*'
 	n := copy(wild[2:], a.name.ancestorWire(encloser))
-	owner, set, _ := a.findNSEC3(r, wild[:2+n])
+	var owner []byte
+	var set record.Set
+	if encloser == a.apex {
+		owner, set, _ = a.findCachedNSEC3(r, &a.wildcardNSEC3, wild[:2+n])
+	} else {
+		owner, set, _ = a.findNSEC3(r, wild[:2+n])
+	}
 	a.addDenial(record.TypeNSEC3, owner, set)
 }
 

@@ -5,6 +5,7 @@ import "github.com/eider-dns/eider/store/record"
 // Resolve determines the answer to q and stores it in a.
 func Resolve(r Reader, q *Question, a *Answer) {
 	a.reset()
+	a.version = q.Version
 	a.name.setQuestion(q.Name, q.Key)
 	for hops := 0; ; hops++ {
 		target := a.resolveName(r, q, hops)

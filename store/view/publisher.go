@@ -26,8 +26,14 @@ func StateOf(v *View) State {
 	return State{Index: v.index, Root: v.data.Root, Entries: v.entries, Names: v.names, Settings: v.settings, Level: v.level}
 }
 
+// lastVersion is the Version of the newest view.
+var lastVersion atomic.Uint64
+
 func (s *State) newView() *View {
-	return &View{index: s.Index, data: scan.Reader{Root: s.Root}, entries: s.Entries, names: s.Names, settings: s.Settings, level: s.Level}
+	return &View{
+		index: s.Index, version: lastVersion.Add(1), data: scan.Reader{Root: s.Root},
+		entries: s.Entries, names: s.Names, settings: s.Settings, level: s.Level,
+	}
 }
 
 // Publisher holds the current View of a store. Any goroutine may call Acquire. The other methods

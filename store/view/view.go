@@ -21,6 +21,7 @@ import (
 // the last Close ends the read transaction.
 type View struct {
 	index        uint64
+	version      uint64
 	data         scan.Reader
 	entries      int
 	names        names.Index // for data.Root
@@ -36,6 +37,9 @@ type View struct {
 
 // Index returns the log index of the last visible entry.
 func (v *View) Index() uint64 { return v.index }
+
+// Version returns a number that no other view of this process has. It is 0 for a view on the file.
+func (v *View) Version() uint64 { return v.version }
 
 // Settings returns a number that changes with the settings of zones. It is only comparable between
 // views of one Store.
