@@ -127,9 +127,13 @@ func (r *raftInstance) checkTimeoutNow() {
 
 // heartbeatTimeout returns the time without contact after which a leader is considered lost. It
 // increases with the distance of the nodes, where a few lost or late messages should not cause an
-// election, which takes long.
+// election, which takes long. A non-voter adds the longer interval between its messages.
 func (r *raftInstance) heartbeatTimeout() time.Duration {
-	return r.node.config.Timeouts.Heartbeat + roundUpTimeout(r.quorumRoundTrip()-distantRoundTrip)
+	timeout := r.node.config.Timeouts.Heartbeat
+	if r.isNonVoter(raft.ServerID(r.node.id)) {
+		timeout += timeout / 2
+	}
+	return timeout + roundUpTimeout(r.quorumRoundTrip()-distantRoundTrip)
 }
 
 // roundUpTimeout rounds up to a multiple of timeoutStep, to avoid constant small changes.
