@@ -17,13 +17,16 @@ import (
 // late or twice (Raft section 5.3). Only followers that were sent the entry receive it, after the
 // entry.
 type CommitNotifier struct {
-	trans  *Transport
-	header raft.RPCHeader
+	trans   *Transport
+	header  raft.RPCHeader
+	created time.Time
 
 	mu        sync.Mutex
 	index     uint64 // index of the newest committed entry of this leader
 	term      uint64 // term of that entry
 	followers map[raft.ServerID]*follower
+	newest    uint64        // index of the last entry appended to the log of this node
+	appended  chan struct{} // closed with the next one; nil if no message waits for that
 }
 
 // follower is the replication state of a follower in one term.
@@ -34,7 +37,7 @@ type follower struct {
 	sent           uint64          // last entry replicated or in flight
 	notifiedCommit uint64          // last commit index sent
 	leaderCommit   uint64          // highest commit index that the Raft library has tried to send
-	lastConfirmed  confirmation    // see isRedundant
+	lastConfirmed  confirmation    // see skipRepetition
 	pipeline       *appendPipeline // nil: the Raft library sends entries
 
 	progress chan struct{}              // closed with the next response, or when the pipeline stops

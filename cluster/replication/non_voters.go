@@ -33,21 +33,47 @@ func (t *Transport) delayHeartbeat(id raft.ServerID, term uint64) {
 	}
 }
 
-// isRedundant reports whether a message would tell a non-voter only what it has confirmed within
-// half of the heartbeat timeout.
-func (n *CommitNotifier) isRedundant(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) bool {
-	if args.PrevLogEntry == 0 || len(args.Entries) > 0 || !n.trans.isNonVoter(id) {
+// skipRepetition holds back a message that would tell a non-voter only what it has confirmed in the
+// current period, which is half of the heartbeat timeout. It returns false if the message is to be
+// sent now, and true if newer entries have superseded it. The periods of all non-voters end
+// together, since waking up costs an idle leader more than sending.
+func (n *CommitNotifier) skipRepetition(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) bool {
+	isIdle := args.PrevLogEntry > 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == args.PrevLogEntry
+	if !isIdle || !n.trans.isNonVoter(id) {
 		return false
 	}
 	n.mu.Lock()
-	defer n.mu.Unlock()
-	f := n.followers[id]
-	if f == nil || f.term != args.Term || f.address != to {
+	var last confirmation
+	if f := n.followers[id]; f != nil && f.term == args.Term && f.address == to && n.newest <= args.PrevLogEntry {
+		last = f.lastConfirmed
+	}
+	if n.appended == nil {
+		n.appended = make(chan struct{})
+	}
+	appended := n.appended
+	n.mu.Unlock()
+	if last.index != args.PrevLogEntry || last.commit != args.LeaderCommitIndex {
 		return false
 	}
-	last := f.lastConfirmed
-	isSame := last.index == args.PrevLogEntry && last.commit == args.LeaderCommitIndex
-	return isSame && time.Since(last.sent) < n.trans.config.HeartbeatTimeout/2
+	period := max(n.trans.config.HeartbeatTimeout/2, 1)
+	select {
+	case <-appended:
+		return true
+	case <-time.After(time.Until(last.sent.Add(period - last.sent.Sub(n.created)%period))):
+	case <-n.trans.ctx.Done():
+	}
+	return false
+}
+
+// signalAppended releases the messages in skipRepetition when entries up to index are appended.
+func (n *CommitNotifier) signalAppended(index uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.newest = index
+	if n.appended != nil {
+		close(n.appended)
+		n.appended = nil
+	}
 }
 
 // confirmation is a message of the Raft library that a follower has accepted.

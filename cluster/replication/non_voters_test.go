@@ -7,28 +7,33 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestOnlyNonVotersAreSparedRepeatedMessages(t *testing.T) {
+func TestOnlyRepetitionsToNonVotersWait(t *testing.T) {
 	for _, tt := range []struct {
-		rule       string
-		isNonVoter bool
-		timeout    time.Duration
-		commit     uint64
-		wantSent   bool
+		rule                    string
+		isNonVoter              bool
+		timeout                 time.Duration
+		confirmedCommit, commit uint64
+		wantSent                bool
 	}{
-		{"a voter gets every message", false, time.Hour, 0, true},
-		{"a non-voter gets no repetition", true, time.Hour, 0, false},
-		{"it gets a new commit index", true, time.Hour, 1, true},
-		{"it gets a repetition before its timeout", true, time.Nanosecond, 0, true},
+		{"a voter gets every message", false, time.Hour, 1, 1, true},
+		{"a repetition waits until an entry is appended", true, time.Hour, 1, 1, false},
+		{"or until the period ends", true, time.Millisecond, 1, 1, true},
+		{"a new commit index does not wait", true, time.Hour, 0, 1, true},
+		{"nor does a message before the last entry is committed", true, time.Hour, 0, 0, true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			f, leader, send := startFakeFollower(t)
 			leader.config.HeartbeatTimeout = tt.timeout
 			leader.IsNonVoter = func(raft.ServerID) bool { return tt.isNonVoter }
 			send(appendRequest(1, 1, 0))
-			send(appendRequest(2, 1, 0))
-			repeated := appendRequest(2, 1, 0)
-			repeated.LeaderCommitIndex = tt.commit
-			accepted := send(repeated)
+			empty := appendRequest(2, 1, 0)
+			empty.LeaderCommitIndex = tt.confirmedCommit
+			send(empty)
+			empty.LeaderCommitIndex = tt.commit
+			if !tt.wantSent {
+				defer appendContinually(leader.Notifier)()
+			}
+			accepted := send(empty)
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if sent := f.count == 3; !accepted || sent != tt.wantSent {
@@ -36,6 +41,22 @@ func TestOnlyNonVotersAreSparedRepeatedMessages(t *testing.T) {
 			}
 		})
 	}
+}
+
+// appendContinually signals that entry 1 is appended, until stop is called.
+func appendContinually(n *CommitNotifier) (stop func()) {
+	stopped := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-time.After(time.Millisecond):
+				n.signalAppended(1)
+			case <-stopped:
+				return
+			}
+		}
+	}()
+	return func() { close(stopped) }
 }
 
 func TestHeartbeatsToNonVotersAreDelayed(t *testing.T) {

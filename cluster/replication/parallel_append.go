@@ -167,6 +167,7 @@ func (f *follower) enqueue(m raft.AppendEntriesRequest) bool {
 // followers that have, or are being sent, all previous entries. On a follower it has no effect,
 // since no node accepts its entries in the term of its leader.
 func (n *CommitNotifier) AppendParallel(last raftlog.End, entries []*raft.Log) {
+	n.signalAppended(entries[len(entries)-1].Index)
 	term := entries[0].Term
 	if entries[0].Index != last.Index+1 || n.trans.isHalted() {
 		return

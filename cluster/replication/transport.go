@@ -118,7 +118,7 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 		MsgpackUseNewTimeFormat: true,
 	})
 	header := raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: t.EncodePeer(c.LocalID, t.LocalAddr())}
-	t.Notifier = &CommitNotifier{trans: t, header: header, followers: map[raft.ServerID]*follower{}}
+	t.Notifier = &CommitNotifier{trans: t, header: header, created: time.Now(), followers: map[raft.ServerID]*follower{}}
 	return t
 }
 
@@ -151,6 +151,9 @@ func (t *Transport) AppendEntries(
 	}
 	if isHeartbeat(args) {
 		t.delayHeartbeat(id, args.Term)
+	} else if t.Notifier.skipRepetition(id, target, args) {
+		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+		return nil
 	}
 	err, sent := errStalled, time.Now()
 	switch {
@@ -159,9 +162,6 @@ func (t *Transport) AppendEntries(
 	case t.Health.Stalled():
 	case isHeartbeat(args) && t.isDistant(id):
 		return t.sendHeartbeats(id, target, args, resp)
-	case t.Notifier.isRedundant(id, target, args):
-		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
-		return nil
 	case t.Notifier.answerFromPipeline(id, target, args, resp):
 		return nil
 	default:
