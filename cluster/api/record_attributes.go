@@ -68,6 +68,8 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 	switch {
 	case len(op.Data) == 0:
 		return endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
+	case b.Do == "disable" && op.Type == record.TypeView:
+		return endpoint.Invalidf("%s: records of views cannot be disabled; remove the record, and undo that to get it back", b.Name)
 	case options.Expires != 0 && b.Do != "remove-disabled":
 		return endpoint.Invalidf(`%s %s: %s sets no lease; use "expires" in the steps that add records instead of the parameter`,
 			b.Name, b.Type, b.Do)

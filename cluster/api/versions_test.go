@@ -211,6 +211,10 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 		{"enabling a served record does nothing", 7, []request{{"expires=1h", add}, {"", enable}}, "200", "expires"},
 		{"enabling keeps a lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", enable}}, "200", "expires"},
 		{"adding it twice ends the lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", add}, {"", add}}, "200", "!expires"},
+		{
+			"records of views cannot be disabled", 7,
+			[]request{{"", `{"do":"disable","name":"www.a.test","type":"VIEW","records":["office 60 A 10.0.0.1"]}`}}, "422", "!disabled",
+		},
 		{"an unfinished upgrade loses no owner", 6, []request{{"owner=ci", add}, {"owner=ci", disable}}, "422", "owned_by"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -219,7 +223,7 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 			for _, r := range tt.requests {
 				response = a.send("POST", "/changes?"+r.query, `{"ops":[`+r.step+`]}`)
 			}
-			a.expect(response, tt.status+" {")
+			a.expect(response, tt.status+" {", "!does not exist")
 			a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), tt.want)
 		})
 	}

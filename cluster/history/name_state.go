@@ -91,6 +91,12 @@ func (s *rrsetState) hasWritten() bool {
 	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.generated })
 }
 
+// hasChosenTTL reports whether an RRset serves only generated records whose TTL users can change. The
+// signer keeps the TTL of a DS RRset.
+func (s *rrsetState) hasChosenTTL(t record.Type) bool {
+	return t == record.TypeDS && !s.servesWritten() && len(s.served()) > 0
+}
+
 // attributes returns the claims and the note of the RRset as the store has them.
 func (s *rrsetState) attributes() record.Attributes {
 	a := record.Attributes{Note: record.Note{Comments: s.comments}}

@@ -482,6 +482,16 @@ func TestRollbackRestoresNoCommentWithoutItsPool(t *testing.T) {
 	}
 }
 
+func TestUndoRestoresNoCommentWithoutItsPool(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("set www 60 POOL 192.0.2.1; lease=5", "comment www rack 7", "remove www 60 POOL 192.0.2.1")
+	change := z.history()[0].Change
+	z.run("wait")
+	if _, err := z.undo(change, ""); err != nil || z.content() != "" {
+		t.Errorf("%v: got %s, want nothing", err, z.content())
+	}
+}
+
 func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add x 60 TXT x")

@@ -129,6 +129,9 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	if !past.servesWritten() && len(past.sigs) == 0 || servesForeign {
 		wanted.owner, wanted.servedTTL = current.owner, current.servedTTL
 	}
+	if past.hasChosenTTL(t) && wanted.hasChosenTTL(t) {
+		wanted.servedTTL = past.servedTTL
+	}
 	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
 	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return z.isForeign(r.Claim) })
 	if !past.hasWritten() || servesForeign || staysDisabled && hasForeign {

@@ -27,6 +27,7 @@ func (u *rrsetUndo) run() {
 	reverts := !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
 	u.conflict = u.conflict || overtaken && reverts // the removed record may have a replacement
 	u.undoTTL()
+	u.undoChosenTTL()
 	if u.conflict {
 		u.wanted, u.endedLeases, u.changedAgain = u.current, 0, true
 		return
@@ -87,6 +88,17 @@ func (u *rrsetUndo) undoTTL() {
 		u.changedAgain = u.changedAgain || changedTTL
 	default:
 		u.conflict = u.conflict || changedTTL || u.servesWrittenByChange()
+	}
+}
+
+// undoChosenTTL is undoTTL for generated records.
+func (u *rrsetUndo) undoChosenTTL() {
+	switch before, after, current := u.before.servedTTL, u.after.servedTTL, u.current.servedTTL; {
+	case !u.before.hasChosenTTL(u.t) || !u.wanted.hasChosenTTL(u.t) || len(u.after.served()) == 0 || before == after:
+	case current == after:
+		u.wanted.servedTTL = before
+	case current != before && !u.after.servesWritten():
+		u.conflict = true
 	}
 }
 

@@ -285,6 +285,12 @@ func (c *contentUndo) undoName(name record.Name) error {
 			}
 		}
 	}
+	for id, set := range wanted {
+		if id.t.Address() && len(set.records) == 0 && before.hasAddressSource() && !wanted.hasAddressSource() {
+			set.comments = nil // they describe the addresses of a source that does not return
+			wanted[id] = set
+		}
+	}
 	ptr := (rrsetID{t: record.TypePTR})
 	if !c.limited {
 		comments := current[ptr].comments

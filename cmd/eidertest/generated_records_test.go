@@ -2,6 +2,7 @@ package eidertest_test
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -87,6 +88,19 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	}
 	additions := func() int { return strings.Count(runEider(t, c, "changes", "--zone", "top.test"), "DS of") }
 	waitDS()
+	for _, reverse := range []func(before, change string){
+		func(_, change string) { runEider(t, c, "undo", change) },
+		func(before, _ string) { runEider(t, c, "zone", "rollback", "top.test", before) },
+	} {
+		want := runEider(t, c, "record", "list", "sub.top.test", "DS")
+		serial := regexp.MustCompile(`serial=(\d+)`).FindStringSubmatch(runEider(t, c, "record", "ttl", "sub.top.test", "DS", "77"))[1]
+		line := regexp.MustCompile(`serial=(\d+)\D+` + serial + ` change=(\d+)`).FindStringSubmatch(runEider(t, c,
+			"zone", "history", "top.test"))
+		reverse(line[1], line[2])
+		if got := runEider(t, c, "record", "list", "sub.top.test", "DS"); got != want {
+			t.Fatalf("the TTL was not restored:\n%swant\n%s", got, want)
+		}
+	}
 	for command, replace := range commands {
 		before, texts := additions(), []string{delegation + command + " TXT x\n"}
 		if command == "load" { // it is signed in steps

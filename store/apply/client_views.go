@@ -29,7 +29,7 @@ func (b *batchState) setViewRecords(tg target) error {
 		existing = b.viewRecords(&tg)
 	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
-	if len(next) == 0 && len(existing) == 0 { // a new TTL for records that do not exist
+	if len(next) == 0 && len(existing) == 0 || b.level >= level7 && !tg.replace && lacksAll(next, tg.data) { // a TTL for absent records
 		b.ch.absentTargets++
 		return nil
 	}
@@ -49,6 +49,23 @@ func (b *batchState) setViewRecords(tg target) error {
 	}
 	b.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
+}
+
+// lacksAll reports whether a list of VIEW records has none with the view and type of a given one.
+func lacksAll(list, given [][]byte) bool {
+	type rrset struct {
+		view string
+		t    record.Type
+	}
+	has := map[rrset]bool{}
+	for _, data := range list {
+		v, _ := record.SplitInView(data)
+		has[rrset{v.View, v.Type}] = true
+	}
+	return !slices.ContainsFunc(given, func(data []byte) bool {
+		v, _ := record.SplitInView(data)
+		return has[rrset{v.View, v.Type}]
+	})
 }
 
 // viewRecords returns a copy of the VIEW records of a name.

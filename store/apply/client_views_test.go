@@ -128,6 +128,33 @@ func TestRecordsOfViews(t *testing.T) {
 	}
 }
 
+func TestResultDescribesTheExistingRRset(t *testing.T) {
+	missing := record.InView{View: "office", Type: record.TypeAAAA, TTL: 5}
+	pool := storetest.Op(t, record.OpReplaceRRset, "pool.z.test. 3600 POOL 192.0.2.2")
+	pool.Flags = record.OpKeepTTL
+	for _, tt := range []struct {
+		rule string
+		op   record.Op
+		want record.Status
+	}{
+		{
+			"a TTL for a type that the view lacks",
+			record.Op{Kind: record.OpAdd, Owner: name("www.z.test."), Type: record.TypeView, Data: [][]byte{missing.RDataOf()}},
+			record.NotFound,
+		},
+		{"a pool that keeps its short TTL", pool, record.OK},
+	} {
+		s := storetest.Open(t)
+		s.LoadText(viewedZone)
+		s.Must(clientViews("office")...)
+		s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1", "pool.z.test. 60 POOL 192.0.2.1")...)
+		res := s.Apply(record.Change{Level: record.AttributesLevel, Ops: []record.Op{tt.op}})[0]
+		if res.Status != tt.want || res.Reason != "" {
+			t.Errorf("%s: got %v %q, want %v", tt.rule, res.Status, res.Reason, tt.want)
+		}
+	}
+}
+
 // After any change of a zone, clients of a view get the RRsets that follow from its VIEW records,
 // and other clients get none of them.
 func TestViewRRsetsMatchViewRecords(t *testing.T) {

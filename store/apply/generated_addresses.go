@@ -142,6 +142,10 @@ func (b *batchState) setSource(tg target) error {
 	if err := b.writeRRset(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
+	if tg.keepTTL && b.level >= level7 {
+		_, set := b.sourceAt(tg.z, tg.name)
+		tg.ttl = set.TTL()
+	}
 	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad && b.ch.warning == nil {
 		b.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
