@@ -179,38 +179,48 @@ func updateHost(c *endpoint.Call, host string, update *dynDNSRequest) (reply str
 	if err != nil {
 		return "", err
 	}
-	ops, isUnchanged, err := addressOps(c, name, update.addresses)
+	plan, err := planAddresses(c, name, update.addresses)
 	if err != nil {
 		return "", err
 	}
-	res, err := c.Submit(record.Change{Ops: ops})
+	res, err := c.Submit(record.Change{Ops: plan.ops})
 	switch {
+	case res.Cause == record.CauseGuard && plan.isUnchanged && !plan.isLeased: // it only refuses a lease for permanent records
+		return replyNoChange + " " + update.addressText(), nil
 	case err != nil:
 		return "", err
 	case res.HasConflict():
 		return "", dynDNSErrorf(replyNoHost, "%s", res.Reason)
-	case isUnchanged:
+	case plan.isUnchanged:
 		return replyNoChange + " " + update.addressText(), nil
 	}
 	return replyGood + " " + update.addressText(), nil
 }
 
-// addressOps returns the ops that give a name sorted addresses, and whether it has them already.
-func addressOps(c *endpoint.Call, name record.Name, addresses []netip.Addr) (ops []record.Op, isUnchanged bool, err error) {
+// addressPlan is the change that gives a name its addresses.
+type addressPlan struct {
+	ops         []record.Op
+	isUnchanged bool // the name has the addresses already
+	isLeased    bool // one of its current addresses has a lease
+}
+
+// planAddresses returns the plan for a name and its sorted addresses.
+func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (plan addressPlan, err error) {
 	all, err := c.Backend.Now()
 	if err != nil {
-		return nil, false, err
+		return plan, err
 	}
 	defer all.Close()
 	// In a parent zone, which the caller might be allowed to change, the records would not be served.
 	view := c.Restrict(all)
 	zone, ok := all.ZoneOf(name)
 	if !ok || !endpoint.IsZoneVisible(view, zone.Apex) {
-		return nil, false, dynDNSErrorf(replyNoHost, "%s is in no zone that %s may change", name, c.Caller.Who)
+		return plan, dynDNSErrorf(replyNoHost, "%s is in no zone that %s may change", name, c.Caller.Who)
 	}
 	if cut := hidingAncestor(all, zone, name); cut != "" {
-		return nil, false, dynDNSErrorf(replyRefused, "%s would not be served, because %s is delegated or has a DNAME", name, cut)
+		return plan, dynDNSErrorf(replyRefused, "%s would not be served, because %s is delegated or has a DNAME", name, cut)
 	}
+	var ops []record.Op
 	for _, a := range addresses {
 		t := record.TypeAAAA
 		if a.Is4() {
@@ -222,15 +232,21 @@ func addressOps(c *endpoint.Call, name record.Name, addresses []netip.Addr) (ops
 		op := &ops[len(ops)-1]
 		op.Data = append(op.Data, a.AsSlice())
 	}
-	isUnchanged = true
-	for i := range ops {
-		current := draft.RRsetIn(view, zone.ID, name, ops[i].Type)
-		if len(current.Data) > 0 {
-			ops[i].TTL = current.TTL
+	plan.isUnchanged = true
+	for _, replace := range ops {
+		switch stored := operator.ReadRRset(all, zone, name, replace.Type); {
+		case len(stored.Data) > 0:
+			replace.TTL, plan.isLeased = stored.TTL, plan.isLeased || stored.Claims.FirstExpiry() != 0
+		case len(stored.Note.Disabled) > 0:
+			replace.TTL = stored.Note.TTL
 		}
-		isUnchanged = isUnchanged && slices.EqualFunc(current.Data, ops[i].Data, slices.Equal)
+		current := draft.RRsetIn(view, zone.ID, name, replace.Type)
+		plan.isUnchanged = plan.isUnchanged && slices.EqualFunc(current.Data, replace.Data, slices.Equal)
+		add := replace // as in a DNS UPDATE, it renews or ends a lease, which a replacement would keep
+		add.Kind = record.OpAdd
+		plan.ops = append(plan.ops, add, replace)
 	}
-	return ops, isUnchanged, nil
+	return plan, nil
 }
 
 // hidingAncestor returns the zone cut or the DNAME that hides the addresses of a name, or "". Glue is

@@ -104,6 +104,14 @@ func TestDynDNS(t *testing.T) {
 		"200 nohost; dnserr; nohost; notfqdn; notfqdn")
 	want("wide", "hostname=sub.zone.test,a.sub.zone.test,a.old.zone.test", "200 dnserr; dnserr; dnserr")
 	want("wide", "hostname=slow.zone.test&myip=192.0.2.5", "200 nochg 192.0.2.5")
+	runLines(t, c, "record add leased.other.test A 192.0.2.6 --expires 1h", "record add fixed.other.test A 192.0.2.7")
+	want("wide", "hostname=leased.other.test&myip=192.0.2.6", "200 nochg 192.0.2.6")
+	if out := run(t, c, "record", "list", "leased.other.test"); strings.Contains(out, "expires") {
+		t.Errorf("an update without a lease has left the old one running: %s", out)
+	}
+	runLines(t, c, "owner set token:acme fixed.other.test", "zone set other.test guard=removals<30%",
+		"acl add --zone other.test --token acme --allow update --own --expires 1d")
+	want("acme", "hostname=fixed.other.test&myip=192.0.2.7", "200 nochg 192.0.2.7")
 	want(home, update+strings.Repeat("&hostname=a.zone.test", 20), "200 numhost")
 	want(home, update, "200 badagent", "Sec-Fetch-Site", "cross-site")
 	want(home, update, "200 badagent", "Host", "dyn.example.com") // unencrypted from another host

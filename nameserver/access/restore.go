@@ -56,8 +56,12 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 		return plan, err
 	}
 	if limit := ruleList.Capacity(current); len(wantedKeys) > limit || len(wantedRules) > limit {
-		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; "+
-			"remove some from the cluster", len(wantedKeys), len(wantedRules), limit)
+		advice := "remove some from the cluster"
+		if limit < ruleList.Limit {
+			advice += ", or raise the limit: upgrade all nodes, and run `eider cluster upgrade finish`"
+		}
+		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; %s",
+			len(wantedKeys), len(wantedRules), limit, advice)
 	}
 	w := newSlotWriter(current, slices.Concat(keys, rules))
 	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
