@@ -95,7 +95,7 @@ func outdatedMNAMEs(
 		}
 		mname := mnameOf(view, zone)
 		home, ok := view.ZoneOf(mname)
-		if !ok { // its addresses are unknown
+		if !ok || isAnsweredElsewhere(view, home, mname) { // its addresses are unknown
 			continue
 		}
 		node, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
@@ -132,19 +132,50 @@ func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[strin
 	return node, false
 }
 
+// isAnsweredElsewhere reports whether a CNAME record, a DNAME record or a delegation determines the
+// addresses of a name in a zone.
+func isAnsweredElsewhere(view operator.Reader, zone record.Zone, name record.Name) bool {
+	has := func(owner record.Name, t record.Type) bool {
+		return len(draft.RRsetIn(view, zone.ID, owner, t).Data) > 0
+	}
+	for at := name; !at.Equal(zone.Apex); at = at.Parent() {
+		if has(at, record.TypeNS) || has(at.Parent(), record.TypeDNAME) {
+			return true
+		}
+	}
+	return has(name, record.TypeCNAME)
+}
+
 // mnameCommand returns the command that corrects the MNAME of a zone. home is the zone that contains
 // the MNAME.
 func mnameCommand(view operator.Reader, zone, home record.Zone, mname record.Name) string {
 	text := func(name record.Name) string { return strings.TrimSuffix(name.String(), ".") }
-	servers := draft.RRsetIn(view, home.ID, home.Apex, record.TypeNS).Data
-	isServer := slices.ContainsFunc(servers, func(data []byte) bool { return mname.Equal(record.Name(data)) })
-	switch {
-	case !isServer && mnameOf(view, home).Equal(mname):
+	hasOtherPurpose := isNameServer(view, home, mname) || mname.Equal(home.Apex) || mname.Wildcard()
+	if !hasOtherPurpose && mnameOf(view, home).Equal(mname) && view.ZoneSetting(home.Apex, record.ZoneSecondary) == nil {
 		return "eider zone mname " + text(home.Apex) + " " + text(mname)
-	case zonefile.IsReverse(zone.Apex): // a name in a forward zone
-		return "eider zone mname " + text(zone.Apex) + " NAME"
 	}
-	return "eider zone mname " + text(zone.Apex) + " update." + text(zone.Apex)
+	if !zonefile.IsReverse(zone.Apex) { // a reverse zone needs a name in a forward zone
+		for _, label := range [...]string{"update", "update2", "update3"} {
+			name, err := record.ParseName(label + "." + text(zone.Apex))
+			if err == nil && isUnused(view, zone, name) {
+				return "eider zone mname " + text(zone.Apex) + " " + text(name)
+			}
+		}
+	}
+	return "eider zone mname " + text(zone.Apex) + " NAME"
+}
+
+func isNameServer(view operator.Reader, zone record.Zone, name record.Name) bool {
+	servers := draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeNS).Data
+	return slices.ContainsFunc(servers, func(data []byte) bool { return name.Equal(record.Name(data)) })
+}
+
+// isUnused reports whether `eider zone mname` can give addresses to a name in a zone.
+func isUnused(view operator.Reader, zone record.Zone, name record.Name) bool {
+	if home, _ := view.ZoneOf(name); home.ID != zone.ID {
+		return false
+	}
+	return len(addressesOf(view, zone, name)) == 0 && !isNameServer(view, zone, name) && !isAnsweredElsewhere(view, zone, name)
 }
 
 func mnameOf(view operator.Reader, zone record.Zone) (mname record.Name) {

@@ -49,3 +49,24 @@ func TestOutdatedMNAMEs(t *testing.T) {
 		}
 	}
 }
+
+func TestMNAMECommandIsAccepted(t *testing.T) {
+	nodes := []NodeStatus{{ID: "n1", QueryAddrs: []string{"10.0.0.1:53"}}, {ID: "n2", QueryAddrs: []string{"10.0.0.2:53"}}}
+	for _, tt := range []struct{ rule, mname, records, want string }{
+		{"a name with addresses is in use", "ns1", "update A 10.0.0.7", "update2.a.test"},
+		{"a name server is in use", "ns1", "@ NS update", "update2.a.test"},
+		{"an alias and a delegation are in use", "ns1", "update CNAME ns1\nupdate2 NS ns1", "update3.a.test"},
+		{"the apex keeps its addresses", "@", "@ A 10.0.0.1", "update.a.test"},
+		{"addresses below a delegation are unknown", "u.sub", "sub NS ns.example.", ""},
+		{"addresses of an alias are unknown", "u", "u CNAME u.example.", ""},
+	} {
+		view := storetest.View(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA "+tt.mname+" h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n"+tt.records+"\n")
+		got := ""
+		for _, m := range new(MNAMEChecker).Check(view, nodes, nil, func(record.Name) bool { return true }) {
+			got += strings.TrimPrefix(m.Command, "eider zone mname a.test ")
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
+		}
+	}
+}

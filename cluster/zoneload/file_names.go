@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,6 +63,9 @@ func OriginFromFileName(path string) record.Name {
 	return name
 }
 
+// networkShape matches text that is meant as a prefix, but not the name of a classless zone (RFC 2317).
+var networkShape = regexp.MustCompile(`^([0-9.]+|[[:xdigit:]]*:[[:xdigit:]:.]*)/[0-9]*\.?$`)
+
 // ParseNewZone parses the name of a new zone. Addresses, prefixes and URLs are errors. For an
 // address or a prefix, the error suggests the reverse zone.
 func ParseNewZone(text string) (record.Name, error) {
@@ -71,6 +75,8 @@ func ParseNewZone(text string) (record.Name, error) {
 		return "", err
 	case reverse != "":
 		return "", fmt.Errorf("%s is an address; its reverse zone is %s", text, reverse)
+	case networkShape.MatchString(text):
+		return "", fmt.Errorf("invalid network %q; for example 192.168.1.0/24 or fd00:1::/64", text)
 	case strings.Contains(text, "://"):
 		return "", fmt.Errorf("%s is a URL; expected a zone name, for example example.com", text)
 	}

@@ -1,18 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // soaPrimary is the MNAME of a zone, to which clients send DNS updates (RFC 2136 section 4).
@@ -26,6 +26,9 @@ func parseMNAME(apex record.Name, text string) (soaPrimary, error) {
 	names, addresses, err := parseNameServers(apex, []string{text})
 	if err != nil {
 		return soaPrimary{}, err
+	}
+	if names[0].Wildcard() {
+		return soaPrimary{}, fmt.Errorf("%s is a wildcard; expected the name of a host", names[0])
 	}
 	return soaPrimary{apex, names[0], addresses}, nil
 }
@@ -48,14 +51,13 @@ func (p soaPrimary) inSOA(soa []byte) (changed []byte, previous record.Name) {
 }
 
 // addressOps returns the operations that add the addresses of the name, if it is in the zone.
-// servers is the rdata of the zone's NS records. inUse reports whether the name has addresses that
-// serve another purpose.
-func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, servers [][]byte, inUse bool) ([]record.Op, error) {
+// isCurrent reports whether the name is already the MNAME, whose addresses may be replaced.
+func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rrsetReader, isCurrent bool) ([]record.Op, error) {
 	if !p.name.In(p.apex) {
 		return nil, nil
 	}
-	if inUse || slices.ContainsFunc(servers, func(data []byte) bool { return p.name.Equal(record.Name(data)) }) {
-		return nil, fmt.Errorf("%s is a name server or has addresses already; choose an unused name", p.name)
+	if err := p.checkName(ctx, node, read); err != nil {
+		return nil, err
 	}
 	adds := p.addresses
 	if len(adds) == 0 {
@@ -68,7 +70,22 @@ func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, servers
 			adds = append(adds, addAddressOp(p.name, addr))
 		}
 	}
+	existing, err := read.addresses(p.name)
+	if err != nil {
+		return nil, err
+	}
+	isSame := len(existing) == len(adds) && len(withoutAdded(existing, adds)) == 0
+	if len(existing) > 0 && !isCurrent && !isSame {
+		return nil, fmt.Errorf("%s has other addresses already; choose an unused name", p.name)
+	}
 	return adds, nil
+}
+
+// withoutAdded returns those of the addresses that no operation adds.
+func withoutAdded(addresses []netip.Addr, adds []record.Op) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(addresses), func(addr netip.Addr) bool {
+		return slices.ContainsFunc(adds, func(op record.Op) bool { return bytes.Equal(op.Data[0], addr.AsSlice()) })
+	})
 }
 
 // addToNewZone adds the MNAME and its addresses to the operations that create the zone.
@@ -76,42 +93,20 @@ func (p soaPrimary) addToNewZone(ctx context.Context, node *client.Client, ops [
 	if slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary }) {
 		return nil, errors.New("a secondary zone gets its SOA record from the primary")
 	}
-	inUse := slices.ContainsFunc(ops, func(op record.Op) bool {
-		return op.Kind == record.OpAdd && op.Owner.Equal(p.name) && (op.Type == record.TypeA || op.Type == record.TypeAAAA)
-	})
-	addresses, err := p.addressOps(ctx, node, ops[0].Data[1:], inUse)
+	addresses, err := p.addressOps(ctx, node, newZoneReader(ops), false)
 	ops[0].Data[0], _ = p.inSOA(ops[0].Data[0])
 	return append(ops, addresses...), err
-}
-
-// readRRset returns the records of a name and type.
-func readRRset(ctx context.Context, node *client.Client, name record.Name, t record.Type) (set record.RRset, err error) {
-	_, err = node.Records(ctx, client.Filter{Owner: name, Type: t}, func(r history.Record) error {
-		data, err := zonefile.ParseRData(t, r.RData)
-		set.TTL, set.Data = r.TTL, append(set.Data, data)
-		return err
-	})
-	return set, err
 }
 
 func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soaPrimary) error {
 	if _, err := node.Zone(ctx, p.apex); err != nil {
 		return err
 	}
-	sets := map[record.Type]record.RRset{}
-	for t, name := range map[record.Type]record.Name{
-		record.TypeSOA: p.apex, record.TypeNS: p.apex, record.TypeA: p.name, record.TypeAAAA: p.name,
-	} {
-		if !name.In(p.apex) {
-			continue
-		}
-		set, err := readRRset(ctx, node, name, t)
-		if err != nil {
-			return err
-		}
-		sets[t] = set
+	read := zoneReader(ctx, node, p.apex)
+	soa, err := read(p.apex, record.TypeSOA)
+	if err != nil {
+		return err
 	}
-	soa := sets[record.TypeSOA]
 	if len(soa.Data) != 1 {
 		return fmt.Errorf("zone %s has no SOA record", p.apex)
 	}
@@ -120,26 +115,46 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 	if previous != p.name {
 		changed = record.WithSerial(changed, numbers.Serial+1)
 	}
-	hasAddresses := len(sets[record.TypeA].Data)+len(sets[record.TypeAAAA].Data) > 0
-	addresses, err := p.addressOps(ctx, node, sets[record.TypeNS].Data, hasAddresses && !previous.Equal(p.name))
+	adds, err := p.addressOps(ctx, node, read, previous.Equal(p.name))
+	if err != nil {
+		return err
+	}
+	existing, err := read.addresses(p.name)
 	if err != nil {
 		return err
 	}
 	ops := []record.Op{{Kind: record.OpAdd, Owner: p.apex, Type: record.TypeSOA, TTL: soa.TTL, Data: [][]byte{changed}}}
+	ops = append(ops, p.replaceOps(existing, adds)...)
+	sameSOA := record.Precondition{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}
+	status, err := proposeChange(ctx, c, node, ops, sameSOA)
+	if status != record.OK {
+		return err
+	}
+	if dryRunOf(c) == nil { // a dry run lists the differences
+		for _, addr := range withoutAdded(existing, adds) {
+			printNotice(c, "removed the address %s of %s", addr, p.name)
+		}
+	}
+	if len(existing) == 0 {
+		p.noteWildcard(c, read)
+	}
+	return err
+}
+
+// replaceOps returns the operations that replace the existing addresses of the name.
+func (p soaPrimary) replaceOps(existing []netip.Addr, adds []record.Op) (ops []record.Op) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		replace := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpKeepTTL, Owner: p.name, Type: t}
-		for _, add := range addresses {
+		for _, add := range adds {
 			if add.Type == t {
 				replace.TTL, replace.Data = add.TTL, append(replace.Data, add.Data...)
 			}
 		}
 		if len(replace.Data) > 0 {
 			ops = append(ops, replace)
-		} else if len(sets[t].Data) > 0 {
+		} else if slices.ContainsFunc(existing, func(addr netip.Addr) bool { return addr.Is4() == (t == record.TypeA) }) {
 			ops = append(ops, record.Op{Kind: record.OpRemoveRRset, Owner: p.name, Type: t})
 		}
 	}
-	sameSOA := record.Precondition{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}
-	_, err = proposeChange(ctx, c, node, ops, sameSOA)
-	return err
+	return ops
 }
