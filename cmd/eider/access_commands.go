@@ -128,7 +128,8 @@ func aclCommands() *cli.Command {
 		clientCommand("remove", "remove an access rule", "NUMBER",
 			helpText("`eider acl list` shows the numbers. The next new rule reuses the number.",
 				"eider acl remove 3", "eider acl remove 3 --zone example.net"),
-			requestFlags(zoneNameFlag("remove only this `ZONE` from the rule")), ruleNumberArg, removeRule))
+			requestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"}),
+			ruleNumberArg, removeRule))
 }
 
 func tokenCommands() *cli.Command {

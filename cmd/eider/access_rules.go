@@ -86,24 +86,38 @@ func warnMatchingTokens(c *cli.Context, node *client.Client, added *access.Rule)
 	}
 }
 
-// removeRule removes an access rule, or only the zone of --zone from it.
+// removeRule removes an access rule, or only the zones of --zone from it.
 func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int) error {
 	if !c.IsSet("zone") {
 		return runChange((*client.Client).RemoveRule)(ctx, c, node, id)
-	}
-	apex, err := zonefile.ParseName(c.String("zone"))
-	if err != nil {
-		return usageErrorf(c, "--zone: %w", err)
 	}
 	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(rules, func(r access.Rule) bool { return r.ID == id && !r.NamesZone(apex) }) {
-		return fmt.Errorf("rule %d does not name the zone %s; `eider acl list` shows its zones", id, apex)
+	var zones []record.Name
+	for _, text := range splitLists(c.StringSlice("zone")) {
+		apex, err := zonefile.ParseName(text)
+		if err != nil {
+			return usageErrorf(c, "--zone: %w", err)
+		}
+		if slices.ContainsFunc(rules, func(r access.Rule) bool { return r.ID == id && !r.NamesZone(apex) }) {
+			return fmt.Errorf("rule %d does not name the zone %s; `eider acl list` shows its zones", id, apex)
+		}
+		if !slices.ContainsFunc(zones, apex.Equal) {
+			zones = append(zones, apex)
+		}
 	}
-	done, err := node.RemoveRuleZone(ctx, id, apex)
-	return printChanged(c, done, err)
+	if len(zones) == 0 {
+		return usageErrorf(c, "--zone is empty; to remove the whole rule, omit it")
+	}
+	for _, apex := range zones {
+		done, err := node.RemoveRuleZone(ctx, id, apex)
+		if err := printChanged(c, done, err); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, audit.RuleText(r)) }
