@@ -162,7 +162,7 @@ func writeKnotResolver(w io.Writer, zones []string, nodes []netip.AddrPort) erro
 // writeRecursor writes a forward-zones-file. That file cannot contain negative trust anchors, so
 // its comment has Lua code that derives them from it.
 func writeRecursor(w io.Writer, zones []string, nodes []netip.AddrPort) error {
-	fmt.Fprint(w, "# Name this file in forward-zones-file, and add this line to the lua-config-file:\n",
+	fmt.Fprint(w, "# Name this file in forward-zones-file, and add this line to the lua-config-file, with its path as FILE:\n",
 		`# for line in io.lines("FILE") do local zone = line:match("^([^#=]+)=") if zone then addNTA(zone) end end`, "\n")
 	var servers []string
 	for _, at := range nodes {

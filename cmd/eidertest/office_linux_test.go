@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -150,6 +151,7 @@ func TestManualOffice(t *testing.T) {
 	}
 	for range officeServers {
 		o.kill(leasing.host)
+		checkDnsmasqNeedsNoRetry(t, leasing.host)
 		waitUpdate := startUpdate(leasing.host + ".home.arpa")
 		o.waitResolved(other.poolPrefix, other.resolver, officeWitness)
 		waitUpdate()
@@ -172,6 +174,19 @@ func TestManualOffice(t *testing.T) {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), resolver+":53")
 				return err == nil && r.Rcode == dns.RcodeNameError
 			}))
+		}
+	}
+}
+
+// checkDnsmasqNeedsNoRetry checks that dnsmasq answers the first query for uncached names while a
+// host is down.
+func checkDnsmasqNeedsNoRetry(t *testing.T, down string) {
+	t.Helper()
+	client := dns.Client{Timeout: 9 * time.Second} // dnsmasq never repeats a query
+	for _, label := range []string{"a", "b", "c"} {
+		query := new(dns.Msg).SetQuestion(label+"."+down+".home.arpa.", dns.TypeA)
+		if r, _, err := client.Exchange(query, officeWitness+":53"); err != nil || r.Rcode != dns.RcodeNameError {
+			t.Errorf("dnsmasq without %s: %v\n%v", down, err, r)
 		}
 	}
 }
