@@ -34,7 +34,7 @@ func backupVerifyCommand() *cli.Command {
 		helpText("With --deep it restores the backup into a temporary node in $TMPDIR, and compares the result with the backup. "+
 			"That node answers no queries and contacts no other server.\n"+
 			"Status 1: the backup is damaged or cannot be restored completely. "+
-			"Status 3: the temporary node could not be started, or the test was interrupted.",
+			"Status 3: $TMPDIR is unusable or full, the temporary node could not be started, or the test was interrupted.",
 			"eider backup verify eider.backup",
 			"eider backup verify --deep --secret-file /etc/eider/secret.key eider.backup"),
 		[]cli.Flag{
@@ -114,7 +114,7 @@ func verifyBackup(c *cli.Context) error {
 	case hasSecret && c.Bool(withoutKeys):
 		return usageErrorf(c, "use only one of --%s and --%s", flagSecretFile, withoutKeys)
 	case c.Bool("deep"):
-		return withRestorer(c, (*restorer).testBackup)
+		return verifyDeeply(c)
 	case hasSecret || c.Bool(withoutKeys):
 		return usageErrorf(c, "--%s and --%s require --deep", flagSecretFile, withoutKeys)
 	}

@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -24,11 +29,42 @@ type testedBackup struct {
 	NotRestored []omission `json:"not_restored"`
 }
 
-// testBackup runs `eider backup verify --deep`.
+// verifyDeeply runs `eider backup verify --deep`.
+func verifyDeeply(c *cli.Context) error {
+	probe, err := os.MkdirTemp("", "eider-verify-")
+	if err == nil {
+		err = os.Remove(probe)
+	}
+	if err != nil {
+		return untested(c, "cannot create temporary files: %v; set TMPDIR to a writable directory", err)
+	}
+	err = withRestorer(c, (*restorer).testBackup)
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return untested(c, "%s has too little free space; set TMPDIR to a directory with more", os.TempDir())
+	}
+	return err
+}
+
+// untested prints why the test has no result, and returns its exit status.
+func untested(c *cli.Context, format string, a ...any) error {
+	printNotice(c, "backup verify: the backup was not tested: "+format, a...)
+	return statusError(exitUntested)
+}
+
+// lacksSpace reports whether a full disk may have caused a failure of the temporary node, whose
+// errors do not show that. A failed step has already removed its files, which are up to three copies
+// of the data and a checkpoint.
+func (r *restorer) lacksSpace() bool {
+	const emptyNode = 8 << 20 // bytes
+	free, ok := newfile.FreeSpace(os.TempDir())
+	return ok && free < 4*uint64(r.file.Size)+emptyNode
+}
+
+// testBackup restores the backup into a temporary node, and prints the result.
 func (r *restorer) testBackup() error {
 	c, secretFile := r.c, r.c.String(flagSecretFile)
 	if secretFile != "" {
-		if err := access.CheckSecret(secretFile); err != nil {
+		if err := access.CheckSecretForNode(secretFile); err != nil {
 			return usageErrorf(c, "--%s: %w", flagSecretFile, err)
 		}
 	} else if !c.Bool(withoutKeys) && r.hasEncryptedKeys() {
@@ -36,12 +72,15 @@ func (r *restorer) testBackup() error {
 			"or use --%s", flagSecretFile, withoutKeys)
 	}
 	temporary, err := node.StartTemporary(c.Context, secretFile, currentBuild().Version)
+	if err != nil && r.lacksSpace() {
+		return syscall.ENOSPC
+	}
 	if err != nil {
-		printNotice(c, "backup verify: cannot start a temporary node: %v", err)
-		return statusError(exitUntested)
+		return untested(c, "cannot start a temporary node: %v", err)
 	}
 	r.node, r.isTest, r.withCredentials, r.patience = client.New(temporary.Socket), true, true, restorePatience
 	report, err := r.restoreForTest(c.Context)
+	isDiskFull := (err != nil || r.failures > 0) && r.lacksSpace()
 	r.node.Close()
 	if err := temporary.Close(); err != nil {
 		printWarning(c, "cannot remove the data of the temporary node: %v", err)
@@ -49,6 +88,9 @@ func (r *restorer) testBackup() error {
 	if err != nil && c.Context.Err() != nil {
 		printNotice(c, "backup verify: the test was interrupted")
 		return statusError(exitUntested)
+	}
+	if isDiskFull {
+		return syscall.ENOSPC
 	}
 	if err != nil {
 		return fmt.Errorf("the backup cannot be restored: %w", err)

@@ -47,6 +47,15 @@ func openEditor(c *cli.Context, path string) error {
 	return nil
 }
 
+// promptWriter returns the stream for questions: standard error, unless only standard output is a
+// terminal.
+func promptWriter(c *cli.Context) io.Writer {
+	if !isInteractive(unescaped(c.App.ErrWriter)) && isInteractive(unescaped(c.App.Writer)) {
+		return c.App.Writer
+	}
+	return c.App.ErrWriter
+}
+
 // promptChoice asks a question until the answer starts with one of the letters. At the end of the
 // input or of ctx it returns the last letter.
 func promptChoice(ctx context.Context, c *cli.Context, question, letters string) byte {
@@ -55,7 +64,7 @@ func promptChoice(ctx context.Context, c *cli.Context, question, letters string)
 		err  error
 	}
 	for {
-		fmt.Fprintf(c.App.ErrWriter, "%s ", question)
+		fmt.Fprintf(promptWriter(c), "%s ", question)
 		answers := make(chan answer, 1)
 		go func() { // after Ctrl-C it blocks in Read until the process exits
 			text, err := readLine(c.App.Reader)
@@ -71,7 +80,7 @@ func promptChoice(ctx context.Context, c *cli.Context, question, letters string)
 			return text[0]
 		}
 		if a.err != nil {
-			fmt.Fprintln(c.App.ErrWriter)
+			fmt.Fprintln(promptWriter(c))
 			return letters[len(letters)-1]
 		}
 	}

@@ -95,6 +95,7 @@ func withRestorer(c *cli.Context, do func(*restorer) error) error {
 		c: c, file: f, view: f.Store.View(), patience: c.Duration(flagRetryFor),
 		savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
 		keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
+		loadedCatalogs: map[record.Name]zoneload.Loaded{},
 	}
 	zones, err := zonesToRestore(c, r.view)
 	for i := range zones {
@@ -145,6 +146,8 @@ type restorer struct {
 	copyRules      []access.Rule                // see planCopy
 	deferredLeases map[recordID]bool            // see leasesForContent
 	failures       int
+
+	loadedCatalogs map[record.Name]zoneload.Loaded // see printCatalog
 
 	patience        time.Duration // see retryWithoutLeader
 	withCredentials bool
@@ -390,10 +393,14 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 			} else {
 				o.Note = cmp.Or(o.Note, r.remainingSteps(zone))
 			}
-			if !r.isTest {
-				printLoaded(r.c, o)
-			} else if o.Err != nil {
+			switch {
+			case r.isTest && o.Err != nil:
 				printNotice(r.c, "restore: %v", o.Err)
+			case r.isTest:
+			case o.Err == nil && r.isCatalogProducer(zone):
+				r.loadedCatalogs[zone.Apex.Lower()] = o
+			default:
+				printLoaded(r.c, o)
 			}
 			return nil
 		},

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
@@ -41,7 +42,7 @@ func (r *restorer) confirm(ctx context.Context) error {
 	if len(actions) == 0 {
 		return nil
 	}
-	printNotice(c, "the backup of %s will %s; --dry-run shows the differences",
+	fmt.Fprintf(promptWriter(c), "eider: the backup of %s will %s; --dry-run shows the differences\n",
 		r.file.Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
 	if promptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {
 		return errors.New("nothing was changed, since the restore was not confirmed")

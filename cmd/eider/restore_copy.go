@@ -92,7 +92,11 @@ func (r *restorer) restrictCopy(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("access rules of zone %s: %w", rule.Zone, err)
 		}
-		printNotice(r.c, "restore: added an access rule for the copy: %s", audit.RuleText(rule))
+		verb := "added"
+		if dryRunOf(r.c) != nil {
+			verb = "would add"
+		}
+		printNotice(r.c, "restore: %s an access rule for the copy: %s", verb, audit.RuleText(rule))
 	}
 	return nil
 }

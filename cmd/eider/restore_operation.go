@@ -37,7 +37,8 @@ func (r *restorer) restoreOverrides(ctx context.Context) error {
 	})
 }
 
-// restoreCleanup restores the automatic removal of failed nodes.
+// restoreCleanup restores the automatic removal of failed nodes. A cluster in which it was turned
+// off cannot be distinguished from one in which it was never set.
 func (r *restorer) restoreCleanup(ctx context.Context) error {
 	delay := cluster.MembersIn(r.view.Setting).Cleanup
 	if delay == 0 || dryRunOf(r.c) != nil { // a sandbox has no members; see finalState
@@ -54,6 +55,9 @@ func (r *restorer) restoreCleanup(ctx context.Context) error {
 	if err != nil {
 		r.failures++
 		printNotice(r.c, "restore: %v; to set it later: eider cluster cleanup %v", err, delay)
+	} else if !r.isTest {
+		printNotice(r.c, "restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
+			"to turn it off: eider cluster cleanup off", delay)
 	}
 	return nil
 }

@@ -139,9 +139,20 @@ func (r *restorer) report(after statediff.State) restoreReport {
 	for _, d := range differences {
 		if d.Change != statediff.Added {
 			report.NotRestored = append(report.NotRestored, omission{d, r.reasonFor(d)})
+		} else if r.staysSigned(d) {
+			d.Change, d.Name = statediff.Changed, "dnssec=off"
+			report.NotRestored = append(report.NotRestored, omission{d, "the zone stays signed, since its parent may have a DS record"})
 		}
 	}
 	return report
+}
+
+// staysSigned reports whether an added item is the DNSSEC setting of a zone that is unsigned in the
+// backup.
+func (r *restorer) staysSigned(d statediff.Difference) bool {
+	apex, _ := record.ParseName(d.Zone) // was formatted from a name
+	key, _, _ := strings.Cut(d.Name, "=")
+	return d.Kind == statediff.Settings && key == "dnssec" && r.view.ZoneSetting(apex, record.ZoneDNSSEC) == nil
 }
 
 // reasonFor returns the reason why an item was not restored, or "" if it should have been.

@@ -122,6 +122,7 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 			printNotice(r.c, "restore: catalog %s lacks %s, which consumers would delete; "+
 				"the catalog keeps a serial that consumers ignore. To complete it: eider restore %s",
 				zone.Apex, operator.Count(n, "member zone"), r.c.Args().First())
+			r.printCatalog(ctx, zone)
 			continue
 		}
 		now, err := r.node.Zone(ctx, zone.Apex)
@@ -147,8 +148,22 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 		if err := r.propose(ctx, "serial of catalog "+zone.Apex.String(), ops); err != nil {
 			return err
 		}
+		r.printCatalog(ctx, zone)
 	}
 	return nil
+}
+
+// printCatalog prints the result of loading a catalog, with its current serial in place of the
+// staleSerial of the load.
+func (r *restorer) printCatalog(ctx context.Context, zone *savedZone) {
+	loaded, ok := r.loadedCatalogs[zone.Apex.Lower()]
+	if !ok {
+		return
+	}
+	if now, err := r.node.Zone(ctx, zone.Apex); err == nil {
+		loaded.Serial, loaded.Index = now.Serial, now.Index
+	}
+	printLoaded(r.c, loaded)
 }
 
 // missingMembers returns the number of zones in the backup that are members of a catalog and were

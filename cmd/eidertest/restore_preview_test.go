@@ -64,6 +64,37 @@ func TestRestoreKeepsNewerCredentialsAndOverrides(t *testing.T) {
 	waitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "192.0.2.2")
 }
 
+func TestRestoreReportsWhatItDoes(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it signs its own zone")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, c, "key init-secret", "cluster cleanup 24h", "zone create catalog.test catalog=producer notify=off",
+		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query", "backup saved",
+		"cluster cleanup off", "zone set zone.test dnssec=on", "zone delete catalog.test")
+	const staysSigned = "not restored: zone settings of zone.test. (dnssec=off); the zone stays signed"
+	var out string
+	for _, tt := range []struct {
+		options string
+		want    []string
+	}{
+		{"--dry-run --zone zone.test --as copy.test", []string{"would add an access rule"}},
+		{"--dry-run", []string{staysSigned, "+ cluster cleanup"}},
+		{"", []string{staysSigned, "to turn it off: eider cluster cleanup off"}},
+	} {
+		out = run(t, c, strings.Fields("restore "+tt.options+" saved")...)
+		for _, want := range tt.want {
+			if !strings.Contains(out, want) {
+				t.Errorf("restore %s lacks %q:\n%s", tt.options, want, out)
+			}
+		}
+	}
+	var catalog struct{ Serial uint32 }
+	must(t, json.Unmarshal([]byte(run(t, c, "zone", "show", "--json", "catalog.test")), &catalog))
+	if !strings.Contains(out, fmt.Sprintf("zone=catalog.test. serial=%d ", catalog.Serial)) {
+		t.Errorf("the catalog has serial %d:\n%s", catalog.Serial, out)
+	}
+}
+
 // countContacts returns a port of the test, and the number of packets and connections that reach it.
 func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
 	ports, err := eidertest.FreePorts(1)
@@ -106,6 +137,10 @@ func TestDeepVerification(t *testing.T) {
 	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))
+	secret, err := os.ReadFile(filepath.Join(c.Dir, "secret.key"))
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(c.Dir, "public.key"), secret, 0o600))
+	must(t, os.Chmod(filepath.Join(c.Dir, "public.key"), 0o644))
 	before := contacts.Load()
 	for _, tt := range []struct {
 		rule, args string
@@ -120,12 +155,15 @@ func TestDeepVerification(t *testing.T) {
 			"--secret-file " + filepath.Join(other.Dir, "secret.key") + " saved", 1, "example.org",
 		},
 		{"the secret must decrypt TSIG keys", "--secret-file secret.key " + filepath.Join(other.Dir, "keys"), 1, "TSIG key ddns."},
+		{"a readable secret is not a wrong one", "--secret-file public.key saved", 2, "chmod 600"},
+		{"a pipe is not a wrong secret", "--secret-file /dev/stdin saved", 2, "not a regular file"},
 		{"a damaged backup fails", "--without-keys damaged", 1, "damaged or incomplete"},
 	} {
 		dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
 		must(t, err)
 		cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
 		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
+		cmd.Stdin = strings.NewReader(string(secret))
 		out, _ := cmd.CombinedOutput()
 		isOneLine := strings.Count(string(out), "\n") == 1
 		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || tt.status == 0 && !isOneLine {
@@ -134,6 +172,11 @@ func TestDeepVerification(t *testing.T) {
 		if err := os.Remove(dir); err != nil {
 			t.Errorf("%s: temporary files remain: %v", tt.rule, err)
 		}
+	}
+	cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
+	cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+filepath.Join(c.Dir, "missing"))
+	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "set TMPDIR") {
+		t.Errorf("a missing directory: %v: %s", cmd.ProcessState, out)
 	}
 	if n := contacts.Load() - before; n > 0 {
 		t.Errorf("the temporary node has contacted another server %d times", n)

@@ -1,6 +1,8 @@
 package eidertest_test
 
 import (
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,14 +30,16 @@ func TestRestoreAsksOnlyInATerminal(t *testing.T) {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, tt.option, "saved")
 		cmd.Dir, cmd.Stderr = c.Dir, &stderr
+		ptmx, terminal := openTerminal(t)
 		if tt.answer != "" {
-			ptmx, terminal := openTerminal(t)
 			cmd.Stdin, cmd.Stdout = terminal, terminal
 			_, err := ptmx.WriteString(tt.answer)
 			must(t, err)
 		}
 		err := cmd.Run()
-		asked := strings.Contains(stderr.String(), "replace 1 existing zone (zone.test.)")
+		terminal.Close()
+		shown, _ := io.ReadAll(ptmx) // ends with EIO
+		asked := strings.Contains(string(shown), "replace 1 existing zone (zone.test.)") && strings.Contains(string(shown), "Restore it?")
 		restored := !strings.Contains(run(t, c, "zone", "dump", "zone.test"), "newer")
 		if asked != tt.asks || restored != tt.restores || (err == nil) != tt.restores {
 			t.Errorf("%s: restored is %t: %v\n%s", tt.rule, restored, err, &stderr)
@@ -64,5 +68,29 @@ func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	}
 	if err := os.Remove(dir); err != nil {
 		t.Errorf("temporary files remain: %v", err)
+	}
+}
+
+func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
+	t.Parallel()
+	const mount = `mount -t tmpfs -o size=$0 none "$TMPDIR" && exec "$@"`
+	dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
+	must(t, err)
+	defer os.Remove(dir)
+	inSmallDir := func(size string, command ...string) (string, error) {
+		return runProgram(t, []string{"TMPDIR=" + dir}, "", "unshare", append([]string{"-Urm", "sh", "-c", mount, size}, command...)...)
+	}
+	if out, err := inSmallDir("4k", "true"); err != nil {
+		t.Skipf("cannot mount a file system: %v: %s", err, out)
+	}
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "backup saved")
+	for _, size := range []string{"4k", "64k", "128k", "256k", "512k"} {
+		out, err := inSmallDir(size, c.Bin, "backup", "verify", "--deep", filepath.Join(c.Dir, "saved"))
+		var exit *exec.ExitError
+		isUntested := errors.As(err, &exit) && exit.ExitCode() == 3 && strings.Contains(out, "TMPDIR")
+		if err != nil && !isUntested || strings.Contains(out, "damaged") {
+			t.Errorf("%s: %v: %s", size, err, out)
+		}
 	}
 }

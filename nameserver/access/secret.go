@@ -109,8 +109,8 @@ func (s *Secret) load() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNoSecret, err)
 	}
-	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%w: other users can read %s; run chmod 600 on it", ErrNoSecret, s.path)
+	if err := checkPrivate(s.path, info); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoSecret, err)
 	}
 	b, err := parseSecret(s.path)
 	if err != nil {
@@ -118,6 +118,28 @@ func (s *Secret) load() error {
 	}
 	s.bytes, s.file = b, info
 	return nil
+}
+
+func checkPrivate(path string, info os.FileInfo) error {
+	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
+		return fmt.Errorf("other users can read %s; run chmod 600 on it", path)
+	}
+	return nil
+}
+
+// CheckSecretForNode is like CheckSecret, and also requires that a node can use the file afterwards.
+func CheckSecretForNode(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file; save the secret in a file with mode 600", path)
+	}
+	if err := checkPrivate(path, info); err != nil {
+		return err
+	}
+	return CheckSecret(path)
 }
 
 // CheckSecret returns an error if the file at path is not a valid secret file.
