@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -17,23 +18,30 @@ const (
 type Sampler[T any] struct {
 	Compute func() T
 	MaxAge  time.Duration // limits the reuse of a value
+	MaxWait time.Duration // replaces sampleWait while there is no recent value; 0: sampleWait
 
 	mu      sync.Mutex
 	value   T
+	sampled time.Time // start of the computation of value
 	expires time.Time
 	started time.Time     // of the running computation
 	done    chan struct{} // closed at its end; nil if none is running
 }
 
 // Get returns a recent value. If the computation takes longer than sampleWait, it returns the
-// previous value, at first the zero value.
+// previous value, unless that is older than twice MaxAge. It then waits up to MaxWait, and returns
+// the zero value if the computation is still running.
 func (s *Sampler[T]) Get() T {
 	s.mu.Lock()
 	if s.done == nil && !time.Now().Before(s.expires) {
 		s.started, s.done = time.Now(), make(chan struct{})
 		go s.refresh()
 	}
-	done, remaining := s.done, sampleWait-time.Since(s.started)
+	wait := sampleWait
+	if !s.isRecentAt(time.Now().Add(sampleWait)) {
+		wait = cmp.Or(s.MaxWait, sampleWait)
+	}
+	done, remaining := s.done, wait-time.Since(s.started)
 	s.mu.Unlock()
 	if done != nil {
 		select {
@@ -43,14 +51,21 @@ func (s *Sampler[T]) Get() T {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !s.isRecentAt(time.Now()) {
+		var unknown T
+		return unknown
+	}
 	return s.value
 }
+
+func (s *Sampler[T]) isRecentAt(t time.Time) bool { return t.Sub(s.sampled) <= 2*s.MaxAge }
 
 func (s *Sampler[T]) refresh() {
 	value := s.Compute()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.value, s.expires = value, time.Now().Add(min(s.MaxAge, sampleCostFactor*time.Since(s.started)))
+	s.value, s.sampled = value, s.started
+	s.expires = s.started.Add(min(s.MaxAge, sampleCostFactor*time.Since(s.started)))
 	close(s.done)
 	s.done = nil
 }

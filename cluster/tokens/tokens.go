@@ -17,7 +17,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -151,6 +153,9 @@ type Store struct {
 	Secret  Sealer                // encrypts second factors; nil: they are disabled
 
 	index slots.Index // of the tokens
+
+	listMu  sync.Mutex
+	decoder slots.Decoder[Token] // for List
 }
 
 func (s *Store) now() time.Time {
@@ -201,15 +206,30 @@ func (s *Store) Find(secret Secret) (found Token, ok bool) {
 	return found, false
 }
 
-// List returns all tokens, sorted by name, including expired ones.
+// List returns all tokens, sorted by name, including expired ones. It decodes only those that have
+// changed since the last call.
 func (s *Store) List() ([]Token, error) {
 	view, err := slots.OrEmpty(s.View())
 	defer view.Close()
-	out := []Token{}
-	for _, t := range tokenList.Sorted(view) {
-		out = append(out, t.Token)
+	s.listMu.Lock()
+	defer s.listMu.Unlock()
+	bySlot := s.decoder.Read(&tokenList.Kind, view, decodeToken)
+	out := make([]Token, 0, len(bySlot))
+	for _, t := range bySlot {
+		if t != nil {
+			out = append(out, *t)
+		}
 	}
+	slices.SortFunc(out, func(a, b Token) int { return strings.Compare(a.Name, b.Name) })
 	return out, err
+}
+
+func decodeToken(_ int, value []byte) *Token {
+	t, ok := tokenList.Decode(value)
+	if !ok {
+		return nil
+	}
+	return &t.Token
 }
 
 // NotFoundError reports that a token does not exist.

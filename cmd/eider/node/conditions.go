@@ -17,6 +17,10 @@ const (
 	problemsMaxAge   = 5 * time.Second
 )
 
+// problemsMaxWait is the time for which a scrape waits for the problems. It is above the timeout for
+// a node that hangs, and below the 10 seconds after which Prometheus gives up by default.
+const problemsMaxWait = 5 * time.Second
+
 // problems returns the problems of the cluster, for the metrics.
 func (n *Node) problems() []monitor.Problem {
 	return monitor.Problems(n.admin.Cluster(context.Background()), time.Now())
@@ -36,16 +40,15 @@ func (n *Node) collectConditions() monitor.Conditions {
 	if stats, isEnabled := n.dnstapStats(); isEnabled {
 		c.DnstapDisconnected = !stats.Connected
 	}
-	stored := tokens.Store{View: func() tokens.Reader { return n.store.View() }}
 	if n.keys != nil {
 		c.Operators = map[string]time.Time{}
 		for name, cert := range n.keys.Operators() {
-			if !stored.IsRevoked(tokens.CertificateOf(name, cert)) {
+			if !n.credentials.IsRevoked(tokens.CertificateOf(name, cert)) {
 				c.Operators[name] = cert.NotAfter
 			}
 		}
 	}
-	if all, err := stored.List(); err == nil {
+	if all, err := n.credentials.List(); err == nil {
 		c.Tokens = monitor.ExpiringTokens(all, n.clock.Time())
 	}
 	catalogs, pools, signing := n.catalogs.Stats(), n.checks.Stats(), n.signer.Stats()

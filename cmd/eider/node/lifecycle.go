@@ -26,6 +26,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cluster/secrets"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -102,7 +103,8 @@ type Node struct {
 	inspection        *datadir.Inspection // result of the inspection of the data directory
 	stopSystemdStatus func()              // stops the status reports to systemd
 
-	conditions monitor.Sampler[monitor.Conditions]
+	conditions  monitor.Sampler[monitor.Conditions]
+	credentials tokens.Store // read-only, for conditions
 }
 
 func newNode(s *Settings) *Node {
@@ -117,6 +119,7 @@ func newNode(s *Settings) *Node {
 	}
 	n.active.Store(&activeConfig{s.Config, s.Node})
 	n.conditions.Compute, n.conditions.MaxAge = n.collectConditions, conditionsMaxAge
+	n.credentials.View = func() tokens.Reader { return n.store.View() }
 	n.hasLegacyFile = zoneload.HasLegacyFile(s.Zones)
 	return n
 }

@@ -164,7 +164,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	if _, err = n.admin.Listen(s.Node.AdminLoc); err != nil || s.Node.HTTPLoc == "" {
 		return err
 	}
-	problems := &monitor.Sampler[[]monitor.Problem]{Compute: n.problems, MaxAge: problemsMaxAge}
+	problems := &monitor.Sampler[[]monitor.Problem]{Compute: n.problems, MaxAge: problemsMaxAge, MaxWait: problemsMaxWait}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
 		Queries:    n.dns.Stats,
 		Transfers:  n.transfers.Stats,
