@@ -42,11 +42,12 @@ func describeConflict(c *record.Conflict) Conflict {
 	if c.Type != 0 {
 		out.Type = typeName
 	}
-	transfer := fmt.Sprintf("to give them to the writer: `eider owner set --force %s %v`", c.Writer, cmp.Or(c.OtherName, c.Name))
+	transfer := fmt.Sprintf("run `eider owner set --force %s %v`, which lets it overwrite them",
+		c.Writer, cmp.Or(c.OtherName, c.Name))
 	switch {
 	case c.Kind == record.ConflictDenied:
 		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
-		out.Remedy = "add a rule for the type " + typeName + " with `eider acl add`"
+		out.Remedy = "only if it should write them, add a rule for the type " + typeName + " with `eider acl add`"
 	case c.Kind == record.ConflictZoneData:
 		out.Why = fmt.Sprintf("the %s records belong to the zone", typeName)
 		out.Remedy = "configure the program to leave them out"
@@ -55,13 +56,14 @@ func describeConflict(c *record.Conflict) Conflict {
 		out.Remedy = "configure the program to leave out the comments"
 	case c.Detail == record.DetailRecord:
 		out.Why = "it adds or removes records that exist and are not its own"
-		out.Remedy = "configure the program to leave them out; " + transfer
+		out.Remedy = "configure the program to leave them out; only if they should be its own, " + transfer
 	default:
 		out.Why = fmt.Sprintf("%v %s has records of others", c.OtherName, zonefile.TypeString(c.OtherType))
-		out.Remedy = "use another name or remove these records; " + transfer
+		harmless := "give the program another name"
 		if c.Detail == record.DetailShareable {
-			out.Remedy = "use another name, remove these records, or share the name with an access rule; " + transfer
+			harmless += ", or share this one with an access rule"
 		}
+		out.Remedy = harmless + "; only if nothing else needs the records, remove them, or " + transfer
 	}
 	return out
 }
@@ -73,7 +75,8 @@ func (l *problemList) addConflicts(n *NodeStatus) {
 		l.add(codeWriterConflict, Problem{
 			Zone:  c.Zone,
 			Cause: fmt.Sprintf("%s cannot change %s (last attempt %s) because %s", c.Writer, rrset, formatTime(c.Last), c.Why),
-			Next:  fmt.Sprintf("`eider record show %s` shows the owners; %s", c.Name, c.Remedy),
+			Next: fmt.Sprintf("the refusal may be right, and this entry ends %.0f hours after the last attempt; "+
+				"`eider record show %s` shows the records; %s", record.ConflictRetention.Hours(), c.Name, c.Remedy),
 		})
 		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
 		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {

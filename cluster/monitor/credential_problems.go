@@ -20,7 +20,8 @@ const (
 
 func nextRenewNode(id string) string {
 	return fmt.Sprintf("in the directory with the CA key, run `eider certificate node %s --force`, "+
-		"and copy the files to its host with `eider cluster files %s`", id, id)
+		"then unpack the tar archive from `eider cluster files %s` on its host, which also replaces its configuration and secret; "+
+		"the commands are in problems.md#certificate_expired", id, id)
 }
 
 // addCertificates adds the certificates of a node that expire soon by its own clock.
@@ -69,15 +70,15 @@ func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 		if t.WaitAll {
 			options += " --wait all"
 		}
-		c, verb := codeTokenExpiring, "expires"
+		c, verb, effect := codeTokenExpiring, "expires", " (the old token stops working at once)"
 		if t.Expired(now) {
-			c, verb = codeTokenExpired, "expired"
+			c, verb, effect = codeTokenExpired, "expired", ""
 		}
 		l.add(c, Problem{
 			Cause: fmt.Sprintf("token %s %s %s", t.Name, verb, formatTime(t.Expires)),
-			Next: fmt.Sprintf("run `eider token remove %s`; "+
-				"if a program still needs it, run `eider token add %s %s`, and give it the new token",
-				t.Name, t.Name, options),
+			Next: fmt.Sprintf("when you can give its program a new token, run `eider token remove %s`%s and `eider token add %s %s`, "+
+				"and keep its access rules; if no program needs it, only remove it",
+				t.Name, effect, t.Name, options),
 		})
 	}
 }
@@ -122,8 +123,8 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 			common, source = id, st.Nodes[i].ID
 		}
 	}
-	next := fmt.Sprintf("copy the file from node %s, usually `/etc/eider/secret.key`, so that only the user of the node can read it",
-		source)
+	next := fmt.Sprintf("do not create a new secret; copy `/etc/eider/secret.key` (the secret_file) from node %s, "+
+		"with the command in problems.md#secret_missing", source)
 	for i := range st.Nodes {
 		switch n := &st.Nodes[i]; {
 		case common != "" && n.SecretID == noSecretID:
@@ -132,7 +133,7 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 			l.addAtNode(codeSecretWrong, n, "its secret_file differs from that of the other nodes, so it cannot decrypt keys", next)
 		case n.KeysClosed > 0:
 			l.addAtNode(codeSecretWrong, n, fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed),
-				"copy the secret_file that encrypted them to every node")
+				"do not create a new secret; copy the secret_file that encrypted them to every node")
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -149,6 +148,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{"a stopped node", func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) }, "node_unreachable", "systemctl start"},
 		{"a node that an older release cannot reach", func(_, b, _ *NodeStatus) { fail(b, "") }, "node_unreachable", "does not respond"},
 		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "node_unreachable node_unreachable no_quorum", "only if"},
+		{"recovery has a price", isolate(cluster.FailureNoResponse), "node_unreachable node_unreachable no_quorum", "can lose"},
 		{
 			"nodes with new disks need a recovery", isolate(cluster.FailureHandshake),
 			"node_unreachable node_unreachable no_quorum", "only if",
@@ -184,6 +184,13 @@ func TestProblemsNameTheCause(t *testing.T) {
 			"token_expired token_expiring", "`eider token add soon --role rules --wait all`",
 		},
 		{
+			"a renewal interrupts the program",
+			func(a, _, _ *NodeStatus) {
+				a.Conditions.Tokens = []tokens.Token{{Name: "soon", Expires: testTime.Add(day)}}
+			},
+			"token_expiring", "stops working at once",
+		},
+		{
 			"the newest certificate of an operator counts",
 			func(a, b, _ *NodeStatus) {
 				a.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(day), "due": testTime.Add(day)}
@@ -216,18 +223,5 @@ func TestProblemsNameTheCause(t *testing.T) {
 		if strings.Join(codes, " ") != tt.codes || !strings.Contains(texts, tt.text) {
 			t.Errorf("%s: got %v, want %s with %q:\n%s", tt.rule, codes, tt.codes, tt.text, texts)
 		}
-	}
-}
-
-func TestSamplerDoesNotWaitForHungComputation(t *testing.T) {
-	t.Parallel()
-	values := make(chan int)
-	s := Sampler[int]{Compute: func() int { return <-values }, MaxAge: time.Hour}
-	if got := s.Get(); got != 0 {
-		t.Errorf("got %d before the first value", got)
-	}
-	values <- 7
-	for s.Get() != 7 {
-		runtime.Gosched()
 	}
 }

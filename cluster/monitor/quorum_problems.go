@@ -77,7 +77,8 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			Next:  "run `eider cluster wait --leader`; if it times out, solve the other problems, or read `sudo journalctl -u eider`",
 		})
 	default:
-		next := "bring the other nodes back, and the cluster continues; only if their disks are lost for good, run `eider cluster recover`"
+		next := "bring the other nodes back, and the cluster continues; " +
+			"only if their disks are lost for good, run `eider cluster recover`, which can lose the last changes"
 		if areOthersRunning {
 			next = "other nodes are running, so do not recover the cluster; " +
 				"solve the problems above, then run `eider cluster wait --leader`"

@@ -61,7 +61,7 @@ func (l *problemList) addPools(n *NodeStatus) {
 		l.add(codePoolDown, Problem{
 			Kind: kindPool, Zone: p.Zone,
 			Cause: fmt.Sprintf("pool %s has no healthy address since %s, and %s", p.Name, formatTime(p.Since), effect),
-			Next:  "`eider check` shows why",
+			Next:  "`eider check` shows why; after the repair, an address returns only after several successful probes",
 		})
 	}
 	l.addOmitted(codePoolDown, n.UnhealthyPoolCount-len(n.UnhealthyPools), "%d more pools have no healthy address")
@@ -129,7 +129,8 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 		l.add(codeSecondaryBehind, Problem{
 			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
-			Next: fmt.Sprintf("check that server and its log; `eider zone propagation %s` shows when it has caught up", example),
+			Next: fmt.Sprintf("`eider zone propagation %s` queries it now and shows details, such as a closed port; "+
+				"then check that server and its log", example),
 		})
 	}
 	l.addOmitted(codeSecondaryBehind, len(lagging)-maxListedSecondaries, "%d more secondaries are behind")
@@ -137,7 +138,7 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 
 func (l *problemList) addDNSSECFindings(n *NodeStatus) {
 	for _, f := range n.ZoneFaults {
-		c, next := codeDNSSECInvalid, fmt.Sprintf("run `eider dnssec check %s -n %s`", f.Zone, n.ID)
+		c, next := codeDNSSECInvalid, fmt.Sprintf("`eider dnssec check %s -n %s` lists all errors", f.Zone, n.ID)
 		switch {
 		case f.Refused:
 			c, next = codeDNSSECRefused, fmt.Sprintf("`eider zone show %s` shows the served version", f.Zone)

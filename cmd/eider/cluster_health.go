@@ -91,6 +91,8 @@ func connectionProblem(err error) monitor.Problem {
 	cause, next := err.Error(), "if the cause names no remedy, run `sudo eider cluster health` on the host of each node"
 	var noNode *noNodeError
 	switch {
+	case errors.As(err, &noNode) && len(noNode.tried) == 1:
+		cause, next = "this node does not respond, and no other was tried: "+noNode.tried[0], noNode.hint
 	case errors.As(err, &noNode):
 		cause, next = "no node responds; tried "+strings.Join(noNode.tried, ";"), noNode.hint
 	case errors.Is(err, context.DeadlineExceeded):

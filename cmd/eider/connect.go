@@ -225,6 +225,10 @@ func (e *noNodeError) Error() string {
 
 // startHint returns the advice for a command that has found no node.
 func (t *target) startHint() string {
+	if t.isRemoteCluster() && len(t.places) == 1 {
+		return "try another node: -n OTHER in the directory of `eider cluster init`, or a context with all nodes (`eider context add`); " +
+			"check that this node runs (on its host: systemctl status eider), and that you can reach its operator_loc"
+	}
 	if t.isRemoteCluster() {
 		return "check that the nodes run (on their hosts: systemctl status eider), and that this host can reach their operator_loc"
 	}

@@ -173,7 +173,8 @@ func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, 
 	kind, _, _ := strings.Cut(string(id), ":")
 	if records > 0 {
 		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; "+
-			"`eider owner list --owner %[4]s` shows them, `eider owner release --from %[4]s` releases them",
+			"`eider owner list --owner %[4]s` shows them; "+
+			"unless you are replacing the %[3]s, release them with `eider owner release --from %[4]s`",
 			id, operator.Count(records, "record"), kind, shellQuote(string(id)))
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,27 +35,32 @@ func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client,
 func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client, what string, apex record.Name,
 	which func(*access.Rule) bool,
 ) {
-	rules, err := node.Rules(ctx)
-	if err != nil {
-		return
-	}
-	var left []string
+	rules := selectRules(ctx, node, which)
 	remove := "eider acl remove NUMBER"
-	var hasOtherZones bool
-	for i := range rules {
-		if which(&rules[i]) {
-			left = append(left, fmt.Sprint(rules[i].ID))
-			hasOtherZones = hasOtherZones || len(rules[i].Zones) > 0
-		}
-	}
-	if len(left) == 0 {
-		return
-	}
-	if hasOtherZones && apex != "" {
+	if apex != "" && slices.ContainsFunc(rules, func(r access.Rule) bool { return len(r.Zones) > 0 }) {
 		remove += " --zone " + apex.String()
 	}
-	printWarning(c, "%s %s; `eider acl list` shows them, `%s` removes one: %s",
-		operator.Count(len(left), "access rule"), what, remove, joinFirst(left[:min(len(left), maxListedRules)], len(left)))
+	warnRules(c, rules, what+"; `eider acl list` shows them, `"+remove+"` removes one")
+}
+
+// selectRules returns the access rules that which selects, or none after an error.
+func selectRules(ctx context.Context, node *client.Client, which func(*access.Rule) bool) []access.Rule {
+	rules, err := node.Rules(ctx)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(rules, func(r access.Rule) bool { return !which(&r) })
+}
+
+// warnRules prints a warning with the number of rules, text and their IDs, if there are any.
+func warnRules(c *cli.Context, rules []access.Rule, text string) {
+	var ids []string
+	for i := range min(len(rules), maxListedRules) {
+		ids = append(ids, fmt.Sprint(rules[i].ID))
+	}
+	if len(rules) > 0 {
+		printWarning(c, "%s %s: %s", operator.Count(len(rules), "access rule"), text, joinFirst(ids, len(rules)))
+	}
 }
 
 func ruleToken(r *access.Rule) string { return r.Token }
@@ -70,16 +76,17 @@ func runRemoval(
 		if err := runChange(do)(ctx, c, node, name); err != nil {
 			return err
 		}
-		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name", "",
-			func(r *access.Rule) bool { return of(r) == name })
+		warnRules(c, selectRules(ctx, node, func(r *access.Rule) bool { return of(r) == name }),
+			"for "+name+" will remain and would apply to a new one of that name; "+
+				"keep them if you are replacing it, otherwise remove them with `eider acl remove NUMBER`")
 		warnOwnedRecords(ctx, c, node, record.OwnerID(ownerPrefix+name))
 		return nil
 	}
 }
 
-// warnEarlierRules warns of access rules that named a token or user before it was created.
+// warnEarlierRules warns of access rules that named a token or user before it was created. It does
+// not suggest removing them, since a renewed token needs them.
 func warnEarlierRules(ctx context.Context, c *cli.Context, node *client.Client, name string, of func(*access.Rule) string) {
-	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", "", func(r *access.Rule) bool {
-		return of(r) == name
-	})
+	warnRules(c, selectRules(ctx, node, func(r *access.Rule) bool { return of(r) == name }),
+		"for "+name+" already existed and will apply to it; `eider acl list` shows them")
 }

@@ -114,6 +114,9 @@ func (s healthSite) failingHosts(t *testing.T) {
 	start := s.command(s.waitProblem(ns1, "node_unreachable", "not running"), "sudo systemctl")
 	checkShownOutput(t, "health", s.on(ns1, "eider cluster health; test $? = 2"))
 	s.waitProblem(ns3, "no_connection", "sudo systemctl start eider")
+	s.run("export EIDER_SOCKET="+ns3+":8053",
+		"(eider cluster health || true) | grep -z 'this node does not respond.*-n OTHER'",
+		"(eider cluster health -n ns1 || true) | grep ^CRITICAL.node_unreachable")
 	s.on(ns2, "kill -STOP $(cat /run/eider.pid)")
 	s.waitProblem(ns1, "no_quorum", "eider cluster recover")
 	s.run("eider context add prod "+ns2+" "+ns3+" "+ns1+" --ca tls/ca.pem --cert tls/operator-admin.pem",
@@ -164,8 +167,8 @@ func (s healthSite) wrongClocks() {
 	setClock(-20 * 24 * time.Hour)
 	s.waitProblem(ns1, "clock_wrong", "node ns3")
 	s.waitProblem(ns3, "clock_wrong", "node ns3")
-	if p := s.waitProblem(ns3, "dnssec_invalid", "Check the clock"); strings.Contains(p.Text, "data directory") {
-		s.Errorf("the advice destroys data: %s", p.Text)
+	if p := s.waitProblem(ns3, "dnssec_invalid", "Check the clock"); regexp.MustCompile("data directory|NODE").MatchString(p.Text) {
+		s.Errorf("the advice destroys data, or has a placeholder: %s", p.Text)
 	}
 	if log := s.on(ns1, "cat /var/log/eider.log"); strings.Contains(log, "not a node of an Eider cluster: remote error") {
 		s.Errorf("the log does not name the clock:\n%s", log)

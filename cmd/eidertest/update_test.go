@@ -598,9 +598,9 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"acl add --zone zone.test --token robot --allow update", true, "rule=1"},
 		{
 			"token remove robot", true,
-			"warning: 1 access rule for robot will remain and would apply to a new one of that name; `eider acl list` shows",
+			"warning: 1 access rule for robot will remain and would apply to a new one of that name; keep them if you are replacing it",
 		},
-		{"token add robot --role rules", true, "warning: 1 access rule for robot already existed and will apply to it; "},
+		{"token add robot --role rules", true, "for robot already existed and will apply to it; `eider acl list` shows them: 1\n"},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
 		if (err == nil) != tt.ok || !strings.Contains(out, tt.want) {

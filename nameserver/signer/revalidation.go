@@ -138,12 +138,8 @@ func (r *revalidation) nextZone() {
 
 // reportProblems raises an alarm about the errors found in a zone so far.
 func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
-	summary := summarize(r.problems)
-	if r.moreProblems > 0 {
-		summary = fmt.Sprintf("%s, and %d more", r.problems[0], len(r.problems)-1+r.moreProblems)
-	}
-	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ",
-		apex, summary, apex)
+	summary := summarizeFirst(r.problems[0], len(r.problems)+r.moreProblems)
+	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. ", apex, summary)
 	switch first := r.problems[0]; {
 	case first.IsUnmatchedDS():
 		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", first.Owner)

@@ -41,10 +41,15 @@ func (b *bogusError) refusal() *record.Refusal {
 
 // summarize returns the first validation error and the number of the others.
 func summarize(problems []validator.Problem) string {
-	if more := len(problems) - 1; more > 0 {
-		return fmt.Sprintf("%s, and %d more", problems[0], more)
+	return summarizeFirst(problems[0], len(problems))
+}
+
+// summarizeFirst describes count errors by the first one.
+func summarizeFirst(first validator.Problem, count int) string {
+	if count > 1 {
+		return fmt.Sprintf("%s (first of %d errors)", first, count)
 	}
-	return problems[0].String()
+	return first.String()
 }
 
 // validate validates a zone as it will be after an entry and the signing ops for it. It returns a

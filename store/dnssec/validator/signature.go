@@ -184,7 +184,7 @@ func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 		s.reportTime(" has a signature that expired %s", until)
 		return false
 	case int32(c.now-inception) < 0:
-		s.reportTime(" has a signature that is not valid yet; check the clocks")
+		s.reportTime(" has a signature that is not valid yet")
 		return false
 	case int64(left) < minLeft:
 		s.reportTime(" has a signature that expires %s", until)
