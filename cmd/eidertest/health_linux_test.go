@@ -69,7 +69,8 @@ func startHealthSite(t *testing.T) healthSite {
 	s.run("eider cluster wait --all --timeout 2m",
 		"eider zone create example.org --ns ns1.example.org="+ns1, "eider zone set example.org dnssec=on",
 		"eider record add shop.example.org 300 A 192.0.2.20",
-		"eider key add dhcp", "eider key export dhcp > dhcp.key", "eider acl add --zone example.org --key dhcp --allow update --own")
+		"eider key add dhcp", "eider key export dhcp > dhcp.key", "eider acl add --zone example.org --key dhcp --allow update --own",
+		"eider zone mname example.org update.example.org")
 	s.waitHealthy()
 	if out := s.run("eider cluster health"); out != "OK: no problems\n" {
 		t.Errorf("a healthy cluster: %q", out)
