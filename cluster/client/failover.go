@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	// A node that has no leader responds after about two seconds. The request is repeated up to
 	// maxUnavailable times within electionWindow.
 	maxUnavailable, electionWindow = 2, 3 * time.Second
+	// leaderPollInterval is the time between the probes that wait for the end of an election.
+	leaderPollInterval = 100 * time.Millisecond
 )
 
 var errNodeHangs = errors.New("the node has stopped responding")
@@ -86,7 +89,7 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 	}
 	request := operator.Request{ID: operator.NewRequestID()}
 	sentEarlier, unavailable := false, 0
-	for ; ; request.Attempt++ {
+	for attempts := 1; ; attempts++ {
 		a := &attempt{node: c.node()}
 		if how == byRequest {
 			a.request = request.String()
@@ -95,12 +98,16 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 		if err == nil {
 			return nil
 		}
-		repeat := f != nil && ctx.Err() == nil && request.Attempt+1 < operator.MaxAttempts && how.allowsRepeat(a)
+		repeat := f != nil && ctx.Err() == nil && attempts < operator.MaxAttempts && how.allowsRepeat(a)
 		if a.responded {
 			unavailable++
 			repeat = repeat && a.unavailable && unavailable <= maxUnavailable && time.Since(start) < electionWindow && hasTimeLeft(ctx)
 		}
-		if repeat && next.Node == nil {
+		switch {
+		case !repeat || next.Node != nil:
+		case a.responded && isChange: // without a leader, a repetition would only make the outcome unknown
+			next = awaitLeader(ctx, append(f.others(a.node), a.node))
+		default:
 			next = selectWithin(ctx, append(f.others(a.node), a.node))
 		}
 		if !repeat || next.Node == nil {
@@ -109,12 +116,33 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 			}
 			return err
 		}
-		sentEarlier = sentEarlier || a.sent.Load()
+		if a.sent.Load() { // the next node has to settle only such attempts
+			sentEarlier = true
+			request.Attempt++
+		}
 		f.current.Store(next.Node)
 		if !a.responded {
 			next.catchUp(ctx)
 		}
 	}
+}
+
+// OnOneNode calls do with a client that stays on one node, as a sandbox requires. If that node fails or
+// hangs, it cancels the call and repeats it with another node, so do must not change the cluster.
+func (c *Client) OnOneNode(ctx context.Context, do func(context.Context, *Client) error) error {
+	if c.failover == nil {
+		return do(ctx, c)
+	}
+	return c.run(ctx, harmless, false, func(ctx context.Context, a *attempt) error {
+		err := do(ctx, a.node.WithLevel(c.level))
+		if err != nil {
+			probing, cancel := context.WithTimeout(ctx, shortSilence)
+			defer cancel()
+			_, failure := a.node.Status(probing)
+			a.responded = failure == nil
+		}
+		return err
+	})
 }
 
 func (r repetition) allowsRepeat(a *attempt) bool {
@@ -126,7 +154,8 @@ func unknownOutcome(err error) error {
 	if errors.Is(err, operator.ErrUnknown) {
 		return err
 	}
-	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, err.Error())
+	text := strings.TrimPrefix(err.Error(), operator.ErrUnknown.Error()+": ") // the response of a node may have it
+	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, text)
 }
 
 // sendWatched calls send, and interrupts it if watch finds a better node. The context of send stays
@@ -206,6 +235,22 @@ func selectWithin(ctx context.Context, nodes []*Client) Selection {
 	ctx, cancel := context.WithTimeout(ctx, longSilence)
 	defer cancel()
 	return Select(ctx, nodes, KnowsLeader)
+}
+
+// awaitLeader returns a node that knows a leader, or none if no election ends within catchUpTimeout.
+func awaitLeader(ctx context.Context, nodes []*Client) Selection {
+	waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	for waiting.Err() == nil && hasTimeLeft(ctx) {
+		if found := Select(waiting, nodes, KnowsLeader); KnowsLeader(&found.Status) {
+			return found
+		}
+		select {
+		case <-waiting.Done():
+		case <-time.After(leaderPollInterval):
+		}
+	}
+	return Selection{}
 }
 
 // hasTimeLeft reports whether the deadline of ctx, without the responseGrace, allows another attempt.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -89,5 +90,43 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 				t.Errorf("moved %t, error %v", moved.Load(), err)
 			}
 		})
+	}
+}
+
+func TestWorkOnOneNodeStartsAgainOnAnother(t *testing.T) {
+	var hangs atomic.Bool
+	serve := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }
+	nodes := []*Client{fakeNode(t, 7, &hangs, serve), fakeNode(t, 7, new(atomic.Bool), serve)}
+	c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
+	defer c.Close()
+	hangs.Store(true)
+	var used []string
+	err := c.OnOneNode(t.Context(), func(ctx context.Context, node *Client) error {
+		used = append(used, node.Addr())
+		_, err := Call[struct{}](ctx, node, http.MethodPost, "/eider/v1/other", nil)
+		return err
+	})
+	if err != nil || used[0] != nodes[0].Addr() || used[len(used)-1] != nodes[1].Addr() {
+		t.Errorf("used %v: %v", used, err)
+	}
+}
+
+// A second attempt could not settle the first one, and would turn "not done" into an unknown outcome.
+func TestChangeIsNotRepeatedWithoutALeader(t *testing.T) {
+	var changes atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			changes.Add(1)
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `{"cluster_level":7}`)
+	}))
+	defer server.Close()
+	nodes := []*Client{New(server.Listener.Addr().String()), New(server.Listener.Addr().String())}
+	c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
+	defer c.Close()
+	_, err := Call[struct{}](t.Context(), c, http.MethodPost, "/v1/keys", nil)
+	if err == nil || errors.Is(err, operator.ErrUnknown) || changes.Load() != 1 {
+		t.Errorf("%d attempts: %v", changes.Load(), err)
 	}
 }

@@ -49,6 +49,14 @@ func (s *Syncer) preview(ctx context.Context, updates []*update, ignoreGuards bo
 	if err := s.checkUndoable(ctx, updates); err != nil {
 		return err
 	}
+	return s.Node.OnOneNode(ctx, func(ctx context.Context, node *client.Client) error {
+		onNode := *s
+		onNode.Node = node
+		return onNode.previewInSandbox(ctx, updates, ignoreGuards)
+	})
+}
+
+func (s *Syncer) previewInSandbox(ctx context.Context, updates []*update, ignoreGuards bool) error {
 	var sandbox *client.Sandbox
 	err := s.retry(ctx, func() (err error) {
 		sandbox, err = s.Node.OpenSandbox(ctx)
@@ -74,6 +82,8 @@ func (s *Syncer) preview(ctx context.Context, updates []*update, ignoreGuards bo
 		switch {
 		case result.Status != StatusError, ignoreGuards && u.result.Cause == record.CauseGuard:
 			continue
+		case operator.OutcomeOf(u.err) == operator.Unknown: // of a change in the sandbox, not in the cluster
+			return fmt.Errorf("the node did not respond while it checked zone %s; run the command again", u.plan.Apex)
 		case u.err == nil:
 			result.Reason = u.result.Reason
 		}
