@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -21,6 +24,7 @@ func revokeCommand() *cli.Command {
 	return clientCommand("revoke", "revoke the certificates of an operator", "[NAME]",
 		helpText("With NAME it revokes all certificates of that operator whose validity has started; "+
 			"the validity starts an hour before a certificate is issued.\n"+
+			"NAME is not checked against issued certificates: a misspelled name is accepted, and the intended one stays valid.\n"+
 			"With --file it revokes only that certificate. All nodes reject it, also on open connections, "+
 			"and its web sessions end.\nA revocation cannot be undone. Tokens and users that the operator has created stay valid.",
 			"eider certificate revoke alice",
@@ -49,8 +53,8 @@ func parseRevocation(c *cli.Context) (revocationRequest, error) {
 		if err := checkArgs(c, 1, 1, "the NAME of an operator"); err != nil {
 			return revocationRequest{}, err
 		}
-		if _, err := pki.ReadCertificates(name); err == nil {
-			return revocationRequest{}, usageErrorf(c, "%q is a certificate, not the name of an operator; use --file", name)
+		if looksLikeCertificateFile(name) {
+			return revocationRequest{}, usageErrorf(c, "%q looks like a file, not the name of an operator; use --file", name)
 		}
 		return revocationRequest{Operator: name}, nil
 	}
@@ -69,12 +73,19 @@ func parseRevocation(c *cli.Context) (revocationRequest, error) {
 	return revocationRequest{name.ID, tokens.CertificateOf(name.ID, certs[0]).Serial}, nil
 }
 
+func looksLikeCertificateFile(name string) bool {
+	_, err := pki.ReadCertificates(name)
+	return err == nil || strings.ContainsAny(name, `/\`) ||
+		slices.Contains([]string{".pem", ".crt", ".cer", ".key"}, strings.ToLower(filepath.Ext(name)))
+}
+
 func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client, r revocationRequest) error {
 	done, err := client.Call[client.Changed](ctx, node, http.MethodPost, revocationsRoute, r)
 	if err := printChanged(c, done, err); err != nil {
 		return err
 	}
 	if r.Serial == "" {
+		printNotice(c, "the name %q was not checked against issued certificates; check its spelling and case", r.Operator)
 		printNotice(c, "certificates that are issued for %s within the next hour are revoked, too; until then, use another name",
 			r.Operator)
 	}

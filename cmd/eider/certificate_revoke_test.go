@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -65,11 +66,26 @@ func TestRevokedCertificate(t *testing.T) {
 	r.waitForAll()
 	r.fails("eider zone list --context bob", "it was revoked")
 	r.fails("eider certificate revoke --file $TLS/node-0.pem", "not the certificate of an operator")
+	r.fails("eider certificate revoke operator-bob.pem", "looks like a file")
 	r.fails("eider certificate revoke 'a b'", "invalid operator name")
 
 	token := r.run("eider token add ci --role read --timeout 1m")
 	r.waitForAll()
 	if session := r.run(tokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
 		t.Errorf("$%s does not replace the certificate of the current context: %s", tokenVariable, session)
+	}
+}
+
+func TestRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
+	t.Parallel()
+	old, r := startRemoteCluster(t), startRemoteCluster(t)
+	old.run("eider certificate revoke bob --timeout 1m")
+	old.run("eider certificate revoke alice --timeout 1m")
+	backup := filepath.Join(r.laptop, "backup")
+	old.run(fmt.Sprintf("eider cluster wait --all --socket %[1]s && eider backup %[2]s --socket %[1]s", old.Nodes[0].Socket, backup))
+	r.run("eider restore backup")
+	list := r.run(fmt.Sprintf("eider cluster wait --all --socket %[1]s && eider certificate revoked --socket %[1]s", r.Nodes[0].Socket))
+	if !strings.Contains(list, "\nalice ") || !strings.Contains(list, "\nbob ") {
+		t.Errorf("certificate revoked:\n%s", list)
 	}
 }

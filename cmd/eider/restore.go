@@ -322,6 +322,7 @@ func (r *restorer) run(ctx context.Context) error {
 		// After the access rules, of which newer ones may name a token or user of the backup.
 		{r.withCredentials, func(ctx context.Context) error { return r.restoreLists(ctx, slots.WithCredentials) }},
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew
+		{whole, func(ctx context.Context) error { return r.restoreLists(ctx, slots.AtEnd) }},
 	} {
 		if !step.wanted {
 			continue

@@ -27,6 +27,9 @@ const (
 	WithCredentials
 	// NotRestored is for temporary entries.
 	NotRestored
+	// AtEnd is for entries that may end the access of the client that restores them. They are restored
+	// last, in one change. A restore of single zones omits them.
+	AtEnd
 )
 
 // RestorePlan restores a list.
@@ -48,20 +51,20 @@ func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan Res
 	} else if onlyMissing {
 		entries = slices.DeleteFunc(entries, exists)
 	}
-	e := l.Edit(current)
+	e, isOneChange := l.Edit(current), l.Restore == BeforeZones || l.Restore == AtEnd
 	for i, entry := range entries {
 		if slot, ok := slotOf[l.Key(entry)]; ok {
 			l.Set(e, slot, entry)
 		} else {
 			l.Add(e, entry)
 		}
-		if l.Restore == BeforeZones && i < len(entries)-1 {
+		if isOneChange && i < len(entries)-1 {
 			continue
 		}
 		switch c, err := e.Change(); {
 		case err == nil:
 			plan.Changes = append(plan.Changes, c)
-		case l.Restore == BeforeZones:
+		case isOneChange:
 			plan.Errors = append(plan.Errors, err)
 		default:
 			plan.Errors = append(plan.Errors, fmt.Errorf("%s %s: %w", l.Name, l.Key(entry), err))
