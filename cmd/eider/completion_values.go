@@ -161,7 +161,11 @@ func namesFromNode(c *cli.Context, list func(*client.Client) []string) []string 
 	if !hasFlag(c.App.Flags, "socket") {
 		return nil
 	}
-	node, err := connect(c)
+	t, err := parseTarget(c)
+	if err != nil {
+		return nil
+	}
+	node, err := t.connect(c) // without the notices of connect
 	if err != nil {
 		return nil
 	}

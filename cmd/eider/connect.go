@@ -36,6 +36,7 @@ func connect(c *cli.Context) (*client.Client, error) {
 		return nil, err
 	}
 	node, err := t.connect(c)
+	printTargetNotices(c, t, node)
 	if d := dryRunOf(c); err == nil && d != nil {
 		return d.enter(c, node)
 	}
@@ -47,7 +48,9 @@ type target struct {
 	places      []nodeAddress
 	credentials credentials
 	open        func(addr string) (*client.Client, error)
-	nodeID      string // of the only acceptable node; empty: any
+	nodeID      string         // of the only acceptable node; empty: any
+	context     *chosenContext // nil: none
+	moreHint    string         // appended to the advice if no node responds
 }
 
 func parseTarget(c *cli.Context) (*target, error) {
@@ -61,13 +64,19 @@ func parseTarget(c *cli.Context) (*target, error) {
 	case err != nil:
 		return nil, err
 	case chosen != nil:
-		t.places, t.credentials = chosen.addresses(c), chosen.complete(given)
+		if err := chosen.checkOneNode(c); err != nil {
+			return nil, err
+		}
+		t.context, t.places, t.credentials = chosen, chosen.addresses(c), chosen.complete(given)
 	default:
 		if t.places, err = nodeAddresses(c, given.isRemote()); err != nil {
 			return nil, err
 		}
 		if c.IsSet("socket") || c.IsSet(flagDataDir) || c.IsSet(flagConfig) || exists(defaultConfig) {
 			t.nodeID = "" // these have selected the node
+		}
+		if !c.IsSet("socket") && !c.IsSet(flagDataDir) && !c.IsSet(flagConfig) && os.Getenv(socketVariable) == "" {
+			t.moreHint = overriddenContextHint()
 		}
 	}
 	t.open, err = t.credentials.clientFactory(c)
@@ -210,7 +219,7 @@ func (t *target) explainFailure(failures []error) error {
 	if hangs && !t.isRemoteCluster() {
 		return &noNodeError{tried, "the node may be overloaded or hang; if it is a service, restart it: sudo systemctl restart eider"}
 	}
-	return &noNodeError{tried, t.startHint()}
+	return &noNodeError{tried, t.startHint() + t.moreHint}
 }
 
 // noNodeError is returned if no address responds.

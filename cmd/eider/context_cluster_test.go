@@ -107,3 +107,35 @@ func (r *remoteCluster) leader() int {
 	id := r.run("eider cluster wait --leader --timeout 2m >&2 && eider cluster status --leader")
 	return slices.IndexFunc(r.Nodes, func(n *eidertest.Node) bool { return n.ID == id })
 }
+
+func TestChangesNameTheImplicitContext(t *testing.T) {
+	t.Parallel()
+	r := startRemoteCluster(t)
+	for line, want := range map[string]int{
+		"eider cluster wait --timeout 1m":                     1,
+		"eider zone create a.test --timeout 1m":               1,
+		"eider zone create b.test --timeout 1m --context all": 0,
+		"eider zone list":                                     0,
+		"eider config reload -n 1":                            1,
+	} {
+		if out, err := r.try(line); err != nil || strings.Count(out, "eider: using context all\n") != want {
+			t.Errorf("%s: %v, want %d notices:\n%s", line, err, want, out)
+		}
+	}
+}
+
+// Users set the variable for curl, too.
+func TestTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
+	t.Parallel()
+	r := startRemoteCluster(t)
+	for _, line := range []string{
+		"cd " + r.Dir + " && eider cluster wait --timeout 1m",
+		"eider zone list --socket " + r.Nodes[0].Socket,
+		"EIDER_CA=$TLS/ca.pem eider zone list --socket " + r.Nodes[0].Socket,
+		"EIDER_CA=$TLS/ca.pem EIDER_CERT=$TLS/operator-bob.pem eider zone list --socket " + r.addresses[0],
+	} {
+		if out, err := r.try("export EIDER_TOKEN=invalid; " + line); err != nil || strings.Count(out, "$EIDER_TOKEN is ignored") != 1 {
+			t.Errorf("%s: %v, want one warning:\n%s", line, err, out)
+		}
+	}
+}

@@ -25,23 +25,24 @@ func contextCommands() *cli.Command {
 				"eider context add prod 192.0.2.1 192.0.2.2 192.0.2.3 --ca tls/ca.pem --cert tls/operator-admin.pem",
 				"eider context add ci ns1.example.org:8053 --ca ca.pem --token-file - < token"),
 			append(remoteFlags(), boolFlag("force", "replace an existing context"), jsonFlag()),
-			withContexts(2, -1, "NAME or ADDRESS", addContext)),
+			withArgs(2, -1, "NAME or ADDRESS", editingContexts(addContext))),
 		localCommand("use", "make a context the default of all commands", "NAME",
 			helpText("Other ways to select a node take precedence: the options, $EIDER_CONTEXT, $EIDER_SOCKET, "+
-				"and a node in the working directory.",
+				"a node in the working directory,\n"+
+				"and a cluster-config.json of another cluster in that directory. Commands that make changes name the context.",
 				"eider context use prod",
 				"eider zone list --context staging                        (another context for one command)"),
 			[]cli.Flag{jsonFlag()},
-			withContexts(1, 1, "the NAME of a context", useContext)),
+			withArgs(1, 1, "the NAME of a context", editingContexts(useContext))),
 		localCommand("list", "list the contexts", "",
 			helpText("A star marks the current context. Tokens are not shown.", "eider context list"),
 			[]cli.Flag{jsonFlag()},
-			withContexts(0, 0, "no argument", listContexts)),
+			withArgs(0, 0, "no argument", listContexts)),
 		localCommand("remove", "remove a context", "NAME",
 			helpText("Its certificate or token stays valid; see `eider certificate revoke` and `eider token remove`.",
 				"eider context remove staging"),
 			[]cli.Flag{jsonFlag()},
-			withContexts(1, 1, "the NAME of a context", removeContext)))
+			withArgs(1, 1, "the NAME of a context", editingContexts(removeContext))))
 }
 
 // defaultOperatorPort is the port of operator_loc that `eider cluster init` uses.
@@ -49,13 +50,25 @@ const defaultOperatorPort = "8053"
 
 var contextNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
 
-// withContexts returns the action of a command that checks its arguments (see checkArgs) and reads the
-// contexts.
-func withContexts(low, high int, what string, run func(c *cli.Context, f *contextFile) error) cli.ActionFunc {
+// withArgs returns an action that first checks the number of arguments; see checkArgs.
+func withArgs(low, high int, what string, run cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if err := checkArgs(c, low, high, what); err != nil {
 			return err
 		}
+		return run(c)
+	}
+}
+
+// editingContexts returns an action that reads the contexts and calls run, while no other command
+// changes them.
+func editingContexts(run func(c *cli.Context, f *contextFile) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		lock, err := lockContexts()
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
 		f, err := loadContexts()
 		if err != nil {
 			return err
@@ -95,6 +108,9 @@ func parseContext(c *cli.Context) (x namedContext, err error) {
 		}
 	}
 	given, err := parseCredentials(c)
+	if err == nil {
+		err = given.checkTokenVariable()
+	}
 	switch {
 	case err != nil:
 		return x, err
@@ -130,13 +146,17 @@ func useContext(c *cli.Context, f *contextFile) error {
 	if _, err := f.find(f.Current); err != nil {
 		return err
 	}
-	defer noteContextOverride(c)
+	defer noteContextOverride(c, f)
 	return saveContexts(c, f, f.describe(f.Current))
 }
 
 // noteContextOverride prints a notice if commands do not use the current context.
-func noteContextOverride(c *cli.Context) {
-	if override := currentContextOverride(credentials{}); override != "" {
+func noteContextOverride(c *cli.Context, f *contextFile) {
+	override := currentContextOverride(credentials{})
+	if override == "" && f.Contexts[f.Current].conflictsWithLocalConfig() {
+		override = localConfigName
+	}
+	if override != "" {
 		printNotice(c, "%s takes precedence over the current context", override)
 	}
 }
@@ -182,7 +202,11 @@ func (f *contextFile) describe(name string) contextInfo {
 	return contextInfo{name, name == f.Current, append([]string{}, x.Addresses...), x.CA, x.Cert, x.Token != ""}
 }
 
-func listContexts(c *cli.Context, f *contextFile) error {
+func listContexts(c *cli.Context) error {
+	f, err := loadContexts()
+	if err != nil {
+		return err
+	}
 	all := []contextInfo{}
 	for _, name := range f.names() {
 		all = append(all, f.describe(name))
@@ -191,7 +215,7 @@ func listContexts(c *cli.Context, f *contextFile) error {
 		return writeJSON(c, all)
 	}
 	if f.Current != "" {
-		defer noteContextOverride(c)
+		defer noteContextOverride(c, f)
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "CURRENT\tNAME\tADDRESSES\tCREDENTIAL")

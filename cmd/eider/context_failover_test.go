@@ -48,7 +48,7 @@ var commandTour = []tourStep{
 	{line: "eider owner list"},
 	{line: "eider owner release --force www.%.test A", lost: appliedWithoutResponse},
 	{line: "eider record add trial.%.test A 192.0.2.1 --confirm 10m"},
-	{line: "eider confirm", lost: appliedWithoutResponse},
+	{line: "eider confirm"},
 	{line: "eider console <<END\nADD: line.%.test A 192.0.2.1\nEND", lost: "check the result"},
 	{line: "eider changes --zone %.test | sed -n '1s/.*change=\\([0-9]*\\).*/\\1/p' > change"},
 	{line: "eider undo $(cat change)", lost: appliedWithoutResponse},
@@ -114,7 +114,7 @@ var commandTour = []tourStep{
 	{line: "eider import named.conf --dry-run"},
 	{line: "eider api /eider/v1/zones"},
 	{line: "eider tail --for 100ms"},
-	{line: "eider config reload"},
+	{line: "eider config reload", refusal: "select the node with -n"},
 	{line: "eider cluster status"},
 	{line: "eider cluster health || test $? -le 2"},
 	{line: "eider cluster members"},
@@ -255,7 +255,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 			for i := started.Add(2); i <= changes; i = started.Add(2) {
 				for _, verb := range []string{"add", "remove"} {
 					line, start := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i), time.Now()
-					if out, err := r.try(line); err != nil || !strings.HasPrefix(out, "OK ") {
+					if out, err := r.try(line + " --context all"); err != nil || !strings.HasPrefix(out, "OK ") {
 						t.Errorf("%s: %v\n%s", line, err, out)
 					}
 					if time.Since(start) > 500*time.Millisecond {

@@ -38,12 +38,39 @@ type contextFile struct {
 	Contexts map[string]namedContext `json:"contexts"`
 }
 
+// contextsPath returns the path of the file with the contexts, or "" without a home directory.
+func contextsPath() string {
+	path := os.Getenv(contextsFileVariable)
+	if dir, err := os.UserConfigDir(); path == "" && err == nil {
+		return filepath.Join(dir, "eider", "contexts.json")
+	}
+	return path
+}
+
+// lockContexts creates the directory of the contexts, and locks it until the result is closed. A
+// lock on the file would not outlast its replacement.
+func lockContexts() (io.Closer, error) {
+	path := contextsPath()
+	if path == "" {
+		return nil, fmt.Errorf("cannot store contexts without a home directory; set $HOME or $%s", contextsFileVariable)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	if err := waitForLock(dir); err != nil {
+		dir.Close()
+		return nil, fmt.Errorf("cannot lock %s: %w", dir.Name(), err)
+	}
+	return dir, nil
+}
+
 // loadContexts reads the contexts. If the user has no such file, there are none.
 func loadContexts() (*contextFile, error) {
-	f := &contextFile{path: os.Getenv(contextsFileVariable)}
-	if dir, err := os.UserConfigDir(); f.path == "" && err == nil {
-		f.path = filepath.Join(dir, "eider", "contexts.json")
-	}
+	f := &contextFile{path: contextsPath()}
 	info, err := os.Stat(f.path)
 	if err != nil { // also if the home directory is that of another user, as after sudo
 		return f, nil
@@ -66,14 +93,8 @@ func loadContexts() (*contextFile, error) {
 	return f, nil
 }
 
-// save writes the file, for its owner only.
+// save writes the file, for its owner only. The caller holds the lock of lockContexts.
 func (f *contextFile) save() error {
-	if f.path == "" {
-		return fmt.Errorf("cannot store contexts without a home directory; set $HOME or $%s", contextsFileVariable)
-	}
-	if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
-		return err
-	}
 	return newfile.Replace(f.path, 0o600, func(w io.Writer) error {
 		encoder := json.NewEncoder(w)
 		encoder.SetIndent("", "  ")

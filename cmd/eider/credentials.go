@@ -23,6 +23,10 @@ type credentials struct {
 	cert, key string
 	token     string
 	ofContext bool // the configuration in the working directory does not apply
+
+	// The token is that of tokenVariable, which users also set for other programs. It selects no
+	// node, and is only checked if it is used.
+	isTokenOfVariable bool
 }
 
 // maxTokenFile is the maximum size of a token file, in bytes.
@@ -63,23 +67,18 @@ func credentialFiles(c *cli.Context) (cert, key, token string) {
 func parseCredentials(c *cli.Context) (credentials, error) {
 	cert, key, file := credentialFiles(c)
 	p := credentials{ca: flagOrVariable(c, "ca", caVariable, true), cert: cert, key: key}
-	variable := tokenFileVariable
-	if file == "" && !c.IsSet("cert") && !c.IsSet(flagContext) {
-		p.token, variable = strings.TrimSpace(os.Getenv(tokenVariable)), tokenVariable
-	}
 	switch {
 	case key != "" && cert == "":
 		return p, usageErrorf(c, "--cert-key requires --cert")
 	case cert != "" && file != "" && c.IsSet("cert"):
 		return p, usageErrorf(c, "--cert and --token-file name different identities; use one of them")
-	case cert != "" && (file != "" || p.token != ""):
-		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file", certVariable, variable)
+	case cert != "" && file != "":
+		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
+			certVariable, tokenFileVariable)
 	case cert != "" && key == "":
 		p.key = strings.TrimSuffix(cert, ".pem") + ".key"
-	case p.token != "":
-		if _, err := tokens.Parse(p.token); err != nil {
-			return p, fmt.Errorf("$%s: %w", tokenVariable, err)
-		}
+	case cert == "" && hasTokenVariable(c):
+		p.token, p.isTokenOfVariable = strings.TrimSpace(os.Getenv(tokenVariable)), true
 	case file != "":
 		text, err := readToken(c, file)
 		if err != nil {
@@ -88,6 +87,22 @@ func parseCredentials(c *cli.Context) (credentials, error) {
 		p.token = text
 	}
 	return p, nil
+}
+
+// hasTokenVariable reports whether tokenVariable is set, and no flag or token file replaces it.
+func hasTokenVariable(c *cli.Context) bool {
+	_, _, file := credentialFiles(c)
+	isReplaced := file != "" || c.IsSet("cert") || c.IsSet(flagContext)
+	return !isReplaced && strings.TrimSpace(os.Getenv(tokenVariable)) != ""
+}
+
+// checkTokenVariable returns an error if the token is an invalid one from tokenVariable.
+func (p credentials) checkTokenVariable() error {
+	if !p.isTokenOfVariable {
+		return nil
+	}
+	_, err := tokens.Parse(p.token)
+	return prefixError("$"+tokenVariable, err)
 }
 
 func readToken(c *cli.Context, file string) (string, error) {
@@ -112,7 +127,9 @@ func readToken(c *cli.Context, file string) (string, error) {
 }
 
 // isRemote reports whether to connect to nodes over the network.
-func (p credentials) isRemote() bool { return p.ca != "" || p.cert != "" || p.token != "" }
+func (p credentials) isRemote() bool {
+	return p.ca != "" || p.cert != "" || p.token != "" && !p.isTokenOfVariable
+}
 
 // clientFactory returns a function that creates a client for an address.
 func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
@@ -129,6 +146,9 @@ func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 			return client.New(addr), nil // file permissions protect unix sockets
 		}
 		if conf == nil {
+			if err := p.checkTokenVariable(); err != nil {
+				return nil, err
+			}
 			ca, cluster, err := p.trustedCA(c)
 			if err != nil {
 				return nil, err

@@ -27,7 +27,7 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 		{rule: "token in the environment", env: "EIDER_TOKEN=" + tokens.New().Text(), hasToken: true},
 		{rule: "token file before token", env: "EIDER_TOKEN=invalid EIDER_TOKEN_FILE=-", hasToken: true},
 		{rule: "certificate flag before token", env: "EIDER_TOKEN=invalid", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
-		{rule: "certificate and token variables", env: "EIDER_CERT=a.pem EIDER_TOKEN=x", err: "unset one"},
+		{rule: "certificate and token variables", env: "EIDER_CERT=a.pem EIDER_TOKEN=x", cert: "a.pem", key: "a.key"},
 		{rule: "both flags", args: "--cert b.pem --token-file -", err: "use one of them"},
 		{rule: "both variables", env: "EIDER_CERT=a.pem EIDER_TOKEN_FILE=-", err: "unset one"},
 	} {

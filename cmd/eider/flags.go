@@ -48,6 +48,10 @@ func nodeFlag() cli.Flag {
 	return &cli.StringFlag{Name: flagNode, Aliases: []string{"n"}, Usage: "node `ID`, a key under \"nodes\" in the configuration"}
 }
 
+func selectedNodeFlag() cli.Flag {
+	return stringFlag(flagNode, "`ID` of the node to connect to, in the cluster of the configuration or the context", "n")
+}
+
 func configFlag() cli.Flag {
 	return &cli.StringFlag{Name: flagConfig, Aliases: []string{"c"}, Usage: "cluster configuration `FILE`"}
 }
@@ -141,7 +145,7 @@ func zoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", 
 
 // connectionFlags adds the flags that select a node and authenticate to it.
 func connectionFlags(more ...cli.Flag) []cli.Flag {
-	more = append(more, contextFlag(), socketFlag(), nodeFlag(), configFlag(), dataDirFlag())
+	more = append(more, contextFlag(), socketFlag(), selectedNodeFlag(), configFlag(), dataDirFlag())
 	return append(more, remoteFlags()...)
 }
 
