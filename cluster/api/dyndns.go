@@ -273,7 +273,7 @@ func (s *Server) reportDynDNSError(w http.ResponseWriter, req *http.Request, cal
 	(&endpoint.Call{W: w}).SetWarning(err.Error())
 	isChallenge := errors.Is(err, errNoPassword) // many clients send the password only after a 401
 	if s.Log != nil && !isChallenge && s.dynDNSLog.Allow(time.Now()) {
-		s.Log.Info("DynDNS update refused", slog.String("who", caller.Who), slog.String("from", req.RemoteAddr),
+		s.Log.Info("refused a DynDNS update", slog.String("who", caller.Who), slog.String("from", req.RemoteAddr),
 			slog.String("reply", reply), slog.String("why", err.Error()))
 	}
 	return reply

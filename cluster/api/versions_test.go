@@ -213,7 +213,8 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 		{"adding it twice ends the lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", add}, {"", add}}, "200", "!expires"},
 		{
 			"records of views cannot be disabled", 7,
-			[]request{{"", `{"do":"disable","name":"www.a.test","type":"VIEW","records":["office 60 A 10.0.0.1"]}`}}, "422", "!disabled",
+			[]request{{"", `{"do":"disable","name":"www.a.test","type":"VIEW","records":["office 60 A 10.0.0.1"]}`}},
+			"422", "!disabled",
 		},
 		{"an unfinished upgrade loses no owner", 6, []request{{"owner=ci", add}, {"owner=ci", disable}}, "422", "owned_by"},
 	} {

@@ -121,14 +121,21 @@ type zoneRestore struct {
 	current *zoneState
 	start   *zoneState // the state that the operations modify: current, or a retained version
 
+	since uint64 // log index of the first change that is reverted; 0 if it is unknown
+
 	attributeLevel               bool
 	pre                          []record.Precondition // on each RRset, below record.AttributesLevel
 	removals, others, attributes []record.Op
 }
 
-func (r *Restorer) newZoneRestore(plan *Plan, s *versions) *zoneRestore {
+// newZoneRestore returns the restore of the version with the index past.
+func (r *Restorer) newZoneRestore(plan *Plan, s *versions, past int) *zoneRestore {
 	current := s.storedState(len(s.list) - 1)
-	return &zoneRestore{Restorer: r, plan: plan, current: current, start: current, attributeLevel: hasAttributeLevel(r.View)}
+	z := &zoneRestore{Restorer: r, plan: plan, current: current, start: current, attributeLevel: hasAttributeLevel(r.View)}
+	if past+1 < len(s.list) && s.list[past+1].entry != nil {
+		z.since = s.list[past+1].entry.Index
+	}
+	return z
 }
 
 // returnTo makes the zone first return to the base of a past state. It adds the names at which that
@@ -181,21 +188,6 @@ func (z *zoneRestore) keepConsistent(name record.Name, wanted, past, current nam
 		}
 	}
 	return kept
-}
-
-// addsStaleDS reports whether the wanted RRset adds a DS record for a key that a child zone of this
-// cluster does not have. Validators might then reject that zone.
-func (z *zoneRestore) addsStaleDS(name record.Name, wanted, current *rrsetState) bool {
-	child, ok := record.ZoneAt(z.View, name)
-	if !ok || name.Equal(z.current.zone.Apex) {
-		return false
-	}
-	keys := draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data
-	return slices.ContainsFunc(record.WithoutRData(record.TypeDS, wanted.served(), current.served()), func(ds []byte) bool {
-		return !slices.ContainsFunc(keys, func(key []byte) bool {
-			return len(ds) > 3 && string(record.DSOf(name, key, ds[3])) == string(ds)
-		})
-	})
 }
 
 // write adds the operations that give a name the wanted state.

@@ -21,9 +21,9 @@ func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerI
 	if err != nil {
 		return Plan{}, err
 	}
-	plan, err := r.rollbackTo(s, past, owner, force, past.base.ID != zone.ID)
+	plan, err := r.rollbackTo(s, at, past, owner, force, past.base.ID != zone.ID)
 	if errors.Is(err, errTooLarge) && past.base.ID != zone.ID { // few records may need to be restored
-		if direct, directErr := r.rollbackTo(s, past, owner, force, false); directErr == nil {
+		if direct, directErr := r.rollbackTo(s, at, past, owner, force, false); directErr == nil {
 			plan, err = direct, nil
 		}
 	}
@@ -38,10 +38,10 @@ func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerI
 	return plan, err
 }
 
-// rollbackTo returns the plan for a past state. With viaBase, the zone first returns to the base of
-// that state.
-func (r *Restorer) rollbackTo(s *versions, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	z := rollback{r.newZoneRestore(&plan, s), owner, force}
+// rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
+// first returns to the base of that state.
+func (r *Restorer) rollbackTo(s *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
+	z := rollback{r.newZoneRestore(&plan, s, at), owner, force}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
@@ -99,6 +99,7 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 		wanted[id] = set
 	}
 	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
+	restoreGeneratedDS(wanted, past, current)
 	return z.write(name, wanted, current)
 }
 

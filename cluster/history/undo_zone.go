@@ -184,7 +184,7 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 		return err
 	}
 	names := c.addReleasedNotes()
-	c.restore = u.newZoneRestore(u.plan, s)
+	c.restore = u.newZoneRestore(u.plan, s, first)
 	switch previous := s.reachable(first); {
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
 		for _, d := range s.path(previous, last) {
@@ -298,6 +298,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 			comments = before[ptr].comments
 		}
 		restoreCommentedPTR(wanted, before, current, comments)
+		restoreGeneratedDS(wanted, before, current)
 	}
 	for _, id := range left {
 		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))

@@ -66,7 +66,8 @@ func TestHeartbeatsToNonVotersAreDelayed(t *testing.T) {
 	leader.IsNonVoter = func(raft.ServerID) bool { return true }
 	leader.IsReplicating = func(raft.ServerID, uint64) bool { return true }
 	start := time.Now()
-	if !send(&raft.AppendEntriesRequest{Term: 1}) || !send(&raft.AppendEntriesRequest{Term: 1}) {
+	first := send(&raft.AppendEntriesRequest{Term: 1})
+	if !first || !send(&raft.AppendEntriesRequest{Term: 1}) {
 		t.Fatal("a heartbeat was rejected")
 	}
 	if took := time.Since(start); took < timeout/2 {

@@ -33,7 +33,9 @@ func TestRevocationCoversItsCertificates(t *testing.T) {
 }
 
 func TestRestoreNeverWeakensARevocation(t *testing.T) {
-	at := func(name string, seconds int64) Revocation { return Revocation{Operator: name, Revoked: time.Unix(seconds, 0)} }
+	at := func(name string, seconds int64) Revocation {
+		return Revocation{Operator: name, Revoked: time.Unix(seconds, 0)}
+	}
 	got, _ := laterRevocations([]Revocation{at("a", 2), at("b", 2)}, []Revocation{at("a", 1), at("b", 3), at("c", 1)}, false)
 	if want := []Revocation{at("b", 3), at("c", 1)}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)

@@ -105,7 +105,7 @@ func writeCompletion(c *cli.Context) error {
 	case "zsh":
 		fmt.Fprint(c.App.Writer, zshCompletion)
 	case "fish":
-		fmt.Fprint(c.App.Writer, fishCompletion)
+		fmt.Fprintf(c.App.Writer, "%s", fishCompletion)
 	default:
 		return usageErrorf(c, "unsupported shell %q; supported are bash, zsh and fish", shell)
 	}

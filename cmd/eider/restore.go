@@ -43,7 +43,7 @@ func restoreCommand() *cli.Command {
 		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: "+
 			"every node needs the secret_file of the original cluster.\n"+
 			"Then it restores each zone on all nodes. "+
-			"A zone changes at once, with a new serial that is later than any it may have had since the backup,\n"+
+			"The records of a zone change at once, with a new serial that is later than any it may have had since the backup,\n"+
 			"so that secondaries transfer it. Keys, access rules, settings, owners, leases and drained addresses are restored, too. "+
 			"Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
 			"unless --exact is set. Concurrent changes to a zone are lost. "+

@@ -88,17 +88,38 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	}
 	additions := func() int { return strings.Count(runEider(t, c, "changes", "--zone", "top.test"), "DS of") }
 	waitDS()
-	for _, reverse := range []func(before, change string){
-		func(_, change string) { runEider(t, c, "undo", change) },
-		func(before, _ string) { runEider(t, c, "zone", "rollback", "top.test", before) },
+	const futureDS = "1 13 2 0123456789012345678901234567890123456789012345678901234567890123"
+	newest := regexp.MustCompile(`serial=(\d+)->\d+ change=(\d+)`)
+	for _, change := range []func(){
+		func() { runEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
+		func() { commands["load"](zoneHead) },
+		func() { runEider(t, c, "record", "remove", "sub.top.test", "DS", futureDS) },
+	} {
+		for _, rollback := range []bool{false, true} {
+			runEider(t, c, "record", "add", "sub.top.test", "77", "DS", futureDS)
+			want := runEider(t, c, "record", "list", "sub.top.test", "DS")
+			change()
+			last := newest.FindStringSubmatch(runEider(t, c, "zone", "history", "top.test"))
+			if rollback {
+				runEider(t, c, "zone", "rollback", "top.test", last[1])
+			} else {
+				runEider(t, c, "undo", last[2])
+			}
+			if got := runEider(t, c, "record", "list", "sub.top.test", "DS"); got != want {
+				t.Fatalf("the DS records were not restored:\n%swant\n%s", got, want)
+			}
+		}
+	}
+	runEider(t, c, "record", "remove", "sub.top.test", "DS", futureDS)
+	for _, change := range []func(){
+		func() { runEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
+		func() { commands["load"](zoneHead) },
 	} {
 		want := runEider(t, c, "record", "list", "sub.top.test", "DS")
-		serial := regexp.MustCompile(`serial=(\d+)`).FindStringSubmatch(runEider(t, c, "record", "ttl", "sub.top.test", "DS", "77"))[1]
-		line := regexp.MustCompile(`serial=(\d+)\D+` + serial + ` change=(\d+)`).FindStringSubmatch(runEider(t, c,
-			"zone", "history", "top.test"))
-		reverse(line[1], line[2])
+		change()
+		runEider(t, c, "undo", newest.FindStringSubmatch(runEider(t, c, "zone", "history", "top.test"))[2])
 		if got := runEider(t, c, "record", "list", "sub.top.test", "DS"); got != want {
-			t.Fatalf("the TTL was not restored:\n%swant\n%s", got, want)
+			t.Fatalf("the generated record was not restored:\n%swant\n%s", got, want)
 		}
 	}
 	for command, replace := range commands {

@@ -1,0 +1,59 @@
+package history
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// addsStaleDS reports whether the wanted RRset adds a DS record for a key that a child zone of this
+// cluster may have lost since. Validators might then reject that zone, or trust a retired key.
+func (z *zoneRestore) addsStaleDS(name record.Name, wanted, current *rrsetState) bool {
+	child, ok := record.ZoneAt(z.View, name)
+	if !ok || name.Equal(z.current.zone.Apex) {
+		return false
+	}
+	keys := draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data
+	return slices.ContainsFunc(record.WithoutRData(record.TypeDS, wanted.served(), current.served()), func(ds []byte) bool {
+		return !matchesKey(name, ds, keys) && z.mayHaveLostKey(name, ds)
+	})
+}
+
+func matchesKey(child record.Name, ds []byte, keys [][]byte) bool {
+	return len(ds) > 3 && slices.ContainsFunc(keys, func(key []byte) bool { return string(record.DSOf(child, key, ds[3])) == string(ds) })
+}
+
+// mayHaveLostKey is false if the history of a child zone shows that the key of a DS record was not
+// removed after the version that is restored. A user has then entered the record for another key.
+func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
+	removesKey := func(set record.RRset) bool { return set.Type == record.TypeDNSKEY && matchesKey(child, ds, set.Data) }
+	reachesBack := false
+	for d := range z.View.History(child) {
+		if d.Index < z.since {
+			reachesBack = true
+		} else if d.Start || d.Deleted || slices.ContainsFunc(d.Removed, removesKey) {
+			return true
+		}
+	}
+	return !reachesBack
+}
+
+// restoreGeneratedDS adds the generated DS records of a delegation that returns. The signer would add
+// them, too, but without their TTL and comments.
+func restoreGeneratedDS(wanted, past, current nameState) {
+	id := rrsetID{t: record.TypeDS}
+	was, want := past[id], wanted[id]
+	if !wanted.has(record.TypeNS) || current.has(record.TypeNS) {
+		return
+	}
+	if len(want.records) == 0 && slices.ContainsFunc(was.records, func(r recordState) bool { return r.generated }) {
+		want.owner, want.servedTTL, want.comments = was.owner, was.servedTTL, was.comments
+	}
+	for _, r := range was.records {
+		if r.generated {
+			want.put(id.t, r.RData, r)
+			wanted[id] = want
+		}
+	}
+}
