@@ -60,10 +60,14 @@ func TestDSInLocalParentZone(t *testing.T) {
 	run(t, c, "record", "remove", "sub.top.test", "DS")
 	waitValid("the DS record is restored", false, func() bool { return len(ds()) == 1 })
 
+	serial := strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	run(t, c, "dnssec", "roll", "sub.top.test", "--algorithm", "ed25519")
 	waitValid("the old key is removed", false, status(func(st dnssecStatus) bool {
 		return st.Waits == "" && len(st.Keys) == 2 && !st.Keys[0].Shown && st.Keys[1].Shown && st.Keys[1].Algorithm == dns.ED25519
 	}))
+	if out, _ := c.Run("zone", "rollback", "top.test", serial, "--force", "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
+		t.Errorf("the rollback does not skip the DS record of the old key: %s", out)
+	}
 	other := "1 13 2 " + strings.Repeat("AB", 32)
 	run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields(other)...)...)
 	run(t, c, "zone", "set", "sub.top.test", "dnssec=off,propagation=1s")
