@@ -17,7 +17,11 @@ type Cache struct {
 	secret  *Secret
 	current atomic.Pointer[Snapshot]
 
-	mu    sync.Mutex
+	mu       sync.Mutex
+	decoders *decoders // a pointer, so that Cache stays comparable; nil until its first use
+}
+
+type decoders struct {
 	keys  slots.Decoder[cachedKey]
 	rules slots.Decoder[Rule]
 }
@@ -46,7 +50,10 @@ func (c *Cache) At(view Reader) *Snapshot {
 	if s := c.current.Load(); s.isValidFor(view) {
 		return s
 	}
-	s := newSnapshot(c.rules.Read(&ruleList.Kind, view, decodeEffectiveRule))
+	if c.decoders == nil {
+		c.decoders = &decoders{}
+	}
+	s := newSnapshot(c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule))
 	s.counter, s.createdAt = bytes.Clone(view.Setting(record.SettingAccess)), time.Now()
 	c.readKeys(view, s)
 	c.current.Store(s)
@@ -61,7 +68,7 @@ func (s *Snapshot) isValidFor(view Reader) bool {
 
 // readKeys stores the keys of a view in s.
 func (c *Cache) readKeys(view Reader, s *Snapshot) {
-	keys := c.keys.Read(&keyList.Kind, view, func(_ int, value []byte) *cachedKey {
+	keys := c.decoders.keys.Read(&keyList.Kind, view, func(_ int, value []byte) *cachedKey {
 		if sealed, ok := decodeKey(value); ok {
 			return &cachedKey{sealed: sealed}
 		}
