@@ -3,6 +3,7 @@ package history
 import (
 	"slices"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,19 +25,22 @@ func matchesKey(child record.Name, ds []byte, keys [][]byte) bool {
 	return len(ds) > 3 && slices.ContainsFunc(keys, func(key []byte) bool { return string(record.DSOf(child, key, ds[3])) == string(ds) })
 }
 
-// mayHaveLostKey is false if the history of a child zone shows that the key of a DS record was not
+// mayHaveLostKey is false if the journal of a child zone shows that the key of a DS record was not
 // removed after the version that is restored. A user has then entered the record for another key.
 func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
 	removesKey := func(set record.RRset) bool { return set.Type == record.TypeDNSKEY && matchesKey(child, ds, set.Data) }
-	reachesBack := false
+	var starts []uint32 // serials of the child before that version; only the last one of a log entry has a journal
 	for d := range z.View.History(child) {
-		if d.Index < z.since {
-			reachesBack = true
-		} else if d.Start || d.Deleted || slices.ContainsFunc(d.Removed, removesKey) {
-			return true
+		if d.Index < z.since && !d.AttributesOnly() {
+			starts = []uint32{d.To, d.From}
 		}
 	}
-	return !reachesBack
+	for _, serial := range starts {
+		if diffs, ok := complete(z.View).Journal(child, serial); ok { // unlike the history, it has the keys
+			return slices.ContainsFunc(slices.Collect(diffs), func(d store.Diff) bool { return slices.ContainsFunc(d.Removed, removesKey) })
+		}
+	}
+	return true
 }
 
 // restoreGeneratedDS adds the generated DS records of a delegation that returns. The signer would add

@@ -65,9 +65,6 @@ func TestDSInLocalParentZone(t *testing.T) {
 	waitValid("the old key is removed", false, status(func(st dnssecStatus) bool {
 		return st.Waits == "" && len(st.Keys) == 2 && !st.Keys[0].Shown && st.Keys[1].Shown && st.Keys[1].Algorithm == dns.ED25519
 	}))
-	if out, _ := c.Run("zone", "rollback", "top.test", serial, "--force", "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
-		t.Errorf("the rollback does not skip the DS record of the old key: %s", out)
-	}
 	other := "1 13 2 " + strings.Repeat("AB", 32)
 	run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields(other)...)...)
 	run(t, c, "zone", "set", "sub.top.test", "dnssec=off,propagation=1s")
@@ -78,6 +75,9 @@ func TestDSInLocalParentZone(t *testing.T) {
 	waitValid("the zone is unsigned", false, func() bool {
 		return len(ds()) == 0 && len(c.Nodes[0].Data("sub.top.test.", dns.TypeDNSKEY)) == 0
 	})
+	if out, _ := c.Run("zone", "rollback", "top.test", serial, "--force", "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
+		t.Errorf("the rollback does not skip the DS record of the old key: %s", out)
+	}
 	run(t, c, "zone", "delete", "sub.top.test")
 
 	run(t, c, "zone", "undelete", "sub.top.test")
