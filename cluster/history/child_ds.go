@@ -45,19 +45,21 @@ func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
 
 // restoreGeneratedDS adds the generated DS records of a delegation that returns. The signer would add
 // them, too, but without their TTL and comments.
-func restoreGeneratedDS(wanted, past, current nameState) {
-	id := rrsetID{t: record.TypeDS}
-	was, want := past[id], wanted[id]
+func (z *zoneRestore) restoreGeneratedDS(name record.Name, wanted, past, current nameState) {
 	if !wanted.has(record.TypeNS) || current.has(record.TypeNS) {
 		return
 	}
-	if len(want.records) == 0 && slices.ContainsFunc(was.records, func(r recordState) bool { return r.generated }) {
-		want.owner, want.servedTTL, want.comments = was.owner, was.servedTTL, was.comments
-	}
+	id := rrsetID{t: record.TypeDS}
+	was, want := past[id], wanted[id]
+	child, _ := record.ZoneAt(z.View, name)
 	for _, r := range was.records {
-		if r.generated {
-			want.put(id.t, r.RData, r)
-			wanted[id] = want
+		if !r.generated || !matchesKey(name, r.RData, draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data) {
+			continue // a key stays in the settings for a while after its DNSKEY record is removed
 		}
+		if len(want.records) == 0 {
+			want.owner, want.servedTTL, want.comments = was.owner, was.servedTTL, was.comments
+		}
+		want.put(id.t, r.RData, r)
+		wanted[id] = want
 	}
 }

@@ -99,7 +99,7 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 		wanted[id] = set
 	}
 	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
-	restoreGeneratedDS(wanted, past, current)
+	z.restoreGeneratedDS(name, wanted, past, current)
 	return z.write(name, wanted, current)
 }
 

@@ -94,10 +94,10 @@ func (u *rrsetUndo) undoTTL() {
 // undoChosenTTL is undoTTL for generated records.
 func (u *rrsetUndo) undoChosenTTL() {
 	switch before, after, current := u.before.servedTTL, u.after.servedTTL, u.current.servedTTL; {
-	case !u.before.hasChosenTTL(u.t) || !u.wanted.hasChosenTTL(u.t) || len(u.after.served()) == 0 || before == after:
-	case current == after:
+	case !u.before.hasChosenTTL(u.t) || !u.wanted.hasChosenTTL(u.t):
+	case len(u.after.served()) == 0, current == after && before != after: // the signer adds a removed record again
 		u.wanted.servedTTL = before
-	case current != before && !u.after.servesWritten():
+	case before != after && current != before && !u.after.servesWritten():
 		u.conflict = true
 	}
 }

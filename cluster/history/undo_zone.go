@@ -298,7 +298,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 			comments = before[ptr].comments
 		}
 		restoreCommentedPTR(wanted, before, current, comments)
-		restoreGeneratedDS(wanted, before, current)
+		c.restore.restoreGeneratedDS(name, wanted, before, current)
 	}
 	for _, id := range left {
 		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))

@@ -89,7 +89,7 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	additions := func() int { return strings.Count(runEider(t, c, "changes", "--zone", "top.test"), "DS of") }
 	waitDS()
 	const futureDS = "1 13 2 0123456789012345678901234567890123456789012345678901234567890123"
-	newest := regexp.MustCompile(`serial=(\d+)->\d+ change=(\d+)`)
+	newest := regexp.MustCompile(`serial=(\d+)->\d+ change=(\d+) by="user`)
 	for _, change := range []func(){
 		func() { runEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
 		func() { commands["load"](zoneHead) },
@@ -114,6 +114,7 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	for _, change := range []func(){
 		func() { runEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
 		func() { commands["load"](zoneHead) },
+		func() { runEider(t, c, "record", "remove", "sub.top.test", "DS"); waitDS() },
 	} {
 		want := runEider(t, c, "record", "list", "sub.top.test", "DS")
 		change()
