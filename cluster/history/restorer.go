@@ -121,7 +121,7 @@ type zoneRestore struct {
 	current *zoneState
 	start   *zoneState // the state that the operations modify: current, or a retained version
 
-	since uint64 // log index of the first change that is reverted; 0 if it is unknown
+	since uint64 // the log index after that of the restored version; 0 if it is unknown
 
 	attributeLevel               bool
 	pre                          []record.Precondition // on each RRset, below record.AttributesLevel
@@ -132,8 +132,8 @@ type zoneRestore struct {
 func (r *Restorer) newZoneRestore(plan *Plan, s *versions, past int) *zoneRestore {
 	current := s.storedState(len(s.list) - 1)
 	z := &zoneRestore{Restorer: r, plan: plan, current: current, start: current, attributeLevel: hasAttributeLevel(r.View)}
-	if past+1 < len(s.list) && s.list[past+1].entry != nil {
-		z.since = s.list[past+1].entry.Index
+	if entry := s.list[past].entry; entry != nil {
+		z.since = entry.Index + 1
 	}
 	return z
 }

@@ -83,6 +83,10 @@ func TestDSInLocalParentZone(t *testing.T) {
 	run(t, c, "zone", "undelete", "sub.top.test")
 	run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s")
 	must(t, eidertest.Until("the DS record is published", func() bool { return len(ds()) == 1 }))
+	serial = strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
 	must(t, eidertest.Until("the DS record is removed with the signatures", func() bool { return len(ds()) == 0 }))
+	if out, _ := c.Run("zone", "rollback", "top.test", serial, "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
+		t.Errorf("the rollback does not skip the DS record that was removed with its key: %s", out)
+	}
 }

@@ -134,6 +134,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	for i := range c.Ops {
 		b.warnAboutDS(&c.Ops[i])
 	}
+	b.warnAboutChildren(c.Ops)
 	return b.changeResult()
 }
 

@@ -2,13 +2,16 @@ package apply
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
 )
 
 // removeParentDS removes the DS records of a zone that will be deleted from its parent zone, if
@@ -59,7 +62,36 @@ func (b *batchState) warnAboutDS(op *record.Op) {
 	if op.Type != record.TypeDS || !addsRecords || b.level < level5 || b.ch.warning != nil {
 		return
 	}
-	key := op.Owner.AppendKey(nil)
+	b.warnAboutDSOf(op.Owner)
+}
+
+// warnAboutChildren is warnAboutDS for zones with new content: a backup, a file or a deleted zone may
+// have the DS record of a key that a child zone has removed since.
+func (b *batchState) warnAboutChildren(ops []record.Op) {
+	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
+	for i := range b.ch.zones {
+		z := &b.ch.zones[i]
+		if b.level < level7 || !z.created && !undeletes || z.deleted || z.isLoad || z.transferred {
+			continue
+		}
+		for key := range (scan.Reader{Root: b.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
+			hasDS := !z.isApex(key[1:]) && names.SetIn(b.tree.Root, z.id, key[1:], record.TypeDS) != nil
+			if hasDS && !b.hasWarning(record.ReasonNoteDNSSECRecords) { // that one matters less
+				child, _ := record.NameFromKey(key[1:])
+				b.warnAboutDSOf(child)
+			}
+		}
+	}
+}
+
+// hasWarning reports whether the change has a warning other than the given one.
+func (b *batchState) hasWarning(except record.ReasonNumber) bool {
+	var reason *record.Reason
+	return b.ch.warning != nil && (!errors.As(b.ch.warning, &reason) || reason.Number != except)
+}
+
+func (b *batchState) warnAboutDSOf(apex record.Name) {
+	key := apex.AppendKey(nil)
 	child, found := names.ZoneIn(b.tree.Root, key)
 	parent, delegated := names.ZoneIn(b.tree.Root, record.ParentKey(key))
 	if !found || !delegated || child.KeyLen != len(key) {
@@ -74,8 +106,8 @@ func (b *batchState) warnAboutDS(op *record.Op) {
 		return list
 	}
 	dsRecords, keys := dnssec.UsableDS(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
-	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(op.Owner, ds) }) {
-		b.ch.warning = record.NewReason(record.ReasonNoteDS, op.Owner)
+	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(apex, ds) }) {
+		b.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
 	}
 }
 

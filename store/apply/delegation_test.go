@@ -39,3 +39,18 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 		}
 	}
 }
+
+func TestUndeletedParentWarnsAboutDSWithoutKey(t *testing.T) {
+	const apexData = " 60 SOA ns.test. h.test. 1 1 1 1 1\n@ 60 NS ns.test.\n"
+	s := storetest.Open(t)
+	s.LoadText("$ORIGIN test.\n@"+apexData+"kid 60 NS ns.test.\nkid 60 DS 1 13 2 "+strings.Repeat("AB", 32)+"\n",
+		"$ORIGIN kid.test.\n@"+apexData)
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AttributesLevel}}})
+	var res record.Result
+	for _, kind := range []record.OpKind{record.OpZoneDelete, record.OpZoneUndelete} {
+		res = s.Apply(record.Change{Level: record.AttributesLevel, Ops: []record.Op{{Kind: kind, Owner: name("test.")}}})[0]
+	}
+	if res.Status != record.OK || !strings.Contains(res.Reason, "eider record remove kid.test. DS") {
+		t.Errorf("%+v", res)
+	}
+}
