@@ -158,6 +158,16 @@ func (n nameState) has(t record.Type) bool {
 
 func (n nameState) hasAddressSource() bool { return n.has(record.TypePool) || n.has(record.TypeAlias) }
 
+// hasViews reports whether the name has records of views. They share the comments of the type VIEW.
+func (n nameState) hasViews() bool {
+	for id, set := range n {
+		if id.view != "" && len(set.records) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // isInconsistent reports whether the records of a view exclude each other. The state machine does
 // not decide this for an undo, which is lenient so that it can restore whatever a zone contained.
 func (n nameState) isInconsistent(view string) bool {

@@ -492,6 +492,28 @@ func TestUndoRestoresNoCommentWithoutItsPool(t *testing.T) {
 	}
 }
 
+func TestUndoRestoresTheCommentThatWentWithTheLastRecordOfAView(t *testing.T) {
+	z := newSharedZone(t)
+	z.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
+	www := z.apex.Below("www")
+	change := func(kind record.OpKind, address string) uint64 {
+		z.apply(record.Change{Ops: []record.Op{storetest.Op(t, kind, "www.z.test.@office 60 A "+address)}})
+		return z.history()[0].Change
+	}
+	change(record.OpAdd, "10.0.0.1")
+	comment, _ := record.NoteOp(z.apex, www, record.TypeView, 0, []record.Comment{{Text: "rack 7"}}, nil)
+	z.apply(record.Change{Ops: []record.Op{comment}})
+	want := z.content()
+	for _, number := range []uint64{change(record.OpAdd, "10.0.0.2"), change(record.OpRemove, "10.0.0.1")} {
+		if _, err := z.undo(number, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := z.content(); got != want || !strings.Contains(got, "rack 7") {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add x 60 TXT x")

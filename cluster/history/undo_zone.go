@@ -291,6 +291,10 @@ func (c *contentUndo) undoName(name record.Name) error {
 			wanted[id] = set
 		}
 	}
+	views := (rrsetID{t: record.TypeView})
+	if wanted.hasViews() && !current.hasViews() && len(wanted[views].comments) == 0 { // they went with the last record of a view
+		wanted[views] = rrsetState{comments: before[views].comments}
+	}
 	ptr := (rrsetID{t: record.TypePTR})
 	if !c.limited {
 		comments := current[ptr].comments
