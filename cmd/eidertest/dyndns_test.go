@@ -125,7 +125,13 @@ func TestDynDNS(t *testing.T) {
 
 	want("wide", "hostname=a.zone.test,a.none.test,a.other.test&myip=192.0.2.3", "200 good 192.0.2.3; nohost; good 192.0.2.3")
 	want("wide", "hostname=ns.sub.zone.test", "200 good 127.0.0.1")
-	run(t, c, "acl", "remove", "2", "--zone", "other.test")
+	var rules []struct{ ID json.Number }
+	admin := apiClient{t, node, tokens["root"]}
+	_, body, _ := admin.do("GET", "/eider/v1/rules", "")
+	must(t, json.Unmarshal([]byte(body), &rules))
+	if status, body, _ := admin.do("DELETE", "/eider/v1/rules/"+rules[1].ID.String()+"/zones/other.test.", ""); status != http.StatusNoContent {
+		t.Errorf("removing a zone from a rule: %d %s", status, body)
+	}
 	want("wide", "hostname=a.zone.test,a.other.test&myip=192.0.2.3", "200 nochg 192.0.2.3; nohost")
 	for who, status := range map[string]int{home: http.StatusOK, "acme": http.StatusNotFound} {
 		got, body, _ := apiClient{t, node, tokens[who]}.do("GET", "/api/v1/servers/localhost/zones/zone.test.", "")
