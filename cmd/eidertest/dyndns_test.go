@@ -129,7 +129,8 @@ func TestDynDNS(t *testing.T) {
 	admin := apiClient{t, node, tokens["root"]}
 	_, body, _ := admin.do("GET", "/eider/v1/rules", "")
 	must(t, json.Unmarshal([]byte(body), &rules))
-	if status, body, _ := admin.do("DELETE", "/eider/v1/rules/"+rules[1].ID.String()+"/zones/other.test.", ""); status != http.StatusNoContent {
+	path := "/eider/v1/rules/" + rules[1].ID.String() + "/zones/other.test."
+	if status, body, _ := admin.do("DELETE", path, ""); status != http.StatusNoContent {
 		t.Errorf("removing a zone from a rule: %d %s", status, body)
 	}
 	want("wide", "hostname=a.zone.test,a.other.test&myip=192.0.2.3", "200 nochg 192.0.2.3; nohost")
