@@ -158,5 +158,10 @@ func Author(s string) string {
 func validAuthor(s string) bool { return len(s) <= MaxBy && isPrintableASCII(s) }
 
 func isPrintableASCII(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
 }
