@@ -29,7 +29,7 @@ func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client,
 	return nil
 }
 
-// warnRemainingRules warns of the access rules that which selects; what says what happens to them.
+// warnRemainingRules warns of the access rules for which `which` is true. `what` describes their effect.
 // apex is the zone that the warning is about, if any. It ignores errors, since the change itself has
 // succeeded.
 func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client, what string, apex record.Name,

@@ -119,7 +119,7 @@ var (
 	twoFlagForms     = regexp.MustCompile(`^Cannot use two forms of the same flag: (\S+) (\S+)$`)
 )
 
-// explainFlagError rewrites an error of the flag parser, so that it says how to fix the command line.
+// explainFlagError rewrites an error of the flag parser, and adds advice for the command line.
 func explainFlagError(cmd *cli.Command, err error) error {
 	if m := undefinedFlag.FindStringSubmatch(err.Error()); m != nil {
 		return unknownOption(cmd, m[1])

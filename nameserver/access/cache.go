@@ -92,7 +92,7 @@ func (c *Cache) readKeys(view Reader, s *Snapshot) {
 	}
 }
 
-// decodeEffectiveRule returns the rule that a stored value stands for, or nil.
+// decodeEffectiveRule returns the rule in a stored value, or nil.
 func decodeEffectiveRule(slot int, value []byte) *Rule {
 	r, ok := ruleList.Decode(value)
 	r.ID = slot + 1
