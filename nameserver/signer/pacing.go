@@ -10,12 +10,25 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// An idle leader signs in large steps, on all CPUs and without pauses. While there are queries or
-// other changes, it takes small steps on half of the CPUs, and pauses as long as it has worked.
+// An idle leader signs in large steps on all CPUs. While there are queries or other changes, it takes
+// small steps on half of the CPUs. While there are many, it also pauses as long as it has worked.
+
+// QueryLoad is the rate of queries that a node answers.
+type QueryLoad uint32
+
+// Values of QueryLoad.
+const (
+	NoQueries QueryLoad = iota
+	SomeQueries
+	ManyQueries // they need a considerable part of a CPU
+)
 
 const (
 	// quietTime is the time after a change until the leader is idle again.
 	quietTime = 250 * time.Millisecond
+	// changeGap is the time without a change that ends a pause. A client that waits for each response
+	// sends its next change earlier.
+	changeGap = 3 * time.Millisecond
 	// rrsetsPerBusyStep is the number of RRsets signed in one step on a busy leader, so that other
 	// changes wait for less than 10 ms. rrsetsPerCPU applies to an idle one: 30 ms.
 	rrsetsPerBusyStep = 128
@@ -50,32 +63,42 @@ func (st *step) of(apex record.Name) (due []dnssec.Touched, workers int) {
 	return st.due, st.workers
 }
 
-// isBusy reports whether queries or other changes need the node.
-func (s *Signer) isBusy() bool {
+// changedWithin reports whether the last change of others is more recent than d.
+func (s *Signer) changedWithin(d time.Duration) bool {
 	last := s.lastChange.Load()
-	return last != nil && time.Since(*last) < quietTime || s.options.HasQueries != nil && s.options.HasQueries()
+	return last != nil && time.Since(*last) < d
+}
+
+func (s *Signer) queryLoad() QueryLoad {
+	if s.options.QueryLoad == nil {
+		return NoQueries
+	}
+	return s.options.QueryLoad()
 }
 
 func (s *Signer) currentPace() pace {
-	if s.isBusy() {
+	if s.changedWithin(quietTime) || s.queryLoad() != NoQueries {
 		return pace{rrsets: rrsetsPerBusyStep}
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	return pace{rrsets: min(cpus*rrsetsPerCPU, maxSignatures/maxSignaturesPerRRset), workers: cpus}
 }
 
-// yield pauses a busy leader for the duration of the work that began at start. It returns false if
-// the Signer was closed. Only maintainZones calls it.
+// yield pauses while changes or many queries arrive, at most for the duration of the work that began
+// at start. It returns false if the Signer was closed. Only maintainZones calls it.
 func (s *Signer) yield(start time.Time) bool {
-	if s.isBusy() {
-		s.pendingPause += time.Since(start)
-	}
+	s.pendingPause += time.Since(start)
 	if s.pendingPause < minPause {
 		return s.ctx.Err() == nil
 	}
-	pause := min(s.pendingPause, maxPause)
+	end := time.Now().Add(min(s.pendingPause, maxPause))
 	s.pendingPause = 0
-	return s.sleep(pause)
+	for time.Now().Before(end) && (s.changedWithin(changeGap) || s.queryLoad() == ManyQueries) {
+		if !s.sleep(changeGap) {
+			return false
+		}
+	}
+	return s.ctx.Err() == nil
 }
 
 // newStepID returns an ID by which Complete recognizes the change of a step.

@@ -22,7 +22,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Options are the dependencies of a Signer. HandOver, Ahead, Alone, HasQueries, Resolvers and Log
+// Options are the dependencies of a Signer. HandOver, Ahead, Alone, QueryLoad, Resolvers and Log
 // are optional. The functions are called from several goroutines; View, Preview and Leading must
 // not wait for other nodes.
 type Options struct {
@@ -42,9 +42,8 @@ type Options struct {
 	// Alone reports whether this node is the only one, and therefore revalidates zones although it
 	// is the leader; nil means false.
 	Alone func() bool
-	// HasQueries reports whether the node answers queries, to which signing then yields; nil means
-	// false.
-	HasQueries func() bool
+	// QueryLoad returns the load of the node, to which signing yields; nil means NoQueries.
+	QueryLoad func() QueryLoad
 	// Resolvers returns the resolvers that find the name servers of parent zones; nil means
 	// those of the system.
 	Resolvers func() resolver.Servers

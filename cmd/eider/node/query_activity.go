@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/signer"
 )
 
 const (
@@ -16,11 +17,26 @@ const (
 	// expensive.
 	minActiveRate = 100
 	quietSeconds  = 5
+	// minHighRate is the number of responses per second that take about a tenth of a CPU.
+	minHighRate = 10_000
 )
 
 // hasUDPQueries reports whether the node currently receives UDP queries. It is a global variable
 // because it controls process-wide settings: garbage collection and GOMAXPROCS.
 var hasUDPQueries atomic.Bool
+
+// udpRate is the number of UDP responses in the last second.
+var udpRate atomic.Uint64
+
+func queryLoad() signer.QueryLoad {
+	switch {
+	case udpRate.Load() >= minHighRate:
+		return signer.ManyQueries
+	case hasUDPQueries.Load():
+		return signer.SomeQueries
+	}
+	return signer.NoQueries
+}
 
 // queryActivity derives hasUDPQueries from the number of responses, once a second.
 type queryActivity struct {
@@ -59,6 +75,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 				answers += r.Count
 			}
 		}
+		udpRate.Store(answers - w.last)
 		changed := w.update(answers)
 		hasUDPQueries.Store(w.active)
 		if changed && tune {

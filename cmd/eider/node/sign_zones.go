@@ -19,17 +19,17 @@ func (n *Node) newSigner() *signer.Signer {
 		Preview: func(changes [][]byte, now int64) (*store.PreviewedEntry, error) {
 			return n.store.PreviewEntry(changes, now)
 		},
-		Propose:    n.proposer.Propose,
-		Leading:    n.isLeader,
-		Secret:     n.secret,
-		Applied:    n.appliedEverywhere,
-		HandOver:   n.transferToSigner,
-		Ahead:      n.clockOffset,
-		Alone:      n.isSingleNode,
-		HasQueries: hasUDPQueries.Load,
-		Resolvers:  n.resolvers,
-		Log:        n.log,
-		Offline:    n.settings.offline,
+		Propose:   n.proposer.Propose,
+		Leading:   n.isLeader,
+		Secret:    n.secret,
+		Applied:   n.appliedEverywhere,
+		HandOver:  n.transferToSigner,
+		Ahead:     n.clockOffset,
+		Alone:     n.isSingleNode,
+		QueryLoad: queryLoad,
+		Resolvers: n.resolvers,
+		Log:       n.log,
+		Offline:   n.settings.offline,
 	})
 }
 
