@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -156,6 +157,8 @@ func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 	ops := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: task.zone.Apex}, settings)
 	if task.Serial != 0 { // downstream secondaries have this serial
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
+		// Otherwise a transfer before signing is enabled would bring the primary's lower serial.
+		ops = append(ops, secondary.OwnSerials(task.zone.Apex))
 	}
 	c = newChange(ops...)
 	c.By = record.EscapeAuthor("file " + task.zone.At.File)

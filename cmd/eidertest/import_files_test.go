@@ -3,6 +3,7 @@ package eidertest_test
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"strconv"
@@ -195,7 +196,15 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 		return err == nil
 	}))
 	oldSerial := requireSerialAt(t, old.Addr, "pulled.test") // BIND may still be signing, in several steps
-	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port,
+	// The transfer comes before the import of the keys, as it does for most of many zones.
+	socket, stop := proxySocket(t, c.Nodes[0], func(r *http.Request) bool {
+		return r.URL.Path != "/v1/dnssec/keys" || eidertest.Until("the zone is transferred", func() bool {
+			m, err := c.Nodes[0].Ask("tcp", "www.pulled.test", dns.TypeA)
+			return err == nil && len(m.Answer) > 0
+		}) == nil
+	})
+	defer stop()
+	wantTexts(t, run(t, c, "import", "--socket", socket, "--yes", conf), "pulled.test. secondary primaries="+host+"@"+port,
 		"signed with 1 existing key", " 1 zone with ")
 	must(t, eidertest.Until("the zone is transferred and signed", func() bool {
 		return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test")

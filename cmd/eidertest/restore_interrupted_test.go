@@ -26,27 +26,9 @@ import (
 // two, and so on until it succeeds. It calls check after each run.
 func restoreInSteps(t *testing.T, c *eidertest.Cluster, check func(), args ...string) {
 	t.Helper()
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", c.Nodes[0].Socket)
-	}}
-	defer transport.CloseIdleConnections()
-	proxy := &httputil.ReverseProxy{
-		Transport: transport,
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Host },
-	}
 	var writesLeft atomic.Int64
-	server := &http.Server{ReadHeaderTimeout: eidertest.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet && writesLeft.Add(-1) < 0 {
-			http.Error(w, "interrupted", http.StatusBadRequest)
-			return
-		}
-		proxy.ServeHTTP(w, r)
-	})}
-	socket := c.Nodes[0].Socket + "2"
-	listener, err := net.Listen("unix", socket)
-	must(t, err)
-	go server.Serve(listener) //nolint:errcheck // ends with Close
-	defer server.Close()
+	socket, stop := proxySocket(t, c.Nodes[0], func(r *http.Request) bool { return r.Method == http.MethodGet || writesLeft.Add(-1) >= 0 })
+	defer stop()
 	for writes := int64(1); ; writes++ {
 		writesLeft.Store(writes)
 		out, err := c.Run(append([]string{"restore", "--socket", socket}, args...)...)
@@ -60,6 +42,33 @@ func restoreInSteps(t *testing.T, c *eidertest.Cluster, check func(), args ...st
 		if writesLeft.Load() >= 0 {
 			t.Fatalf("the restore failed without an interruption: %v\n%s", err, out)
 		}
+	}
+}
+
+// proxySocket returns a socket that passes a request to the node if allow returns true.
+func proxySocket(t *testing.T, node *eidertest.Node, allow func(*http.Request) bool) (socket string, stop func()) {
+	t.Helper()
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", node.Socket)
+	}}
+	proxy := &httputil.ReverseProxy{
+		Transport: transport,
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Host },
+	}
+	server := &http.Server{ReadHeaderTimeout: eidertest.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !allow(r) {
+			http.Error(w, "interrupted", http.StatusBadRequest)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	})}
+	socket = node.Socket + "2"
+	listener, err := net.Listen("unix", socket)
+	must(t, err)
+	go server.Serve(listener) //nolint:errcheck // ends with Close
+	return socket, func() {
+		server.Close()
+		transport.CloseIdleConnections()
 	}
 }
 

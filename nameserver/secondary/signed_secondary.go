@@ -40,6 +40,11 @@ func primarySerial(view View, apex record.Name) *uint32 {
 
 func encodeSerial(serial uint32) []byte { return binary.BigEndian.AppendUint32(nil, serial) }
 
+// OwnSerials returns the op with which a new secondary zone continues its own serials.
+func OwnSerials(apex record.Name) record.Op {
+	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZonePrimarySerial, Data: [][]byte{encodeSerial(0)}}
+}
+
 // serialOps returns the op that stores the primary's serial, if the zone has its own serials.
 func (h *zoneState) serialOps(serial uint32) []record.Op {
 	op := record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZonePrimarySerial}
