@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"iter"
 	"slices"
@@ -82,11 +83,15 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
 			continue
 		}
+		isUnfinished, err := r.awaitsSavedKeys(ctx, zone)
+		if err != nil {
+			return err
+		}
 		permanent := 0
-		err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
+		err = r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
 			switch {
 			case saved.Expires == 0:
-			case rec.Expires == 0 && saved.Owner == rec.Owner:
+			case rec.Expires == 0 && saved.Owner == rec.Owner && !isUnfinished:
 				r.leaseEnds[recordIDOf(rec, saved)] = 0
 				permanent++
 			default:
@@ -102,6 +107,22 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitsSavedKeys reports whether an interrupted restore has loaded a zone with its signatures, but not
+// its private keys. Such a load cannot defer records, so some may still lack their leases.
+func (r *restorer) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
+	if r.mayOmitRecords(zone) || !r.isSignedHere(zone) {
+		return false, nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return false, err
+	}
+	existing, ok := current.FindZone(zone.Apex)
+	keys := draft.RRsetIn(current, existing.ID, zone.Apex, record.TypeDNSKEY).Data
+	saved := draft.RRsetIn(r.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
+	return ok && len(keys) > 0 && slices.EqualFunc(keys, saved, bytes.Equal), nil
 }
 
 // maxLoadedLeaseData is the maximum size in bytes of the result of leasesForContent. The rest of the

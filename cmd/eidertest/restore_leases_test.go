@@ -82,12 +82,7 @@ func TestInterruptedRestoreKeepsManyLeases(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
 	const count = 100
-	var lines strings.Builder
-	for i := range count { // large records exceed the change sooner
-		fmt.Fprintf(&lines, "h%d.zone.test 60 TXT%s\n", i, strings.Repeat(" "+strings.Repeat("x", 250), 12))
-	}
-	writeFile(t, filepath.Join(c.Dir, "records"), lines.String())
-	runLines(t, c, "record add --expires 2h --split --file records", "backup saved", "zone delete zone.test")
+	saveLargeLeasedRecords(t, c, count)
 	leased := 0
 	restoreInSteps(t, c, func() {
 		out, _ := c.Run("record", "list", "-c", c.Config) // fails while there is no zone
@@ -99,4 +94,27 @@ func TestInterruptedRestoreKeepsManyLeases(t *testing.T) {
 	if leased != count {
 		t.Errorf("%d records have a lease, want %d", leased, count)
 	}
+}
+
+// A zone that is loaded with its signatures cannot defer records, so their leases follow.
+func TestInterruptedRestoreKeepsManyLeasesOfASignedZone(t *testing.T) {
+	t.Parallel()
+	c := startSigningCluster(t, 1, "on")
+	const count = 100
+	saveLargeLeasedRecords(t, c, count)
+	restoreInSteps(t, c, func() {}, "saved")
+	if leased := strings.Count(run(t, c, "record", "list"), "expires="); leased != count {
+		t.Errorf("%d records have a lease, want %d", leased, count)
+	}
+}
+
+// saveLargeLeasedRecords writes the backup "saved" with leased records in zone.test, and deletes the zone.
+func saveLargeLeasedRecords(t *testing.T, c *eidertest.Cluster, count int) {
+	t.Helper()
+	var lines strings.Builder
+	for i := range count { // large records exceed the change sooner
+		fmt.Fprintf(&lines, "h%d.zone.test 60 TXT%s\n", i, strings.Repeat(" "+strings.Repeat("x", 250), 12))
+	}
+	writeFile(t, filepath.Join(c.Dir, "records"), lines.String())
+	runLines(t, c, "record add --expires 2h --split --file records", "backup saved", "zone delete --force zone.test")
 }
