@@ -84,3 +84,30 @@ func TestRollbackRestoresLongerLeaseOfRecordThatWasAddedAgain(t *testing.T) {
 		t.Errorf("got %q, want the record with its earlier lease", z.content())
 	}
 }
+
+func TestUndoRestoresNoTTLOfAnUndoneChange(t *testing.T) {
+	const long2, short3 = "www 86400 A 192.0.2.2", "www 5 A 192.0.2.3"
+	for _, changes := range [][]string{
+		{"add " + long2, "remove " + a1},
+		{"remove " + a1, "add " + long2},
+		{"add " + long2, "add " + short3},
+		{"add " + long2, "add www 86400 A 192.0.2.3"},
+		{"remove " + a1, "add " + long2, "add " + short3},
+	} {
+		z := newSharedZone(t)
+		z.run("add " + a1)
+		var numbers []uint64
+		for _, c := range changes {
+			z.run(c)
+			numbers = append(numbers, z.history()[0].Change)
+		}
+		for _, number := range numbers { // oldest first
+			if plan, err := z.undo(number, ""); err != nil || len(plan.NotUndone) > 0 {
+				t.Errorf("%q: %v, not undone: %q", changes, err, plan.NotUndone)
+			}
+		}
+		if z.content() != www1 {
+			t.Errorf("%q: got %s, want %s", changes, z.content(), www1)
+		}
+	}
+}

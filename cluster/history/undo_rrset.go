@@ -12,6 +12,7 @@ type rrsetUndo struct {
 	t                      record.Type
 	before, after, current rrsetState              // before and after the change, and now
 	expired                func(rdata []byte) bool // reports whether the end of its lease removed a record
+	earlierTTL             optionalTTL             // the TTL before the change, without changes that were undone since
 
 	wanted          rrsetState
 	endedLeases     int
@@ -79,12 +80,16 @@ func (u *rrsetUndo) undoTTL() {
 	switch {
 	case !u.current.hasWritten():
 		u.wanted.ttl, u.changedAgain = u.before.ttl, u.changedAgain || changedTTL
+		if hadRecords {
+			u.wanted.ttl = u.earlierTTL.ttl
+		}
 	case !leftRecords:
 	case u.current.ttl == u.after.ttl:
-		if hadRecords {
-			u.wanted.ttl = u.before.ttl
+		if u.earlierTTL.exists && (changedTTL || !hadRecords) {
+			u.wanted.ttl = u.earlierTTL.ttl
 		}
-	case hadRecords && u.current.ttl == u.before.ttl, u.hasLaterRecord(): // adding a record sets the TTL of its RRset
+	case hadRecords && u.current.ttl == u.before.ttl, u.current.writtenTTL() == u.earlierTTL,
+		u.hasLaterRecord(): // adding a record sets the TTL of its RRset
 		u.changedAgain = u.changedAgain || changedTTL
 	default:
 		u.conflict = u.conflict || changedTTL || u.servesWrittenByChange()

@@ -176,7 +176,7 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 	if err != nil {
 		return err
 	}
-	c := contentUndo{zoneUndo: u, later: s.changesAfter(last)}
+	c := contentUndo{zoneUndo: u, later: s.changesAfter(last), undone: s.undoneAround(first, last)}
 	if c.before, err = s.stateAt(first, u.owner); err != nil {
 		return err
 	}
@@ -230,6 +230,7 @@ type contentUndo struct {
 	restore       *zoneRestore
 	before, after *zoneState
 	later         laterChanges
+	undone        *undoneChanges
 }
 
 // addReleasedNotes adds the notes that a trial below record.AttributesLevel has stored to the
@@ -315,6 +316,7 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 	key := rrsetKey(name, id.storedType())
 	u := &rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
 	u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
+	u.earlierTTL = c.undone.ttlWithout(name, id, u.before)
 	u.run()
 	return u
 }

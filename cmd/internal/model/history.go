@@ -9,6 +9,20 @@ import (
 type Change struct {
 	Before, After Zone
 	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
+	Undone        []Change        // the earlier changes that were completely undone since, newest first
+}
+
+// earlierTTL returns the TTL that an RRset would have had before c without the undone changes, or 0.
+func (c Change) earlierTTL(set Set) int {
+	ttl := c.Before.ttl(set)
+	followed := ttl
+	for _, u := range c.Undone {
+		if u.After.ttl(set) == followed {
+			followed = u.Before.ttl(set)
+		}
+		ttl = cmp.Or(followed, ttl)
+	}
+	return ttl
 }
 
 // terms is the state of a record without its TTL and the end of its lease.
@@ -120,8 +134,8 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 // wrote the TTL or a record that has it, unless it came with another record.
 func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 	before, after, current := c.Before.ttl(set), c.After.ttl(set), z.ttl(set)
-	if current == 0 || current == after {
-		return cmp.Or(before, current), true
+	if current == 0 || current == after && before != after {
+		return cmp.Or(c.earlierTTL(set), current), true
 	}
 	servesNew := func(since, until Zone) bool {
 		return slices.ContainsFunc(z.Served(set), func(data string) bool {
@@ -130,7 +144,7 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 	}
 	wrote := after != 0 && (before != 0 && before != after || servesNew(c.Before, c.After))
 	hasLater := servesNew(c.After, z) || z.Has(func(r Record, _ Value) bool { return r.Set == set && !c.After.terms(r).exists })
-	return current, !wrote || current == before || hasLater
+	return current, !wrote || current == after || current == before || current == c.earlierTTL(set) || hasLater
 }
 
 // Rollback returns the records that w may change to an earlier version.

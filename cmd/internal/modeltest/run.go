@@ -107,6 +107,7 @@ type episode struct {
 	targets  map[string]model.Host // of the automatic PTR records, by name; nil if any valid one may be current
 
 	changes  []change                      // the history, oldest first
+	undos    []undoEntry                   // oldest first
 	versions map[string]map[int]model.Zone // by apex and serial
 	serials  map[string]int
 	pending  *change               // waits for confirmation
@@ -123,6 +124,13 @@ type change struct {
 	number int
 	apex   string
 	writer writer
+}
+
+// undoEntry is an undo in the history. Its fields are numbers of changes.
+type undoEntry struct {
+	number    int // 0 if it is not in episode.changes
+	of, after int // the change that it undoes, and the last one before it
+	isPartial bool
 }
 
 func newEpisode(seed uint64) *episode {

@@ -218,14 +218,42 @@ func (e *episode) undo() bool {
 
 func (e *episode) undoAs(w writer, c change) {
 	e.logf("%v: undo change %d", w, c.number)
-	after, want := e.zones[c.apex].Undo(w.Writer, c.Change, e.now)
+	after, want := e.zones[c.apex].Undo(w.Writer, e.withUndone(c), e.now)
+	count := len(e.changes)
 	e.commit(c.apex, w, after, want, func() response {
 		if w.via == viaCommand {
 			return e.runChange(append([]string{"undo", strconv.Itoa(c.number)}, w.flags()...)...)
 		}
 		return e.submit(w, http.MethodPost, fmt.Sprintf("/eider/v1/changes/%d/undo", c.number), w.query(), nil)
 	})
+	e.noteUndo(c, want, count, false)
 	e.compareStatus(c, want)
+}
+
+// noteUndo records an undo of c that started when there were count changes. Only the undo of a pending
+// change is in the history if it alters nothing.
+func (e *episode) noteUndo(c change, out model.Outcome, count int, isPending bool) {
+	if len(e.changes) > count {
+		e.undos = append(e.undos, undoEntry{e.changes[count].number, c.number, e.changes[count-1].number, out.Partial})
+	} else if isPending {
+		e.undos = append(e.undos, undoEntry{0, c.number, e.changes[count-1].number, out.Partial})
+	}
+}
+
+// withUndone returns c with the earlier changes that were undone since.
+func (e *episode) withUndone(c change) model.Change {
+	isUndone := map[int]bool{} // the last undo that was not undone itself decides
+	for _, u := range slices.Backward(e.undos) {
+		if _, known := isUndone[u.of]; !known && u.after >= c.number && !isUndone[u.number] {
+			isUndone[u.of] = !u.isPartial
+		}
+	}
+	for _, earlier := range slices.Backward(e.changes) {
+		if earlier.apex == c.apex && earlier.number < c.number && isUndone[earlier.number] {
+			c.Undone = append(c.Undone, earlier.Change)
+		}
+	}
+	return c.Change
 }
 
 // compareStatus checks that the history says "undone" only if everything was.
@@ -320,6 +348,7 @@ func (e *episode) finishPending() bool {
 	}
 	e.logf("%s pending change %d", action, c.number)
 	e.pending, e.endsPending = nil, false
+	count := len(e.changes)
 	e.commit(c.apex, overrider, after, want, func() response {
 		path := "/eider/v1/trials/" + e.pendingID() + "/" + action
 		if action == "undo" {
@@ -328,6 +357,9 @@ func (e *episode) finishPending() bool {
 		status, text := e.request("", http.MethodPost, path, nil)
 		return response{result{}.outcome(status), string(text)}
 	})
+	if action == "undo" {
+		e.noteUndo(*c, want, count, true)
+	}
 	e.compareStatus(*c, want)
 	return true
 }
@@ -336,7 +368,7 @@ func (e *episode) finishPending() bool {
 func (e *episode) undoPending() (model.Zone, model.Outcome) {
 	w := e.pending.writer.Writer
 	w.Force = true
-	after, out := e.zones[e.pending.apex].Undo(w, e.pending.Change, e.now)
+	after, out := e.zones[e.pending.apex].Undo(w, e.withUndone(*e.pending), e.now)
 	return after, model.Outcome{Partial: out.Partial || out.Refused}
 }
 
@@ -350,6 +382,7 @@ func (e *episode) wait() {
 		after, want := e.undoPending()
 		e.set(e.pending.apex, after)
 		must(eidertest.Until("the pending change is undone", func() bool { return e.pendingID() == "" }))
+		e.noteUndo(*e.pending, want, len(e.changes), true)
 		e.compareStatus(*e.pending, want)
 		e.pending, e.endsPending = nil, false
 	}
