@@ -365,9 +365,9 @@ func (b *opBody) op() (op record.Op, err error) {
 		}
 	default:
 		op.Kind = record.OpAdd
-		if b.TTL == nil {
-			op.Flags = record.OpKeepTTL
-		}
+	}
+	if b.TTL == nil && op.Kind != record.OpRemove && op.Flags&record.OpWhole == 0 { // records of views contain their TTLs
+		op.Flags |= record.OpKeepTTL
 	}
 	return op, nil
 }
