@@ -59,20 +59,26 @@ func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
 // want at a name. RRsets that equal the defaults need none. unsupported lists the RRsets that a
 // view cannot have.
 func ViewOverrides(view string, defaults, want []RRset) (viewRecords [][]byte, unsupported []RRset) {
+	return ViewOverridesKeeping(view, defaults, want, nil)
+}
+
+// ViewOverridesKeeping is ViewOverrides, except that the view has its own RRsets of the types keep even
+// if they equal the defaults. With the type Nothing, it hides all defaults.
+func ViewOverridesKeeping(view string, defaults, want []RRset, keep []Type) (viewRecords [][]byte, unsupported []RRset) {
 	var differing []RRset
 	var types []Type
 	for i := range want {
-		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].sameData(&want[i]) {
+		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].sameData(&want[i]) || slices.Contains(keep, want[i].Type) {
 			differing, types = append(differing, want[i]), append(types, want[i].Type)
 		}
 	}
-	for i := range defaults {
-		t := defaults[i].Type
-		if wanted := indexOfType(want, t) >= 0; t != TypeSOA && !slices.Contains(types, t) && wanted == overridden(types, t) {
-			differing = want // hide all defaults and list everything
-			viewRecords = append(viewRecords, (&InView{View: view, Type: Nothing}).RDataOf())
-			break
-		}
+	isWrong := func(set RRset) bool {
+		wanted := indexOfType(want, set.Type) >= 0
+		return set.Type != TypeSOA && !slices.Contains(types, set.Type) && wanted == overridden(types, set.Type)
+	}
+	if slices.Contains(keep, Nothing) || slices.ContainsFunc(defaults, isWrong) {
+		differing = want // hide all defaults and list everything
+		viewRecords = append(viewRecords, (&InView{View: view, Type: Nothing}).RDataOf())
 	}
 	for _, set := range differing {
 		switch {

@@ -23,6 +23,8 @@ type variantEdit struct {
 	// pre requires that the VIEW records of the changed names are unchanged. The default records
 	// may change: the effect is the same as if they changed later.
 	pre []record.Precondition
+	// copied are the names at which a patch has given the view copies of RRsets that it did not name.
+	copied []record.Name
 }
 
 // patch returns the ops that change some RRsets of the variant.
@@ -37,11 +39,60 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
-		if ops, err = e.appendOps(ops, n, wanted); err != nil {
+		before := len(ops)
+		if ops, err = e.appendOps(ops, n, wanted, e.untouchedTypes(n, requested[key])); err != nil {
 			return nil, err
+		}
+		if len(ops) > before {
+			if err := e.checkCopies(n, ops[before].Data, requested[key]); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return ops, nil
+}
+
+// typesInView returns the types of the VIEW records that belong to the view.
+func (e *variantEdit) typesInView(viewData [][]byte) (types []record.Type) {
+	for _, d := range viewData {
+		if v, _ := record.SplitInView(d); v.View == e.viewName {
+			types = append(types, v.Type)
+		}
+	}
+	return types
+}
+
+func namesType(ops []record.Op, t record.Type) bool {
+	return slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == t })
+}
+
+// untouchedTypes returns the types that the view has at a name, and that a request does not change.
+// Naming a hidden default RRset changes the record of the type Nothing.
+func (e *variantEdit) untouchedTypes(n *nameData, requested []record.Op) []record.Type {
+	own := e.typesInView(n.viewData)
+	namesHidden := slices.ContainsFunc(n.sets, func(s record.RRset) bool {
+		return namesType(requested, s.Type) && !slices.Contains(own, s.Type)
+	})
+	return slices.DeleteFunc(own, func(t record.Type) bool { return namesType(requested, t) || t == record.Nothing && namesHidden })
+}
+
+// checkCopies notes the default RRsets that the new VIEW records of a name copy, since a view can only
+// hide all of them. It refuses to copy records with an owner or a lease, which a copy would outlive.
+func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []record.Op) error {
+	before := e.typesInView(n.viewData)
+	for _, t := range e.typesInView(viewData) {
+		if t == record.Nothing || slices.Contains(before, t) || namesType(requested, t) {
+			continue
+		}
+		if len(operator.ClaimsOf(e.state, e.zone.Apex, n.owner, t)) > 0 {
+			return endpoint.Invalidf("%s: the view would need a permanent copy of the %s records, which have an owner or a lease; "+
+				"replace or delete these in the same request", n.owner, t)
+		}
+		if !slices.Contains(e.copied, n.owner) {
+			e.copied = append(e.copied, n.owner)
+		}
+	}
+	return nil
 }
 
 // replace returns the ops that replace all RRsets of the variant.
@@ -60,7 +111,7 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
 		delete(requested, key)
-		ops, err = e.appendOps(ops, n, wanted)
+		ops, err = e.appendOps(ops, n, wanted, nil)
 		return err
 	}
 	for n := range eachName(e.state, e.zone, "") {
@@ -138,14 +189,14 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 
 // appendOps appends the ops that give clients of the view the wanted RRsets at a name. The SOA is
 // always the default one, and so are the name servers of the zone if wanted contains none.
-func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
+func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset, keep []record.Type) ([]record.Op, error) {
 	for _, set := range n.sets {
 		required := set.Type == record.TypeSOA || set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex)
 		if required && !slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == set.Type }) {
 			wanted = append(wanted, set)
 		}
 	}
-	next, unsupported := record.ViewOverrides(e.viewName, n.sets, wanted)
+	next, unsupported := record.ViewOverridesKeeping(e.viewName, n.sets, wanted, keep)
 	if len(unsupported) > 0 {
 		return nil, endpoint.Invalidf("%s: %v", n.owner, record.CheckViewType(unsupported[0].Type))
 	}

@@ -2,6 +2,7 @@ package powerdns
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -17,13 +18,18 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 	if body.RRsets == nil {
 		return z, res, errNoRRsets
 	}
+	var copied []record.Name
 	res, err = editOpenedZone(c, c.OpenZone, func(state operator.Reader, current record.Zone) (change record.Change, err error) {
 		z = current
 		edit := variantEdit{state: state, zone: z, viewName: viewName}
 		change.Ops, err = edit.patch(body.RRsets)
-		change.Pre = edit.pre
+		change.Pre, copied = edit.pre, edit.copied
 		return change, err
 	})
+	if err == nil && len(copied) > 0 {
+		c.SetWarning(fmt.Sprintf("at %s, such as %s, the view now has copies of the other RRsets, which do not follow later changes in %s",
+			operator.Count(len(copied), "name"), copied[0], z.Apex))
+	}
 	return z, res, err
 }
 

@@ -1,0 +1,69 @@
+package eidertest_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+)
+
+// These tests check that a request changes only what it names.
+
+const powerDNSZones = "/api/v1/servers/localhost/zones/"
+
+func TestReplaceWithoutTTLKeepsIt(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "record add w.zone.test 77 A 192.0.2.1")
+	run(t, c, "api", "POST", "/eider/v1/changes",
+		`{"ops": [{"do": "replace", "name": "w.zone.test.", "type": "A", "records": ["192.0.2.2"]}]}`)
+	wantTexts(t, run(t, c, "record", "list", "w.zone.test", "A"), "\t77\t", "192.0.2.2")
+}
+
+func TestPutKeepsCommentsAndGeneratedRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	const ptr = "1." + autoZone
+	runLines(t, c, "zone create "+autoZone+" reverse=auto", "record add w.zone.test 60 A 198.51.100.1")
+	waitPTR(t, c.Nodes, "198.51.100.1", "w.zone.test.")
+	runLines(t, c, "record add p."+autoZone+" 60 POOL 192.0.2.1", "record add t."+autoZone+" 60 TXT x")
+	commented := [][2]string{{ptr, "PTR"}, {"p." + autoZone, "A"}, {"t." + autoZone, "TXT"}}
+	for _, set := range commented {
+		run(t, c, "record", "comment", set[0], set[1], "stays")
+	}
+	origin := strings.TrimSuffix(autoZone, ".") + "."
+	sets := strings.ReplaceAll(`{"name": "p.@", "type": "POOL", "ttl": 60, "records": [{"content": "192.0.2.1"}]},
+		{"name": "t.@", "type": "TXT", "ttl": 60, "records": [{"content": "\"x\""}]}`, "@", origin)
+	listed := `, {"name": "p.` + origin + `", "type": "A", "ttl": 60, "records": [], "comments": [{"content": "stays"}]}`
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
+	for _, body := range []string{sets, sets + listed} {
+		if status, out, _ := a.do("PUT", powerDNSZones+autoZone, `{"rrsets": [`+body+`]}`); status != http.StatusNoContent {
+			t.Fatalf("%d: %s", status, out)
+		}
+		if _, out, _ := a.do("GET", powerDNSZones+autoZone, ""); strings.Count(out, `"stays"`) != len(commented) {
+			t.Errorf("a comment was lost: %s", out)
+		}
+	}
+}
+
+func TestPatchOfAVariantKeepsOtherTypes(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "all views of a signed zone have the same types")
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "view set office 127.0.0.0/8", "record add w.zone.test 60 A 192.0.2.8", "record add w.zone.test@office 60 A 192.0.2.8",
+		"record add --expires 1h l.zone.test A 192.0.2.9", "record add l.zone.test TXT x")
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
+	patch := func(set string, want int) string {
+		status, out, header := a.do("PATCH", powerDNSZones+"zone.test..office", `{"rrsets": [`+set+`]}`)
+		if status != want {
+			t.Fatalf("%s: %d: %s", set, status, out)
+		}
+		return out + header.Get("Eider-Warning")
+	}
+	patch(`{"name": "w.zone.test.", "type": "TXT", "ttl": 60, "changetype": "REPLACE", "records": [{"content": "\"v\""}]}`, 204)
+	runLines(t, c, "record set w.zone.test A 192.0.2.99")
+	waitData(t, c.Nodes[0], "w.zone.test.", dns.TypeA, "192.0.2.8")
+	wantTexts(t, patch(`{"name": "l.zone.test.", "type": "TXT", "changetype": "DELETE"}`, 422), "permanent copy of the A records")
+	wantTexts(t, patch(`{"name": "l.zone.test.", "type": "A", "changetype": "DELETE"}`, 204), "copies of the other RRsets")
+}
