@@ -2,7 +2,9 @@ package zonefile
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -11,20 +13,34 @@ import (
 // when a file is loaded. In files written by Eider, the POOL or ALIAS follows ;$ and the generated
 // addresses are next to it.
 
-// addressSources maps lower-case owners to the POOL and ALIAS records of a file, except those after
-// ;$.
-type addressSources map[record.Name]*RR
+// addressSources maps lower-case owners to the POOL and ALIAS records of a file.
+type addressSources map[record.Name]*addressSource
 
-func (s *addressSources) add(rr *RR) {
+type addressSource struct {
+	RR
+	isCommented bool // it follows ;$
+}
+
+func (s *addressSources) add(rr *RR, isCommented bool) {
 	if *s == nil {
 		*s = addressSources{}
 	}
-	found := *rr
-	(*s)[rr.Owner.Lower()] = &found
+	(*s)[rr.Owner.Lower()] = &addressSource{*rr, isCommented}
 }
 
-// check reads a file again and rejects addresses next to a POOL or an ALIAS. In lenient mode it
-// only warns about them.
+// mayHaveGenerated reports whether Eider may have written an address for a source after ;$: one of
+// the POOL, or any before the ALIAS.
+func (s *addressSource) mayHaveGenerated(address *RR) bool {
+	if s.Type != record.TypePool {
+		return address.File != s.File || address.Line < s.Line
+	}
+	pool, _ := record.ParsePool(string(s.Data)) // the reader has checked it
+	addr, _ := netip.AddrFromSlice(address.Data)
+	return slices.Contains(slices.Concat(pool.Groups...), addr)
+}
+
+// check reads a file again and rejects addresses next to a POOL or an ALIAS. In lenient mode, and
+// for a source after ;$ that a user may have edited, it only warns about them.
 func (s addressSources) check(path string, o Options) error {
 	if o.Content == nil {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -35,14 +51,15 @@ func (s addressSources) check(path string, o Options) error {
 	o.Warn, o.onError = nil, nil
 	_, err := readFile(path, o, func(rr RR) error {
 		source := s[rr.Owner.Lower()]
-		if source == nil || !rr.Type.Address() {
+		if source == nil || !rr.Type.Address() || source.isCommented && source.mayHaveGenerated(&rr) {
 			return nil
 		}
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
+		isWarning := o.Lenient || source.isCommented
 		switch {
-		case !o.Lenient && (onError == nil || !onError(e)):
+		case !isWarning && (onError == nil || !onError(e)):
 			return e
-		case o.Lenient && warn != nil:
+		case isWarning && warn != nil:
 			warn(Warning{File: e.File, Line: e.Line, Column: e.Column, What: e.What})
 		}
 		return nil

@@ -50,3 +50,23 @@ func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressThatADumpCannotContainIsAWarning(t *testing.T) {
+	const zone = "$ORIGIN z.test.\n@ 60 SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww A 192.0.2.1\n"
+	for text, warns := range map[string]bool{
+		";$ www POOL 192.0.2.2 else 192.0.2.1\n":           false,
+		"www AAAA 2001:db8::1\n;$ www POOL 192.0.2.1\n":    true,
+		";$ www ALIAS lb.example.\n":                       false,
+		";$ www ALIAS lb.example.\nwww AAAA 2001:db8::1\n": true,
+	} {
+		path := filepath.Join(t.TempDir(), "zone")
+		if err := os.WriteFile(path, []byte(zone+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		warned := ""
+		_, err := zonefile.ReadFile(path, zonefile.Options{Warn: func(w zonefile.Warning) { warned += w.String() }}, nil)
+		if err != nil || strings.Contains(warned, "this AAAA would be lost") != warns {
+			t.Errorf("%q: got %v and the warning %q", text, err, warned)
+		}
+	}
+}

@@ -227,8 +227,8 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		rr.TTL = ttl
 	}
 	rr.Data = r.cloneRData(data)
-	if rr.Type.IsAddressSource() && !src.scanner.local {
-		r.sum.sources.add(&rr)
+	if rr.Type.IsAddressSource() {
+		r.sum.sources.add(&rr, src.scanner.local)
 	}
 	r.sum.Records++
 	return r.emit(rr)
