@@ -40,6 +40,9 @@ func (p *Plan) HasEffect() bool { return len(p.Change.Ops) > 0 && !p.Change.Ops[
 
 // Annotate returns the result of the change with a note about the omissions.
 func (p *Omissions) Annotate(res record.Result) record.Result {
+	if res.Reason == record.NewReason(record.ReasonNoteSerial).Error() { // an earlier serial is never restored
+		res.Reason = ""
+	}
 	if note := p.note(); note != "" && res.Status != record.Refused {
 		res.Reason = strings.TrimSuffix(note+"; "+res.Reason, "; ")
 	}
@@ -67,7 +70,7 @@ func (p *Omissions) note() string {
 			"to include them, use --owner NAME or --force", p.OtherOwners))
 	}
 	if p.EndedLeases > 0 {
-		notes = append(notes, fmt.Sprintf("records whose lease has ended and that were not restored: %d", p.EndedLeases))
+		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", p.EndedLeases))
 	}
 	if p.Incomplete {
 		notes = append(notes, "some changes of owners and comments are no longer in the history, and were not reverted")

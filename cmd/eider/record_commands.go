@@ -28,7 +28,7 @@ func recordCommands() *cli.Command {
 				"eider record remove www.example.com A 192.0.2.1",
 				"eider record remove www.example.com A",
 				"eider record remove --name www.example.com"),
-			connectionFlags(recordFlags(boolFlag("name", "remove all RRsets of the name; required without a type"),
+			connectionFlags(recordFlags(boolFlag("name", "remove all RRsets of the name, also in views; required without a type"),
 				timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRemoval, submitLines),
 		readCommand("list", "list records", "[OWNER [TYPE]]",
