@@ -29,10 +29,13 @@ const (
 	// changeGap is the time without a change that ends a pause. A client that waits for each response
 	// sends its next change earlier.
 	changeGap = 3 * time.Millisecond
-	// rrsetsPerBusyStep is the number of RRsets signed in one step on a busy leader, so that other
-	// changes wait for less than 10 ms. rrsetsPerCPU applies to an idle one: 30 ms.
-	rrsetsPerBusyStep = 128
-	rrsetsPerCPU      = 512
+	// busyStepTime is the time for which a step on a busy leader should keep other changes waiting. The
+	// number of its RRsets follows the speed of the previous one, which varies with the algorithm and
+	// during a garbage collection.
+	busyStepTime                 = 8 * time.Millisecond
+	minBusyRRsets, maxBusyRRsets = 8, 128
+	// rrsetsPerCPU applies to an idle leader: 30 ms.
+	rrsetsPerCPU = 512
 	// maxSignaturesPerRRset leaves room for the signatures of several keys and of the predecessor.
 	maxSignaturesPerRRset = 8
 	// Shorter pauses than minPause are accumulated, since timers are not precise. maxPause limits
@@ -78,10 +81,15 @@ func (s *Signer) queryLoad() QueryLoad {
 
 func (s *Signer) currentPace() pace {
 	if s.changedWithin(quietTime) || s.queryLoad() != NoQueries {
-		return pace{rrsets: rrsetsPerBusyStep}
+		return pace{rrsets: busyRRsets(time.Duration(s.timePerRRset.Load()))}
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	return pace{rrsets: min(cpus*rrsetsPerCPU, maxSignatures/maxSignaturesPerRRset), workers: cpus}
+}
+
+// busyRRsets returns the size of a step on a busy leader. perRRset is 0 if it is unknown.
+func busyRRsets(perRRset time.Duration) int {
+	return int(max(minBusyRRsets, min(busyStepTime/max(perRRset, 1), maxBusyRRsets)))
 }
 
 // yield pauses while changes or many queries arrive, at most for the duration of the work that began

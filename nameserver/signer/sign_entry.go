@@ -92,6 +92,9 @@ func (s *Signer) signEntry(entry *store.PreviewedEntry, single bool, st *step) (
 		s.signatureCount.Add(uint64(count))
 		s.signingTime.Add(int64(time.Since(start)))
 	}
+	if st != nil && len(st.due) >= minBusyRRsets {
+		s.timePerRRset.Store(int64(time.Since(start)) / int64(len(st.due)))
+	}
 	return more, err
 }
 

@@ -81,6 +81,7 @@ type Signer struct {
 
 	stepPrefix   [8]byte                   // of the IDs of the changes that sign in steps
 	currentStep  atomic.Pointer[step]      // the one being proposed, or nil
+	timePerRRset atomic.Int64              // in the last step, in nanoseconds
 	lastChange   atomic.Pointer[time.Time] // of the last entry with other changes, or nil
 	pendingPause time.Duration             // see yield
 
