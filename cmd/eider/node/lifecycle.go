@@ -41,8 +41,12 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
-// stopTimeout is the maximum duration of a stop.
-const stopTimeout = 5 * time.Second
+// stopTimeout is the maximum duration of a stop, unless the last checkpoint takes longer. After that,
+// the remaining queries get drainTimeout.
+const (
+	stopTimeout  = 5 * time.Second
+	drainTimeout = time.Second
+)
 
 // settleTimeout limits how long a node waits before it answers queries after a crash, so that it
 // can first reapply the changes that it had applied. Otherwise it would return older data than
@@ -335,6 +339,11 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	if fsm := n.fsm.Load(); fsm != nil {
 		errs = append(errs, fsm.Close())
+	}
+	if end, _ := ctx.Deadline(); time.Until(end) < drainTimeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
+		defer cancel()
 	}
 	if n.stale != nil {
 		n.stale.close()
