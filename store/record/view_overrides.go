@@ -68,7 +68,7 @@ func ViewOverridesKeeping(view string, defaults, want []RRset, keep []Type) (vie
 	var differing []RRset
 	var types []Type
 	for i := range want {
-		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].sameData(&want[i]) || slices.Contains(keep, want[i].Type) {
+		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].SameData(&want[i]) || slices.Contains(keep, want[i].Type) {
 			differing, types = append(differing, want[i]), append(types, want[i].Type)
 		}
 	}
@@ -100,8 +100,8 @@ func indexOfType(sets []RRset, t Type) int {
 	return slices.IndexFunc(sets, func(s RRset) bool { return s.Type == t })
 }
 
-// sameData reports whether two RRsets of one type have the same TTL and records.
-func (s *RRset) sameData(other *RRset) bool {
+// SameData reports whether two RRsets of one type have the same TTL and records.
+func (s *RRset) SameData(other *RRset) bool {
 	return s.TTL == other.TTL &&
 		slices.EqualFunc(SortRData(s.Type, s.Data), SortRData(s.Type, other.Data), func(a, b []byte) bool {
 			return EqualRData(s.Type, a, b)

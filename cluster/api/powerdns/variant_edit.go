@@ -40,7 +40,7 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
 		before := len(ops)
-		if ops, err = e.appendOps(ops, n, wanted, e.untouchedTypes(n, requested[key])); err != nil {
+		if ops, err = e.appendOps(ops, n, wanted); err != nil {
 			return nil, err
 		}
 		if len(ops) > before {
@@ -66,14 +66,21 @@ func namesType(ops []record.Op, t record.Type) bool {
 	return slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == t })
 }
 
-// untouchedTypes returns the types that the view has at a name, and that a request does not change.
-// Naming a hidden default RRset changes the record of the type Nothing.
-func (e *variantEdit) untouchedTypes(n *nameData, requested []record.Op) []record.Type {
-	own := e.typesInView(n.viewData)
-	namesHidden := slices.ContainsFunc(n.sets, func(s record.RRset) bool {
-		return namesType(requested, s.Type) && !slices.Contains(own, s.Type)
+// unchangedTypes returns the types of the view's own RRsets at a name that are wanted as they are. The
+// type Nothing is among them unless a default RRset that it hides is wanted.
+func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []record.Type {
+	own, current := e.typesInView(n.viewData), record.RRsetsInView(e.viewName, n.sets, n.viewData)
+	find := func(sets []record.RRset, t record.Type) int {
+		return slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == t })
+	}
+	wantsHidden := slices.ContainsFunc(n.sets, func(s record.RRset) bool { return find(wanted, s.Type) >= 0 && find(current, s.Type) < 0 })
+	return slices.DeleteFunc(own, func(t record.Type) bool {
+		if t == record.Nothing {
+			return wantsHidden
+		}
+		at := find(wanted, t)
+		return at < 0 || !wanted[at].SameData(&current[find(current, t)])
 	})
-	return slices.DeleteFunc(own, func(t record.Type) bool { return namesType(requested, t) || t == record.Nothing && namesHidden })
 }
 
 // checkCopies notes the default RRsets that the new VIEW records of a name copy, since a view can only
@@ -111,7 +118,7 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
 		delete(requested, key)
-		ops, err = e.appendOps(ops, n, wanted, nil)
+		ops, err = e.appendOps(ops, n, wanted)
 		return err
 	}
 	for n := range eachName(e.state, e.zone, "") {
@@ -189,14 +196,14 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 
 // appendOps appends the ops that give clients of the view the wanted RRsets at a name. The SOA is
 // always the default one, and so are the name servers of the zone if wanted contains none.
-func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset, keep []record.Type) ([]record.Op, error) {
+func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
 	for _, set := range n.sets {
 		required := set.Type == record.TypeSOA || set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex)
 		if required && !slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == set.Type }) {
 			wanted = append(wanted, set)
 		}
 	}
-	next, unsupported := record.ViewOverridesKeeping(e.viewName, n.sets, wanted, keep)
+	next, unsupported := record.ViewOverridesKeeping(e.viewName, n.sets, wanted, e.unchangedTypes(n, wanted))
 	if len(unsupported) > 0 {
 		return nil, endpoint.Invalidf("%s: %v", n.owner, record.CheckViewType(unsupported[0].Type))
 	}
