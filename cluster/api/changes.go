@@ -135,9 +135,12 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 		errs.Add(endpoint.Problem{Expect: &i}, err)
 		change.Pre = append(change.Pre, pre...)
 	}
+	earlier := earlierOps{}
 	for i := range body.Ops {
 		step := &body.Ops[i]
 		ops, err := body.stepOps(c, view, step)
+		err = cmp.Or(err, earlier.check(step))
+		earlier.add(ops)
 		errs.Add(endpoint.Problem{Op: &i}, err)
 		change.Ops = append(change.Ops, ops...)
 		if err == nil && (step.isDisabling() || step.Expires != "") {

@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
@@ -19,6 +20,24 @@ func TestReplaceWithoutTTLKeepsIt(t *testing.T) {
 	run(t, c, "api", "POST", "/eider/v1/changes",
 		`{"ops": [{"do": "replace", "name": "w.zone.test.", "type": "A", "records": ["192.0.2.2"]}]}`)
 	wantTexts(t, run(t, c, "record", "list", "w.zone.test", "A"), "\t77\t", "192.0.2.2")
+}
+
+func TestStepThatDependsOnAnEarlierOneIsRefused(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "record add w.zone.test A 192.0.2.1")
+	const records = `, "records": ["192.0.2.1"]`
+	for _, steps := range [][2]string{
+		{`"disable"` + records, `"enable"` + records},
+		{`"delete"`, `"disable"` + records},
+		{`"delete"`, `"comment", "comments": ["x"]`},
+	} {
+		const step = `{"name": "w.zone.test.", "type": "A", "do": `
+		out, err := c.Run("api", "-c", c.Config, "POST", "/eider/v1/changes", `{"ops": [`+step+steps[0]+`}, `+step+steps[1]+`}]}`)
+		if err == nil || !strings.Contains(out, "an earlier step") {
+			t.Errorf("%s: %v, %s", steps, err, out)
+		}
+	}
 }
 
 func TestPutKeepsCommentsAndGeneratedRecords(t *testing.T) {
@@ -62,6 +81,12 @@ func TestPatchOfAVariantKeepsOtherTypes(t *testing.T) {
 		return out + header.Get("Eider-Warning")
 	}
 	patch(`{"name": "w.zone.test.", "type": "TXT", "ttl": 60, "changetype": "REPLACE", "records": [{"content": "\"v\""}]}`, 204)
+	_, listed, _ := a.do("GET", powerDNSZones+"zone.test..office", "")
+	var zone struct{ RRsets json.RawMessage }
+	must(t, json.Unmarshal([]byte(listed), &zone))
+	if status, out, _ := a.do("PUT", powerDNSZones+"zone.test..office", `{"rrsets": `+string(zone.RRsets)+`}`); status != 204 {
+		t.Fatalf("PUT: %d: %s", status, out)
+	}
 	runLines(t, c, "record set w.zone.test A 192.0.2.99")
 	waitData(t, c.Nodes[0], "w.zone.test.", dns.TypeA, "192.0.2.8")
 	wantTexts(t, patch(`{"name": "l.zone.test.", "type": "TXT", "changetype": "DELETE"}`, 422), "permanent copy of the A records")
