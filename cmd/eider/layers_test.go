@@ -226,7 +226,7 @@ var allowedImports = map[string][]string{
 	"cluster/tail":             {"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile"},
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
-		"nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
+		"nameserver/secondary", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
 	},
 	"cluster/takeover/bind": {
 		"cluster/takeover/plan", "nameserver/access", "nameserver/countries", "nameserver/secondary", "store/dnssec", "store/record",
