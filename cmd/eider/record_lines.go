@@ -60,7 +60,7 @@ func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines
 	if err != nil {
 		return err
 	}
-	reply := replies[len(replies)-1]
+	reply := withNotesOfLines(replies)
 	if i := slices.IndexFunc(replies, func(r string) bool { return isFailure(parseAnswer(r).Status) }); i >= 0 {
 		reply = replies[i]
 	}
@@ -68,6 +68,22 @@ func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines
 		return err
 	}
 	return waitForSecondaries(c, node, parseAnswer(reply).Zones...)
+}
+
+// withNotesOfLines returns the last answer with the notes of all: in a transaction, each line has its own.
+func withNotesOfLines(replies []string) string {
+	last := replies[len(replies)-1]
+	if !parseAnswer(last).succeeded() {
+		return last
+	}
+	var notes []string
+	for _, reply := range replies {
+		if note := parseAnswer(reply).Reason; note != "" && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	result, _, _ := strings.Cut(last, " note=")
+	return result + formatNote(strings.Join(notes, "; "))
 }
 
 // printResult prints the result of a change, without --json as text. It returns an error if the
