@@ -121,26 +121,36 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	return nil
 }
 
-// checkInView returns an error if a name has no records of a type for the clients of a view.
-func checkInView(ctx context.Context, node *client.Client, a rrsetArg) error {
+// checkInView returns an error if a name has no records of a type for the clients of a view, or if the
+// new comments would replace one that may describe another view or type.
+func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments []string) error {
 	sets, err := fetchRRsets(ctx, node, a.name, viewType)
 	if err != nil {
 		return err
 	}
+	var exists, hasOthers, replaces bool
 	for _, set := range sets {
 		for _, data := range set.Records {
 			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
-			if v, ok := record.SplitInView(rr.Data); err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype {
-				return nil
-			}
+			v, ok := record.SplitInView(rr.Data)
+			isNamed := err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
+			exists, hasOthers = exists || isNamed, hasOthers || !isNamed
 		}
+		replaces = slices.ContainsFunc(set.Comments, func(c comment) bool { return !slices.Contains(comments, c.Text) })
 	}
-	return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
+	switch {
+	case !exists:
+		return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
+	case hasOthers && replaces:
+		return fmt.Errorf("the views and types of %s share their comments, and this would remove one; repeat the existing "+
+			"comments, which `eider record show` lists, or replace them all: eider record comment %[1]s VIEW TEXT...", a.name)
+	}
+	return nil
 }
 
 func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
 	if a.view != "" { // the zone stores the records of all views at a name as one RRset
-		if err := checkInView(ctx, node, a); err != nil {
+		if err := checkInView(ctx, node, a, c.Args().Slice()[2:]); err != nil {
 			return err
 		}
 		a.rrtype = viewType
