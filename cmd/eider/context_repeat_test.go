@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // changeInTransit matches the start of a request that changes something, and its lines.
@@ -43,6 +44,36 @@ func startFailingNode(r *remoteCluster) *failingNode {
 		}
 	}()
 	return f
+}
+
+// successor returns an address that leads to addr only after f has failed. On a busy host, the command
+// would otherwise sometimes choose it first.
+func (f *failingNode) successor(r *remoteCluster, addr string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(r.t, err)
+	r.t.Cleanup(func() { l.Close(); f.armed.Store(false) })
+	forward := func(client net.Conn) {
+		defer client.Close()
+		if eidertest.Until("the node has failed", func() bool { return !f.armed.Load() }) != nil {
+			return
+		}
+		node, err := net.Dial("tcp", addr)
+		if err != nil {
+			return
+		}
+		go func() {
+			_, _ = io.Copy(node, client)
+			_ = node.(*net.TCPConn).CloseWrite()
+		}()
+		_, _ = io.Copy(client, node)
+		node.Close()
+	}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go forward(conn)
+		}
+	}()
+	return l.Addr().String()
 }
 
 func (f *failingNode) relay(client net.Conn) {
@@ -98,7 +129,7 @@ func TestLostResponses(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	failing := startFailingNode(r)
-	r.addContext("all", "alice", failing.addr, r.addresses[1])
+	r.addContext("all", "alice", failing.addr, failing.successor(r, r.addresses[1]))
 	for _, step := range commandTour {
 		failing.armed.Store(true)
 		r.runStep(step, "lost", cmp.Or(step.refusal, step.lost))
@@ -112,7 +143,7 @@ func TestDelayedAttemptHasNoEffect(t *testing.T) {
 	r.run("eider zone create example.test --timeout 1m")
 	failing := startFailingNode(r)
 	failing.delays.Store(true)
-	r.addContext("failing", "alice", failing.addr, r.addresses[1])
+	r.addContext("failing", "alice", failing.addr, failing.successor(r, r.addresses[1]))
 	for _, tt := range []struct{ change, revert, list, added string }{
 		{"record add late.example.test A 192.0.2.1", "record remove late.example.test A", "zone dump example.test", "late."},
 		{"zone set example.test serial=unixtime", "zone set example.test serial=", "zone show example.test --json", `"value":"unixtime"`},
