@@ -28,6 +28,9 @@ func (b *batchState) setViewRecords(tg target) error {
 	if !tg.replaceAll {
 		existing = b.viewRecords(&tg)
 	}
+	if tg.keepTTL {
+		tg.data = withViewTTLs(tg.data, b.setBeforeChange(&tg))
+	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
 	if len(next) == 0 && len(existing) == 0 || b.level >= level7 && !tg.replace && lacksAll(next, tg.data) { // a TTL for absent records
 		b.ch.absentTargets++
@@ -49,6 +52,26 @@ func (b *batchState) setViewRecords(tg target) error {
 	}
 	b.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
+}
+
+// withViewTTLs returns VIEW records with the TTLs that their views and types have in set, which may
+// be nil.
+func withViewTTLs(records [][]byte, set record.Set) [][]byte {
+	if set == nil {
+		return records
+	}
+	records = slices.Clone(records)
+	for i, data := range records {
+		v, _ := record.SplitInView(data)
+		for it := set.Data(); it.Next(); {
+			if earlier, _ := record.SplitInView(it.RData()); earlier.View == v.View && earlier.Type == v.Type {
+				v.TTL = earlier.TTL
+				records[i] = v.RDataOf()
+				break
+			}
+		}
+	}
+	return records
 }
 
 // lacksAll reports whether a list of VIEW records has none with the view and type of a given one.

@@ -83,6 +83,9 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
 	} else if tg.keepTTL {
+		if removed := b.setBeforeChange(&tg); removed != nil {
+			tg.ttl = removed.TTL()
+		}
 		set.TTL = b.ttlOfDisabled(&tg)
 	}
 	if !merge && !slices.EqualFunc(b.setData, record.SortRData(tg.t, data), bytes.Equal) {
@@ -149,6 +152,22 @@ func (b *batchState) findForWrite(tg *target) (set record.Set, had, orphan bool)
 		return tg.neighbors.set, tg.neighbors.set != nil, false
 	}
 	return b.findRRset(tg.z, tg.name, tg.t)
+}
+
+// setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
+// it. Otherwise, removing the last record and adding another one would reset the TTL.
+func (b *batchState) setBeforeChange(tg *target) record.Set {
+	if b.level < level7 || b.ch.removed == 0 || tg.z.isLoad || tg.transferred {
+		return nil
+	}
+	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)
+	if !b.ch.isRecorded(key) {
+		return nil
+	}
+	if value := b.valueBefore(key); len(value) > 0 {
+		return value
+	}
+	return nil
 }
 
 // union adds rdata to a sorted list. Existing records keep their case.
