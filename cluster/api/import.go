@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 const (
@@ -79,6 +80,10 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err := importBody(c, &file); err != nil {
 		return err
 	}
+	if options.Expires != 0 && !file.merge {
+		file.addWarning(zonefile.Warning{What: "expires applies only to new records and to RRsets whose TTL changes; " +
+			"to renew leases, use mode=merge"})
+	}
 	serial, hasSerial, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))
 	if err != nil {
 		return err
@@ -115,6 +120,12 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	change, err := file.change(view)
 	if err != nil {
 		return err
+	}
+	options, _ := c.ChangeOptions() // postImport has reported the error
+	if file.merge && (options.Owner != "" || options.Expires != 0) {
+		if err := file.addOnlyItsRecords(change, options); err != nil {
+			return err
+		}
 	}
 	if hasSerial {
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: file.apex, Serial: serial})

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -122,8 +123,9 @@ func (f *importFile) readSorted(body io.Reader) error {
 }
 
 func (f *importFile) addWarning(w zonefile.Warning) {
-	if len(f.warnings) < zonefile.MaxFindings {
-		f.warnings = append(f.warnings, importWarning{Line: w.Line, Column: w.Column, Text: w.What})
+	warning := importWarning{Line: w.Line, Column: w.Column, Text: w.What}
+	if len(f.warnings) < zonefile.MaxFindings && !slices.Contains(f.warnings, warning) { // a repeated attempt finds it again
+		f.warnings = append(f.warnings, warning)
 	}
 }
 
@@ -153,6 +155,9 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 			z, ok := record.ZoneAt(view, f.apex)
 			if !ok {
 				return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)
+			}
+			if err := f.warnAboutReplacements(view, z); err != nil {
+				return nil, err
 			}
 			content = f.merged(view, z)
 		}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -79,6 +80,53 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 	}
 }
 
+// addOnlyItsRecords makes a merge add the records of the file, instead of applying the difference. An
+// owner or a lease then reaches all records of the file, also existing ones, and no others.
+func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOptions) error {
+	if options.Expires != 0 {
+		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
+	}
+	var ops []record.Op
+	err := f.eachRecord(func(rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA || len(ops) > record.MaxOps {
+			return nil
+		}
+		data := bytes.Clone(rr.Data)
+		if n := len(ops) - 1; n >= 0 && ops[n].Type == rr.Type && ops[n].Owner.Equal(rr.Owner) {
+			ops[n].Data = append(ops[n].Data, data)
+			return nil
+		}
+		op := record.Op{Kind: record.OpAdd, Flags: d.Flags, Zone: f.apex, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{data}}
+		if isSingleton(rr.Type) {
+			op.Kind = record.OpReplaceRRset
+		}
+		if !rr.HasTTL {
+			op.Flags |= record.OpKeepTTL
+		}
+		ops = append(ops, op)
+		return nil
+	})
+	d.Diff = draft.DiffOfOps(f.apex, ops)
+	return err
+}
+
+// isSingleton reports whether a merge replaces the record of a type, since a name can have only one.
+func isSingleton(t record.Type) bool { return t == record.TypeCNAME || t == record.TypeDNAME }
+
+// warnAboutReplacements adds a warning for each record that a merge replaces.
+func (f *importFile) warnAboutReplacements(view operator.Reader, z record.Zone) error {
+	return f.eachRecord(func(rr zonefile.RR) error {
+		if !isSingleton(rr.Type) {
+			return nil
+		}
+		if set := view.Get(z.ID, rr.Owner.Key(), rr.Type); set != nil && !record.EqualRData(rr.Type, set.First(), rr.Data) {
+			f.addWarning(zonefile.Warning{Line: rr.Line, Column: rr.Column, What: fmt.Sprintf("this record replaces %s %s %s",
+				rr.Owner, rr.Type, zonefile.FormatRData(rr.Type, set.First()))})
+		}
+		return nil
+	})
+}
+
 // useTTLsOfDisabled gives records without a TTL that of the disabled records of their RRset, if any.
 func useTTLsOfDisabled(view operator.Reader, z record.Zone, added []zonefile.RR) {
 	if view.ZoneSetting(z.Apex, record.ZoneNotes) == nil {
@@ -103,13 +151,13 @@ func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) 
 	ttls := map[record.Type]uint32{} // in seconds, for RRsets that exist in both
 	for _, set := range existing {
 		if i := slices.IndexFunc(added, func(rr zonefile.RR) bool { return rr.Type == set.Type }); i >= 0 && set.Type != record.TypeSOA {
-			if set.Type == record.TypeCNAME || set.Type == record.TypeDNAME {
-				continue
-			}
 			if added[i].HasTTL {
 				set.TTL = added[i].TTL
 			}
 			ttls[set.Type] = set.TTL
+			if isSingleton(set.Type) {
+				continue
+			}
 		}
 		err := draft.EachRecord(slices.Values([]record.RRset{set}), func(r draft.Record) error {
 			return out.Add(r.Owner, r.Type, r.TTL, r.Data)

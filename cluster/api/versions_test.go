@@ -295,6 +295,25 @@ func TestMergeKeepsTheTTLOfDisabledRecords(t *testing.T) {
 	a.expect(a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", ""), `"ttl":60,"records":["192.0.2.3"]`)
 }
 
+func TestMergeGivesItsLeaseToExactlyItsRecords(t *testing.T) {
+	a := newTestAPI(t, 7)
+	for _, address := range []string{"192.0.2.3", "192.0.2.1"} { // a new record with another TTL, and an existing one
+		a.expect(a.send("POST", "/zones/a.test/import?mode=merge&expires=1h", "www 5 A "+address+"\n"), "200 {")
+		got := a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", "")
+		a.expect(got, `"record":"`+address+`"`)
+		if strings.Contains(got, `"record":"192.0.2.2"`) {
+			t.Errorf("a record that is not in the file has a lease: %s", got)
+		}
+	}
+}
+
+func TestMergeReportsAReplacedCNAME(t *testing.T) {
+	a := newTestAPI(t, 7)
+	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c 77 CNAME old.test.\n"), "200 {")
+	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c CNAME new.test.\n"), "this record replaces c.a.test. CNAME old.test.")
+	a.expect(a.send("GET", "/zones/a.test/rrsets?name=c.a.test.", ""), `"ttl":77,"records":["new.test."]`)
+}
+
 func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
 	a := newTestAPI(t, 7)
 	a.change("expires=1h", www("add", firstAddress))

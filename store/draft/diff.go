@@ -186,6 +186,9 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 	}
 }
 
+// DiffOfOps returns a Diff that is applied by the given ops. It does not list their records.
+func DiffOfOps(apex record.Name, ops []record.Op) *Diff { return &Diff{Apex: apex, adds: ops} }
+
 // Ops returns the ops that apply the difference in one change.
 func (d *Diff) Ops() []record.Op { return slices.Concat(d.removes, d.adds) }
 

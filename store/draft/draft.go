@@ -29,6 +29,9 @@ type Draft struct {
 	ID     record.RequestID // repeated requests with the same ID are applied once; zero: a new ID
 
 	Signing func(how string) // see Load.Signing
+	// TooLarge is the reason for refusing a diff that does not fit into one change. If it is empty, the
+	// whole zone is loaded instead.
+	TooLarge string
 
 	apex record.Name // apex of Source
 }
@@ -64,6 +67,9 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 			}
 			steps = true
 		}
+	}
+	if d.TooLarge != "" {
+		return record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: d.TooLarge}, false, nil
 	}
 	if d.Source != nil {
 		res, err = d.loadSource(ctx, p, steps)
