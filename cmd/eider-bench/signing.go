@@ -302,6 +302,9 @@ policy:
     nsec3-salt-length: 0
 `
 
+// knotJournal leaves room for the signatures of a large zone, which Knot stores as one change.
+const knotJournal = "    journal-max-usage: 16G\n"
+
 func (b *signingSession) signWithKnot(in *instance) (cost, error) {
 	return b.measureKnot(in, "signing-knot", knotSigning, "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", true)
 }
@@ -321,14 +324,18 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	}
 	in.other, err = others.Knot.Launch(others.Setup{
 		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: config,
-		Zones: []others.Zone{{Apex: registryApex, File: file, More: options}},
+		Zones: []others.Zone{{Apex: registryApex, File: file, More: options + knotJournal}},
 	})
 	if err != nil {
 		return c, err
 	}
 	in.port, in.pids = portOf(in.other.Addr), []int{in.pid()}
-	if err := waitLong("the zone is signed", func() bool { return isClosed(in.other.Ended()) || hasKeys(in.port) }); err != nil {
+	hasFailed := func() bool { return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone event 'load' failed") }
+	if err := waitLong("the zone is signed", func() bool { return hasFailed() || hasKeys(in.port) }); err != nil {
 		return c, err
+	}
+	if hasFailed() {
+		return c, fmt.Errorf("the zone was not loaded\n%s", in.other.LogTail())
 	}
 	c.elapsed = time.Since(in.other.Began)
 	err = waitLong("the zone file is written", func() bool {
