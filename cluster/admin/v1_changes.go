@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -107,15 +108,20 @@ func (s *Server) postZone(r *request) (any, error) {
 
 // postEndTrial confirms or reverts an unconfirmed change.
 func (s *Server) postEndTrial(r *request) (any, error) {
-	end := s.ConfirmTrial
-	if r.query.Get("undo") == "1" {
-		end = s.UndoTrial
+	var res record.Result
+	var omissions history.Omissions
+	var err error
+	if id := r.query.Get("id"); r.query.Get("undo") == "1" {
+		res, omissions, err = s.UndoTrialWithOmissions(r.Context(), r.caller(), id)
+	} else {
+		res, err = s.ConfirmTrial(r.Context(), r.caller(), id)
 	}
-	res, err := end(r.Context(), r.caller(), r.query.Get("id"))
 	if errors.Is(err, ErrNoTrial) {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
-	return changeResponse(res, err)
+	out, err := changeResponse(omissions.Annotate(res), err)
+	out.Omissions = omissions
+	return out, err
 }
 
 // changeResponse returns the response to a change.

@@ -57,6 +57,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	if c.Bool("undo") {
 		outcome = "undone"
 	}
+	var status error
 	for _, id := range ids {
 		done, err := node.EndTrial(ctx, id, c.Bool("undo"))
 		if err == nil {
@@ -65,8 +66,11 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 		if err != nil {
 			return err
 		}
+		if len(done.NotUndone) > 0 {
+			status = statusError(exitPartlyUndone)
+		}
 	}
-	return nil
+	return status
 }
 
 // formatTrial formats a pending change.
