@@ -111,3 +111,24 @@ func TestUndoRestoresNoTTLOfAnUndoneChange(t *testing.T) {
 		}
 	}
 }
+
+func TestShortenedLeaseIsRestored(t *testing.T) {
+	for _, rollback := range []bool{false, true} {
+		z := newSharedZone(t)
+		z.run("add " + a1 + "; lease=999")
+		want, serial := z.content(), z.history()[0].To
+		z.run("add "+a2, "add "+a1+"; lease=5")
+		z.run("remove " + a2)
+		var err error
+		if rollback {
+			_, err = z.rollback(serial, "")
+		} else {
+			_, err = z.undo(z.history()[1].Change, "")
+		}
+		z.run("wait")
+		z.apply(z.change("expire www"))
+		if err != nil || z.content() != want {
+			t.Errorf("rollback %t: %v, got %s, want %s", rollback, err, z.content(), want)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 	for _, data := range rdataOf(u.t, &u.before, &u.after) {
 		before, after, current := u.before.written(u.t, data), u.after.written(u.t, data), u.current.written(u.t, data)
 		switch {
-		case before.same(after):
+		case before.same(after) && before.Expires <= after.Expires:
 		case current.same(after):
 			restored, leaseEnded := u.restoredRecord(before, current)
 			u.wanted.put(u.t, data, restored)
@@ -56,9 +56,8 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 				u.endedLeases++
 			}
 		case after.Expires != 0 && !current.exists && u.expired(data):
-			if before.Expires == 0 {
-				u.wanted.put(u.t, data, before)
-			}
+			restored, _ := u.restoredRecord(before, current)
+			u.wanted.put(u.t, data, restored)
 		case !after.exists: // it was added again
 			u.changedAgain = true
 		case current.same(before):

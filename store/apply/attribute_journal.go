@@ -25,7 +25,7 @@ func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	}
 	if id := b.notesID(z); id != 0 {
 		for _, was := range b.writtenRRsets(z) {
-			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(b.tree.Root, id, was.name, was.t))
+			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(b.tree.Root, id, was.name, was.t), b.ch.restoring)
 		}
 	}
 }

@@ -54,12 +54,17 @@ func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a Sto
 	return a
 }
 
-// AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. name is
-// a record key.
-func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes) {
+// AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. A shorter
+// lease is no renewal, nor is a longer one that an undo restores (isRestored). name is a record key.
+func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
 	was, _ := record.DecodeClaims(old.Claims)
 	is, _ := record.DecodeClaims(val.Claims)
 	removed, added := was.Without(t, is), is.Without(t, was)
+	for _, c := range was {
+		if now := is.Of(t, c.RData); c.SameTerms(now) && (now.Expires < c.Expires || isRestored && now.Expires > c.Expires) {
+			removed, added = removed.With(t, c), added.With(t, now)
+		}
+	}
 	if bytes.Equal(old.Note, val.Note) {
 		if len(removed)+len(added) == 0 {
 			return
@@ -121,7 +126,7 @@ func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int) bool 
 			return false
 		}
 		_, name, t, _ := layout.SplitSet(key)
-		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t))
+		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), false)
 	}
 	return d.Size() <= maxBytes
 }

@@ -25,6 +25,12 @@ func (c Change) earlierTTL(set Set) int {
 	return ttl
 }
 
+// shortens reports whether c has shortened the lease of a record, and no renewal has made up for it.
+func (c Change) shortens(r Record) bool {
+	before, after := c.Before.Records[r].Lease, c.After.Records[r].Lease
+	return before != nil && after != nil && after.End < before.End
+}
+
 // terms is the state of a record without its TTL and the end of its lease.
 type terms struct {
 	exists, isDisabled, isLeased bool
@@ -81,7 +87,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 	if w.Violates(z, next) || needsForce && !w.Force || out.Partial && next.tidy().Equal(z) {
 		return z, refused
 	}
-	return next.commit(z), out
+	return next.commitRestored(z), out
 }
 
 // confine takes back the parts of a limited writer's undo that concern others: the TTL and comments
@@ -111,12 +117,12 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 	isReverted := false
 	for _, r := range allRecords(c.Before, c.After) {
 		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
-		case r.Set != set || before == after:
+		case r.Set != set || before == after && !c.shortens(r):
 		case !current.exists && !after.exists && c.Before.Records[r].Lease.hasEnded(now): // nothing to restore
 		case current == after:
 			records = append(records, r)
 		case after.isLeased && !current.exists && c.Expired[r]:
-			if before.exists && !before.isLeased {
+			if before.exists && !c.Before.Records[r].Lease.hasEnded(now) {
 				records = append(records, r)
 			}
 		case !after.exists: // a later change has added it again
@@ -171,5 +177,5 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 		next.setTTL(set, ttl)
 	}
 	isPartial := next.keepValid(z)
-	return next.commit(z), Outcome{Partial: isPartial}
+	return next.commitRestored(z), Outcome{Partial: isPartial}
 }

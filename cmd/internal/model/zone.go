@@ -141,15 +141,20 @@ func (z Zone) tidy() Zone {
 }
 
 // commit completes the version z that follows before, and returns it.
-func (z Zone) commit(before Zone) Zone {
+func (z Zone) commit(before Zone) Zone { return z.commitAs(before, true) }
+
+// commitRestored is commit for an undo or a rollback, which renews no lease.
+func (z Zone) commitRestored(before Zone) Zone { return z.commitAs(before, false) }
+
+func (z Zone) commitAs(before Zone, renews bool) Zone {
 	for r, v := range z.Records {
 		if v.Lease == nil {
 			continue
 		}
 		end := v.Lease.End
 		v.Lease = &Lease{}
-		if z.terms(r) == before.terms(r) { // at most a renewal
-			v.Lease = before.Records[r].Lease
+		if was := before.Records[r].Lease; z.terms(r) == before.terms(r) && (end == was.End || renews && end > was.End) {
+			v.Lease = was
 		}
 		v.Lease.End = end
 		z.Records[r] = v
