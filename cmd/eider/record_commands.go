@@ -8,6 +8,7 @@ func recordCommands() *cli.Command {
 			helpText("The command returns after the record is committed and the connected node serves it.\n"+
 				"Without a TTL the RRset keeps its current one. If the record exists, the result is UNCHANGED and the status 0.\n"+
 				"The format of FILE is that of a zone file without an SOA record. "+
+				"In it, a record without a TTL gets that of $TTL or of the previous record, if any. "+
 				"All its records are added in one change; an error in any line cancels it.",
 				"eider record add www.example.com A 192.0.2.1",
 				"eider record add example.com 300 MX 5 mail.example.com",
