@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,5 +131,25 @@ func TestShortenedLeaseIsRestored(t *testing.T) {
 		if err != nil || z.content() != want {
 			t.Errorf("rollback %t: %v, got %s, want %s", rollback, err, z.content(), want)
 		}
+	}
+}
+
+func TestRecordThatWasAddedAgainIsAConflict(t *testing.T) {
+	z := newSharedZone(t)
+	var numbers []uint64
+	for _, c := range []string{"add " + a1, "remove " + a1, "add " + a1} {
+		z.run(c)
+		numbers = append(numbers, z.history()[0].Change)
+	}
+	if _, err := z.undo(numbers[0], ""); err == nil || z.content() != www1 {
+		t.Fatalf("the later record was removed: %v, %s", err, z.content())
+	}
+	for _, number := range slices.Backward(numbers) {
+		if _, err := z.undo(number, ""); err != nil {
+			t.Fatalf("in reverse order: %v", err)
+		}
+	}
+	if z.content() != "" {
+		t.Errorf("in reverse order: %s", z.content())
 	}
 }

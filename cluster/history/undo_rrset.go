@@ -12,6 +12,7 @@ type rrsetUndo struct {
 	t                      record.Type
 	before, after, current rrsetState              // before and after the change, and now
 	expired                func(rdata []byte) bool // reports whether the end of its lease removed a record
+	addedLater             func(rdata []byte) bool // reports whether a later change has added or enabled a record
 	earlierTTL             optionalTTL             // the TTL before the change, without changes that were undone since
 
 	wanted          rrsetState
@@ -49,6 +50,8 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 		before, after, current := u.before.written(u.t, data), u.after.written(u.t, data), u.current.written(u.t, data)
 		switch {
 		case before.same(after) && before.Expires <= after.Expires:
+		case current.same(after) && after.isServed() && u.addedLater(data): // it is no longer the record of the change
+			u.conflict = true
 		case current.same(after):
 			restored, leaseEnded := u.restoredRecord(before, current)
 			u.wanted.put(u.t, data, restored)

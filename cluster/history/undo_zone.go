@@ -176,7 +176,8 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 	if err != nil {
 		return err
 	}
-	c := contentUndo{zoneUndo: u, later: s.changesAfter(last), undone: s.undoneAround(first, last)}
+	later := s.changesAfter(last)
+	c := contentUndo{zoneUndo: u, later: later, undone: s.undoneBefore(first, later.status)}
 	if c.before, err = s.stateAt(first, u.owner); err != nil {
 		return err
 	}
@@ -316,6 +317,7 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 	key := rrsetKey(name, id.storedType())
 	u := &rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
 	u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
+	u.addedLater = func(rdata []byte) bool { return c.later.added[recordID{name, id, string(rdata)}] }
 	u.earlierTTL = c.undone.ttlWithout(name, id, u.before)
 	u.run()
 	return u
@@ -343,34 +345,4 @@ func (c *contentUndo) describe(name record.Name, id rrsetID, neighbors ...rrsetI
 
 func rrsetKey(name record.Name, t record.Type) string {
 	return string(record.AppendTypeKey(name.Key(), t))
-}
-
-// laterChanges describes the changes of a zone after the one that is undone.
-type laterChanges struct {
-	authors map[string][]*record.Attribution // by rrsetKey, oldest first
-	expired map[string]bool                  // by rrsetKey and rdata: whether the claim of a record first changed by the end of its lease
-}
-
-func (s *versions) changesAfter(i int) laterChanges {
-	later := laterChanges{map[string][]*record.Attribution{}, map[string]bool{}}
-	for _, v := range s.list[i+1:] {
-		d := v.entry
-		if d == nil {
-			continue
-		}
-		for _, set := range slices.Concat(d.Removed, d.Added) {
-			key := rrsetKey(set.Owner, set.Type)
-			later.authors[key] = append(later.authors[key], &d.Attribution)
-		}
-		for _, a := range d.Attributes {
-			key := rrsetKey(a.Owner, a.Type)
-			later.authors[key] = append(later.authors[key], &d.Attribution)
-			for _, c := range a.Removed.Claims {
-				if _, known := later.expired[key+string(c.RData)]; !known {
-					later.expired[key+string(c.RData)] = c.Expires != 0 && c.Expires <= d.Time/1e9
-				}
-			}
-		}
-	}
-	return later
 }

@@ -16,15 +16,9 @@ type undoneChanges struct {
 	states  map[int]*zoneState // by index; nil if the version is unavailable
 }
 
-// undoneAround returns the undoneChanges for the change from version first to version last.
-func (s *versions) undoneAround(first, last int) *undoneChanges {
+// undoneBefore returns the undoneChanges up to the version first. status has the later undos.
+func (s *versions) undoneBefore(first int, status undoStatus) *undoneChanges {
 	u := &undoneChanges{s, map[string][]int{}, map[int]*zoneState{}}
-	status := newUndoStatus(s.view)
-	for _, v := range slices.Backward(s.list[last+1:]) {
-		if v.entry != nil {
-			status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)
-		}
-	}
 	for i := 1; i <= first; i++ {
 		d := s.list[i].entry
 		if d == nil || status.undone(d.Change, &d.Attribution) != statusUndone {

@@ -10,6 +10,14 @@ type Change struct {
 	Before, After Zone
 	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
 	Undone        []Change        // the earlier changes that were completely undone since, newest first
+	Later         []Change        // the later changes that are no undos and were not undone
+}
+
+// isAddedLater reports whether a later change has added or enabled a record.
+func (c Change) isAddedLater(r Record) bool {
+	return slices.ContainsFunc(c.Later, func(l Change) bool {
+		return slices.Contains(l.After.Served(r.Set), r.Data) && !slices.Contains(l.Before.Served(r.Set), r.Data)
+	})
 }
 
 // earlierTTL returns the TTL that an RRset would have had before c without the undone changes, or 0.
@@ -119,6 +127,8 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
 		case r.Set != set || before == after && !c.shortens(r):
 		case !current.exists && !after.exists && c.Before.Records[r].Lease.hasEnded(now): // nothing to restore
+		case current == after && after.exists && !after.isDisabled && c.isAddedLater(r):
+			return nil, 0, false
 		case current == after:
 			records = append(records, r)
 		case after.isLeased && !current.exists && c.Expired[r]:

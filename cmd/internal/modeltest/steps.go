@@ -240,7 +240,7 @@ func (e *episode) noteUndo(c change, out model.Outcome, count int, isPending boo
 	}
 }
 
-// withUndone returns c with the earlier changes that were undone since.
+// withUndone returns c with the earlier changes that were undone since, and the later ones that were not.
 func (e *episode) withUndone(c change) model.Change {
 	isUndone := map[int]bool{} // the last undo that was not undone itself decides
 	for _, u := range slices.Backward(e.undos) {
@@ -248,9 +248,14 @@ func (e *episode) withUndone(c change) model.Change {
 			isUndone[u.of] = !u.isPartial
 		}
 	}
-	for _, earlier := range slices.Backward(e.changes) {
-		if earlier.apex == c.apex && earlier.number < c.number && isUndone[earlier.number] {
-			c.Undone = append(c.Undone, earlier.Change)
+	for _, other := range slices.Backward(e.changes) {
+		isUndo := slices.ContainsFunc(e.undos, func(u undoEntry) bool { return u.number == other.number })
+		switch {
+		case other.apex != c.apex:
+		case other.number < c.number && isUndone[other.number]:
+			c.Undone = append(c.Undone, other.Change)
+		case other.number > c.number && !isUndone[other.number] && !isUndo:
+			c.Later = append(c.Later, other.Change)
 		}
 	}
 	return c.Change

@@ -1,0 +1,79 @@
+package history
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// laterChanges describes the changes of a zone after the one that is undone.
+type laterChanges struct {
+	authors map[string][]*record.Attribution // by rrsetKey, oldest first
+	expired map[string]bool                  // by rrsetKey and rdata: whether the claim of a record first changed by the end of its lease
+	added   map[recordID]bool                // by changes that are in effect
+	status  undoStatus
+}
+
+func (s *versions) changesAfter(i int) laterChanges {
+	later := laterChanges{map[string][]*record.Attribution{}, map[string]bool{}, map[recordID]bool{}, newUndoStatus(s.view)}
+	for _, v := range slices.Backward(s.list[i+1:]) {
+		if v.entry != nil {
+			later.status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)
+		}
+	}
+	for _, v := range s.list[i+1:] {
+		d := v.entry
+		if d == nil {
+			continue
+		}
+		later.addRecords(d)
+		for _, set := range slices.Concat(d.Removed, d.Added) {
+			key := rrsetKey(set.Owner, set.Type)
+			later.authors[key] = append(later.authors[key], &d.Attribution)
+		}
+		for _, a := range d.Attributes {
+			key := rrsetKey(a.Owner, a.Type)
+			later.authors[key] = append(later.authors[key], &d.Attribution)
+			for _, c := range a.Removed.Claims {
+				if _, known := later.expired[key+string(c.RData)]; !known {
+					later.expired[key+string(c.RData)] = c.Expires != 0 && c.Expires <= d.Time/1e9
+				}
+			}
+		}
+	}
+	return later
+}
+
+// recordID identifies a record regardless of its TTL.
+type recordID struct {
+	name record.Name // in lower case
+	rrsetID
+	data string
+}
+
+// recordsOf returns the records of the RRsets in a diff.
+func recordsOf(sets []record.RRset) map[recordID]bool {
+	records := map[recordID]bool{}
+	for _, set := range sets {
+		for _, data := range set.Data {
+			id := rrsetID{t: set.Type}
+			if v, ok := record.SplitInView(data); ok && set.Type == record.TypeView {
+				id, data = rrsetID{v.View, v.Type}, v.RData
+			}
+			records[recordID{set.Owner.Lower(), id, string(data)}] = true
+		}
+	}
+	return records
+}
+
+// addRecords notes the records that a change has added, unless it is an undo or was undone.
+func (l *laterChanges) addRecords(d *store.Diff) {
+	if d.Attribution.Undoes != "" || l.status.undone(d.Change, &d.Attribution) == statusUndone {
+		return
+	}
+	removed := recordsOf(d.Removed) // a new TTL removes and adds all records
+	for id := range recordsOf(d.Added) {
+		l.added[id] = l.added[id] || !removed[id]
+	}
+}
