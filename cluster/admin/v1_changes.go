@@ -111,7 +111,8 @@ func (s *Server) postEndTrial(r *request) (any, error) {
 	var res record.Result
 	var omissions history.Omissions
 	var err error
-	if id := r.query.Get("id"); r.query.Get("undo") == "1" {
+	id := r.query.Get("id")
+	if r.query.Get("undo") == "1" {
 		res, omissions, err = s.UndoTrialWithOmissions(r.Context(), r.caller(), id)
 	} else {
 		res, err = s.ConfirmTrial(r.Context(), r.caller(), id)

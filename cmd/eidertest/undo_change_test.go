@@ -72,7 +72,9 @@ func TestStatusReportsPartlyUndoneChange(t *testing.T) {
 	out := run(t, c, "record", "set", "new.zone.test", "A", "192.0.2.1", "--confirm", "1h")
 	id := regexp.MustCompile(`confirm ([0-9a-f]{8})`).FindStringSubmatch(out)[1]
 	run(t, c, "record", "add", "--owner", "git", "new.zone.test", "A", "192.0.2.1")
-	run(t, c, "confirm", "--undo", id)
+	if out, err := c.Run("confirm", "--undo", id, "-c", c.Config); err == nil || !strings.Contains(err.Error(), "exit status 3") {
+		t.Errorf("%v, want exit status 3: %s", err, out)
+	}
 	warning := "change " + id + " was not confirmed and only partly undone"
 	if out := run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "new.zone.test A") {
 		t.Errorf("the status lacks the change:\n%s", out)
