@@ -65,7 +65,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 // returns false if the diff then exceeds the journal.
 func (b *batchState) compareAttributes(previous journal.AttributeSource, z *zoneState) bool {
 	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
-	return previous.ID|current.ID == 0 || b.diff.CompareAttributes(previous, current, int(b.journalBounds(z.apexKey).Bytes))
+	return previous.ID|current.ID == 0 || b.diff.CompareAttributes(previous, current, int(b.journalBounds(z.apexKey).Bytes), b.ch.restoring)
 }
 
 // markContentForSigning marks the RRsets of new content that may lack signatures, in addition to

@@ -31,6 +31,7 @@ type Preview struct {
 	zones []string // apex keys of the zones that changes have used, in order
 
 	violations violationList
+	restores   bool // a change was an undo or a rollback
 }
 
 // NewPreview returns a preview on a root with that number of entries, at a log index and feature
@@ -88,6 +89,7 @@ func (r *Preview) applyEncoded(encoded []byte) record.Result {
 			r.zones = append(r.zones, string(z.apexKey))
 		}
 	}
+	r.restores = r.restores || ch.restoring
 	ch.reset()
 	for _, z := range results[0].Zones { // a change with Each has reset the list of zones
 		r.zones = append(r.zones, string(z.Zone.Key()))
@@ -145,7 +147,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	current, has := codec.ReadZone(after, apexKey)
 	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
 	attributesFit := r.at.Level < level7 || !has ||
-		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2)
+		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2, r.restores)
 	sameRecords := previous.ID == current.ID && previous.Serial == current.Serial
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false

@@ -119,14 +119,14 @@ type AttributeSource struct {
 }
 
 // CompareAttributes adds the differences between the attributes of two versions of a zone. It
-// returns false if the diff exceeds maxBytes.
-func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int) bool {
+// returns false if the diff exceeds maxBytes. See AddAttributes for isRestored.
+func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRestored bool) bool {
 	for _, key := range DifferingAttributes(from, to) {
 		if d.Size() > maxBytes {
 			return false
 		}
 		_, name, t, _ := layout.SplitSet(key)
-		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), false)
+		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), isRestored)
 	}
 	return d.Size() <= maxBytes
 }
