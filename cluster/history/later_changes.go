@@ -13,10 +13,15 @@ type laterChanges struct {
 	expired map[string]bool                  // by rrsetKey and rdata: whether the claim of a record first changed by the end of its lease
 	added   map[recordID]bool                // by changes that are in effect
 	status  undoStatus
+
+	expiredComments map[string]bool // by rrsetKey: whether its comments first changed by the end of a lease
 }
 
 func (s *versions) changesAfter(i int) laterChanges {
-	later := laterChanges{map[string][]*record.Attribution{}, map[string]bool{}, map[recordID]bool{}, newUndoStatus(s.view)}
+	later := laterChanges{
+		authors: map[string][]*record.Attribution{}, expired: map[string]bool{}, expiredComments: map[string]bool{},
+		added: map[recordID]bool{}, status: newUndoStatus(s.view),
+	}
 	for _, v := range slices.Backward(s.list[i+1:]) {
 		if v.entry != nil {
 			later.status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)
@@ -28,6 +33,7 @@ func (s *versions) changesAfter(i int) laterChanges {
 			continue
 		}
 		later.addRecords(d)
+		later.addComments(d)
 		for _, set := range slices.Concat(d.Removed, d.Added) {
 			key := rrsetKey(set.Owner, set.Type)
 			later.authors[key] = append(later.authors[key], &d.Attribution)
@@ -37,7 +43,7 @@ func (s *versions) changesAfter(i int) laterChanges {
 			later.authors[key] = append(later.authors[key], &d.Attribution)
 			for _, c := range a.Removed.Claims {
 				if _, known := later.expired[key+string(c.RData)]; !known {
-					later.expired[key+string(c.RData)] = c.Expires != 0 && c.Expires <= d.Time/1e9
+					later.expired[key+string(c.RData)] = hasEnded(c, d)
 				}
 			}
 		}
@@ -75,5 +81,24 @@ func (l *laterChanges) addRecords(d *store.Diff) {
 	removed := recordsOf(d.Removed) // a new TTL removes and adds all records
 	for id := range recordsOf(d.Added) {
 		l.added[id] = l.added[id] || !removed[id]
+	}
+}
+
+func hasEnded(c record.Claim, d *store.Diff) bool { return c.Expires != 0 && c.Expires <= d.Time/1e9 }
+
+// addComments notes the comments that a change has altered. Those of generated addresses go with the
+// lease of their source, which has another type.
+func (l *laterChanges) addComments(d *store.Diff) {
+	expiredAt := map[record.Name]bool{}
+	for _, a := range d.Attributes {
+		if slices.ContainsFunc(a.Removed.Claims, func(c record.Claim) bool { return hasEnded(c, d) }) {
+			expiredAt[a.Owner] = true
+		}
+	}
+	for _, a := range d.Attributes {
+		key := rrsetKey(a.Owner, a.Type)
+		if _, known := l.expiredComments[key]; !known && !slices.Equal(a.Removed.Note.Comments, a.Added.Note.Comments) {
+			l.expiredComments[key] = expiredAt[a.Owner]
+		}
 	}
 }

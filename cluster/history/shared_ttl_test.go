@@ -153,3 +153,16 @@ func TestRecordThatWasAddedAgainIsAConflict(t *testing.T) {
 		t.Errorf("in reverse order: %s", z.content())
 	}
 }
+
+func TestUndoRestoresCommentsThatWentWithALease(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add " + a1 + "; comment www a")
+	z.run("set " + a2 + "; lease=5")
+	change := z.history()[0].Change
+	z.run("wait")
+	z.apply(z.change("expire www"))
+	z.run("add " + a3)
+	if _, err := z.undo(change, ""); err != nil || z.content() != "#a, "+www1+", "+www3 {
+		t.Errorf("%v, %s", err, z.content())
+	}
+}

@@ -13,6 +13,7 @@ type rrsetUndo struct {
 	before, after, current rrsetState              // before and after the change, and now
 	expired                func(rdata []byte) bool // reports whether the end of its lease removed a record
 	addedLater             func(rdata []byte) bool // reports whether a later change has added or enabled a record
+	commentsExpired        bool                    // the end of a lease removed the comments
 	earlierTTL             optionalTTL             // the TTL before the change, without changes that were undone since
 
 	wanted          rrsetState
@@ -26,8 +27,7 @@ type rrsetUndo struct {
 func (u *rrsetUndo) run() {
 	u.wanted = u.current
 	overtaken := u.undoRecords()
-	reverts := !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
-	u.conflict = u.conflict || overtaken && reverts // the removed record may have a replacement
+	u.conflict = u.conflict || overtaken && u.revertsRecords() // the removed record may have a replacement
 	u.undoTTL()
 	u.undoChosenTTL()
 	if u.conflict {
@@ -41,6 +41,10 @@ func (u *rrsetUndo) run() {
 	if len(u.wanted.served()) == 0 && len(u.current.served()) > 0 {
 		u.wanted.sigs = nil
 	}
+}
+
+func (u *rrsetUndo) revertsRecords() bool {
+	return !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
 }
 
 // undoRecords restores the records that the change affected. overtaken reports whether a later
@@ -130,6 +134,8 @@ func (u *rrsetUndo) undoComments() {
 	switch {
 	case len(u.wanted.records) == 0 && len(u.before.records) > 0 && !outlived: // they go with the last record
 		u.wanted.comments = nil
+	case u.commentsExpired && len(current) == 0 && u.revertsRecords():
+		u.wanted.comments = before
 	case slices.Equal(before, after):
 		if lostRecords && !outlived {
 			u.wanted.comments = before

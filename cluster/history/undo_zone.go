@@ -318,6 +318,7 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 	u := &rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
 	u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
 	u.addedLater = func(rdata []byte) bool { return c.later.added[recordID{name, id, string(rdata)}] }
+	u.commentsExpired = c.later.expiredComments[key]
 	u.earlierTTL = c.undone.ttlWithout(name, id, u.before)
 	u.run()
 	return u

@@ -9,6 +9,7 @@ import (
 type Change struct {
 	Before, After Zone
 	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
+	Uncommented   map[Set]bool    // whether the first later change of a comment was the end of a lease
 	Undone        []Change        // the earlier changes that were completely undone since, newest first
 	Later         []Change        // the later changes that are no undos and were not undone
 }
@@ -78,7 +79,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 		}
 		next.setTTL(set, ttl)
 		switch before, after, current := c.Before.Comments[set], c.After.Comments[set], z.Comments[set]; {
-		case current == after || before == after && !z.exists(set):
+		case current == after || before == after && !z.exists(set), current == "" && c.Uncommented[set] && len(records) > 0:
 			next.Comments[set] = before
 		case before != after && current != before && next.exists(set):
 			out.Partial = true

@@ -117,12 +117,20 @@ func (e *episode) commit(apex string, w writer, after model.Zone, want model.Out
 		failf("the change is not in the history")
 	}
 	e.noteLaterChange(before, after, false)
-	e.changes = append(e.changes, change{model.Change{Before: before, After: after, Expired: map[model.Record]bool{}}, number, apex, w})
+	c := model.Change{Before: before, After: after, Expired: map[model.Record]bool{}, Uncommented: map[model.Set]bool{}}
+	e.changes = append(e.changes, change{c, number, apex, w})
 	e.log[len(e.log)-1] = fmt.Sprintf("change %d, serial %d, step %s", number, e.serials[apex], e.log[len(e.log)-1])
 }
 
-// noteLaterChange records in the changes so far which leases a later change has ended or altered.
+// noteLaterChange records in the changes so far which leases and comments a later change has ended or altered.
 func (e *episode) noteLaterChange(before, after model.Zone, isExpiry bool) {
+	for set, comment := range before.Comments {
+		for _, c := range e.changes {
+			if _, known := c.Uncommented[set]; !known && comment != after.Comments[set] {
+				c.Uncommented[set] = isExpiry
+			}
+		}
+	}
 	for r, was := range before.Records {
 		if is := after.Records[r]; was.Lease == nil || is.Lease != nil && is.Owner == was.Owner {
 			continue
