@@ -166,3 +166,15 @@ func TestUndoRestoresCommentsThatWentWithALease(t *testing.T) {
 		t.Errorf("%v, %s", err, z.content())
 	}
 }
+
+func TestRecordThatIsBackWithOtherAttributesIsReported(t *testing.T) {
+	for options, want := range map[string]int{"": 0, "; lease=5": 1, "; owner=git": 1} {
+		z := newSharedZone(t)
+		z.run("add "+a1, "set "+a2)
+		change := z.history()[0].Change
+		z.run("add " + a1 + options)
+		if plan, err := z.undo(change, ""); err != nil || len(plan.NotUndone) != want || strings.Contains(z.content(), www2) {
+			t.Errorf("%q: %v, not undone: %q, %s", options, err, plan.NotUndone, z.content())
+		}
+	}
+}

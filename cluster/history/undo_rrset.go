@@ -21,6 +21,7 @@ type rrsetUndo struct {
 	changedAgain    bool // something that the change wrote or removed is no longer as it left it
 	conflict        bool // therefore, the RRset stays as it is
 	commentConflict bool // only its comments stay
+	claimConflict   bool // a removed record was added again, and keeps other attributes than it had
 }
 
 // run sets wanted.
@@ -67,6 +68,9 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 			u.wanted.put(u.t, data, restored)
 		case !after.exists: // it was added again
 			u.changedAgain = true
+			restored, leaseEnded := u.restoredRecord(before, recordState{})
+			restored.Shared, restored.RData = current.Shared, current.RData
+			u.claimConflict = u.claimConflict || !leaseEnded && !current.same(restored)
 		case current.same(before):
 			u.changedAgain, overtaken = true, true
 		default:

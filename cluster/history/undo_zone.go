@@ -271,8 +271,13 @@ func (c *contentUndo) undoName(name record.Name) error {
 		}
 		if u.conflict {
 			left = append(left, id)
-		} else if u.commentConflict {
+			continue
+		}
+		if u.commentConflict {
 			c.plan.NotUndone = append(c.plan.NotUndone, "the comments of "+c.describe(name, id))
+		}
+		if u.claimConflict {
+			c.plan.NotUndone = append(c.plan.NotUndone, "the owner, lease or disabled state of "+c.describe(name, id))
 		}
 	}
 	var kept []rrsetID

@@ -85,6 +85,10 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 			out.Partial = true
 		}
 	}
+	out.Partial = out.Partial || z.Has(func(r Record, _ Value) bool { // a removed record is back with other attributes
+		before := c.Before.terms(r)
+		return before.exists && !c.After.terms(r).exists && z.terms(r) != before && !c.Before.Records[r].Lease.hasEnded(now)
+	})
 	if w.Limited {
 		out.Partial = next.confine(w, z, c) || out.Partial
 	}
