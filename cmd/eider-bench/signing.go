@@ -330,7 +330,9 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 		return c, err
 	}
 	in.port, in.pids = portOf(in.other.Addr), []int{in.pid()}
-	hasFailed := func() bool { return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone event 'load' failed") }
+	hasFailed := func() bool {
+		return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone event 'load' failed")
+	}
 	if err := waitLong("the zone is signed", func() bool { return hasFailed() || hasKeys(in.port) }); err != nil {
 		return c, err
 	}

@@ -143,7 +143,7 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 		return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
 	case hasOthers && replaces:
 		return fmt.Errorf("the views and types of %s share their comments, and this would remove one; repeat the existing "+
-			"comments, which `eider record show` lists, or replace them all: eider record comment %[1]s VIEW TEXT...", a.name)
+			"comments, which `eider record show` lists, or replace them all: eider record comment %[1]s VIEW TEXT", a.name)
 	}
 	return nil
 }
