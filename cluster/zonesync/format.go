@@ -109,8 +109,11 @@ func (p *Plan) summary() string {
 func describeStale(planned *RRsetChange, current claimedSet) string {
 	t := planned.Type
 	expected := record.SortRData(t, slices.Concat(planned.Keep, planned.Adopt, planned.Remove))
-	return fmt.Sprintf("%s %s: expected %s; found %s", planned.Name, zonefile.TypeString(t),
-		describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.claims))
+	want, found := describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.claims)
+	if want == found {
+		return fmt.Sprintf("%s %s: its disabled records or other attributes have changed", planned.Name, zonefile.TypeString(t))
+	}
+	return fmt.Sprintf("%s %s: expected %s; found %s", planned.Name, zonefile.TypeString(t), want, found)
 }
 
 // maxDescribedRecords is the maximum number of records of an RRset in an error.
