@@ -294,7 +294,8 @@ func (e *episode) undoLast() bool {
 		return false
 	}
 	c := e.changes[len(e.changes)-1]
-	if !e.canUndo(c) || !e.zones[c.apex].Equal(c.After) || !c.Before.Expire(e.now).Equal(c.Before) {
+	isLast := len(e.withUndone(c).Undone) == 0 // the undo of a pending change may follow without altering anything
+	if !e.canUndo(c) || !isLast || !e.zones[c.apex].Equal(c.After) || !c.Before.Expire(e.now).Equal(c.Before) {
 		return false
 	}
 	e.undoAs(overrider, c)
