@@ -147,6 +147,9 @@ func (u *rrsetUndo) undoComments() {
 	case slices.Equal(current, after):
 		u.wanted.comments = before
 	default:
-		u.changedAgain, u.commentConflict = true, !slices.Equal(current, before)
+		u.changedAgain, u.commentConflict = true, !slices.EqualFunc(current, before, haveSameText)
 	}
 }
+
+// haveSameText reports whether two comments differ at most in their author and time.
+func haveSameText(a, b record.Comment) bool { return a.Text == b.Text }
