@@ -54,8 +54,8 @@ func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a Sto
 	return a
 }
 
-// AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. A shorter
-// lease is no renewal, nor is a longer one that an undo restores (isRestored). name is a record key.
+// AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. It does
+// add a shorter lease, and a longer one that an undo restores (isRestored). name is a record key.
 func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
 	was, _ := record.DecodeClaims(old.Claims)
 	is, _ := record.DecodeClaims(val.Claims)

@@ -11,7 +11,7 @@ type Change struct {
 	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
 	Uncommented   map[Set]bool    // whether the first later change of a comment was the end of a lease
 	Undone        []Change        // the earlier changes that were completely undone since, newest first
-	Later         []Change        // the later changes that are no undos and were not undone
+	Later         []Change        // the later changes that are in effect, except for undos
 }
 
 // isAddedLater reports whether a later change has added or enabled a record.
