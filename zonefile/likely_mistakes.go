@@ -11,11 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-var reverseIPv4, reverseIPv6 = record.MustName("in-addr.arpa."), record.MustName("ip6.arpa.")
-
 // IsReverse reports whether a name is in the reverse tree of IPv4 or IPv6. Other names below arpa,
 // such as home.arpa (RFC 8375), are forward names.
-func IsReverse(name record.Name) bool { return name.In(reverseIPv4) || name.In(reverseIPv6) }
+func IsReverse(name record.Name) bool { return name.IsReverse() }
 
 // LikelyMistake describes a likely mistake in a valid record, such as a name copied from a web
 // page, an address or a URL instead of a name, or a missing final dot. It returns an empty string

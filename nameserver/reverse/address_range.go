@@ -2,17 +2,11 @@ package reverse
 
 import (
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
-
-var treeIPv4, treeIPv6 = record.MustName("in-addr.arpa."), record.MustName("ip6.arpa.")
-
-// inReverseTree reports whether a name is at or below in-addr.arpa or ip6.arpa.
-func inReverseTree(name record.Name) bool { return name.In(treeIPv4) || name.In(treeIPv6) }
 
 // addressRange describes the addresses whose PTR records belong in a reverse zone.
 type addressRange struct {
@@ -26,7 +20,7 @@ type addressRange struct {
 // rangeOf returns the addresses of the zone with that apex, or false if it is not a reverse zone.
 func rangeOf(apex record.Name) (r addressRange, ok bool) {
 	r.apex = apex.Lower()
-	if r.prefix, ok = prefixOf(r.apex); ok || !r.apex.In(treeIPv4) {
+	if r.prefix, ok = prefixOf(r.apex); ok || !r.apex.In(record.ReverseIPv4) {
 		return r, ok
 	}
 	if r.prefix, ok = prefixOf(r.apex.Parent()); !ok || r.prefix.Bits() != 24 {
@@ -42,12 +36,12 @@ func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
 // prefixOf returns the network of a name in lower case (RFC 1035 section 3.5, RFC 3596 section 2.5).
 func prefixOf(name record.Name) (netip.Prefix, bool) {
 	size, base, step := 4, 10, 8 // step is the number of bits per label
-	if name.In(treeIPv6) {
+	if name.In(record.ReverseIPv6) {
 		size, base, step = 16, 16, 4
-	} else if !name.In(treeIPv4) {
+	} else if !name.In(record.ReverseIPv4) {
 		return netip.Prefix{}, false
 	}
-	bits := (name.Labels() - treeIPv4.Labels()) * step
+	bits := (name.Labels() - record.ReverseIPv4.Labels()) * step
 	if bits > 8*size {
 		return netip.Prefix{}, false
 	}
@@ -96,27 +90,11 @@ func (r *addressRange) contains(addr netip.Addr) bool {
 
 // nameOf returns the name of the PTR record of an address in the range.
 func (r *addressRange) nameOf(addr netip.Addr) record.Name {
-	var wire []byte
-	appendLabel := func(n byte, base int) {
-		label := strconv.FormatUint(uint64(n), base)
-		wire = append(append(wire, byte(len(label))), label...)
-	}
+	name := record.ReverseName(addr)
 	if r.classless {
-		appendLabel(addr.As4()[3], 10)
-		return record.Name(wire) + r.apex
+		return name[:1+name[0]] + r.apex
 	}
-	for _, b := range slices.Backward(addr.AsSlice()) {
-		if addr.Is4() {
-			appendLabel(b, 10)
-		} else {
-			appendLabel(b&0xf, 16)
-			appendLabel(b>>4, 16)
-		}
-	}
-	if addr.Is4() {
-		return record.Name(wire) + treeIPv4
-	}
-	return record.Name(wire) + treeIPv6
+	return name
 }
 
 // addressOf is the inverse of nameOf for a name in lower case at or below the apex. It returns

@@ -45,7 +45,7 @@ func newFixture(t *testing.T, zones ...string) *fixture {
 	})
 	for _, apex := range zones {
 		f.LoadText(zoneText(apex))
-		if inReverseTree(record.MustName(apex)) {
+		if record.MustName(apex).IsReverse() {
 			f.Must(settingOp(apex, record.ZoneReverse, Auto))
 		}
 	}

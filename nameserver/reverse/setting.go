@@ -39,7 +39,7 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 			continue
 		}
 		if op.Type == record.ZoneReverse && string(op.Data[0]) == Exclude {
-			if inReverseTree(op.Owner) {
+			if op.Owner.IsReverse() {
 				return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off",
 					op.Owner)
 			}

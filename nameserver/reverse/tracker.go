@@ -79,7 +79,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 func (t *tracker) rebuildIndex() {
 	t.index, t.mailServers = addressIndex{}, map[record.Name]int{}
 	for z := range t.view.Zones() {
-		if !inReverseTree(z.Apex) {
+		if !z.Apex.IsReverse() {
 			t.compareForward(t.view, z.Apex.Lower(), 0, z.ID)
 		}
 	}
@@ -94,7 +94,7 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 		if !exists {
 			z.ID = 0
 		}
-		if !inReverseTree(apex) {
+		if !apex.IsReverse() {
 			t.compareForward(before, apex, old.ID, z.ID)
 			if exists != existed {
 				t.queueHiddenBy(apex)

@@ -231,6 +231,8 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return b.expireLeases(op)
 	case record.OpAttributes:
 		return b.setAttributes(op)
+	case record.OpContext:
+		return b.storeContext(op)
 	case record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpRestoring:
 		return b.checkMarker(op)
 	}

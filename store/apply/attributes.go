@@ -172,7 +172,8 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		is.Note.TTL = is.ttl // an RRset has one TTL
 	}
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
-	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) { // not against the signer and the primary
+	isExempt := b.isMaintainedDS(s) || b.ch.limited.hasReplacedPTRs(s)
+	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
 		for _, owner := range b.otherOwnersAffected(&was, &is) {
 			if err := b.violateOwner(s, s.ownerName(), owner); err != nil {
 				return err

@@ -15,6 +15,8 @@ type limitedPlan struct {
 	names  []*limitedName // in the order of their first ops
 	byName map[zonedName]*limitedName
 
+	replacedPTRs []zonedName
+
 	skipped int  // number of ops
 	renewed bool // a lease was set, even if its end has not moved
 }
@@ -67,7 +69,7 @@ func (n *limitedName) find(match func(foreignSet) bool) *foreignSet {
 	return nil
 }
 
-// planLimited finds the conflicts of ops. It changes nothing.
+// planLimited finds the conflicts of ops. It changes nothing, except through replacePTRs.
 func (b *batchState) planLimited(ops []record.Op) (*limitedPlan, error) {
 	count := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
 	grants, ok := b.ch.writer.Grants.Decode()
@@ -75,7 +77,11 @@ func (b *batchState) planLimited(ops []record.Op) (*limitedPlan, error) {
 	if !ok || grants != nil && len(grants) != count || slices.ContainsFunc(ops[count:], isLate) {
 		return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 	}
-	plan := &limitedPlan{ops: make([]limitedOp, len(ops)), byName: map[zonedName]*limitedName{}}
+	replaced, err := b.replacePTRs(ops, grants)
+	if err != nil {
+		return nil, err
+	}
+	plan := &limitedPlan{ops: make([]limitedOp, len(ops)), byName: map[zonedName]*limitedName{}, replacedPTRs: replaced}
 	for i := range ops {
 		p := &plan.ops[i]
 		p.Op = &ops[i]

@@ -37,6 +37,11 @@ func Check(key, val []byte) error {
 		ok = ok && len(list) > 0
 	case space == layout.Conflict:
 		_, ok = record.DecodeConflict(val)
+	case space == layout.Context && len(key) > 1:
+		_, ok = record.DecodeSecurityContext(val)
+		if key[1] != layout.ContextByName {
+			ok = len(val) > 1 && val[0] == layout.Context
+		}
 	case space == layout.Lease:
 		_, _, _, _, ok = layout.SplitLease(key)
 		ok = ok && record.Name(val).Valid()

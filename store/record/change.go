@@ -102,6 +102,8 @@ const (
 	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
 	// owners and leases from OpAttributes, not from the Writer.
 	OpRestoring
+	// OpContext stores a SecurityContext under the key name Owner. It changes no zone.
+	OpContext
 
 	opKinds // one more than the last
 )
@@ -110,7 +112,7 @@ var opNames = [opKinds]string{
 	"", "ADD", "REMOVE", "REMOVE-RRSET", "REMOVE-NAME", "REPLACE",
 	"ZONE-CREATE", "ZONE-ENSURE", "ZONE-DELETE", "LOAD-BEGIN", "LOAD-ADD", "LOAD-COMMIT", "LOAD-ABORT", "SETTING", "ZONE-SETTING",
 	"ZONE-UNDELETE", "ZONE-RETURN", "NOTE", "SIGN", "TOUCH", "ZONE-IMPORT", "LOAD-SETS", "OVERRULE", "CONFIRM",
-	"OBSERVE", "REMAKE", "WRITER", "EXPIRE", "ATTRIBUTES", "RESTORING",
+	"OBSERVE", "REMAKE", "WRITER", "EXPIRE", "ATTRIBUTES", "RESTORING", "CONTEXT",
 }
 
 func (k OpKind) String() string {
@@ -284,6 +286,8 @@ const (
 	SettingGrace Setting = 13
 	// SettingRevocations is the version counter of revoked operator certificates.
 	SettingRevocations Setting = 14
+	// SettingKeytabs is the version counter of keytab entries.
+	SettingKeytabs Setting = 15
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000
@@ -314,6 +318,9 @@ const (
 	// SettingRevocation is the first of MaxRevocations settings, each of which revokes certificates of
 	// an operator (cluster/tokens).
 	SettingRevocation Setting = 0xB000
+	// SettingKeytab is the first of MaxKeytabEntries settings, each with one key version of a Kerberos
+	// service (nameserver/gss).
+	SettingKeytab Setting = 0xC000
 )
 
 // IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
@@ -325,6 +332,9 @@ const MaxSessions = 4096
 
 // MaxRevocations is the maximum number of revocations. Each request with a certificate reads all.
 const MaxRevocations = 1024
+
+// MaxKeytabEntries is the maximum number of keytab entries. A negotiation may try all of them.
+const MaxKeytabEntries = 64
 
 // MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64

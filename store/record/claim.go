@@ -16,6 +16,8 @@ const (
 	OwnerKey   = "key:" // a TSIG key, in lower case and without the final dot
 	OwnerToken = "token:"
 	OwnerUser  = "user:"
+	// OwnerPrincipal precedes a Kerberos principal with its realm.
+	OwnerPrincipal = "principal:"
 )
 
 // OwnerReverse owns the PTR records that the leader maintains (ZoneReverse). Any other writer may

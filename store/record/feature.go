@@ -33,6 +33,7 @@ var features = []struct {
 	{version7, "guards that count records replaced by leased ones as removed"},
 	{version7, "zones that automatic PTR records do not use (reverse=exclude)"},
 	{version7, "overriding only owners or only guards (force=owner, force=guard), and leases for single steps of a transaction"},
+	{version7, "updates with Kerberos (keytab import, --principal, --realm)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

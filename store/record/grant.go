@@ -14,6 +14,10 @@ type Grant struct {
 	Shared bool         // the op may add records next to those of others
 	Denied bool         // no rule allows the type of the op, which is a conflict of its name
 	Leases []LeaseLimit // for the writer's records at the name of the op
+
+	// ReplacesPTR lets an OpRemoveRRset of PTR records remove those of others, before all other ops.
+	// It has no effect if others also have disabled records or other types at the name.
+	ReplacesPTR bool
 }
 
 // LeaseLimit is the default and the maximum lease of records.
@@ -47,11 +51,12 @@ type Grants string
 const (
 	grantShared = 1 << iota
 	grantDenied
+	grantReplacesPTR
 )
 
 // EncodeGrants returns the encoding of a list.
 func EncodeGrants(list []Grant) Grants {
-	if !slices.ContainsFunc(list, func(g Grant) bool { return g.Shared || g.Denied || len(g.Leases) > 0 }) {
+	if !slices.ContainsFunc(list, func(g Grant) bool { return g.Shared || g.Denied || g.ReplacesPTR || len(g.Leases) > 0 }) {
 		return ""
 	}
 	var table, indexes, encoded []byte
@@ -76,6 +81,9 @@ func (g *Grant) append(dst []byte) []byte {
 	if g.Denied {
 		flags |= grantDenied
 	}
+	if g.ReplacesPTR {
+		flags |= grantReplacesPTR
+	}
 	dst = binary.BigEndian.AppendUint16(append(dst, flags), uint16(len(g.Leases)))
 	for _, l := range g.Leases {
 		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(dst, uint16(l.Type)), l.Seconds)
@@ -92,10 +100,10 @@ func (g Grants) Decode() (list []Grant, ok bool) {
 	var table []Grant
 	for n := r.u16(); n > 0 && r.err == nil; n-- {
 		flags := r.u8()
-		if flags&^(grantShared|grantDenied) != 0 {
+		if flags&^(grantShared|grantDenied|grantReplacesPTR) != 0 {
 			return nil, false
 		}
-		grant := Grant{Shared: flags&grantShared != 0, Denied: flags&grantDenied != 0}
+		grant := Grant{Shared: flags&grantShared != 0, Denied: flags&grantDenied != 0, ReplacesPTR: flags&grantReplacesPTR != 0}
 		for n := r.u16(); n > 0 && r.err == nil; n-- {
 			limit := LeaseLimit{Type: Type(r.u16()), Seconds: r.u32()}
 			if time.Duration(limit.Seconds)*time.Second > MaxLease {

@@ -302,6 +302,10 @@ const (
 	ReasonConflictComment
 	ReasonConflictRecord
 	ReasonNoteEnabledLease
+	ReasonTokenTime
+	ReasonTokenReplayed
+	ReasonContextExists
+	ReasonContexts
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -836,4 +840,10 @@ var reasons = [...]struct {
 		"zone %v cannot have reverse=auto while another server signs it: the PTR records would have no signatures; " +
 			"set reverse=off, and maintain them at the signer",
 	},
+	ReasonTokenTime: {
+		CauseSerial, nil, "the time of the token is too far from the agreed time, or before that of all other tokens of its principal",
+	},
+	ReasonTokenReplayed: {CauseExists, nil, "the token was used before"},
+	ReasonContextExists: {CauseYXDomain, nil, "the key name %v is in use"},
+	ReasonContexts:      {CauseRule, nil, "the cluster has negotiated %v contexts within minutes, which is the limit"},
 }

@@ -1,0 +1,46 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// replacePTRs applies the ops with record.Grant.ReplacesPTR before conflicts are determined, so that
+// their names are free afterwards. It skips a name that would stay in conflict. It returns the names
+// whose owners the change overrides.
+func (b *batchState) replacePTRs(ops []record.Op, grants []record.Grant) (replaced []zonedName, err error) {
+	for i := range grants {
+		op := &ops[i]
+		if !grants[i].ReplacesPTR {
+			continue
+		}
+		if op.Kind != record.OpRemoveRRset || op.Type != record.TypePTR || !op.Owner.Valid() {
+			return nil, refuse(record.ReasonBadMarker, record.OpWriter)
+		}
+		s, err := b.resolveSet(op)
+		if err != nil {
+			return nil, err
+		}
+		_, disabled := b.othersIn(s)
+		foreign := slices.Collect(b.foreignSets(s, false))
+		if len(foreign) != 1 || foreign[0].t != record.TypePTR || len(disabled) > 0 {
+			continue
+		}
+		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})
+		old := b.readClaims(s)
+		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != b.ch.writer.ID })
+		if err := b.writeClaims(s, old, own); err != nil {
+			return nil, err
+		}
+		if err := b.applyOp(op); err != nil {
+			return nil, err
+		}
+	}
+	return replaced, nil
+}
+
+// hasReplacedPTRs reports whether replacePTRs has removed an RRset. plan may be nil.
+func (plan *limitedPlan) hasReplacedPTRs(s claimedSet) bool {
+	return plan != nil && s.t == record.TypePTR && slices.Contains(plan.replacedPTRs, zonedName{s.z.id, s.ownerName()})
+}
