@@ -16,11 +16,12 @@ const (
 	msgSigned                      // has a TSIG record, or possibly has one: slow path, since verification takes long
 	msgNotify                      // slow path: Options.Notify
 	msgTransfer                    // slow path: Options.Transfer
+	msgTKEY                        // slow path: Options.Negotiator
 	msgUpdate                      // Options.Update, together with others of the same connection
 )
 
 // isSlow reports whether Server.answerSlow handles the message.
-func (k messageKind) isSlow() bool { return k == msgSigned || k == msgNotify || k == msgTransfer }
+func (k messageKind) isSlow() bool { return k >= msgSigned && k <= msgTKEY }
 
 // classify parses a message from w.from into w.query and returns its kind. All transports and the
 // slow path rely on this one function. It has no other effects, so it may be called again for the
@@ -60,6 +61,8 @@ func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 		return msgTransfer // signed or not
 	case m.Signed:
 		return msgSigned
+	case m.Question.Type == record.TypeTKEY && s.options.Negotiator != nil && t != HTTPS:
+		return msgTKEY
 	}
 	return msgQuery
 }

@@ -201,7 +201,7 @@ func (s *Server) answerInSlot(
 		defer s.updates.release()
 		err = sendReply(out, s.updates.answer([][]byte{packet}, from, transport)[0])
 	case w.kind.isSlow():
-		if w.kind == msgTransfer {
+		if w.kind == msgTransfer || w.kind == msgTKEY {
 			release()
 		}
 		err = s.answerSlow(w, packet, from, transport, out)

@@ -133,6 +133,8 @@ type Options struct {
 	// goroutines call it. It gets one message, or in order those that one connection sent without
 	// waiting for replies. A nil reply means no answer. It owns the packets.
 	Update func(packets [][]byte, from netip.AddrPort, t Transport) (replies [][]byte)
+	// Negotiator answers TKEY queries. It may be nil.
+	Negotiator Negotiator
 
 	Stale Stale // how to answer while this node is isolated
 

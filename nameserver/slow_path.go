@@ -82,8 +82,8 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 	return err == nil && sig != nil && sig.Good()
 }
 
-// answerSlow answers signed messages, transfers and NOTIFYs. After an error the connection must be
-// closed.
+// answerSlow answers signed messages, transfers, NOTIFYs and TKEY queries. After an error the
+// connection must be closed.
 func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
 	w.from, w.signature, w.clientView.hidden = from.Addr(), verifiedTSIG{}, false
 	if s.taps.HasSubscribers() {
@@ -106,6 +106,8 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 			}
 		}
 		return s.options.Transfer(packet, from, t, send)
+	case msgTKEY:
+		return s.answerNegotiation(w, packet, from, t, send)
 	case msgNotify:
 		reply := s.options.Notify(packet, from, t)
 		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.limitError(w, t) == actionDrop {

@@ -9,8 +9,7 @@
 package access
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -101,6 +100,8 @@ type Client struct {
 	Person string
 	Groups []string
 	TLS    bool // the connection is encrypted (Transport.Encrypted)
+	// Principal is the client that signed the message with GSS-TSIG, in its canonical form.
+	Principal Principal
 }
 
 // Snapshot contains all keys and rules at one point in time. It is immutable.
@@ -175,7 +176,7 @@ func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record
 		if r.Token == AnyToken {
 			client.Token = owner.String()
 		}
-		if r.Allow&op != 0 && r.coversRRset(client, owner, t) {
+		if r.Allow&op != 0 && (r.coversRRset(client, owner, t) || r.isMachineSelf() && r.coversMachineAt(owner, t)) {
 			out = append(out, *r)
 		}
 	}
@@ -235,15 +236,15 @@ const (
 	MatchExact    Match = "exact"    // only this name
 	MatchSubtree  Match = "subtree"  // this name and its subdomains
 	MatchWildcard Match = "wildcard" // all subdomains; the owner is stored without "*."
-	MatchSelf     Match = "self"     // the name of the key or token
+	MatchSelf     Match = "self"     // the name of the key, token or machine
 )
 
 // EveryZone is the zone of a rule that applies to all zones, including future ones; it is written
 // "*". Older releases treat it as the name of a zone, so the rule allows nothing there.
 const EveryZone record.Name = "\x01*\x00"
 
-// Rule allows operations. If it has Prefixes and also a Key, Token, user or Group, both must
-// match.
+// Rule allows operations. If it has Prefixes and also a Key, Token, user, Group, Principal or
+// Realm, both must match.
 type Rule struct {
 	ID       int            // slot number, counted from 1
 	Zone     record.Name    // apex, or EveryZone; empty if the rule has Zones
@@ -263,6 +264,12 @@ type Rule struct {
 	Match    Match
 	Owner    record.Name
 	Types    []record.Type // empty: all types except POOL and ALIAS, which make nodes connect to other addresses
+
+	Principal Principal // Kerberos client or pattern, in its canonical form
+	Realm     string    // all Kerberos clients of this realm
+	// ReplacePTR lets a machine replace the PTR records of the address from which it connects, whoever
+	// owns them.
+	ReplacePTR bool
 }
 
 // MaxRuleList is the maximum number of prefixes of a rule, and also of types.
@@ -280,11 +287,11 @@ func (r *Rule) Check() error {
 	case r.Zone == EveryZone && r.Allow&Query != 0:
 		return fmt.Errorf("a rule for queries must name its zones; to restrict queries for all zones, use \"query_acl\" in the config")
 	case r.principalCount() > 1:
-		return fmt.Errorf("a rule can only have one of key, token, user and group; add another rule for the others")
+		return fmt.Errorf("a rule can only have one of key, token, user, group, principal and realm; add another rule for the others")
 	case r.OverHTTP() && r.Allow != Update:
 		return fmt.Errorf("a rule for a token, user or group can only allow updates over HTTP; use --allow update")
 	case r.principalCount() == 0 && len(r.Prefixes) == 0:
-		return fmt.Errorf("a rule needs a key, a prefix, a token, a user or a group; " +
+		return fmt.Errorf("a rule needs a key, a prefix, a token, a user, a group, a principal or a realm; " +
 			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
 	case r.View != "" && (r.Allow != Transfer || !record.ValidViewName(r.View)):
 		return fmt.Errorf("invalid view, or not a rule for transfers; for example --allow transfer --view office")
@@ -296,8 +303,8 @@ func (r *Rule) Check() error {
 	case r.Hidden && r.Allow != Query:
 		return fmt.Errorf("a rule with --hidden can only allow queries; for example --allow query --hidden")
 	case r.Own && r.principalCount() == 0:
-		return fmt.Errorf("a rule with --own needs a key, a token, a user or a group, because an address cannot own records; " +
-			"for example --key dhcp")
+		return fmt.Errorf("a rule with --own needs a key, a token, a user, a group, a principal or a realm, " +
+			"because an address cannot own records; for example --key dhcp")
 	case r.Own && (r.Allow&^(Update|Transfer) != 0 || r.View != ""):
 		return fmt.Errorf("a rule with --own can only allow update and transfer, without --view; for example --allow update,transfer --own")
 	case (r.Shared || r.Expires != 0) && (!r.Own || r.Allow&Update == 0):
@@ -309,12 +316,12 @@ func (r *Rule) Check() error {
 			MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
 		return fmt.Errorf("invalid group name %.80q: at most %d bytes and no control characters", r.Group, MaxGroup)
-	case r.Match == MatchSelf && r.Key == "" && r.Token == "":
-		return fmt.Errorf("owner self means the name of the key or token; add --key or --token")
+	case r.Match == MatchSelf && r.Key == "" && r.Token == "" && !r.UsesKerberos():
+		return fmt.Errorf("owner self means the name of the key, token or machine; add --key, --token or --realm")
 	case r.Token == AnyToken && r.Match != MatchSelf:
 		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --name self")
 	}
-	if err := r.checkName(); err != nil {
+	if err := cmp.Or(r.checkKerberos(), r.checkName()); err != nil {
 		return err
 	}
 	for _, t := range r.Types {
@@ -325,9 +332,9 @@ func (r *Rule) Check() error {
 	return nil
 }
 
-// principalCount returns how many of key, token, user and group the rule has.
+// principalCount returns how many of key, token, user, group, principal and realm the rule has.
 func (r *Rule) principalCount() (n int) {
-	for _, is := range []bool{r.Key != "", r.Token != "", r.Person != "", r.Group != ""} {
+	for _, is := range []bool{r.Key != "", r.Token != "", r.Person != "", r.Group != "", r.Principal != "", r.Realm != ""} {
 		if is {
 			n++
 		}
@@ -338,8 +345,11 @@ func (r *Rule) principalCount() (n int) {
 // OverHTTP reports whether the rule applies to clients over HTTP, not to DNS messages.
 func (r *Rule) OverHTTP() bool { return r.Token != "" || r.Person != "" || r.Group != "" }
 
-// matchesPrincipal reports whether the rule applies to the key, token, user or group of a client.
+// matchesPrincipal reports whether the rule applies to the identity of a client.
 func (r *Rule) matchesPrincipal(client Client) bool {
+	if r.UsesKerberos() {
+		return r.matchesKerberos(client.Principal)
+	}
 	if r.Group != "" {
 		return slices.Contains(client.Groups, r.Group)
 	}
@@ -363,12 +373,16 @@ func (r *Rule) appliesToZone(zone record.Name) bool {
 	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || r.Match != MatchExact && zone.In(r.Owner)
 }
 
-// appliesTo is appliesToZone for one client. A rule for the name of a token neither shows nor limits
-// the zones that cannot contain that name.
+// appliesTo is appliesToZone for one client. A rule for the name of a token or machine neither
+// shows nor limits the zones that cannot contain that name.
 func (r *Rule) appliesTo(client Client, zone record.Name) bool {
 	if r.isTokenSelf() {
 		host := TokenHost(client.Token)
 		return host != "" && host.In(zone)
+	}
+	if r.isMachineSelf() {
+		host := client.Principal.Host()
+		return host != "" && (host.In(zone) || r.coversOwnPTRs(zone))
 	}
 	return r.appliesToZone(zone)
 }
@@ -391,6 +405,8 @@ func (r *Rule) coversName(client Client, owner record.Name) bool {
 		self := client.Key
 		if r.Token != "" {
 			self = TokenHost(client.Token)
+		} else if r.UsesKerberos() {
+			self = client.Principal.Host()
 		}
 		return self != "" && owner.Equal(self)
 	}
@@ -435,137 +451,4 @@ func ParseOwner(s string) (Match, record.Name, error) {
 		return m, name.Parent(), nil
 	}
 	return "", "", fmt.Errorf("invalid owner %q; valid forms: NAME, subtree:NAME, wildcard:*.NAME, self, any", s)
-}
-
-// ruleJSON is the format of a rule in the settings and in APIs.
-type ruleJSON struct {
-	ID       int            `json:"id,omitempty"`
-	Zone     string         `json:"zone,omitempty"`
-	Zones    []string       `json:"zones,omitempty"` // instead of Zone; needs record.CredentialsLevel
-	Key      string         `json:"key,omitempty"`
-	Token    string         `json:"token,omitempty"`
-	Person   string         `json:"person,omitempty"` // older releases ignore the whole rule
-	Group    string         `json:"group,omitempty"`  // older releases ignore the whole rule
-	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
-	TLS      bool           `json:"tls,omitempty"`     // older releases ignore the whole rule
-	Hidden   bool           `json:"hidden,omitempty"`  // like TLS
-	View     string         `json:"view,omitempty"`    // like TLS
-	Own      bool           `json:"own,omitempty"`     // needs record.OwnerLevel
-	Shared   bool           `json:"shared,omitempty"`  // needs record.GrantLevel
-	Expires  uint32         `json:"expires,omitempty"` // seconds; like Shared
-	Allow    []string       `json:"allow"`
-	Owner    string         `json:"owner"`
-	Types    []string       `json:"types,omitempty"`
-}
-
-// MarshalJSON returns the format that UnmarshalJSON parses.
-func (r Rule) MarshalJSON() ([]byte, error) {
-	j := ruleJSON{
-		ID:       r.ID,
-		Token:    r.Token,
-		Person:   r.Person,
-		Group:    r.Group,
-		Prefixes: r.Prefixes,
-		TLS:      r.TLS,
-		Hidden:   r.Hidden,
-		View:     r.View,
-		Own:      r.Own,
-		Allow:    r.Allow.Names(),
-		Owner:    r.OwnerText(),
-	}
-	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
-	for _, zone := range r.Zones {
-		j.Zones = append(j.Zones, zone.String())
-	}
-	if len(r.Zones) == 0 {
-		j.Zone = r.Zone.String()
-	}
-	if r.Key != "" {
-		j.Key = r.Key.String()
-	}
-	for _, t := range r.Types {
-		j.Types = append(j.Types, t.String())
-	}
-	return json.Marshal(j)
-}
-
-// UnmarshalJSON refuses unknown fields, because a rule that is not fully understood must not allow
-// anything.
-func (r *Rule) UnmarshalJSON(b []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(b))
-	dec.DisallowUnknownFields()
-	var j ruleJSON
-	err := dec.Decode(&j)
-	if err != nil {
-		return err
-	}
-	*r = Rule{
-		ID:       j.ID,
-		Token:    j.Token,
-		Person:   j.Person,
-		Group:    j.Group,
-		Prefixes: j.Prefixes,
-		TLS:      j.TLS,
-		Hidden:   j.Hidden,
-		View:     j.View,
-		Own:      j.Own,
-	}
-	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
-	if j.Zone != "" && len(j.Zones) > 0 {
-		return errors.New("a rule has either zone or zones; list all its zones in zones")
-	}
-	zones, err := parseZones(j.Zone, j.Zones)
-	if err != nil {
-		return fmt.Errorf("zone: %w", err)
-	}
-	*r = r.WithZones(zones...)
-	if j.Key != "" {
-		if r.Key, err = record.ParseName(j.Key); err != nil {
-			return fmt.Errorf("key: %w", err)
-		}
-		r.Key = r.Key.Lower()
-	}
-	for _, s := range j.Allow {
-		op, err := ParseOperation(s)
-		if err != nil {
-			return err
-		}
-		r.Allow |= op
-	}
-	if r.Match, r.Owner, err = ParseOwner(j.Owner); err != nil {
-		return err
-	}
-	for _, s := range j.Types {
-		t, ok := record.ParseType(s)
-		if !ok {
-			return fmt.Errorf("unknown record type %q", s)
-		}
-		r.Types = append(r.Types, t)
-	}
-	for _, p := range r.Prefixes {
-		if !p.IsValid() {
-			return fmt.Errorf("invalid prefix")
-		}
-	}
-	return r.Check()
-}
-
-// denyQueriesRule returns a replacement for a rule that cannot be parsed, for example because a
-// newer release wrote it. If that rule may concern queries, the replacement denies them for its
-// zones.
-func denyQueriesRule(value []byte) (Rule, bool) {
-	var j struct {
-		Zone  string
-		Zones []string
-		Allow []string
-	}
-	if json.Unmarshal(value, &j) != nil {
-		return Rule{}, false
-	}
-	zones, err := parseZones(j.Zone, j.Zones)
-	restrictsQueries := slices.ContainsFunc(j.Allow, func(s string) bool {
-		op, err := ParseOperation(s)
-		return err != nil || op == Query
-	})
-	return Rule{Allow: Query}.WithZones(zones...), err == nil && restrictsQueries
 }

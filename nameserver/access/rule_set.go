@@ -16,18 +16,22 @@ type ruleSet struct {
 	rules    []*Rule // in the order in which they were added
 	isHidden bool    // any rule has Hidden
 	index    *ruleIndex
+
+	hasKerberos bool // any rule has a principal or a realm
 }
 
-// ruleIndex lists each rule under its key, token, user or group, or else under its prefixes.
+// ruleIndex lists each rule under its identity, or else under its prefixes.
 type ruleIndex struct {
 	byKey                    map[record.Name][]*Rule
 	byToken, byUser, byGroup map[string][]*Rule
+	byKerberos               map[string][]*Rule // by principal, pattern or realm
 	byPrefix                 map[netip.Prefix][]*Rule
 	lengths4, lengths6       []int // of the keys of byPrefix
 }
 
 func (s *ruleSet) add(r *Rule) {
 	s.rules, s.isHidden = append(s.rules, r), s.isHidden || r.Hidden
+	s.hasKerberos = s.hasKerberos || r.UsesKerberos()
 	switch {
 	case s.index != nil:
 		s.index.add(r)
@@ -49,6 +53,8 @@ func (x *ruleIndex) add(r *Rule) {
 		appendTo(&x.byUser, r.Person, r)
 	case r.Group != "":
 		appendTo(&x.byGroup, r.Group, r)
+	case r.UsesKerberos():
+		appendTo(&x.byKerberos, string(r.Principal)+r.Realm, r)
 	default:
 		for _, p := range r.Prefixes {
 			appendTo(&x.byPrefix, p.Masked(), r)
@@ -73,6 +79,8 @@ func (x *ruleIndex) lengthsFor(a netip.Addr) *[]int {
 	return &x.lengths6
 }
 
+func (s *ruleSet) usesKerberos() bool { return s != nil && s.hasKerberos }
+
 // list returns all rules. The caller must not modify the result.
 func (s *ruleSet) list() []*Rule {
 	if s == nil {
@@ -81,9 +89,9 @@ func (s *ruleSet) list() []*Rule {
 	return s.rules
 }
 
-// any reports whether a rule matches. It may skip the rules for other keys, tokens, users and groups,
-// and those that have only prefixes, none of which contains the client. It visits the others in any
-// order, possibly several times, and does not allocate.
+// any reports whether a rule matches. It may skip the rules for other identities, and those that
+// have only prefixes, none of which contains the client. It visits the others in any order, possibly
+// several times. It does not allocate, except for a principal.
 func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 	if s == nil || s.index == nil {
 		return slices.ContainsFunc(s.list(), matches)
@@ -97,6 +105,13 @@ func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 	for _, group := range client.Groups {
 		if slices.ContainsFunc(x.byGroup[group], matches) {
 			return true
+		}
+	}
+	if p := client.Principal; p != "" {
+		for _, name := range [...]string{string(p), string(p.pattern()), p.Realm()} {
+			if slices.ContainsFunc(x.byKerberos[name], matches) {
+				return true
+			}
 		}
 	}
 	from := client.From.Unmap()

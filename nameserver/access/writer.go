@@ -29,7 +29,7 @@ func (r *Rule) limitsIn(client Client, zone record.Name) bool {
 	return r.Own && r.matchesPrincipal(client) && r.appliesTo(client, zone)
 }
 
-// OwnerID returns the client's identity as an owner of records; empty without a key, token or user.
+// OwnerID returns the client's identity as an owner of records; empty if it has only an address.
 func (c Client) OwnerID() record.OwnerID {
 	switch {
 	case c.Key != "":
@@ -38,6 +38,8 @@ func (c Client) OwnerID() record.OwnerID {
 		return ownerID(record.OwnerToken, c.Token)
 	case c.Person != "":
 		return ownerID(record.OwnerUser, c.Person)
+	case c.Principal != "":
+		return ownerID(record.OwnerPrincipal, string(c.Principal))
 	}
 	return ""
 }

@@ -42,7 +42,7 @@ type ResponseVerifier struct {
 // SignRequest appends a TSIG record to the request msg, and returns the verifier for its response.
 func SignRequest(msg []byte, key *Key, now time.Time) (signed []byte, v *ResponseVerifier) {
 	at := uint64(max(now.Unix(), 0))
-	mac := key.mac(msg, macVariables(key, at, fudge, NoError, nil))
+	mac := key.mac(msg, macVariables(key.Name, algorithmTable[key.Algorithm].name, at, fudge, NoError, nil))
 	v = &ResponseVerifier{key: key, first: true}
 	v.startMAC(mac)
 	return appendRecord(msg, key.Name, algorithmTable[key.Algorithm].name, at, fudge, mac, NoError, nil), v
@@ -99,7 +99,7 @@ func (v *ResponseVerifier) Check(msg []byte, now time.Time) (end int, err error)
 	sum.Write(binary.BigEndian.AppendUint16(nil, binary.BigEndian.Uint16(msg[10:])-1))
 	sum.Write(msg[headerSize:at])
 	if v.first {
-		sum.Write(macVariables(v.key, r.time, r.fudge, code, msg[otherStart:]))
+		sum.Write(macVariables(r.keyName, r.algorithm, r.time, r.fudge, code, msg[otherStart:]))
 	} else {
 		sum.Write(appendTime(nil, r.time, r.fudge))
 	}

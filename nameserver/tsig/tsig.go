@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/message"
@@ -66,9 +67,10 @@ const (
 
 // Request contains the signature of a request, which is needed to sign the response.
 type Request struct {
-	Key   *Key // nil if the key is unknown; then Error is BadKey
+	Key   *Key // nil if the key is unknown, in which case Error is BadKey, and for GSS-TSIG
 	Error Error
 
+	context   Context // instead of Key
 	keyName   record.Name
 	algorithm record.Name
 	mac       []byte // as received
@@ -99,6 +101,11 @@ type KeyFunc func(name record.Name) *Key
 // Otherwise end is the length of the message without the record, and Request.Error is the result of
 // the verification. The error is about invalid messages and wraps ErrFormat. msg is not changed.
 func Verify(msg []byte, find KeyFunc, now time.Time) (req *Request, end int, err error) {
+	return VerifyWithContexts(msg, find, nil, now)
+}
+
+// VerifyWithContexts is like Verify, and also accepts GSS-TSIG unless findContext is nil.
+func VerifyWithContexts(msg []byte, find KeyFunc, findContext ContextFunc, now time.Time) (req *Request, end int, err error) {
 	at, err := findRecord(msg)
 	if err != nil || at == 0 {
 		return nil, len(msg), err
@@ -110,7 +117,11 @@ func Verify(msg []byte, find KeyFunc, now time.Time) (req *Request, end int, err
 	if err := r.checkMACSize(); err != nil {
 		return nil, len(msg), err
 	}
-	r.verify(msg, at, find, now)
+	if findContext != nil && IsGSS(r.algorithm) {
+		r.verifyMIC(msg, at, findContext, now)
+	} else {
+		r.verify(msg, at, find, now)
+	}
 	return r, at, nil
 }
 
@@ -212,24 +223,33 @@ func (r *Request) verify(msg []byte, end int, find KeyFunc, now time.Time) {
 		r.Error = BadKey
 		return
 	}
-	header := append([]byte(nil), msg[:headerSize]...)
-	binary.BigEndian.PutUint16(header, r.id)
-	binary.BigEndian.PutUint16(header[10:], binary.BigEndian.Uint16(header[10:])-1)
-	otherStart := len(msg) - otherLen(msg, end)
-	want := key.mac(header, msg[headerSize:end], macVariables(key, r.time, r.fudge, errorAt(msg, otherStart), msg[otherStart:]))
+	header, variables := r.signedParts(msg, end)
+	want := key.mac(header, msg[headerSize:end], variables)
 	if !hmac.Equal(want[:min(len(r.mac), len(want))], r.mac) {
 		r.Error = BadSig
 		return
 	}
 	r.Key, r.sum = key, want
-	allowed := uint64(min(r.fudge, maxFudge))
-	at := uint64(max(now.Unix(), 0))
 	switch {
-	case at > r.time+allowed || r.time > at+allowed:
+	case !r.isInTime(now):
 		r.Error = BadTime
 	case len(r.mac) < key.MinMAC:
 		r.Error = BadTrunc
 	}
+}
+
+// signedParts returns the data that the MAC of a request covers before and after msg[headerSize:end].
+func (r *Request) signedParts(msg []byte, end int) (header, variables []byte) {
+	header = append([]byte(nil), msg[:headerSize]...)
+	binary.BigEndian.PutUint16(header, r.id)
+	binary.BigEndian.PutUint16(header[10:], binary.BigEndian.Uint16(header[10:])-1)
+	otherStart := len(msg) - otherLen(msg, end)
+	return header, macVariables(r.keyName, r.algorithm, r.time, r.fudge, errorAt(msg, otherStart), msg[otherStart:])
+}
+
+func (r *Request) isInTime(now time.Time) bool {
+	at, allowed := uint64(max(now.Unix(), 0)), uint64(min(r.fudge, maxFudge))
+	return at <= r.time+allowed && r.time <= at+allowed
 }
 
 // otherLen returns the length of the other data at the end of the message.
@@ -245,9 +265,9 @@ func errorAt(msg []byte, otherStart int) Error {
 }
 
 // macVariables returns the TSIG variables that are part of a MAC (RFC 8945 section 4.3.3).
-func macVariables(key *Key, at uint64, fudge uint16, code Error, other []byte) []byte {
-	b := append([]byte(key.Name), 0, classANY, 0, 0, 0, 0)
-	b = append(b, algorithmTable[key.Algorithm].name...)
+func macVariables(name, algorithm record.Name, at uint64, fudge uint16, code Error, other []byte) []byte {
+	b := append([]byte(name), 0, classANY, 0, 0, 0, 0)
+	b = append(b, algorithm...)
 	b = appendTime(b, at, fudge)
 	b = binary.BigEndian.AppendUint16(b, uint16(code))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(other)))
@@ -280,7 +300,10 @@ func (r *Request) Size() int {
 // macSize returns the length of the MAC of a response in bytes: that of the request, but at least
 // the minimum of the key.
 func (r *Request) macSize() int {
-	if r.Key == nil {
+	switch {
+	case r.context != nil:
+		return r.context.MICSize()
+	case r.Key == nil:
 		return 0
 	}
 	return max(min(len(r.mac), r.Key.Algorithm.Size()), r.Key.MinMAC)
@@ -318,13 +341,18 @@ func (r *Request) sign(reply, prior []byte, later bool, now time.Time) (signed, 
 	}
 	if r.Key != nil {
 		name, algorithm = r.Key.Name, algorithmTable[r.Key.Algorithm].name
+	}
+	if r.Key != nil || r.context != nil {
 		before := binary.BigEndian.AppendUint16(nil, uint16(len(prior)))
 		last := appendTime(nil, at, window)
 		if !later {
-			last = macVariables(r.Key, at, window, r.Error, other)
+			last = macVariables(name, algorithm, at, window, r.Error, other)
 		}
-		mac = r.Key.mac(before, prior, reply, last)
-		mac = mac[:r.macSize()]
+		if r.context != nil {
+			mac = r.context.MIC(slices.Concat(before, prior, reply, last), r.mac)
+		} else {
+			mac = r.Key.mac(before, prior, reply, last)[:r.macSize()]
+		}
 	}
 	return appendRecord(reply, name, algorithm, at, window, mac, r.Error, other), mac
 }

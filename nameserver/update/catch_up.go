@@ -20,11 +20,11 @@ type catchUpCall struct {
 	ok   bool // valid after done is closed
 }
 
-// catchUp reports whether this node now has all changes that any node confirmed before the call. It
+// CatchUp reports whether this node now has all changes that any node confirmed before the call. It
 // waits until ctx ends at most. Without catching up, an outdated node could refuse an authorized
 // client. Clients give up after a refusal, but without a response they try again, maybe on another
 // node.
-func (s *Server) catchUp(ctx context.Context) bool {
+func (s *Server) CatchUp(ctx context.Context) bool {
 	s.mu.Lock()
 	if s.catchUpWaiters == maxCatchUpWaiters {
 		s.mu.Unlock()

@@ -45,6 +45,7 @@ type message struct {
 	lease         lease // granted for the Update Lease option
 	pre           []record.Precondition
 	ops           []record.Op
+	replacesPTR   bool             // the first op has record.Grant.ReplacesPTR
 	rrsetIndex    map[rrsetKey]int // indexes in pre, until it is sorted
 	invalidRecord error            // reason why secondaries would refuse the zone with an added record
 }

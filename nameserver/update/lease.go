@@ -86,6 +86,7 @@ func (a *request) setWriter(change *record.Change) {
 		grants := make([]record.Grant, len(a.message.ops))
 		for i, op := range a.message.ops {
 			grants[i] = a.snapshot.Grant(a.client, a.message.zone, op.Owner, op.Type)
+			grants[i].ReplacesPTR = i == 0 && a.message.replacesPTR
 			if op.Kind == record.OpAdd {
 				granted.shorten(op.Type, grants[i].MaxLease(op.Type))
 			}

@@ -2,7 +2,6 @@ package update
 
 import (
 	"encoding/binary"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -71,24 +70,6 @@ func (a *request) transfersOwnRecords() bool {
 	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool {
 		return r.Limits(a.client, a.message.zone)
 	})
-}
-
-// logResult logs why updates were not applied, since most clients do not show extended errors.
-func (a *request) logResult(code rcode, why string) {
-	if !a.server.resultLog.Allow(a.server.options.Now()) {
-		return
-	}
-	key := ""
-	if a.sig != nil {
-		key = a.client.Key.String()
-	}
-	log := a.server.options.Log.With(slog.String("zone", a.message.zone.String()),
-		slog.String("from", a.client.From.String()), slog.String("key", key))
-	if code == noError {
-		log.Info("update partially applied", slog.String("why", why))
-	} else {
-		log.Info("update refused", slog.String("why", why))
-	}
 }
 
 // appendError appends an Extended DNS Error to the options of a response. Over UDP, it shortens the

@@ -14,12 +14,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss"
 	dns "github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
@@ -80,6 +83,10 @@ type Options struct {
 	LeaseLimits func() LeaseLimits
 	Now         func() time.Time // default time.Now
 	Log         *slog.Logger
+
+	// Kerberos has the contexts of GSS-TSIG, and requires NameView. If it is nil, they are unknown keys.
+	Kerberos *gss.Server
+	NameView func() NameView
 }
 
 // Server processes messages. Its methods are safe for concurrent use.
@@ -98,7 +105,7 @@ type Server struct {
 
 	mu      sync.Mutex
 	pending map[pendingKey]struct{} // messages received over UDP
-	waiting map[string]int          // by key name, or address
+	waiting map[string]int          // by key name, principal or address
 
 	pendingCatchUp *catchUpCall // waiting to start; nil without one
 	lastCatchUp    time.Time    // start of the last one
@@ -156,7 +163,7 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 	isCurrent := s.options.CatchUp == nil
 	for tries := uint8(0); len(pending) > 0 && tries < maxTries; tries++ {
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)
-		if outdated && s.catchUp(ctx) {
+		if outdated && s.CatchUp(ctx) {
 			isCurrent = true
 			allowed, _ = s.checkAll(pending, tries, isCurrent, replies)
 		}
@@ -177,6 +184,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 	snapshot := s.options.Access.At(view)
 	for _, a := range messages {
 		a.snapshot, a.tries, a.message, a.mayBeOutdated = snapshot, tries, message{}, false
+		a.context, a.refusal = nil, nil
 		replies[a.index] = nil // remove the result of an earlier check
 		code, decided := a.check(view)
 		switch {
@@ -204,6 +212,8 @@ type request struct {
 	message       message
 	client        access.Client
 	sig           *tsig.Request // nil without a signature
+	context       *gss.Context  // of a signature with GSS-TSIG
+	refusal       error         // why the context is invalid, or a principal may not make the updates
 	noReply       bool
 	mayBeOutdated bool // refused because of a missing key, rule or zone
 }
@@ -213,11 +223,12 @@ type request struct {
 // true, the response has this code, or there is no response if a.noReply is set.
 func (a *request) check(view View) (code rcode, decided bool) {
 	undecryptable := false
-	sig, end, err := tsig.Verify(a.msg, func(name record.Name) *tsig.Key {
+	sig, end, err := tsig.VerifyWithContexts(a.msg, func(name record.Name) *tsig.Key {
 		var key *tsig.Key
 		key, undecryptable = a.snapshot.Key(name)
 		return key
-	}, a.server.options.Now())
+	}, a.findContext, a.server.options.Now())
+	undecryptable = undecryptable || errors.Is(a.refusal, access.ErrUndecryptableKey)
 	switch {
 	case err != nil:
 		return formErr, true
@@ -235,12 +246,17 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	signed := 0
 	if sig != nil {
 		signed = 1
+		if a.context != nil && sig.Error != tsig.BadSig {
+			a.client.Principal = a.context.Principal
+		}
 		if !sig.Good() {
 			_, _ = a.message.decodeZone(a.msg[:end]) // for the response
 			a.mayBeOutdated = sig.Error == tsig.BadKey || sig.Error == tsig.BadSig
 			return notAuth, true
 		}
-		a.client.Key = sig.Key.Name
+		if sig.Key != nil {
+			a.client.Key = sig.Key.Name
+		}
 	}
 	c, code := a.message.decodeZone(a.msg[:end])
 	if version != 0 {
@@ -272,11 +288,9 @@ func (a *request) check(view View) (code rcode, decided bool) {
 			return formErr, true
 		}
 	}
-	for i := range a.message.ops {
-		if op := &a.message.ops[i]; !a.snapshot.Allows(a.client, access.Update, a.message.zone, op.Owner, op.Type) {
-			a.mayBeOutdated = true
-			return refused, true
-		}
+	if !a.checkOps() {
+		a.mayBeOutdated = true
+		return refused, true
 	}
 	if a.snapshot.MayQuery(a.client, key) {
 		return 0, false
@@ -290,29 +304,22 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	return 0, false
 }
 
-// logRefusal logs why a message was refused, because the client only gets the response code.
-func (a *request) logRefusal(code rcode) {
-	if code != refused && code != notAuth && a.message.invalidRecord == nil || !a.server.refusalLog.Allow(a.server.options.Now()) {
-		return
+// checkOps reports whether the rules allow all updates. It may replace those of a principal.
+func (a *request) checkOps() bool {
+	if a.client.Principal != "" {
+		a.refusal = a.narrowOps()
+		return a.refusal == nil
 	}
-	key, why := "", "no access rule allows it"
-	if a.sig != nil {
-		key = a.sig.KeyName().String()
+	for i := range a.message.ops {
+		if !a.allows(&a.message.ops[i]) {
+			return false
+		}
 	}
-	switch {
-	case a.sig != nil && !a.sig.Good():
-		why = a.sig.Error.String()
-	case code == notAuth:
-		why = "not a zone of this cluster"
-	case a.message.invalidRecord != nil:
-		why = a.message.invalidRecord.Error()
-	}
-	zone := ""
-	if a.message.zone != "" {
-		zone = a.message.zone.String()
-	}
-	a.server.options.Log.Info("update refused",
-		slog.String("zone", zone), slog.String("from", a.from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", why))
+	return true
+}
+
+func (a *request) allows(op *record.Op) bool {
+	return a.snapshot.Allows(a.client, access.Update, a.message.zone, op.Owner, op.Type)
 }
 
 // warn logs a warning if the message added a record that secondaries may refuse, or more records of
@@ -356,6 +363,9 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 	var proposed []*request
 	for _, a := range accepted {
 		pre := append([]record.Precondition{a.snapshot.Precondition()}, a.message.pre...)
+		if a.context != nil {
+			pre = slices.Insert(pre, 0, a.context.Precondition)
+		}
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
 		a.setWriter(&change)
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
@@ -444,7 +454,7 @@ func (a *request) requestID() record.RequestID {
 	sender := uint32(0)
 	now := a.server.options.Now()
 	if a.sig != nil {
-		h.Write([]byte("signed\x00" + string(a.client.Key)))
+		h.Write([]byte("signed\x00" + string(a.sig.KeyName())))
 		h.Write(a.sig.Sum())
 		if now.Sub(a.sig.Time()).Abs() < sameSocketTime {
 			socket := sha256.Sum256([]byte(from))
@@ -467,6 +477,9 @@ func (a *request) requestID() record.RequestID {
 // author returns the author of the change for the history of the zone. It is the same on every node
 // for a repeated message.
 func (a *request) author() string {
+	if a.client.Principal != "" {
+		return a.client.Principal.Author()
+	}
 	if a.sig != nil {
 		return record.Author("key " + a.client.Key.String())
 	}
@@ -476,7 +489,7 @@ func (a *request) author() string {
 // admit registers a waiting message. It fails if the same client already waits for the same
 // message, or if too many messages of its key or address wait.
 func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release func(), ok bool) {
-	name := string(client.Key)
+	name := string(client.Key) + string(client.Principal)
 	if name == "" {
 		name = "from " + client.From.String()
 	}

@@ -1,0 +1,152 @@
+package access
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// ruleJSON is the format of a rule in the settings and in APIs.
+type ruleJSON struct {
+	ID       int            `json:"id,omitempty"`
+	Zone     string         `json:"zone,omitempty"`
+	Zones    []string       `json:"zones,omitempty"` // instead of Zone; needs record.CredentialsLevel
+	Key      string         `json:"key,omitempty"`
+	Token    string         `json:"token,omitempty"`
+	Person   string         `json:"person,omitempty"` // older releases ignore the whole rule
+	Group    string         `json:"group,omitempty"`  // older releases ignore the whole rule
+	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
+	TLS      bool           `json:"tls,omitempty"`     // older releases ignore the whole rule
+	Hidden   bool           `json:"hidden,omitempty"`  // like TLS
+	View     string         `json:"view,omitempty"`    // like TLS
+	Own      bool           `json:"own,omitempty"`     // needs record.OwnerLevel
+	Shared   bool           `json:"shared,omitempty"`  // needs record.GrantLevel
+	Expires  uint32         `json:"expires,omitempty"` // seconds; like Shared
+	Allow    []string       `json:"allow"`
+	Owner    string         `json:"owner"`
+	Types    []string       `json:"types,omitempty"`
+
+	Principal  string `json:"principal,omitempty"` // these need record.KerberosLevel
+	Realm      string `json:"realm,omitempty"`
+	ReplacePTR bool   `json:"replace_ptr,omitempty"`
+}
+
+// MarshalJSON returns the format that UnmarshalJSON parses.
+func (r Rule) MarshalJSON() ([]byte, error) {
+	j := ruleJSON{
+		ID:       r.ID,
+		Token:    r.Token,
+		Person:   r.Person,
+		Group:    r.Group,
+		Prefixes: r.Prefixes,
+		TLS:      r.TLS,
+		Hidden:   r.Hidden,
+		View:     r.View,
+		Own:      r.Own,
+		Allow:    r.Allow.Names(),
+		Owner:    r.OwnerText(),
+	}
+	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
+	j.Principal, j.Realm, j.ReplacePTR = string(r.Principal), r.Realm, r.ReplacePTR
+	for _, zone := range r.Zones {
+		j.Zones = append(j.Zones, zone.String())
+	}
+	if len(r.Zones) == 0 {
+		j.Zone = r.Zone.String()
+	}
+	if r.Key != "" {
+		j.Key = r.Key.String()
+	}
+	for _, t := range r.Types {
+		j.Types = append(j.Types, t.String())
+	}
+	return json.Marshal(j)
+}
+
+// UnmarshalJSON refuses unknown fields, because a rule that is not fully understood must not allow
+// anything.
+func (r *Rule) UnmarshalJSON(b []byte) error {
+	dec := json.NewDecoder(bytes.NewReader(b))
+	dec.DisallowUnknownFields()
+	var j ruleJSON
+	err := dec.Decode(&j)
+	if err != nil {
+		return err
+	}
+	*r = Rule{
+		ID:       j.ID,
+		Token:    j.Token,
+		Person:   j.Person,
+		Group:    j.Group,
+		Prefixes: j.Prefixes,
+		TLS:      j.TLS,
+		Hidden:   j.Hidden,
+		View:     j.View,
+		Own:      j.Own,
+	}
+	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
+	r.Principal, r.Realm, r.ReplacePTR = Principal(j.Principal).Canonical(), j.Realm, j.ReplacePTR
+	if j.Zone != "" && len(j.Zones) > 0 {
+		return errors.New("a rule has either zone or zones; list all its zones in zones")
+	}
+	zones, err := parseZones(j.Zone, j.Zones)
+	if err != nil {
+		return fmt.Errorf("zone: %w", err)
+	}
+	*r = r.WithZones(zones...)
+	if j.Key != "" {
+		if r.Key, err = record.ParseName(j.Key); err != nil {
+			return fmt.Errorf("key: %w", err)
+		}
+		r.Key = r.Key.Lower()
+	}
+	for _, s := range j.Allow {
+		op, err := ParseOperation(s)
+		if err != nil {
+			return err
+		}
+		r.Allow |= op
+	}
+	if r.Match, r.Owner, err = ParseOwner(j.Owner); err != nil {
+		return err
+	}
+	for _, s := range j.Types {
+		t, ok := record.ParseType(s)
+		if !ok {
+			return fmt.Errorf("unknown record type %q", s)
+		}
+		r.Types = append(r.Types, t)
+	}
+	for _, p := range r.Prefixes {
+		if !p.IsValid() {
+			return fmt.Errorf("invalid prefix")
+		}
+	}
+	return r.Check()
+}
+
+// denyQueriesRule returns a replacement for a rule that cannot be parsed, for example because a
+// newer release wrote it. If that rule may concern queries, the replacement denies them for its
+// zones.
+func denyQueriesRule(value []byte) (Rule, bool) {
+	var j struct {
+		Zone  string
+		Zones []string
+		Allow []string
+	}
+	if json.Unmarshal(value, &j) != nil {
+		return Rule{}, false
+	}
+	zones, err := parseZones(j.Zone, j.Zones)
+	restrictsQueries := slices.ContainsFunc(j.Allow, func(s string) bool {
+		op, err := ParseOperation(s)
+		return err != nil || op == Query
+	})
+	return Rule{Allow: Query}.WithZones(zones...), err == nil && restrictsQueries
+}

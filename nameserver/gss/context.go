@@ -1,0 +1,83 @@
+package gss
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/internal/kerberos"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Context is a valid security context. It implements tsig.Context.
+type Context struct {
+	kerberos.Context
+	Principal access.Principal
+	// Precondition fails once the keytab entries have changed. It must be part of each change on behalf
+	// of the context.
+	Precondition record.Precondition
+}
+
+// The reasons why a key name has no valid context.
+var (
+	errUnknownContext = errors.New("the Kerberos context is unknown, or later ones have replaced it")
+	errExpiredContext = errors.New("the Kerberos context has expired")
+	errRemovedKeytab  = errors.New("the keytab entry of the Kerberos context was removed")
+	errNoKeytab       = errors.New("the cluster has no keytab")
+)
+
+// contextData returns the authenticated data of the encryption of a context.
+func contextData(name record.Name, expires int64) []byte {
+	return fmt.Appendf(nil, "eider context\n%d\n%s", expires, string(name))
+}
+
+// sealContext returns the stored form of a new context. keytabID identifies its keytab entry.
+func (s *Server) sealContext(name record.Name, a *kerberos.Accepted, keytabID string, now time.Time) (c record.SecurityContext, err error) {
+	hash := sha256.Sum256([]byte(a.Client))
+	c = record.SecurityContext{
+		Principal: [16]byte(hash[:]), Token: a.TokenHash, TokenTime: a.TokenTime.UnixMicro(),
+		Expires: min(a.TicketEnd.Unix(), now.Add(record.MaxContextLifetime).Unix()),
+	}
+	text, err := binary.Append(nil, binary.BigEndian, a.Context)
+	if err == nil {
+		c.Sealed, err = s.options.Secret.Seal(contextData(name, c.Expires), append(text, keytabID+"\n"+a.Client...))
+	}
+	return c, err
+}
+
+// FindContext returns the valid context with a key name in lower case. If this node cannot decrypt it,
+// the error wraps access.ErrUndecryptableKey.
+func (s *Server) FindContext(name record.Name) (*Context, error) {
+	view := s.options.View()
+	defer view.Close()
+	stored, exists := view.SecurityContext(name)
+	switch {
+	case !HasKeytab(view):
+		return nil, errNoKeytab
+	case !exists:
+		return nil, errUnknownContext
+	case s.options.Now().Unix() >= stored.Expires:
+		return nil, errExpiredContext
+	}
+	text, err := s.options.Secret.Open(contextData(name, stored.Expires), stored.Sealed)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", access.ErrUndecryptableKey, err)
+	}
+	c := &Context{Precondition: keytabsUnchanged(view)}
+	n, err := binary.Decode(text, binary.BigEndian, &c.Context)
+	if err != nil {
+		return nil, errUnknownContext
+	}
+	keytabID, principal, _ := strings.Cut(string(text[n:]), "\n")
+	c.Principal = access.Principal(principal)
+	for _, entry := range keytabList.All(view) {
+		if entry.ID == keytabID {
+			return c, nil
+		}
+	}
+	return nil, errRemovedKeytab
+}

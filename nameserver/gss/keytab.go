@@ -1,0 +1,211 @@
+package gss
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/internal/kerberos"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// KeytabEntry is one key version of a service, without its keys.
+type KeytabEntry struct {
+	Principal string   `json:"principal"`
+	Version   uint32   `json:"kvno"`
+	Types     []string `json:"encryption_types"`
+	Usable    bool     `json:"usable"` // the node that was queried can decrypt it
+}
+
+// storedEntry is the format of a KeytabEntry in the settings.
+type storedEntry struct {
+	Principal string  `json:"principal"`
+	Version   uint32  `json:"kvno"`
+	Types     []int32 `json:"types"`
+	ID        string  `json:"id"`     // random; contexts refer to it
+	Sealed    []byte  `json:"sealed"` // the keys in the order of Types, as JSON
+}
+
+func (e storedEntry) key() string { return fmt.Sprintf("%s kvno %d", e.Principal, e.Version) }
+
+// sealContext returns the authenticated data of the encryption.
+func (e storedEntry) sealContext() []byte {
+	return fmt.Appendf(nil, "eider keytab\n%s\n%v", e.key(), e.Types)
+}
+
+var keytabList = slots.Declare(slots.List[storedEntry]{
+	Kind: slots.Kind{
+		Name: "keytab entry", Plural: "keytab entries", First: record.SettingKeytab, Limit: record.MaxKeytabEntries,
+		Counter: slots.Counter{Setting: record.SettingKeytabs, Lists: 1}, Level: record.KerberosLevel, Restore: slots.AfterZones,
+	},
+	Key: storedEntry.key,
+	// A restore replaces no entry: that of the backup may be encrypted with another secret.
+	Merge: func(current, saved []storedEntry, _ bool) ([]storedEntry, []string) {
+		return slices.DeleteFunc(saved, func(e storedEntry) bool {
+			return slices.ContainsFunc(current, func(other storedEntry) bool { return other.key() == e.key() })
+		}), nil
+	},
+})
+
+// HasKeytab reports whether the cluster has a keytab entry, even if this node cannot decrypt it.
+func HasKeytab(view slots.Reader) bool {
+	for range keytabList.Values(view) {
+		return true
+	}
+	return false
+}
+
+// keytabsUnchanged returns a precondition that fails after the next change of the keytab entries.
+func keytabsUnchanged(view slots.Reader) record.Precondition {
+	return slots.SettingIs(record.SettingKeytabs, view.Setting(record.SettingKeytabs))
+}
+
+func (e storedEntry) open(secret *access.Secret) (keys []kerberos.ServiceKey, err error) {
+	var secrets [][]byte
+	text, err := secret.Open(e.sealContext(), e.Sealed)
+	if err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(text, &secrets) != nil || len(secrets) != len(e.Types) {
+		return nil, errors.New("the keys are damaged")
+	}
+	for i, t := range e.Types {
+		keys = append(keys, kerberos.ServiceKey{Principal: e.Principal, Version: e.Version, Type: t, Secret: secrets[i]})
+	}
+	return keys, nil
+}
+
+func (e storedEntry) describe(secret *access.Secret) KeytabEntry {
+	_, err := e.open(secret)
+	out := KeytabEntry{Principal: e.Principal, Version: e.Version, Types: []string{}, Usable: err == nil}
+	for _, t := range e.Types {
+		out.Types = append(out.Types, kerberos.TypeName(t))
+	}
+	return out
+}
+
+// Keytabs returns the keytab entries, ordered by principal and key version.
+func Keytabs(view slots.Reader, secret *access.Secret) []KeytabEntry {
+	entries := []KeytabEntry{}
+	for _, e := range keytabList.All(view) {
+		entries = append(entries, e.describe(secret))
+	}
+	slices.SortFunc(entries, func(a, b KeytabEntry) int {
+		return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Version, b.Version))
+	})
+	return entries
+}
+
+// Editor changes the keytab entries of a cluster, on any node.
+type Editor struct {
+	secret  *access.Secret
+	cluster slots.Cluster
+}
+
+// NewEditor returns an Editor for the cluster whose TSIG keys another one changes.
+func NewEditor(keys *access.Editor) *Editor {
+	return &Editor{keys.Secret, slots.Cluster{View: func() slots.View { return keys.View() }, Propose: keys.Propose, CatchUp: keys.CatchUp}}
+}
+
+// ImportResult describes the import of a keytab.
+type ImportResult struct {
+	Index   uint64          `json:"index"`
+	Entries []ImportedEntry `json:"entries"`
+	Skipped []string        `json:"skipped"` // describes the keys that the cluster does not store
+}
+
+// ImportedEntry is an entry of an imported keytab.
+type ImportedEntry struct {
+	KeytabEntry
+	Outcome string `json:"outcome"` // added, replaced or unchanged
+}
+
+// Import stores the AES keys of the DNS services in a keytab file. Other key versions remain. If a
+// version exists with other keys, it is replaced, which ends its contexts.
+func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err error) {
+	groups, skipped, err := selectKeys(file)
+	if err != nil {
+		return out, err
+	}
+	res, err := keytabList.Update(ctx, e.cluster, func(edit *slots.Edit) error {
+		out.Entries = nil
+		if err := e.checkSecret(edit); err != nil {
+			return err
+		}
+		for _, keys := range groups {
+			entry, err := e.seal(keys)
+			if err != nil {
+				return err
+			}
+			out.Entries = append(out.Entries, ImportedEntry{entry.describe(e.secret), e.put(edit, entry, keys)})
+		}
+		return nil
+	})
+	out.Index, out.Skipped = res.Index, skipped
+	return out, err
+}
+
+// checkSecret returns an error unless this node has the secret of the existing keys.
+func (e *Editor) checkSecret(view slots.Reader) error {
+	own, ofKeys := e.secret.Fingerprint(), access.KeysFingerprint(view)
+	isUsable := func(entry KeytabEntry) bool { return entry.Usable }
+	switch {
+	case ofKeys != "" && ofKeys != own:
+		return errors.New("this node lacks the secret that encrypts the TSIG keys; copy the secret_file from another node")
+	case ofKeys == "" && HasKeytab(view) && !slices.ContainsFunc(Keytabs(view, e.secret), isUsable):
+		return errors.New("this node lacks the secret that encrypts the keytab entries; copy the secret_file from another node, " +
+			"or if it is lost, remove the entries first")
+	case own == access.NoSecret:
+		return fmt.Errorf("%w; run `eider key init-secret` and copy the file to all nodes", access.ErrNoSecret)
+	}
+	return nil
+}
+
+// seal returns the entry for the keys of one principal and version.
+func (e *Editor) seal(keys []kerberos.ServiceKey) (entry storedEntry, err error) {
+	entry = storedEntry{Principal: keys[0].Principal, Version: keys[0].Version, ID: rand.Text()}
+	var secrets [][]byte
+	for _, k := range keys {
+		entry.Types, secrets = append(entry.Types, k.Type), append(secrets, k.Secret)
+	}
+	text, _ := json.Marshal(secrets) // cannot fail
+	entry.Sealed, err = e.secret.Seal(entry.sealContext(), text)
+	return entry, err
+}
+
+// put stores an entry unless the cluster has its keys already, and returns the outcome.
+func (e *Editor) put(edit *slots.Edit, entry storedEntry, keys []kerberos.ServiceKey) string {
+	outcome := "added"
+	if previous, _, exists := keytabList.Find(edit, entry.key()); exists {
+		if previousKeys, _ := previous.open(e.secret); slices.EqualFunc(previousKeys, keys, isSameKey) {
+			return "unchanged"
+		}
+		outcome = "replaced"
+	}
+	keytabList.Put(edit, entry)
+	return outcome
+}
+
+// Remove removes one key version of a principal, or all if version is nil. This ends their contexts.
+func (e *Editor) Remove(ctx context.Context, principal string, version *int64) (record.Result, error) {
+	return keytabList.Update(ctx, e.cluster, func(edit *slots.Edit) error {
+		what := fmt.Sprintf("keytab entry for %.100q", principal)
+		if version != nil {
+			what += fmt.Sprintf(" with key version %d", *version)
+		}
+		var err error = &access.NotFoundError{What: what + "; `eider keytab list` shows the entries"}
+		for slot, entry := range keytabList.All(edit) {
+			if entry.Principal == principal && (version == nil || int64(entry.Version) == *version) {
+				edit.Write(keytabList.Setting(slot), nil)
+				err = nil
+			}
+		}
+		return err
+	})
+}
