@@ -4,10 +4,11 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// accessRoutes returns the routes for tokens, users, access rules and TSIG keys.
+// accessRoutes returns the routes for tokens, users, access rules, keytabs and TSIG keys.
 func accessRoutes() []*endpoint.Route {
 	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
 	return []*endpoint.Route{
@@ -37,6 +38,12 @@ func accessRoutes() []*endpoint.Route {
 			nil, nil, []tokens.Revocation{}, 200, endpoint.OnView(getRevocations)),
 		actionRoute(post, endpoint.EiderPath+"/revocations", "revoke the certificates of an operator, or one of them",
 			200, revokeCertificate).WithAdmin(),
+
+		endpoint.NewRoute(get, endpoint.EiderPath+"/keytabs", tokens.Read, "list the Kerberos services and key versions, without keys",
+			nil, nil, []client.KeytabEntry{}, 200, endpoint.OnView(getKeytabs)).WithAdmin(),
+		actionRoute(post, endpoint.EiderPath+"/keytabs", "import a keytab, which is encoded in base64", 200, importKeytab).WithAdmin(),
+		actionRoute(post, endpoint.EiderPath+"/keytabs/remove", "remove the keys of a Kerberos service, or one key version",
+			200, removeKeytab).WithAdmin(),
 
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
 		actionRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),

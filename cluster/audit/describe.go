@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -142,13 +143,19 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--key", r.Key.String())
 	}
 	if r.Token != "" {
-		flags = append(flags, "--token", quoteShellWord(r.Token))
+		flags = append(flags, "--token", operator.QuoteShellWord(r.Token))
 	}
 	if r.Person != "" {
 		flags = append(flags, "--user", r.Person)
 	}
 	if r.Group != "" {
-		flags = append(flags, "--group", quoteShellWord(r.Group))
+		flags = append(flags, "--group", operator.QuoteShellWord(r.Group))
+	}
+	if r.Principal != "" {
+		flags = append(flags, "--principal", operator.QuoteShellWord(string(r.Principal)))
+	}
+	if r.Realm != "" {
+		flags = append(flags, "--realm", operator.QuoteShellWord(r.Realm))
 	}
 	for _, p := range r.Prefixes {
 		flags = append(flags, "--prefix", p.String())
@@ -168,6 +175,9 @@ func RuleText(r *access.Rule) string {
 	}
 	if r.Shared {
 		flags = append(flags, "--shared")
+	}
+	if r.ReplacePTR {
+		flags = append(flags, "--replace-ptr")
 	}
 	if r.Expires != 0 {
 		flags = append(flags, "--expires", formatLease(r.Expires))
@@ -189,15 +199,4 @@ func formatLease(d time.Duration) string {
 		}
 	}
 	return fmt.Sprintf("%ds", d/time.Second)
-}
-
-// quoteShellWord quotes a text as one word for a shell, if necessary.
-func quoteShellWord(text string) string {
-	plain := func(c rune) bool {
-		return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("-_./:@", c)
-	}
-	if text != "" && !strings.ContainsFunc(text, func(c rune) bool { return !plain(c) }) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

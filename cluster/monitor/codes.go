@@ -76,6 +76,7 @@ var (
 	codeTokenExpired         = declare("token_expired", Warning)
 	codeSecretMissing        = declare("secret_missing", Warning)
 	codeSecretWrong          = declare("secret_wrong", Warning)
+	codeKerberosRefused      = declare("kerberos_refused", Notice)
 
 	codePoolDown          = declare("pool_down", Critical)
 	codePoolLastGroup     = declare("pool_last_group", Warning)

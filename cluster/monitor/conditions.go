@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/gss"
 )
 
 // Conditions contains the inputs of Problems that are too expensive to collect for each request of
@@ -19,6 +20,9 @@ type Conditions struct {
 	// Operators maps the operators who have connected since the start to the latest expiration of
 	// their certificates.
 	Operators map[string]time.Time `json:"operators,omitempty"`
+
+	UndecryptableKeytabs int           `json:"undecryptable_keytabs,omitempty"` // number of entries
+	KerberosFailures     []gss.Failure `json:"kerberos_failures,omitempty"`
 
 	ExpiredZones     int `json:"expired_zones,omitempty"`       // secondary zones that return SERVFAIL
 	BlockedCatalogs  int `json:"blocked_catalogs,omitempty"`    // invalid catalogs, held removals and ignored members

@@ -25,10 +25,24 @@ type Conflict struct {
 // maxListedConflicts is the maximum number of conflicts of one writer in a status.
 const maxListedConflicts = 20
 
+// maxListedPrincipals is the maximum number of Kerberos principals with conflicts in a status. Each
+// machine of a site is one. The conflicts of the others are counted under otherPrincipals.
+const maxListedPrincipals = 50
+
+const otherPrincipals record.OwnerID = record.OwnerPrincipal + "*"
+
 // fillConflicts adds the unresolved conflicts to a status.
 func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
 	st.ConflictCounts = map[record.OwnerID]int{}
+	principals := 0
 	for c := range operator.Complete(view).Conflicts(now) {
+		if st.ConflictCounts[c.Writer] == 0 && strings.HasPrefix(string(c.Writer), record.OwnerPrincipal) {
+			principals++
+			if principals > maxListedPrincipals {
+				st.ConflictCounts[otherPrincipals]++
+				continue
+			}
+		}
 		st.ConflictCounts[c.Writer]++
 		if st.ConflictCounts[c.Writer] <= maxListedConflicts {
 			st.Conflicts = append(st.Conflicts, describeConflict(&c))
@@ -43,7 +57,7 @@ func describeConflict(c *record.Conflict) Conflict {
 		out.Type = typeName
 	}
 	transfer := fmt.Sprintf("run `eider owner set --force %s %v`, which lets it overwrite them",
-		c.Writer, cmp.Or(c.OtherName, c.Name))
+		operator.QuoteShellWord(string(c.Writer)), cmp.Or(c.OtherName, c.Name))
 	switch {
 	case c.Kind == record.ConflictDenied:
 		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
@@ -84,5 +98,8 @@ func (l *problemList) addConflicts(n *NodeStatus) {
 				Cause: fmt.Sprintf("%s has %s", c.Writer, operator.Count(omitted, "more conflict")), Next: nextOmitted,
 			})
 		}
+	}
+	if omitted := n.ConflictCounts[otherPrincipals]; omitted > 0 {
+		l.add(codeWriterConflict, Problem{Cause: "other principals have " + operator.Count(omitted, "conflict"), Next: nextOmitted})
 	}
 }

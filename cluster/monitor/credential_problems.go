@@ -134,6 +134,17 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 		case n.KeysClosed > 0:
 			l.addAtNode(codeSecretWrong, n, fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed),
 				"do not create a new secret; copy the secret_file that encrypted them to every node")
+		case n.Conditions.UndecryptableKeytabs > 0:
+			l.addAtNode(codeSecretWrong, n, "cannot decrypt the keytab, so it refuses Kerberos clients",
+				"copy the secret_file that encrypted it to every node, or run `eider keytab remove` and import the keytab again")
 		}
+	}
+}
+
+// addKerberosFailures adds the latest client that a node has refused for each cause.
+func (l *problemList) addKerberosFailures(n *NodeStatus) {
+	for _, f := range n.Conditions.KerberosFailures {
+		l.addAtNode(codeKerberosRefused, n,
+			fmt.Sprintf("it refused a Kerberos client at %s (%s, last attempt %s): %s", f.From, f.Cause, formatTime(f.Time), f.Why), f.Remedy)
 	}
 }

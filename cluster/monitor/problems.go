@@ -48,6 +48,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	for i := range st.Nodes {
 		l.addNode(&st.Nodes[i])
 		l.addZones(&st.Nodes[i])
+		l.addKerberosFailures(&st.Nodes[i])
 	}
 	if n := st.mostCurrent(); n != nil {
 		l.addZoneConditions(n, now)

@@ -16,8 +16,8 @@ import (
 // OwnerSelf is a placeholder that Authorize replaces with the identity of the caller.
 const OwnerSelf record.OwnerID = "self"
 
-// ParseOwner parses the owner of a change: OwnerSelf, a name, or the identity of a key, token or
-// user. Owners that the cluster maintains are invalid.
+// ParseOwner parses the owner of a change: OwnerSelf, a name, or the identity of a key, token, user or
+// principal. Owners that the cluster maintains are invalid.
 func ParseOwner(text string) (record.OwnerID, error) {
 	id := record.OwnerID(text)
 	if id == "" || !id.Valid() {
@@ -28,10 +28,12 @@ func ParseOwner(text string) (record.OwnerID, error) {
 	switch prefix := kind + ":"; {
 	case !isIdentity, name != "" && (prefix == record.OwnerToken || prefix == record.OwnerUser):
 		return id, nil
+	case prefix == record.OwnerPrincipal && access.Principal(name).Realm() != "":
+		return record.OwnerID(prefix + string(access.Principal(name).Canonical())), nil
 	case name != "" && prefix == record.OwnerKey:
 		return record.OwnerID(strings.TrimSuffix(strings.ToLower(text), ".")), nil
 	}
-	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME or user:NAME",
+	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME, user:NAME or principal:NAME@REALM",
 		ownerKey, Truncate(text), OwnerSelf)
 }
 

@@ -65,7 +65,7 @@ func keyCommands() *cli.Command {
 
 func aclCommands() *cli.Command {
 	return group("acl", "control who may update, transfer, notify and query a zone",
-		clientCommand("add", "add an access rule for a key, token, user or network", "",
+		clientCommand("add", "add an access rule for an identity or a network", "",
 			helpText("Everything that no rule allows is denied. "+
 				"If a rule has both --key and --prefix, both must match. A message with several updates\n"+
 				"is applied only if rules allow all of them. Source addresses of UDP messages can be forged: prefer keys.\n"+
@@ -76,8 +76,9 @@ func aclCommands() *cli.Command {
 				"The client still needs the key or an address.\n"+
 				"--name and --type restrict updates. "+
 				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\n"+
+				"For Kerberos, self means the name of a machine, and the PTR records that point to it.\n"+
 				"--owner is another spelling of --name, which `eider acl list` prints.\n"+
-				"If a rule lists types, it does not allow removing all types of a name at once.\n"+
+				"If a rule lists types, it does not allow removing all types of a name at once, except to a principal if no others exist.\n"+
 				"With --own, the key, token or user owns the records that it adds. "+
 				"It cannot change other records or use names that have them,\n"+
 				"and its zone transfers and API responses contain only its own records. "+
@@ -92,6 +93,8 @@ func aclCommands() *cli.Command {
 				"eider acl add --zone example.com --key acme --allow update --name subtree:_acme-challenge.www.example.com --type TXT",
 				"eider acl add --zone example.com --token acme --allow update --name subtree:_acme-challenge.example.com --type TXT",
 				"eider acl add --zone example.com --user carol --allow update --name www.example.com --type A,AAAA",
+				"eider acl add --zone example.com --realm EXAMPLE.COM --allow update --name self --type A,AAAA --own",
+				"eider acl add --zone example.com --principal 'DC1$@EXAMPLE.COM' --allow update --own --shared",
 				"eider acl add --zone example.com --key secondary --prefix 192.0.2.0/24 --allow transfer",
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
 				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # other "+
@@ -105,6 +108,8 @@ func aclCommands() *cli.Command {
 				stringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests; * for all, with self"),
 				stringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
 				stringFlag("group", "`NAME` of a group at the identity provider"),
+				stringFlag("principal", "Kerberos client `NAME` with its realm; or '*$@REALM' or 'host/*@REALM' for all such machines"),
+				stringFlag("realm", "Kerberos `REALM`, for all its principals"),
 				&cli.StringSliceFlag{
 					Name:  "prefix",
 					Usage: "source `PREFIX` of the message, for example 192.0.2.0/24, or an address; repeatable",
@@ -113,8 +118,9 @@ func aclCommands() *cli.Command {
 				&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
 				boolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
 				stringFlag("view", "with transfer only: transfer the zone as clients of `VIEW` see it"),
-				boolFlag("own", "limit the key, token or user to its own records"),
+				boolFlag("own", "limit each key, token, user or principal to its own records"),
 				boolFlag("shared", "with --own: allow adding records next to those of others"),
+				boolFlag("replace-ptr", "with --own and self: let a machine replace the PTR records of the address that it connects from"),
 				stringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
 				&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
 				&cli.StringSliceFlag{

@@ -40,6 +40,7 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 	rule.ID = done.Rule
 	warnLimitedRules(c, node, &rule)
 	warnMatchingTokens(c, node, &rule)
+	warnUnknownRealm(c, node, &rule)
 	if rule.Zone == access.EveryZone {
 		return nil
 	}
@@ -152,6 +153,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Key = r.Key.Lower()
 	}
 	r.Token, r.Person, r.Group = c.String("token"), c.String("user"), c.String("group")
+	r.Principal, r.Realm, r.ReplacePTR = access.Principal(c.String("principal")).Canonical(), c.String("realm"), c.Bool("replace-ptr")
 	for _, text := range splitLists(c.StringSlice("prefix")) {
 		p, err := parsePrefix(text)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -98,10 +99,10 @@ func (r *restorer) testBackup() error {
 	return r.printTestResult(&report)
 }
 
-// hasEncryptedKeys reports whether the backup has TSIG keys or signed zones.
+// hasEncryptedKeys reports whether the backup has TSIG keys, a keytab or signed zones.
 func (r *restorer) hasEncryptedKeys() bool {
 	isSigned := func(zone *savedZone) bool { return r.setting(zone, record.ZoneDNSSEC) != nil }
-	return access.KeyCount(r.view) > 0 || slices.ContainsFunc(r.zones, isSigned)
+	return access.KeyCount(r.view) > 0 || gss.HasKeytab(r.view) || slices.ContainsFunc(r.zones, isSigned)
 }
 
 // restoreForTest restores the backup, and counts each TSIG key that the node cannot decrypt as a
@@ -122,6 +123,14 @@ func (r *restorer) restoreForTest(ctx context.Context) (report restoreReport, er
 			r.failures++
 			printNotice(r.c, "backup verify: %s does not decrypt the TSIG key %s", r.c.String(flagSecretFile), key.Name)
 		}
+	}
+	unusable, err := r.findUnusableKeytabs(ctx)
+	if err != nil {
+		return report, err
+	}
+	if len(unusable) > 0 && !r.c.Bool(withoutKeys) {
+		r.failures++
+		printNotice(r.c, "backup verify: %s does not decrypt the keytab of %s", r.c.String(flagSecretFile), unusable[0].Principal)
 	}
 	after, err := r.finalState(ctx)
 	if err != nil {

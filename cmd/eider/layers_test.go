@@ -63,7 +63,7 @@ var allowedImports = map[string][]string{
 		"nameserver/ratelimit", "nameserver/scheduling", "nameserver/tap", "nameserver/tsig", "nameserver/views", "nameserver/xdp",
 		"store/record", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
 	},
-	"nameserver/access":  {"nameserver/tsig", "store/newfile", "store/record", "store/slots"},
+	"nameserver/access":  {"nameserver/internal/kerberos", "nameserver/tsig", "store/newfile", "store/record", "store/slots"},
 	"nameserver/alias":   {"nameserver/lookup", "nameserver/resolver", "nameserver/scheduling", "store/record"},
 	"nameserver/catalog": {"nameserver/scheduling", "nameserver/secondary", "store/record"},
 	"nameserver/compare": {"nameserver/compare/reply", "store/record", "github.com/miekg/dns", "golang.org/x/net"},
@@ -78,6 +78,11 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/message", "nameserver/tap", "github.com/dnstap/golang-dnstap",
 		"github.com/farsightsec/golang-framestream", "google.golang.org/protobuf",
 	},
+	"nameserver/gss": {
+		"nameserver/access", "nameserver/internal/kerberos", "nameserver/tsig", "store/record", "store/slots", "github.com/miekg/dns",
+	},
+	"nameserver/gss/gsstest":       {"github.com/jcmturner", "github.com/miekg/dns"},
+	"nameserver/internal/kerberos": {"github.com/jcmturner", "golang.org/x/crypto"},
 	"nameserver/httppanic":         {},
 	"nameserver/lookup":            {"store/record"},
 	"nameserver/lookup/lookuptest": {"nameserver/lookup", "store/record", "github.com/miekg/dns"},
@@ -103,7 +108,9 @@ var allowedImports = map[string][]string{
 	"nameserver/tap":      {"nameserver/access", "nameserver/message", "store/record"},
 	"nameserver/transfer": {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record"},
 	"nameserver/tsig":     {"nameserver/message", "store/record"},
-	"nameserver/update":   {"nameserver/access", "nameserver/message", "nameserver/tsig", "store/record", "zonefile", "zonefile/wire"},
+	"nameserver/update": {
+		"nameserver/access", "nameserver/gss", "nameserver/message", "nameserver/tsig", "store/record", "zonefile", "zonefile/wire",
+	},
 	"nameserver/validation": {
 		"nameserver/parent", "nameserver/resolver", "nameserver/signer", "store", "store/dnssec", "store/dnssec/validator", "store/draft",
 		"store/record",
@@ -120,6 +127,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
+		"nameserver/gss",
 		"cluster/effects",
 		"cluster", "cluster/accounts", "cluster/audit", "cluster/checks", "cluster/client", "cluster/console", "cluster/diagnose",
 		"cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens",
@@ -175,6 +183,7 @@ var allowedImports = map[string][]string{
 	"cluster/batch":   {"store/record", "github.com/hashicorp/raft"},
 	"cluster/checks":  {"cluster/config", "nameserver/scheduling", "store/record"},
 	"cluster/client": {
+		"nameserver/gss",
 		"cluster", "cluster/accounts", "cluster/effects", "cluster/history", "cluster/monitor", "cluster/operator",
 		"cluster/pki", "cluster/route",
 		"cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/catalog", "nameserver/secondary",
@@ -205,6 +214,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
+		"nameserver/gss",
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
 		"zonefile", "zonefile/wire", "nameserver/reverse", "cluster/tokens",

@@ -174,7 +174,8 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 				ownerCommands(), confirmCommand()),
 			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
 			category("Operation", clusterCommands(), contextCommands(), configCommands(), tailCommand(), verifyCommand()),
-			category("Security", keyCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),
+			category("Security",
+				keyCommands(), keytabCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),
 			category("Tools", consoleCommand(), apiCommand(), versionCommand(), completionCommand(), manCommand()),
 		),
 	}

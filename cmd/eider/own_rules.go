@@ -26,6 +26,7 @@ func warnLimitedRules(c *cli.Context, node *client.Client, added *access.Rule) {
 			own, other = other, own
 		}
 		identity := access.Client{Key: other.Key, Token: other.Token, Person: other.Person, Groups: []string{other.Group}}
+		identity.Principal = other.Principal
 		zones := other.Apexes()
 		if other.Zone == access.EveryZone {
 			zones = own.Apexes()

@@ -315,6 +315,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{whole, func(ctx context.Context) error { return r.restoreLists(ctx, slots.AfterZones) }},
+		{whole, r.warnOfUnusableKeytabs},
 		{whole, r.restoreOverrides}, // again, since the leader removes those that no pool has used for a while
 		{whole, r.restoreCleanup},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},

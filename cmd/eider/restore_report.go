@@ -179,7 +179,7 @@ func (r *restorer) reasonFor(d statediff.Difference) string {
 			return "the cluster has a later one"
 		case kind.Restore == slots.NotRestored:
 			return "they are temporary"
-		case kind.Restore == slots.WithCredentials && d.Change == statediff.Changed:
+		case (kind.Restore == slots.WithCredentials || kind.First == record.SettingKeytab) && d.Change == statediff.Changed:
 			return "the cluster keeps its own of the same name"
 		case kind.Restore == slots.WithCredentials && !r.withCredentials:
 			return "to restore them, use --" + flagWithCredentials

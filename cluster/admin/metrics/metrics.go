@@ -41,6 +41,7 @@ type Sources struct {
 
 	Transfers  func() transfer.Stats
 	Updates    func() update.Stats
+	Kerberos   func() map[string]uint64 // negotiations by outcome
 	Notifies   func() notify.Stats
 	Behind     func() notify.LagSummary
 	Pulls      func() secondary.Stats
@@ -205,6 +206,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.Updates != nil {
 		metrics.updateResults(c.sources.Updates())
+	}
+	if c.sources.Kerberos != nil {
+		metrics.negotiations(c.sources.Kerberos())
 	}
 	if c.sources.Pulls != nil {
 		metrics.secondaries(c.sources.Pulls())

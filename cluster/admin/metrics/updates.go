@@ -16,8 +16,16 @@ var (
 		"RRsets that a key, token or user with --own could not change, as found by the leader; "+
 			"absent without any. cluster status names them and the remedy.",
 		"writer")
-	updateDescs = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc, conflictsDesc}
+	negotiationsDesc = desc("kerberos_negotiations_total",
+		"TKEY queries of Kerberos clients: accepted, or the cause of the refusal; absent without a keytab.", "outcome")
+	updateDescs = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc, conflictsDesc, negotiationsDesc}
 )
+
+func (s sink) negotiations(counts map[string]uint64) {
+	for outcome, n := range counts {
+		s.counter(negotiationsDesc, float64(n), outcome)
+	}
+}
 
 func (s sink) updateResults(u update.Stats) {
 	s.counter(updateConflictsDesc, float64(u.Partial), "partial")

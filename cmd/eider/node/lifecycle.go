@@ -32,6 +32,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -78,6 +79,7 @@ type Node struct {
 	access            *access.Cache
 	mnames            monitor.MNAMEChecker
 	updates           *update.Server
+	kerberos          *gss.Server
 	transfers         *transfer.Server
 	notifies          *notify.Sender
 	secrets           *secrets.Keeper
@@ -294,6 +296,7 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	if n.updates != nil {
 		n.updates.Close() // clients with pending updates try another node
+		n.kerberos.Close()
 	}
 	if n.transfers != nil {
 		n.transfers.Close() // secondaries with partial transfers try another node

@@ -30,10 +30,13 @@ const storeFile = "store.db"
 func (n *Node) listen(ctx context.Context) (err error) {
 	s := n.settings
 	n.transfers, n.notifies = n.newTransfers(), n.newNotifies()
+	n.kerberos = n.newKerberos()
 	n.updates = update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
 		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		WithClient: withClientAddress,
+		Kerberos:   n.kerberos,
+		NameView:   func() update.NameView { return n.store.View() },
 		Now:        n.clock.Time,
 		LeaseLimits: func() update.LeaseLimits {
 			l := &n.activeConfig().config.Limits
@@ -69,6 +72,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		CatchUp:         n.catchUpForQuery,
 		Transfer:        n.transfers.Handle,
 		Update:          n.updates.Handle,
+		Negotiator:      n.kerberos,
 		Notify: func(packet []byte, from netip.AddrPort, t nameserver.Transport) []byte {
 			return n.puller.Notify(packet, from, t)
 		},
@@ -169,6 +173,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Queries:    n.dns.Stats,
 		Transfers:  n.transfers.Stats,
 		Updates:    n.updates.Stats,
+		Kerberos:   n.kerberos.Stats,
 		Notifies:   n.notifies.Stats,
 		Behind:     n.notifies.Tally,
 		Pulls:      n.puller.Stats,

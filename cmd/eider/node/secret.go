@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -35,14 +36,14 @@ func (n *Node) prepareSecret(status cluster.Status) {
 	n.log.Info("secret file created; backups do not contain it, so keep a copy", slog.String("file", path))
 }
 
-// hasEncryptedKeys reports whether the store has TSIG keys or keys of zones.
+// hasEncryptedKeys reports whether the store has TSIG keys, a keytab or keys of zones.
 func (n *Node) hasEncryptedKeys() bool {
 	view := n.store.View()
 	defer view.Close()
 	for range view.ZoneSettings(record.ZoneSigning) {
 		return true
 	}
-	return access.KeyCount(view) > 0
+	return access.KeyCount(view) > 0 || gss.HasKeytab(view)
 }
 
 // warnAboutUnusedSecret logs a warning if the node once ran without a configuration, and the

@@ -20,7 +20,7 @@ import { formatDate, t } from './text.js';
  * boolean}} User
  * @typedef {{name: string, algorithm: string}} Key
  * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
- * prefixes?: string[], tls?: boolean,
+ * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean,
  * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, expires?: number}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
@@ -57,13 +57,15 @@ const removeFactor = (name) =>
     },
   });
 
-/** The token, user, group or addresses of a rule as text. @param {Rule} r */
+/** The identity and the addresses of a rule as text. @param {Rule} r */
 const ruleSubject = (r) =>
   [
     r.token && (r.token === '*' ? t.anyToken : `${t.token} ${r.token}`),
     r.person,
     r.group && `${t.group} ${r.group}`,
     r.key && `${t.key} ${withoutDot(r.key)}`,
+    r.principal && `${t.principal} ${r.principal}`,
+    r.realm && `${t.realm} ${r.realm}`,
     r.prefixes?.join(', '),
     r.tls && t.overTLS,
   ]

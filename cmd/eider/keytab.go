@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss"
+)
+
+func keytabCommands() *cli.Command {
+	return group("keytab", "manage the Kerberos keys for updates with GSS-TSIG",
+		clientCommand("import", "import the keys of a DNS service from a keytab", "FILE",
+			helpText("The cluster stores the AES keys of the services DNS/HOST in the file, encrypted with its secret. "+
+				"FILE may be - for standard input.\n"+
+				"Other key versions remain, so that existing tickets work after a rotation. "+
+				"A version that exists with other keys is replaced.\n"+
+				"A keytab grants nothing until an access rule names a principal or a realm: see `eider acl add`.",
+				"eider keytab import dns.keytab"),
+			requestFlags(), readKeytab, importKeytab),
+		clientCommand("list", "list the services and key versions without their keys", "",
+			helpText("Entries that the connected node cannot decrypt are marked: it lacks the cluster's secret file.",
+				"eider keytab list", "eider keytab list --json"),
+			requestFlags(), noArgs, printList((*client.Client).Keytabs, "PRINCIPAL\tKVNO\tENCRYPTION TYPES", formatKeytabEntry)),
+		clientCommand("remove", "remove the keys of a service, or one key version", "PRINCIPAL",
+			helpText("Nodes refuse tickets for these keys, and the contexts that were negotiated with them. "+
+				"Access rules and records remain.",
+				"eider keytab remove DNS/ns.example.com@EXAMPLE.COM --kvno 2",
+				"eider keytab remove DNS/ns.example.com@EXAMPLE.COM"),
+			requestFlags(&cli.Int64Flag{Name: "kvno", Usage: "remove only this key `VERSION`", DefaultText: "all"}),
+			parseKeytabSelection, runChange((*client.Client).RemoveKeytab)))
+}
+
+// readKeytab reads the file that the only argument names.
+func readKeytab(c *cli.Context) ([]byte, error) {
+	if err := checkArgs(c, 1, 1, "a keytab FILE, or - for standard input"); err != nil {
+		return nil, err
+	}
+	in := c.App.Reader
+	if path := c.Args().First(); path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	return io.ReadAll(io.LimitReader(in, gss.MaxKeytab+1)) // the node refuses a larger file
+}
+
+func importKeytab(ctx context.Context, c *cli.Context, node *client.Client, file []byte) error {
+	done, err := node.ImportKeytab(ctx, file)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return writeJSON(c, done)
+	}
+	for _, e := range done.Entries {
+		printLine(c, "%s %s kvno=%d", e.Outcome, e.Principal, e.Version)
+	}
+	printLine(c, "OK index=%d", done.Index)
+	for _, text := range done.Skipped {
+		printNotice(c, "keytab import: skipped %s", text)
+	}
+	return nil
+}
+
+func parseKeytabSelection(c *cli.Context) (client.KeytabSelection, error) {
+	which := client.KeytabSelection{Principal: c.Args().First()}
+	if c.IsSet("kvno") {
+		which.Version = new(c.Int64("kvno"))
+	}
+	return which, checkArgs(c, 1, 1, "the PRINCIPAL of a service")
+}
+
+func formatKeytabEntry(e *client.KeytabEntry) string {
+	text := fmt.Sprintf("%s\t%d\t%s", e.Principal, e.Version, strings.Join(e.Types, ","))
+	if !e.Usable {
+		text += " (this node cannot decrypt it)"
+	}
+	return text
+}
+
+// warnUnknownRealm warns if no keytab has the realm of a new rule. It ignores errors, since the change
+// itself has succeeded.
+func warnUnknownRealm(c *cli.Context, node *client.Client, added *access.Rule) {
+	if !added.UsesKerberos() {
+		return
+	}
+	ctx, cancel := hintContext(c)
+	defer cancel()
+	entries, err := node.Keytabs(ctx)
+	hasRealm := func(e client.KeytabEntry) bool { return access.Principal(e.Principal).Realm() == added.KerberosRealm() }
+	if err == nil && !slices.ContainsFunc(entries, hasRealm) {
+		printWarning(c, "no keytab has the realm %s, so rule %d allows nothing until you run `eider keytab import`; "+
+			"realms are case-sensitive, and usually in upper case", added.KerberosRealm(), added.ID)
+	}
+}
+
+// findUnusableKeytabs returns the keytab entries that the node cannot decrypt, if the backup has any.
+func (r *restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
+	if !gss.HasKeytab(r.view) {
+		return nil, nil
+	}
+	entries, err := r.node.Keytabs(ctx)
+	return slices.DeleteFunc(entries, func(e client.KeytabEntry) bool { return e.Usable }), err
+}
+
+// warnOfUnusableKeytabs warns if the restored keytab needs another secret.
+func (r *restorer) warnOfUnusableKeytabs(ctx context.Context) error {
+	unusable, err := r.findUnusableKeytabs(ctx)
+	if len(unusable) > 0 {
+		printNotice(r.c, "restore: warning: the node cannot decrypt the keytab of %s, so Kerberos clients will fail: "+
+			"copy the secret_file of the original cluster to every node, or remove the keytab and import it again", unusable[0].Principal)
+	}
+	return err
+}
