@@ -341,6 +341,25 @@ type externalDNSEndpoint struct {
 	RecordTTL  int64
 }
 
+// startConnectorSource serves the records in list to external-dns.
+func startConnectorSource(t *testing.T) (addr string, list *atomic.Pointer[[]*externalDNSEndpoint]) {
+	source, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { source.Close() })
+	list = new(atomic.Pointer[[]*externalDNSEndpoint])
+	go func() {
+		for {
+			conn, err := source.Accept()
+			if err != nil {
+				return
+			}
+			_ = gob.NewEncoder(conn).Encode(*list.Load())
+			_ = conn.Close()
+		}
+	}()
+	return source.Addr().String(), list
+}
+
 // external-dns lists a zone with a signed AXFR and sends updates to the same node.
 func TestExternalDNS(t *testing.T) {
 	skipIfShort(t)
@@ -354,27 +373,14 @@ func TestExternalDNS(t *testing.T) {
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
 	}
-	source, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer source.Close()
-	var list atomic.Pointer[[]*externalDNSEndpoint]
-	go func() {
-		for {
-			conn, err := source.Accept()
-			if err != nil {
-				return
-			}
-			_ = gob.NewEncoder(conn).Encode(*list.Load())
-			_ = conn.Close()
-		}
-	}()
+	source, list := startConnectorSource(t)
 	withAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		host, port := hostPort(t, node)
 		sync := func(records ...*externalDNSEndpoint) {
 			t.Helper()
 			list.Store(&records)
 			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector",
-				"--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
+				"--connector-source-server="+source, "--once", "--policy=sync",
 				"--registry=txt", "--txt-owner-id=test", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0",
 				"--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
 				"--rfc2136-tsig-keyname=ddns", "--rfc2136-tsig-secret="+updateSecret,

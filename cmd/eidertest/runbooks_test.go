@@ -32,6 +32,15 @@ var runbooks = map[string]string{
 	"contexts: `not done`":              "TestKillTwoOfThree",
 	"contexts: `outcome unknown`":       "TestLostResponses",
 
+	"kerberos: `clock`":           "TestKerberosRefusals",
+	"kerberos: `key_version`":     "TestKerberosRefusals",
+	"kerberos: `service_name`":    "TestKerberosRefusals",
+	"kerberos: `encryption_type`": "TestKerberosRefusals",
+	"kerberos: `realm`":           "TestKerberosRefusals",
+	"kerberos: `no_rule`":         "TestKerberosRefusals",
+	"kerberos: `ticket_expired`":  "TestKerberosRefusals",
+	"kerberos: `REFUSED`":         "TestMachinesOwnTheirRecordsAndExpire",
+
 	"office: When a host fails": "TestManualOffice",
 
 	"dnssec: When something is wrong":                       "TestManualDNSSECTroubleshooting",

@@ -28,7 +28,7 @@ func TestFormsAndLevelsOfRules(t *testing.T) {
 		{`"zone":"a.test.","token":"*"`, "add --name self", 0},
 		{`"zone":"a.test.","token":"x","owner":"self"`, "not a full host name", 0},
 		{`"zone":"a.test.","token":"x.b.test","owner":"self"`, "not in the zone", 0},
-		{`"zone":"a.test.","person":"x.a.test","owner":"self"`, "add --key or --token", 0},
+		{`"zone":"a.test.","person":"x.a.test","owner":"self"`, "add --key, --token or --realm", 0},
 	} {
 		var r Rule
 		err := json.Unmarshal([]byte(`{"allow":["update"],`+tt.members+`}`), &r)

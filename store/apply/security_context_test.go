@@ -1,0 +1,97 @@
+package apply_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// contextTable stores contexts at a chosen time. Context n has the token n and the key name "n.".
+type contextTable struct {
+	*storetest.Store
+	t     *testing.T
+	now   time.Time
+	index uint64
+}
+
+func openContextTable(t *testing.T) *contextTable {
+	return &contextTable{Store: storetest.Open(t), t: t, now: time.Unix(1_800_000_000, 0)}
+}
+
+func contextName(n int) record.Name { return record.MustName(fmt.Sprintf("%d.", n)) }
+
+// newContext returns context n of a principal. Later numbers have later tokens.
+func (c *contextTable) newContext(principal, n int) *record.SecurityContext {
+	context := &record.SecurityContext{TokenTime: c.now.UnixMicro() + int64(n), Expires: c.now.Add(time.Hour).Unix(), Sealed: []byte{1}}
+	binary.BigEndian.PutUint64(context.Principal[:], uint64(principal))
+	binary.BigEndian.PutUint64(context.Token[:], uint64(n))
+	return context
+}
+
+func (c *contextTable) want(rule string, cause record.Cause, ops ...record.Op) {
+	c.t.Helper()
+	encoded, err := (&record.Change{Ops: ops, Level: record.KerberosLevel}).AppendBinary(nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.index++
+	entry := store.Entry{Index: c.index, Term: 1, Time: c.now.UnixNano(), Level: record.KerberosLevel, Changes: [][]byte{encoded}}
+	if res := c.Store.Store.Apply([]store.Entry{entry})[0][0]; res.Cause != cause {
+		c.t.Fatalf("%s: got %v, want cause %d", rule, res, cause)
+	}
+}
+
+func (c *contextTable) has(n int) bool {
+	_, exists := c.View().SecurityContext(contextName(n))
+	return exists
+}
+
+func TestTokensAreAcceptedOnce(t *testing.T) {
+	c := openContextTable(t)
+	first := c.newContext(1, 0)
+	c.want("a new context", record.CauseNone, first.Op(contextName(0)))
+	c.want("a replay under another name", record.CauseExists, first.Op(contextName(-1)))
+	c.want("a valid context is not replaced", record.CauseYXDomain, c.newContext(2, 1).Op(contextName(0)))
+	c.want("another principal", record.CauseNone, c.newContext(2, -2).Op(contextName(-2)))
+	for n := 1; n <= record.MaxPrincipalContexts; n++ {
+		c.want("further contexts", record.CauseNone, c.newContext(1, n).Op(contextName(n)))
+	}
+	if c.has(0) || !c.has(1) || !c.has(-2) {
+		t.Errorf("only the oldest context of the principal must be dropped: %t %t %t", c.has(0), c.has(1), c.has(-2))
+	}
+	c.want("a replay of the dropped context", record.CauseSerial, first.Op(contextName(0)))
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	snapshotTo(t, c.Store.Store, snapshot)
+	if _, err := store.Verify(snapshot); err != nil {
+		t.Error(err)
+	}
+	c.now = c.now.Add(record.MaxContextLifetime + record.MaxTokenSkew + time.Second)
+	c.want("a replay after the expiration", record.CauseSerial, first.Op(contextName(0)))
+	c.want("the name of an expired context", record.CauseNone, c.newContext(3, 0).Op(contextName(record.MaxPrincipalContexts)))
+	if c.has(1) {
+		t.Error("an expired context was not dropped")
+	}
+}
+
+func TestContextTableIsBounded(t *testing.T) {
+	c := openContextTable(t)
+	for n := 0; n < record.MaxContexts; {
+		var ops []record.Op
+		for ; len(ops) < 1024; n++ {
+			ops = append(ops, c.newContext(n, n).Op(contextName(n)))
+		}
+		c.want("filling", record.CauseNone, ops...)
+	}
+	c.want("the oldest token could be replayed", record.CauseRule, c.newContext(-1, -1).Op(contextName(-1)))
+	c.now = c.now.Add(record.MaxTokenSkew + time.Second)
+	c.want("the oldest context is replaced", record.CauseNone, c.newContext(-1, -1).Op(contextName(-1)))
+	if c.has(0) || !c.has(1) {
+		t.Errorf("only the oldest context must be dropped: %t %t", c.has(0), c.has(1))
+	}
+}
