@@ -175,8 +175,8 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 }
 
 // checkExposure skips zones that an existing rule would open to clients that the old server denies,
-// unless Open is set. It adds remarks about rules for keys that the old server does not have, and
-// about zones that --without opens.
+// unless Open is set. It adds remarks about rules for credentials that the old server does not
+// know, and about zones that --without opens.
 func (t *Importer) checkExposure(existing []access.Rule) {
 	byZone := make(map[record.Name][]access.Rule) // existing rules, by zone
 	for _, r := range existing {
@@ -217,8 +217,7 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			if len(r.Zones) > 0 {
 				r, remove = r.WithZones(task.zone.Apex), remove+" --zone "+task.zone.Apex.String()
 			}
-			known := r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
-			if known && !t.Open {
+			if t.oldServerKnowsClients(&r) && !t.Open {
 				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+
 					"run `%s`, or use --open",
 					audit.RuleText(&r), remove)
@@ -235,12 +234,28 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 	}
 }
 
+// oldServerKnowsClients reports whether the old server accepts the credentials that a rule requires.
+func (t *Importer) oldServerKnowsClients(r *access.Rule) bool {
+	if r.UsesKerberos() {
+		return t.Plan.AcceptsKerberos
+	}
+	return r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
+}
+
+// coversPrincipals reports whether rule a needs no principal, or accepts all principals of rule b.
+func coversPrincipals(a, b *access.Rule) bool {
+	if a.Realm != "" {
+		return a.Realm == b.KerberosRealm()
+	}
+	return a.Principal == "" || a.Principal == b.Principal
+}
+
 // covers reports whether rule a grants every permission that rule b grants.
 func covers(a, b *access.Rule) bool {
 	within := func(p netip.Prefix) bool {
 		return slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
 	}
-	coversCredentials := (a.Key == "" || a.Key == b.Key) && (!a.TLS || b.TLS)
+	coversCredentials := (a.Key == "" || a.Key == b.Key) && coversPrincipals(a, b) && (!a.TLS || b.TLS)
 	coversRecords := (!a.Own || b.Own) && a.Match == access.MatchAny && len(a.Types) == 0
 	if a.Allow&b.Allow != b.Allow || !coversCredentials || !coversRecords {
 		return false
@@ -259,7 +274,10 @@ func everyZoneText(r access.Rule) string {
 type ruleKey struct {
 	key, owner                 record.Name
 	token, person, group, view string
+	principal                  access.Principal
+	realm                      string
 	tls, hidden, own           bool
+	replacePTR                 bool
 	allow                      access.Operation
 	match                      access.Match
 	prefixes                   *netip.Prefix
@@ -277,6 +295,9 @@ func (t *Importer) ruleID(r *access.Rule) int {
 		person:      r.Person,
 		group:       r.Group,
 		view:        r.View,
+		principal:   r.Principal,
+		realm:       r.Realm,
+		replacePTR:  r.ReplacePTR,
 		tls:         r.TLS,
 		hidden:      r.Hidden,
 		own:         r.Own,

@@ -120,3 +120,28 @@ func BenchmarkRules(b *testing.B) {
 		}
 	}
 }
+
+// An existing rule for other principals is not mistaken for a rule of the plan.
+func TestExposureToPrincipals(t *testing.T) {
+	apex := record.MustName("z.test.")
+	for _, tt := range []struct {
+		name                 string
+		existing             access.Rule
+		acceptsKerberos      bool
+		isSkipped, hasRemark bool
+	}{
+		{name: "the same principal", existing: access.Rule{Principal: "a@R", Types: []record.Type{record.TypePTR}}, acceptsKerberos: true},
+		{name: "another principal", existing: access.Rule{Principal: "b@R"}, acceptsKerberos: true, isSkipped: true},
+		{name: "the realm", existing: access.Rule{Realm: "R"}, acceptsKerberos: true, isSkipped: true},
+		{name: "an address", existing: access.Rule{Prefixes: plan.Loopback.Prefixes()}, acceptsKerberos: true, isSkipped: true},
+		{name: "the old server has no Kerberos clients", existing: access.Rule{Realm: "R"}, hasRemark: true},
+	} {
+		zone := plan.Zone{Apex: apex, Rules: []access.Rule{{Principal: "a@R", Allow: access.Update}}}
+		importer := Importer{Plan: &plan.Plan{AcceptsKerberos: tt.acceptsKerberos}, tasks: []task{{zone: &zone}}}
+		tt.existing.Zone, tt.existing.Allow = apex, access.Update
+		importer.checkExposure([]access.Rule{tt.existing})
+		if err := importer.tasks[0].err; (err != nil) != tt.isSkipped || (len(importer.Plan.Remarks) > 0) != tt.hasRemark {
+			t.Errorf("%s: error %v, remarks %v", tt.name, err, importer.Plan.Remarks)
+		}
+	}
+}

@@ -20,6 +20,7 @@ import (
 // Result summarizes a completed or interrupted import.
 type Result struct {
 	Keys     int      `json:"keys"`
+	Keytab   int      `json:"keytab_entries,omitempty"`
 	Rules    int      `json:"rules"`
 	Views    int      `json:"views,omitempty"`
 	Zones    int      `json:"zones"`
@@ -41,9 +42,9 @@ const (
 	retryPause = 200 * time.Millisecond
 )
 
-// Run adds keys, access rules, views and zones, in this order, so that no zone is ever served
-// without its rules. After an error, the result describes the progress, and another run continues
-// from there.
+// Run adds keys, the keytab, access rules, views and zones, in this order, so that no zone is ever
+// served without its rules. After an error, the result describes the progress, and another run
+// continues from there.
 func (t *Importer) Run(ctx context.Context) (Result, error) {
 	for i := range t.tasks {
 		if t.tasks[i].exists {
@@ -53,6 +54,9 @@ func (t *Importer) Run(ctx context.Context) (Result, error) {
 		}
 	}
 	err := t.addKeys(ctx)
+	if err == nil {
+		err = t.addKeytab(ctx)
+	}
 	if err == nil {
 		err = t.addRules(ctx)
 	}

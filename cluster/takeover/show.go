@@ -62,6 +62,7 @@ func (t *Importer) Show(w io.Writer) {
 	showList(w, "TSIG keys to add", keys)
 	showList(w, "Existing TSIG keys (unchanged)", same)
 	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
+	t.showKeytab(w)
 	for i := range t.rules {
 		r := t.rules[i]
 		others := len(r.Zones) - maxShownZones
@@ -234,7 +235,8 @@ type zoneJSON struct {
 	Reason   string        `json:"reason,omitempty"`
 }
 
-// WriteJSON writes the plan as one JSON object per line: zones, keys, views, rules and remarks.
+// WriteJSON writes the plan as one JSON object per line: zones, keys, keytab entries, views, rules
+// and remarks.
 func (t *Importer) WriteJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
@@ -265,6 +267,18 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 			"at":           k.key.At,
 			"here":         k.exists,
 			"other_secret": k.conflicts,
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, k := range t.keytab {
+		err := enc.Encode(map[string]any{
+			"keytab":           k.Principal,
+			"kvno":             k.Version,
+			"encryption_types": k.Types,
+			"at":               t.Plan.Keytab.At,
+			"here":             k.exists,
 		})
 		if err != nil {
 			return err

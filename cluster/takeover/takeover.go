@@ -34,6 +34,7 @@ type Importer struct {
 
 	tasks         []task
 	keys          []keyTask
+	keytab        []keytabTask
 	views         []viewTask
 	rules         []access.Rule        // to add
 	existingRules int                  // number of planned rules that exist already
@@ -93,6 +94,9 @@ func (t *Importer) Prepare(ctx context.Context) error {
 		for i := range t.Plan.Keys {
 			t.keys = append(t.keys, keyTask{key: &t.Plan.Keys[i]})
 		}
+	}
+	if err := t.compareKeytab(ctx); err != nil {
+		return err
 	}
 	t.tasks = make([]task, len(t.Plan.Zones))
 	for i := range t.tasks {
@@ -169,7 +173,7 @@ func (t *Importer) checkSecret(ctx context.Context) error {
 	if t.blocker != nil {
 		return nil
 	}
-	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) ||
+	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) || t.countNewKeytabEntries() > 0 ||
 		slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
 	if !needs || t.Node == nil {
 		return nil
@@ -228,7 +232,7 @@ func (t *Importer) IsEmpty() bool {
 			return false
 		}
 	}
-	return len(t.rules) == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.exists })
+	return len(t.rules) == 0 && t.countNewKeytabEntries() == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.exists })
 }
 
 // errTooManyRules means that the import would exceed the limit of access rules.

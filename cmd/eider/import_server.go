@@ -173,7 +173,11 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		if done.Here > 0 {
 			existing = "; skipped " + operator.Count(done.Here, "existing zone")
 		}
-		printLine(c, "\nImported %s, %s and %s with %s%s.", operator.Count(done.Keys, "key"), operator.Count(done.Rules, "access rule"),
+		keys := operator.Count(done.Keys, "key")
+		if done.Keytab > 0 {
+			keys += ", 1 keytab"
+		}
+		printLine(c, "\nImported %s, %s and %s with %s%s.", keys, operator.Count(done.Rules, "access rule"),
 			operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
 	}
 	if err == nil {

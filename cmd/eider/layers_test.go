@@ -237,6 +237,7 @@ var allowedImports = map[string][]string{
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",
 		"nameserver/secondary", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile",
+		"github.com/jcmturner/gokrb5/v8/keytab",
 	},
 	"cluster/takeover/bind": {
 		"cluster/takeover/plan", "nameserver/access", "nameserver/countries", "nameserver/secondary", "store/dnssec", "store/record",
@@ -250,7 +251,8 @@ var allowedImports = map[string][]string{
 		"cluster/takeover/plan", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/record", "go4.org/netipx",
 	},
 	"cluster/takeover/plan": {
-		"nameserver/access", "nameserver/notify", "nameserver/tsig", "store/dnssec", "store/record", "zonefile/text", "go4.org/netipx",
+		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/tsig", "store/dnssec", "store/record", "zonefile/text",
+		"go4.org/netipx",
 	},
 	"cluster/takeover/plan/plantest": {"cluster/audit", "cluster/takeover/plan", "cluster/zoneconfig", "store/record", "zonefile"},
 	"cluster/takeover/powerdns": {

@@ -211,9 +211,15 @@ func TestRead(t *testing.T) {
 				"!4 \"grant a subdomain z.test TXT\" is skipped: it overlaps an earlier `deny`, and access rules can only allow\n",
 		},
 		{
+			"update-policy: a wildcard above the apex covers the whole zone",
+			zone("update-policy { deny a wildcard * TXT; grant a zonesub TXT; grant b wildcard *.test TXT; };"),
+			"z.test. z\n  --key b. --allow update --type TXT\n" +
+				"!4 \"grant a zonesub TXT\" is skipped: it overlaps an earlier `deny`, and access rules can only allow\n",
+		},
+		{
 			"update-policy: Kerberos, and the local key",
 			zone("update-policy { grant X krb5-self . A; };") + `zone y { type master; file "z"; update-policy local; };`,
-			"z.test. z\ny. z\n!4 \"grant X krb5-self . A\": the identity matches no imported TSIG key\n" +
+			"z.test. z\ny. z\n!4 \"grant X krb5-self . A\": named accepts no Kerberos clients without `tkey-gssapi-keytab`\n" +
 				"!4 `update-policy local` uses a session key that named generates at each start\n",
 		},
 	} {

@@ -174,6 +174,7 @@ func (r *reader) read(all []statement) error {
 	r.viewClients = allClients
 	enclosing := global
 	if !r.ZonesOnly {
+		r.readKeytab(global)
 		closed := r.closed
 		r.refuseUselessKeys(all, view, func() {
 			r.closed = closed

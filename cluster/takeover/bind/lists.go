@@ -182,6 +182,8 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 		switch {
 		case err != nil:
 			return unknown
+		case r.plan.AcceptsKerberos && isPrincipal(words[1].text) && !r.plan.HasKey(key): // named also compares principals
+			return unknown
 		case !r.plan.HasKey(key): // no client can use the key
 			if !r.refusedKeys[key.Lower()] {
 				r.plan.NotImported(at, "`eider key add`, then `eider acl add`", "key %q is not imported, nor are the settings that use it",

@@ -29,7 +29,7 @@ const supportedNames = `options directory recursion type file zone view include 
 	fake-iquery multiple-cnames rfc2308-type1 treat-cr-as-space host-statistics use-id-pool use-ixfr maintain-ixfr-base
 	deallocate-on-exit serial-queries topology request-sit nosit-udp-size sit-secret acache-enable
 	acache-cleaning-interval max-acache-size cleaning-interval statistics-interval dnssec-enable provide-zoneversion
-	request-zoneversion request-ixfr-max-diffs`
+	request-zoneversion request-ixfr-max-diffs tkey-gssapi-credential tkey-gssapi-keytab`
 
 // unrestrictiveNames are unsupported statements that do not restrict access, by closest equivalent.
 var unrestrictiveNames = map[string]string{
@@ -75,10 +75,9 @@ var unrestrictiveNames = map[string]string{
 
 	"":                            "sortlist send-report-channel log-report-channel",
 	"primaries are tried in turn": "multi-master",
-	"`eider zone replace ZONE FILE`, which applies the difference":                  "ixfr-from-differences",
-	"`eider zone set ZONE notify=ADDR`":                                             "notify-to-soa notify-cfg",
-	plan.HintForwarding:                                                             "allow-update-forwarding",
-	"`eider acl add --key KEY --allow update`, with a TSIG key instead of Kerberos": "tkey-gssapi-credential tkey-gssapi-keytab",
+	"`eider zone replace ZONE FILE`, which applies the difference": "ixfr-from-differences",
+	"`eider zone set ZONE notify=ADDR`":                            "notify-to-soa notify-cfg",
+	plan.HintForwarding:                                            "allow-update-forwarding",
 }
 
 // blockOptions are the statements in options, view and zone blocks. See also hasEffect.

@@ -222,7 +222,8 @@ func (p *parser) newline() {
 	p.lineStart = p.pos
 }
 
-// quoted parses a quoted string. A backslash escapes the next byte.
+// quoted parses a quoted string. A backslash escapes the next byte. As in named, it is only removed
+// before a quotation mark, so that names keep escapes such as \047.
 func (p *parser) quoted() (string, error) {
 	line, column := p.line, p.pos-p.lineStart+1
 	var b []byte
@@ -235,6 +236,9 @@ func (p *parser) quoted() (string, error) {
 			return "", p.errorAt(line, column, "unterminated quoted string")
 		case c == '\\' && p.pos+1 < len(p.text) && p.text[p.pos+1] != '\n':
 			p.pos++
+			if p.text[p.pos] != '"' {
+				b = append(b, c)
+			}
 			b = append(b, p.text[p.pos])
 		default:
 			b = append(b, c)

@@ -35,10 +35,10 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 		converted, err := r.grant(apex, s)
 		if err != nil {
 			if s.name() == "deny" { // later grants might allow the denied clients
-				r.plan.NotImported(s.at, hintUseKey, "%q: %v; the rest of `update-policy` is skipped", statementText(s), err)
+				r.plan.NotImported(s.at, hintFor(s), "%q: %v; the rest of `update-policy` is skipped", statementText(s), err)
 				break
 			}
-			r.plan.NotImported(s.at, hintUseKey, "%q: %v", statementText(s), err)
+			r.plan.NotImported(s.at, hintFor(s), "%q: %v", statementText(s), err)
 			continue
 		}
 		if s.name() == "deny" {
@@ -50,6 +50,9 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 				r.plan.NotImported(s.at, "narrower rules, with --name and --type",
 					"%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
 				continue
+			}
+			if rule.UsesKerberos() {
+				r.plan.RequireLevel(record.KerberosLevel, "access rules for Kerberos principals")
 			}
 			rules = append(rules, plan.RestrictRule(rule, clients.list)...)
 		}
@@ -79,65 +82,111 @@ var commonTypes = func() (types []record.Type) {
 	return types
 }()
 
-// grant converts "grant|deny IDENTITY RULETYPE [NAME] [TYPES]" to one rule per matching key.
+// policyRule is a statement of update-policy: "grant|deny IDENTITY RULETYPE [NAME] [TYPES]".
+type policyRule struct {
+	*statement
+	apex                 record.Name
+	identity, kind, name string
+	types                []record.Type // empty: all types
+	isDeny               bool
+}
+
+// signerKinds are the rule types whose identity is the name of a TSIG key or a principal.
+var signerKinds = []string{"zonesub", "name", "subdomain", "wildcard", "self", "selfsub", "selfwild"}
+
+// grant converts a statement of update-policy to one rule per matching key or principal. The rules
+// for a deny may cover more than the statement; they are only for firstOverlap.
 func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err error) {
-	identity, kind := s.text(1), strings.ToLower(s.text(2))
-	name, types := s.text(3), s.words[min(4, len(s.words)):]
-	if kind == "zonesub" {
-		name, types = "", s.words[min(3, len(s.words)):]
-	}
-	deny := s.name() == "deny"
-	if !deny && s.name() != "grant" {
+	p := policyRule{statement: s, apex: apex, identity: s.text(1), kind: strings.ToLower(s.text(2)), name: s.text(3)}
+	p.isDeny = s.name() == "deny"
+	if !p.isDeny && s.name() != "grant" {
 		return nil, errors.New("expected grant or deny")
 	}
-	list, implicit, err := parseTypes(types, deny)
-	if err != nil {
+	types := s.words[min(4, len(s.words)):]
+	if p.kind == "zonesub" {
+		p.name, types = "", s.words[min(3, len(s.words)):]
+	}
+	var implicit bool
+	if p.types, implicit, err = parseTypes(types, p.isDeny); err != nil {
 		return nil, err
 	}
-	keys := r.identities(identity)
-	if len(keys) == 0 && !deny {
-		return nil, errors.New("the identity matches no imported TSIG key")
+	_, _, isMachineKind := splitMachineKind(p.kind)
+	switch {
+	case isMachineKind && p.isDeny:
+		rules = r.denyMachines(&p)
+	case isMachineKind:
+		rules, err = r.grantMachines(&p)
+	case slices.Contains(signerKinds, p.kind):
+		rules, err = r.convertSigners(&p)
+	default: // tcp-self, 6to4-self, external
+		err = fmt.Errorf("unsupported rule type %q", p.kind)
 	}
-	for _, key := range keys {
-		rule := access.Rule{Zone: apex, Key: key, Allow: access.Update, Types: list}
-		text := ""
-		switch kind {
-		case "zonesub":
-		case "name":
-			text = "exact:" + name
-		case "subdomain":
-			text = "subtree:" + name
-		case "wildcard":
-			text = "wildcard:" + name
-		case "self":
-			text = "self"
-		case "selfsub":
-			text = "subtree:" + key.String()
-		case "selfwild":
-			text = "wildcard:*." + key.String()
-		default: // krb5-self, ms-subdomain, tcp-self, 6to4-self, external, ...
-			return nil, fmt.Errorf("unsupported rule type %q", kind)
-		}
-		if rule.Match, rule.Owner, err = access.ParseOwner(text); err == nil {
-			if rule.Match == access.MatchSubtree && apex.In(rule.Owner) { // the apex or an ancestor covers the whole zone
-				rule.Match, rule.Owner = access.MatchAny, ""
-			}
-			err = rule.Check()
-		}
-		switch {
-		case err != nil && deny: // the rule does not apply to this zone
-			continue
-		case err != nil:
-			return nil, err
-		}
-		rule.Zone = ""
-		rules = append(rules, rule)
-	}
-	if implicit && !deny {
+	if err == nil && implicit && !p.isDeny && len(rules[0].Types) == len(commonTypes) {
 		r.plan.Difference(s.at, "`eider acl add --type TYPE` for other types",
 			"an update-policy rule without types is imported for the common types, not for all except NS and SOA")
 	}
+	return rules, err
+}
+
+// convertSigners converts a statement with one of the signerKinds.
+func (r *reader) convertSigners(p *policyRule) (rules []access.Rule, err error) {
+	keys := r.identities(p.identity)
+	switch {
+	case p.isDeny:
+		rules = denyPrincipals(p)
+	case len(keys) == 0 && isPrincipal(p.identity) && !isWildcard(p.identity):
+		return r.grantPrincipal(p)
+	case isWildcard(p.identity) && r.plan.AcceptsKerberos && !strings.HasPrefix(p.kind, "self"):
+		r.plan.NotImported(p.at, hintKerberos, "%q: a wildcard identity is not imported for principals", statementText(p.statement))
+	}
+	if len(keys) == 0 && !p.isDeny {
+		return nil, errors.New("the identity matches no imported TSIG key")
+	}
+	for _, key := range keys {
+		rule, err := p.complete(access.Rule{Key: key}, p.ownerText(key))
+		switch {
+		case err == nil:
+			rules = append(rules, rule)
+		case !p.isDeny: // an invalid deny does not apply to this zone
+			return nil, err
+		}
+	}
 	return rules, nil
+}
+
+// ownerText returns the names that one of the signerKinds covers, for access.ParseOwner.
+func (p *policyRule) ownerText(key record.Name) string {
+	switch p.kind {
+	case "name":
+		return "exact:" + p.name
+	case "subdomain":
+		return "subtree:" + p.name
+	case "wildcard":
+		return "wildcard:" + p.name
+	case "self":
+		return "self"
+	case "selfsub":
+		return "subtree:" + key.String()
+	case "selfwild":
+		return "wildcard:*." + key.String()
+	}
+	return ""
+}
+
+// complete adds the operation, the types and the names in ownerText to a rule that has only its
+// client, and validates the result.
+func (p *policyRule) complete(rule access.Rule, ownerText string) (_ access.Rule, err error) {
+	rule.Zone, rule.Allow, rule.Types = p.apex, access.Update, p.types
+	if rule.Match, rule.Owner, err = access.ParseOwner(ownerText); err != nil {
+		return rule, err
+	}
+	coversApex := rule.Match == access.MatchSubtree || rule.Match == access.MatchWildcard && !p.apex.Equal(rule.Owner)
+	if coversApex && p.apex.In(rule.Owner) {
+		rule.Match, rule.Owner = access.MatchAny, ""
+	}
+	err = rule.Check()
+	rule.Zone = ""
+	return rule, err
 }
 
 // identities returns the keys that match an identity, which may be a wildcard.
@@ -181,7 +230,7 @@ func parseTypes(words []word, deny bool) (types []record.Type, implicit bool, er
 // firstOverlap returns the index of the first of rules that may overlap rule, or -1.
 func firstOverlap(rules []access.Rule, rule access.Rule) int {
 	for i, d := range rules {
-		if d.Key != rule.Key || !typesOverlap(d.Types, rule.Types) {
+		if !clientsOverlap(&d, &rule) || !typesOverlap(d.Types, rule.Types) {
 			continue
 		}
 		a, b := ownerRoot(&d), ownerRoot(&rule)
@@ -192,12 +241,16 @@ func firstOverlap(rules []access.Rule, rule access.Rule) int {
 	return -1
 }
 
-// ownerRoot returns the common ancestor of all owners that r matches, or "" for any owner.
+// ownerRoot returns the common ancestor of all owners that r matches, or "" for any owner. For
+// machines, MatchSelf can mean any name.
 func ownerRoot(r *access.Rule) record.Name {
-	if r.Match == access.MatchSelf {
-		return r.Key
+	switch {
+	case r.Match != access.MatchSelf:
+		return r.Owner
+	case r.UsesKerberos():
+		return ""
 	}
-	return r.Owner
+	return r.Key
 }
 
 // typesOverlap reports whether two lists share a type. An empty list means all types.

@@ -65,6 +65,16 @@ func (f *Files) Read(path string) ([]byte, error) {
 	return b, nil
 }
 
+// ReadBinary returns up to limit bytes of a file that is not text.
+func (f *Files) ReadBinary(path string, limit int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, limit))
+}
+
 // Include calls read, with depth+1, for each file that matches pattern. As in the servers, a
 // wildcard pattern may match no file.
 func (f *Files) Include(at Location, dir, pattern string, depth int, read func(path string, content []byte, depth int) error) error {

@@ -72,6 +72,11 @@ type Plan struct {
 	// Views defines the clients of the views in Zone.InViews.
 	Views []record.ClientView
 
+	// AcceptsKerberos reports whether the old server accepts GSS-TSIG. Keytab is nil if it does not,
+	// or if its keytab cannot be imported.
+	AcceptsKerberos bool
+	Keytab          *Keytab
+
 	// Level is the feature level that the zones require, or 0. LevelFor is the feature that
 	// requires it.
 	Level    uint16

@@ -72,6 +72,7 @@ func (p *Plan) Merge(views []View) error {
 	}
 	m.mergeKeys()
 	for i := range views {
+		p.RequireLevel(views[i].Level, views[i].LevelFor)
 		for _, r := range views[i].Remarks {
 			if !slices.Contains(p.Remarks, r) && !slices.ContainsFunc(p.Keys, func(k Key) bool { return r == RefusedKeyRemark(k.Name) }) {
 				p.Remarks = append(p.Remarks, r)
@@ -79,6 +80,7 @@ func (p *Plan) Merge(views []View) error {
 		}
 	}
 	p.Listens = views[0].Listens
+	p.AcceptsKerberos, p.Keytab = views[0].AcceptsKerberos, views[0].Keytab // global, so equal in all views
 	return m.mergeZones()
 }
 
@@ -342,7 +344,7 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 	}
 	for _, r := range order {
 		set := from[fmt.Sprint(r)]
-		if r.Key != "" && set.Equal(AllAddresses) {
+		if (r.Key != "" || r.UsesKerberos()) && set.Equal(AllAddresses) {
 			out = append(out, r)
 			continue
 		}
