@@ -76,7 +76,7 @@ var repeatRules = map[string]repeatRule{
 	"POST /eider/v1/people/{name}/role":     {repetition: byRequest},
 	"DELETE /eider/v1/people/{name}/factor": {repetition: byRequest},
 	"DELETE /eider/v1/sessions/{id}":        {repetition: byRequest},
-	"POST /eider/v1/keytabs":                {repetition: harmless},
+	"POST /eider/v1/keytabs":                {byRequest, "`eider keytab list` shows the entries"},
 	"POST /eider/v1/keytabs/remove":         {repetition: byRequest},
 	"POST /eider/v1/revocations":            {repetition: byRequest},
 }

@@ -21,8 +21,8 @@ type Conditions struct {
 	// their certificates.
 	Operators map[string]time.Time `json:"operators,omitempty"`
 
-	UndecryptableKeytabs int           `json:"undecryptable_keytabs,omitempty"` // number of entries
-	KerberosFailures     []gss.Failure `json:"kerberos_failures,omitempty"`
+	UndecryptableKeytabs int                 `json:"undecryptable_keytabs,omitempty"` // number of entries
+	KerberosFailures     []gss.RefusedClient `json:"kerberos_failures,omitempty"`
 
 	ExpiredZones     int `json:"expired_zones,omitempty"`       // secondary zones that return SERVFAIL
 	BlockedCatalogs  int `json:"blocked_catalogs,omitempty"`    // invalid catalogs, held removals and ignored members

@@ -17,7 +17,7 @@ var withoutDryRun = []string{
 	"dnssec status", "dnssec ds", "dnssec check", "dnssec export", "query", "changes", "compare", "tail",
 	"backup", "backup verify", "verify", "version", "completion", "man",
 	// They change other data. A name with a final space stands for all its subcommands.
-	"key ", "acl ", "token ", "user ", "session ", "certificate ", "cluster ", "config ", "context ", "web",
+	"key ", "keytab ", "acl ", "token ", "user ", "session ", "certificate ", "cluster ", "config ", "context ", "web",
 	"template set", "template remove", "view geoip",
 	"node", // -z only imports zones that have never existed
 	"api",  // the routes have the parameter dry_run

@@ -277,7 +277,7 @@ var allowedImports = map[string][]string{
 
 	"cmd/eider": {
 		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks",
-		"cluster/client", "cluster/config",
+		"cluster/client", "cluster/config", "nameserver/gss",
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
 		"cluster/route", "cluster/tail", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/tokens",
 		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "nameserver/access", "nameserver/notify",

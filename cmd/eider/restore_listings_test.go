@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss/gsstest"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -51,6 +52,7 @@ var listings = []listing{
 	{command: "check list"},
 	{command: "certificate revoked"},
 	{command: "key list"},
+	{command: "keytab list"},
 	{command: "key export", args: []string{"ddns"}},
 	{command: "acl list"},
 	{command: "token list", items: []string{"tokens"}},
@@ -66,7 +68,7 @@ var notListings = []string{
 	// They change something.
 	"zone replace", "zone sync", "import", "template set", "template remove", "key add", "key remove", "key init-secret",
 	"acl add", "acl remove", "token add", "token remove", "user add", "user reset", "user set-role", "user remove-2fa", "user remove",
-	"certificate revoke",
+	"certificate revoke", "keytab import", "keytab remove",
 	"session end", "web", "node", "config reload", "cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
 	// They use local files.
@@ -126,7 +128,10 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	check(t, err)
 	template := filepath.Join(dir, "template")
 	check(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
+	keytab := filepath.Join(dir, "keytab")
+	check(t, os.WriteFile(keytab, gsstest.Keytab(t, gsstest.Service{Principal: "DNS/ns1.plain.test@TEST", Version: 1}), 0o600))
 	for _, line := range []string{
+		"keytab import " + keytab, "acl add --zone signed.test --realm TEST --allow update --name self --own",
 		"key add ddns", "token add ci --role rules", "user add alice --role rules", "cluster cleanup 24h", "certificate revoke bob",
 		"view geoip " + geoIP, "view set office 10.0.0.0/8 country=AT", "template set web " + template + " notify=off",
 		"zone create catalog.test --ns invalid catalog=producer notify=off",
@@ -140,7 +145,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 		"record set pool.plain.test@office 60 POOL 198.51.100.1 198.51.100.3",
 		"check drain 198.51.100.1 --for 2h", "record add pending.plain.test TXT text --confirm 1h",
 		"acl add --zone plain.test --key ddns --allow transfer", "acl add --zone plain.test --key ddns --allow update",
-		"acl add --zone plain.test --token ci --allow update", "acl add --zone signed.test --user alice --allow update", "acl remove 1",
+		"acl add --zone plain.test --token ci --allow update", "acl add --zone signed.test --user alice --allow update", "acl remove 2",
 	} {
 		n.output(line)
 	}

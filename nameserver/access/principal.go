@@ -38,7 +38,7 @@ func (p Principal) Realm() string {
 // pattern returns the pattern that matches p, or "" if p is not a machine.
 func (p Principal) pattern() Principal {
 	switch name, realm := p.split(); {
-	case strings.HasSuffix(name, "$") && !strings.Contains(name, "/"):
+	case strings.HasSuffix(name, "$") && !strings.ContainsAny(name[:len(name)-1], "/$"):
 		return Principal(AnyMachineAccount + "@" + realm)
 	case strings.HasPrefix(name, hostService) && strings.Count(name, "/") == 1:
 		return Principal(AnyHostPrincipal + "@" + realm)

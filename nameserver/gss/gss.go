@@ -164,7 +164,8 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 	if len(keys) == 0 && openErr != nil {
 		return change, kerberos.Refuse(causeSecret, "cannot decrypt the keytab: %v", openErr)
 	}
-	if n.accepted, refusal = kerberos.Accept(n.query.token, keys, now, record.MaxTokenSkew); refusal != nil {
+	n.accepted, refusal = kerberos.Accept(n.query.token, keys, now, record.MaxTokenSkew)
+	if refusal != nil {
 		return change, refusal
 	}
 	principal := access.Principal(n.accepted.Client).Canonical()

@@ -48,8 +48,8 @@ var outcomeTable = [...]struct {
 // failureRetention is the time for which the status reports a failure.
 const failureRetention = 15 * time.Minute
 
-// Failure is the latest refusal of a client with one cause.
-type Failure struct {
+// RefusedClient is the latest client that was refused for one cause.
+type RefusedClient struct {
 	Cause  string    `json:"cause"`
 	From   string    `json:"from"`
 	Time   time.Time `json:"time"`
@@ -63,7 +63,7 @@ type Failure struct {
 type outcomes struct {
 	mu     sync.Mutex
 	counts [len(outcomeTable)]uint64
-	latest [len(outcomeTable)]Failure
+	latest [len(outcomeTable)]RefusedClient
 	logs   [len(outcomeTable)]access.LogLimiter
 }
 
@@ -87,7 +87,7 @@ func (s *Server) recordFailure(from netip.Addr, refusal *kerberos.Refusal) (inde
 	for outcomeTable[index].cause != refusal.Cause {
 		index++
 	}
-	f := Failure{
+	f := RefusedClient{
 		Cause: string(refusal.Cause), From: from.String(), Time: s.options.Now().UTC().Truncate(time.Second),
 		Why: refusal.Text, Remedy: outcomeTable[index].remedy, settings: s.settingsVersion(),
 	}
@@ -114,7 +114,7 @@ func (s *Server) settingsVersion() []byte {
 
 // Failures returns the recent failures that an operator can fix. It omits those before the last change
 // of the keytab or the access rules, which may have fixed them.
-func (s *Server) Failures() (list []Failure) {
+func (s *Server) Failures() (list []RefusedClient) {
 	settings, now := s.settingsVersion(), s.options.Now()
 	s.outcomes.mu.Lock()
 	defer s.outcomes.mu.Unlock()

@@ -26,7 +26,8 @@ func (a *request) findContext(name record.Name) tsig.Context {
 	if a.server.options.Kerberos == nil {
 		return nil
 	}
-	if a.context, a.refusal = a.server.options.Kerberos.FindContext(name); a.refusal != nil {
+	a.context, a.refusal = a.server.options.Kerberos.FindContext(name)
+	if a.refusal != nil {
 		return nil
 	}
 	return a.context

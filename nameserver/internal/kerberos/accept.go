@@ -60,11 +60,13 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	case request.APOptions.At(flags.APOptionMutualRequired) == 0:
 		return a, Refuse(InvalidToken, "the client does not request mutual authentication (RFC 3645 section 3.1.1)")
 	}
-	if a.Key, refusal = decryptTicket(&request.Ticket, keys); refusal != nil {
+	a.Key, refusal = decryptTicket(&request.Ticket, keys)
+	if refusal != nil {
 		return a, refusal
 	}
 	ticket := &request.Ticket.DecryptedEncPart
-	if a.Client, refusal = clientOf(ticket, request.Ticket.Realm); refusal != nil {
+	a.Client, refusal = clientOf(ticket, request.Ticket.Realm)
+	if refusal != nil {
 		return a, refusal
 	}
 	if !isAES(ticket.Key.KeyType) && ticket.Key.KeyType != etypeID.RC4_HMAC {
@@ -78,7 +80,8 @@ func Accept(token []byte, keys []ServiceKey, now time.Time, skew time.Duration) 
 	hash := sha256.Sum256(slices.Concat(ticket.Key.KeyValue, plain))
 	a.TokenHash, a.TicketEnd = [16]byte(hash[:]), ticket.EndTime
 	a.TokenTime = authenticator.CTime.Add(time.Duration(authenticator.Cusec) * time.Microsecond)
-	if refusal = a.checkTimes(ticket, now, skew); refusal != nil {
+	refusal = a.checkTimes(ticket, now, skew)
+	if refusal != nil {
 		return a, refusal
 	}
 	a.Context = newContext(cmp.Or(authenticator.SubKey.KeyType, ticket.Key.KeyType), uint32(authenticator.SeqNumber))
