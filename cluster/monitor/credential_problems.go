@@ -145,6 +145,7 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 func (l *problemList) addKerberosFailures(n *NodeStatus) {
 	for _, f := range n.Conditions.KerberosFailures {
 		l.addAtNode(codeKerberosRefused, n,
-			fmt.Sprintf("it refused a Kerberos client at %s (%s, last attempt %s): %s", f.From, f.Cause, formatTime(f.Time), f.Why), f.Remedy)
+			fmt.Sprintf("it refused a Kerberos client at %s (%s, last attempt %s): %s", f.From, f.Cause, formatTime(f.Time), f.Why),
+			f.Remedy)
 	}
 }

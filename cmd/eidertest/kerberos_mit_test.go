@@ -132,7 +132,8 @@ func TestNsupdateWithMITKerberos(t *testing.T) {
 		k.wantUpdate(node, "-g", fmt.Sprintf("192.0.2.1%d", i))
 		k.wantUpdate(node, "-o", fmt.Sprintf("192.0.2.2%d", i))
 	}
-	if out, err := k.nsupdate(c.Nodes[0], "-g", "update add pc2.zone.test 60 A 192.0.2.9"); err == nil || !strings.Contains(out, "REFUSED") {
+	out, err := k.nsupdate(c.Nodes[0], "-g", "update add pc2.zone.test 60 A 192.0.2.9")
+	if err == nil || !strings.Contains(out, "REFUSED") {
 		t.Errorf("the name of another machine: %v, %s", err, out)
 	}
 	if out := run(t, c, "changes"); !strings.Contains(out, "principal host/pc1.zone.test@ZONE.TEST") {

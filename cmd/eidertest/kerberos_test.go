@@ -216,6 +216,7 @@ func TestMachinesUpdateOnlyTheirNames(t *testing.T) {
 	} {
 		wantKerberosUpdate(t, negotiateAs(t, node, tt.principal), node, tt.steps, tt.want)
 	}
+	waitOutput(t, pc2+": the update removes", func() string { out, _ := c.Run("cluster", "health", "-c", c.Config); return out })
 	waitData(t, node, "pc1.zone.test.", dns.TypeA)
 	waitData(t, node, "pc1.zone.test.", dns.TypeAAAA)
 	waitData(t, node, "pc2.zone.test.", dns.TypeA, "192.0.2.2")
@@ -288,7 +289,8 @@ func TestKeytabAPI(t *testing.T) {
 	body := func(file []byte) string { return `{"keytab":"` + base64.StdEncoding.EncodeToString(file) + `"}` }
 	want := func(method, path, body string, status int, text string) {
 		t.Helper()
-		if got, response, _ := admin.doWithRetry(method, "/eider/v1/keytabs"+path, body); got != status || !strings.Contains(response, text) {
+		got, response, _ := admin.doWithRetry(method, "/eider/v1/keytabs"+path, body)
+		if got != status || !strings.Contains(response, text) {
 			t.Errorf("%s %s: got %d %s, want %d %s", method, path, got, response, status, text)
 		}
 	}

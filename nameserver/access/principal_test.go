@@ -26,8 +26,13 @@ func TestHostOfPrincipal(t *testing.T) {
 func TestKerberosRulesMatchOnlyTheirPrincipals(t *testing.T) {
 	zone, from := record.MustName("a.test."), netip.MustParseAddr("192.0.2.1")
 	clients := []Client{
-		{Principal: "PC1$@A.TEST"}, {Principal: "host/pc1.a.test@A.TEST"}, {Principal: "alice@A.TEST"}, {Principal: "PC1$@B.TEST"},
-		{Key: record.MustName("pc1.a.test.")}, {Token: "pc1.a.test"}, {},
+		{Principal: "PC1$@A.TEST"},
+		{Principal: "host/pc1.a.test@A.TEST"},
+		{Principal: "alice@A.TEST"},
+		{Principal: "PC1$@B.TEST"},
+		{Key: record.MustName("pc1.a.test.")},
+		{Token: "pc1.a.test"},
+		{},
 	}
 	for text, want := range map[string]string{
 		`"realm":"A.TEST"`: "yyy----", `"realm":"a.test"`: "-------", `"realm":"A.TEST","owner":"self"`: "yy-----",
@@ -56,7 +61,8 @@ func TestKerberosRulesMatchOnlyTheirPrincipals(t *testing.T) {
 func TestInvalidKerberosRules(t *testing.T) {
 	for text, want := range map[string]string{
 		`"principal":"alice"`: "NAME@REALM", `"principal":"DC*@A"`: "only patterns", `"principal":"alice@A","owner":"self"`: "neither",
-		`"realm":"a@B"`: "invalid realm", `"realm":"A","key":"k"`: "only have one", `"realm":"A","allow":["transfer"]`: "only allow updates",
+		`"realm":"a@B"`: "invalid realm", `"realm":"A","key":"k"`: "only have one",
+		`"realm":"A","allow":["transfer"]`:          "only allow updates",
 		`"realm":"A","own":true,"replace_ptr":true`: "--replace-ptr", `"realm":"A","owner":"self","replace_ptr":true`: "--replace-ptr",
 	} {
 		err := json.Unmarshal([]byte(`{"zone":"a.test","allow":["update"],`+text+"}"), new(Rule))

@@ -178,5 +178,7 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 		return change, kerberos.Refuse(causeSecret, "cannot encrypt the context: %v", err)
 	}
 	n.expires = stored.Expires
-	return record.Change{By: principal.Author(), Pre: []record.Precondition{keytabsUnchanged(view)}, Ops: []record.Op{stored.Op(n.query.name)}}, nil
+	change.By, change.Pre = principal.Author(), []record.Precondition{keytabsUnchanged(view)}
+	change.Ops = []record.Op{stored.Op(n.query.name)}
+	return change, nil
 }

@@ -73,7 +73,7 @@ func (s *Server) report(from netip.Addr, refusal *kerberos.Refusal) {
 	if refusal != nil {
 		i = s.recordFailure(from, refusal)
 		if s.outcomes.logs[i].Allow(s.options.Now()) {
-			s.options.Log.Info("Kerberos negotiation refused",
+			s.options.Log.Info("negotiation with Kerberos refused",
 				slog.String("from", from.String()), slog.String("cause", string(refusal.Cause)), slog.String("why", refusal.Text))
 		}
 	}
@@ -103,6 +103,11 @@ func (s *Server) ReportClock(client access.Client, signed time.Time) string {
 	refusal := kerberos.ClockRefusal(string(client.Principal), signed.Sub(s.options.Now()))
 	s.recordFailure(client.From, refusal)
 	return refusal.Text
+}
+
+// ReportNoRule adds an update that no access rule allows to the status.
+func (s *Server) ReportNoRule(client access.Client, why string) {
+	s.recordFailure(client.From, kerberos.Refuse(causeNoRule, "%s: %s", client.Principal, why))
 }
 
 // settingsVersion returns a value that changes with the keytab entries and the access rules.

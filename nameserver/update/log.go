@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // logRefusal logs why a message was refused, because the client only gets the response code.
@@ -27,6 +28,11 @@ func (a *request) logRefusal(code rcode) {
 		why = "not a zone of this cluster"
 	case a.message.invalidRecord != nil:
 		why = a.message.invalidRecord.Error()
+	case a.client.Principal != "":
+		why = a.notAllowed(&record.Op{Owner: a.message.zone}).Error()
+	}
+	if code == refused && a.client.Principal != "" && a.message.invalidRecord == nil {
+		a.server.options.Kerberos.ReportNoRule(a.client, why)
 	}
 	if a.server.refusalLog.Allow(a.server.options.Now()) {
 		a.logger().Info("update refused", slog.String("why", why))

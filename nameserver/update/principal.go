@@ -112,11 +112,13 @@ func (a *request) addNameRemoval(view NameView, zone uint32, op record.Op) error
 
 // notAllowed returns the reason for the refusal of an op that no rule covers.
 func (a *request) notAllowed(op *record.Op) error {
-	text := "no access rule allows " + op.Owner.String()
+	text := "no access rule allows updates of " + op.Owner.String()
 	if op.Type != 0 {
 		text += " " + op.Type.String()
 	}
-	if host := a.client.Principal.Host(); host != "" && !host.Equal(op.Owner) {
+	if host := a.client.Principal.Host(); host == "" {
+		text += "; rules with self do not apply, since the principal is not a machine"
+	} else if !host.Equal(op.Owner) {
 		text += fmt.Sprintf("; the name of this machine is %v", host)
 	}
 	return errors.New(text)

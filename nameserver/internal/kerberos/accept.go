@@ -126,7 +126,8 @@ func decryptTicket(t *messages.Ticket, keys []ServiceKey) (index int, refusal *R
 	case !isAES(t.EncPart.EType):
 		return 0, Refuse(EncryptionType, "the ticket for %.100q is encrypted with %s, not AES", service, TypeName(t.EncPart.EType))
 	case !slices.ContainsFunc(keys, hasName):
-		return 0, Refuse(ServiceName, "the ticket is for %.100q, and no keytab has that service", service)
+		return 0, Refuse(ServiceName, "the ticket is for %.100q, and no keytab has that service; "+
+			"if it shares an account with one that has a keytab, that keytab lacks the current key, version %d", service, version)
 	case !slices.ContainsFunc(keys, hasBoth):
 		return 0, Refuse(KeyVersion, "the ticket for %.100q has key version %d, which no keytab has", service, version)
 	case !slices.ContainsFunc(keys, func(k ServiceKey) bool { return hasBoth(k) && k.Type == t.EncPart.EType }):

@@ -122,7 +122,8 @@ func FuzzParseKeytab(f *testing.F) {
 	f.Add(gsstest.Keytab(f, service, gsstest.Service{Principal: "a@B", Type: gsstest.RC4}))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		keys, _ := ParseKeytab(file)
-		if slices.ContainsFunc(keys, func(k ServiceKey) bool { return k.IsSupported() && len(k.Secret) != encryptionTypes[k.Type].keySize }) {
+		hasWrongSize := func(k ServiceKey) bool { return k.IsSupported() && len(k.Secret) != encryptionTypes[k.Type].keySize }
+		if slices.ContainsFunc(keys, hasWrongSize) {
 			t.Errorf("keys of the wrong size: %v", keys)
 		}
 	})

@@ -46,7 +46,7 @@ func unwrapRequest(token []byte) (request []byte, offered asn1.ObjectIdentifier,
 		hasToken := fields.SkipOptionalASN1(field(1)) && fields.ReadASN1(&tokenField, field(2)) &&
 			tokenField.ReadASN1(&inner, tags.OCTET_STRING)
 		if !hasMechanism || !hasToken || !isKerberos(offered) {
-			return nil, nil, Refuse(InvalidToken, "the client does not start with Kerberos, probably because it has no ticket for the service")
+			return nil, nil, Refuse(InvalidToken, "the client does not start with Kerberos; it may have no ticket for the service")
 		}
 		mechanism, rest = splitToken(inner)
 	}
