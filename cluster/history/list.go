@@ -37,7 +37,12 @@ func (f *Filter) isTooLate(entry *store.JournalEntry) bool {
 // matchesAuthor reports whether the attribution of a change contains f.By.
 func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
-	return f.By == "" || contains(a.String()) || contains(string(a.Owner)) || contains(a.Trial)
+	if f.By == "" || contains(a.String()) || contains(string(a.Owner)) || contains(a.Trial) {
+		return true
+	}
+	// Authors are escaped ASCII. That of a principal stands for its owner, which has another encoding.
+	escaped := record.EscapeAuthor(strings.Replace(f.By, record.OwnerPrincipal, "principal ", 1))
+	return strings.Contains(strings.ToLower(a.Author), strings.ToLower(escaped))
 }
 
 // matches reports whether a change affected records with f.Name and f.Type.

@@ -135,8 +135,8 @@ func (l *problemList) addSecretMismatches(st ClusterStatus) {
 			l.addAtNode(codeSecretWrong, n, fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed),
 				"do not create a new secret; copy the secret_file that encrypted them to every node")
 		case n.Conditions.UndecryptableKeytabs > 0:
-			l.addAtNode(codeSecretWrong, n, "cannot decrypt the keytab, so it refuses Kerberos clients",
-				"copy the secret_file that encrypted it to every node, or run `eider keytab remove` and import the keytab again")
+			l.addAtNode(codeSecretWrong, n, "cannot decrypt keytab entries, so it refuses the Kerberos tickets for them",
+				"`eider keytab list` marks them; copy the secret_file that encrypted them to every node, or remove them with --kvno")
 		}
 	}
 }

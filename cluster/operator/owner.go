@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,9 @@ const OwnerSelf record.OwnerID = "self"
 // principal. Owners that the cluster maintains are invalid.
 func ParseOwner(text string) (record.OwnerID, error) {
 	id := record.OwnerID(text)
+	if name, ok := strings.CutPrefix(text, record.OwnerPrincipal); ok {
+		return parsePrincipalOwner(name)
+	}
 	if id == "" || !id.Valid() {
 		return "", fmt.Errorf("%s: invalid name %q; use 1 to %d printable ASCII characters without spaces",
 			ownerKey, Truncate(text), record.MaxOwnerID)
@@ -28,13 +32,27 @@ func ParseOwner(text string) (record.OwnerID, error) {
 	switch prefix := kind + ":"; {
 	case !isIdentity, name != "" && (prefix == record.OwnerToken || prefix == record.OwnerUser):
 		return id, nil
-	case prefix == record.OwnerPrincipal && access.Principal(name).Realm() != "":
-		return record.OwnerID(prefix + string(access.Principal(name).Canonical())), nil
 	case name != "" && prefix == record.OwnerKey:
 		return record.OwnerID(strings.TrimSuffix(strings.ToLower(text), ".")), nil
 	}
 	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME, user:NAME or principal:NAME@REALM",
 		ownerKey, Truncate(text), OwnerSelf)
+}
+
+// parsePrincipalOwner accepts the name of a principal as it is, or encoded as in an OwnerID.
+func parsePrincipalOwner(name string) (record.OwnerID, error) {
+	if id := record.OwnerID(record.OwnerPrincipal + name); id.Valid() && strings.Contains(name, "%%") { // shortened with a hash
+		return id, nil
+	}
+	if decoded, err := url.PathUnescape(name); err == nil {
+		name = decoded
+	}
+	principal := access.Principal(name).Canonical()
+	if principal.Realm() == "" || strings.Contains(name, "*") {
+		return "", fmt.Errorf("%s: invalid principal %q; name one client with its realm, for example 'principal:PC1$@EXAMPLE.COM'",
+			ownerKey, Truncate(name))
+	}
+	return access.Client{Principal: principal}.OwnerID(), nil
 }
 
 // ParseOwnerFilter is ParseOwner for selecting records, so it also accepts record.OwnerReverse.

@@ -104,22 +104,3 @@ func warnUnknownRealm(c *cli.Context, node *client.Client, added *access.Rule) {
 			"realms are case-sensitive, and usually in upper case", added.KerberosRealm(), added.ID)
 	}
 }
-
-// findUnusableKeytabs returns the keytab entries that the node cannot decrypt, if the backup has any.
-func (r *restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
-	if !gss.HasKeytab(r.view) {
-		return nil, nil
-	}
-	entries, err := r.node.Keytabs(ctx)
-	return slices.DeleteFunc(entries, func(e client.KeytabEntry) bool { return e.Usable }), err
-}
-
-// warnOfUnusableKeytabs warns if the restored keytab needs another secret.
-func (r *restorer) warnOfUnusableKeytabs(ctx context.Context) error {
-	unusable, err := r.findUnusableKeytabs(ctx)
-	if len(unusable) > 0 {
-		printNotice(r.c, "restore: warning: the node cannot decrypt the keytab of %s, so Kerberos clients will fail: "+
-			"copy the secret_file of the original cluster to every node, or remove the keytab and import it again", unusable[0].Principal)
-	}
-	return err
-}

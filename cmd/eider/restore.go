@@ -61,7 +61,7 @@ func restoreCommand() *cli.Command {
 		connectionFlags(jsonFlag(),
 			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
 			stringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
-			boolFlag("exact", "remove zones, keys and access rules that are not in the backup"),
+			boolFlag("exact", "remove zones, keys, keytab entries and access rules that are not in the backup"),
 			boolFlag(flagWithCredentials, "also restore the users and tokens that the cluster lacks, even if they were revoked"),
 			boolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			boolFlag(withoutKeys,
@@ -315,7 +315,8 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{whole, func(ctx context.Context) error { return r.restoreLists(ctx, slots.AfterZones) }},
-		{whole, r.warnOfUnusableKeytabs},
+		{exact, r.removeExtraKeytabs},
+		{whole && !r.isTest, r.warnOfUnusableKeytabs},
 		{whole, r.restoreOverrides}, // again, since the leader removes those that no pool has used for a while
 		{whole, r.restoreCleanup},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},

@@ -187,9 +187,15 @@ func TestKerberosRefusals(t *testing.T) {
 
 	other, err := negotiateTicket(t, node, gsstest.Ticket{Service: rotated, Client: pc1})
 	must(t, err)
+	backup := filepath.Join(t.TempDir(), "backup")
+	run(t, c, "backup", backup)
 	run(t, c, "keytab", "remove", dnsService.Principal, "--kvno", "2")
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.2", "BADKEY")
-	importServices(t, c, dnsService)
+	importServices(t, c, service("DNS/later.zone.test@ZONE.TEST", 1, 0))
+	run(t, c, "restore", "--exact", "--yes", backup)
+	if out := run(t, c, "keytab", "list"); strings.Contains(out, "later") || strings.Count(out, dnsService.Principal) != 2 {
+		t.Errorf("after an exact restore:\n%s", out)
+	}
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.2", "BADKEY")
 	wantKerberosUpdate(t, other, node, "add pc1 A 192.0.2.3", "NOERROR")
 	waitData(t, node, "pc1.zone.test.", dns.TypeA, "192.0.2.1", "192.0.2.3")
@@ -220,6 +226,19 @@ func TestMachinesUpdateOnlyTheirNames(t *testing.T) {
 	waitData(t, node, "pc1.zone.test.", dns.TypeA)
 	waitData(t, node, "pc1.zone.test.", dns.TypeAAAA)
 	waitData(t, node, "pc2.zone.test.", dns.TypeA, "192.0.2.2")
+}
+
+func TestPrincipalsAreFoundByTheirNames(t *testing.T) {
+	t.Parallel()
+	const principal = "Jürgen M@ZONE.TEST"
+	c := startKerberosCluster(t, 1, "--zone zone.test --realm ZONE.TEST --own")
+	run(t, c, "owner", "set", "principal:"+principal, "www.zone.test")
+	wantKerberosUpdate(t, negotiateAs(t, c.Nodes[0], principal), c.Nodes[0], "add www A 192.0.2.1", "NOERROR")
+	for _, by := range []string{principal, "principal:" + principal} {
+		if out := run(t, c, "changes", "--by", by); !strings.Contains(out, "owner=principal:J%C3%BCrgen%20M@ZONE.TEST") {
+			t.Errorf("--by %s: %s", by, out)
+		}
+	}
 }
 
 func TestMachinesOwnTheirRecordsAndExpire(t *testing.T) {
@@ -255,6 +274,7 @@ func TestMachinesWriteOnlyTheirPTRRecords(t *testing.T) {
 		{"again", pc1, "udp", "clear 1; add 1 PTR pc1.zone.test.", "NOERROR", "1", "pc1.zone.test."},
 		{"any address", pc1, "udp", "add 2 PTR pc1.zone.test.", "NOERROR", "2", "pc1.zone.test."},
 		{"no other target", pc1, "tcp", "add 3 PTR pc2.zone.test.", "REFUSED", "3", ""},
+		{"no wildcard", pc1, "tcp", "add * PTR pc1.zone.test.", "REFUSED", "3", ""},
 		{"no other type", pc1, "tcp", "add 3 TXT x", "REFUSED", "3", ""},
 		{"replacing needs the option", pc3, "tcp", "clear 1 PTR; add 1 PTR pc3.zone.test.", "REFUSED", "1", "pc1.zone.test."},
 		{"so does removing", pc3, "tcp", "remove 1 PTR pc1.zone.test.", "REFUSED", "1", "pc1.zone.test."},
@@ -266,6 +286,9 @@ func TestMachinesWriteOnlyTheirPTRRecords(t *testing.T) {
 		{"the previous one cannot remove it", pc1, "tcp", "clear 1 PTR", "REFUSED", "1", "pc2.zone.test."},
 		{"it removes its own", pc1, "tcp", "clear 2 PTR", "NOERROR", "2", ""},
 	} {
+		if tt.principal == pc3 { // a comment is no obstacle to the steps that follow
+			run(t, c, "record", "comment", "1."+zone, "PTR", tt.rule)
+		}
 		client := dns.Client{Net: tt.network}
 		got, err := negotiateAs(t, node, tt.principal).Exchange(client, updateFromSteps(t, zone, tt.steps), node.Query)
 		if target := strings.Join(node.Data(tt.name+"."+zone, dns.TypePTR), " "); err != nil || got != tt.want || target != tt.target {

@@ -39,6 +39,9 @@ var runbooks = map[string]string{
 	"kerberos: `realm`":           "TestKerberosRefusals",
 	"kerberos: `no_rule`":         "TestKerberosRefusals",
 	"kerberos: `ticket_expired`":  "TestKerberosRefusals",
+	"kerberos: `invalid_token`":   "TestKerberosRefusals",
+	"kerberos: `secret`":          "- it only refers to the list of problems",
+	"kerberos: `NXDOMAIN`":        "TestKeytabAPI",
 	"kerberos: `REFUSED`":         "TestMachinesOwnTheirRecordsAndExpire",
 
 	"office: When a host fails": "TestManualOffice",

@@ -382,7 +382,7 @@ func (r *Rule) appliesTo(client Client, zone record.Name) bool {
 	}
 	if r.isMachineSelf() {
 		host := client.Principal.Host()
-		return host != "" && (host.In(zone) || r.coversOwnPTRs(zone))
+		return host != "" && (host.In(zone) || zone.IsReverse() && r.isForOwnPTRs())
 	}
 	return r.appliesToZone(zone)
 }

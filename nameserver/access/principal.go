@@ -108,10 +108,18 @@ func (r *Rule) matchesKerberos(p Principal) bool {
 	return p != "" && (r.Realm == p.Realm() || r.Principal != "" && (r.Principal == p || r.Principal == p.pattern()))
 }
 
-// coversOwnPTRs reports whether the rule lets machines write PTR records at a name, if these point
-// to their own names.
+// isForOwnPTRs reports whether the rule lets machines write PTR records that point to their own names.
+func (r *Rule) isForOwnPTRs() bool {
+	return r.isMachineSelf() && (len(r.Types) == 0 || slices.Contains(r.Types, record.TypePTR))
+}
+
+// coversOwnPTRs is isForOwnPTRs for a name, which must be that of an address.
 func (r *Rule) coversOwnPTRs(name record.Name) bool {
-	return r.isMachineSelf() && name.IsReverse() && (len(r.Types) == 0 || slices.Contains(r.Types, record.TypePTR))
+	if !r.isForOwnPTRs() {
+		return false
+	}
+	_, isAddress := name.ReverseAddress()
+	return isAddress
 }
 
 // coversMachineAt reports whether a rule with MatchSelf lets any machine write an RRset.
@@ -132,7 +140,7 @@ func (r *Rule) checkKerberos() error {
 		return text == "" || strings.ContainsFunc(text, isSpecial) || strings.TrimSpace(text) != text
 	}
 	switch {
-	case r.ReplacePTR && (!r.Own || !r.coversOwnPTRs(record.ReverseIPv4)):
+	case r.ReplacePTR && (!r.Own || !r.isForOwnPTRs()):
 		return errors.New("--replace-ptr needs a rule for the PTR records of machines; add --realm REALM --name self --type PTR --own")
 	case !r.UsesKerberos():
 		return nil

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -35,16 +34,22 @@ func contextData(name record.Name, expires int64) []byte {
 	return fmt.Appendf(nil, "eider context\n%d\n%s", expires, string(name))
 }
 
-// sealContext returns the stored form of a new context. keytabID identifies its keytab entry.
-func (s *Server) sealContext(name record.Name, a *kerberos.Accepted, keytabID string, now time.Time) (c record.SecurityContext, err error) {
+// sealedPart is the encrypted part of a stored context. The principal follows it.
+type sealedPart struct {
+	Context kerberos.Context
+	Entry   entryRef
+}
+
+// sealContext returns the stored form of a new context.
+func (s *Server) sealContext(name record.Name, a *kerberos.Accepted, entry entryRef, now time.Time) (c record.SecurityContext, err error) {
 	hash := sha256.Sum256([]byte(a.Client))
 	c = record.SecurityContext{
 		Principal: [16]byte(hash[:]), Token: a.TokenHash, TokenTime: a.TokenTime.UnixMicro(),
 		Expires: min(a.TicketEnd.Unix(), now.Add(record.MaxContextLifetime).Unix()),
 	}
-	text, err := binary.Append(nil, binary.BigEndian, a.Context)
+	text, err := binary.Append(nil, binary.BigEndian, sealedPart{a.Context, entry})
 	if err == nil {
-		c.Sealed, err = s.options.Secret.Seal(contextData(name, c.Expires), append(text, keytabID+"\n"+a.Client...))
+		c.Sealed, err = s.options.Secret.Seal(contextData(name, c.Expires), append(text, a.Client...))
 	}
 	return c, err
 }
@@ -67,17 +72,13 @@ func (s *Server) FindContext(name record.Name) (*Context, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", access.ErrUndecryptableKey, err)
 	}
-	c := &Context{Precondition: keytabsUnchanged(view)}
-	n, err := binary.Decode(text, binary.BigEndian, &c.Context)
-	if err != nil {
+	var part sealedPart
+	n, err := binary.Decode(text, binary.BigEndian, &part)
+	switch {
+	case err != nil:
 		return nil, errUnknownContext
+	case refTo(view, int(part.Entry.Slot)) != part.Entry:
+		return nil, errRemovedKeytab
 	}
-	keytabID, principal, _ := strings.Cut(string(text[n:]), "\n")
-	c.Principal = access.Principal(principal)
-	for _, entry := range keytabList.All(view) {
-		if entry.ID == keytabID {
-			return c, nil
-		}
-	}
-	return nil, errRemovedKeytab
+	return &Context{part.Context, access.Principal(text[n:]), keytabsUnchanged(view)}, nil
 }

@@ -150,15 +150,15 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 	view, now := n.options.View(), n.options.Now()
 	defer view.Close()
 	var keys []kerberos.ServiceKey
-	var entryIDs []string // by key
+	var entrySlots []int // by key
 	var openErr error
-	for _, entry := range keytabList.All(view) {
+	for slot, entry := range keytabList.All(view) {
 		opened, err := entry.open(n.options.Secret)
 		if err != nil {
 			openErr = err
 		}
 		for _, k := range opened {
-			keys, entryIDs = append(keys, k), append(entryIDs, entry.ID)
+			keys, entrySlots = append(keys, k), append(entrySlots, slot)
 		}
 	}
 	if len(keys) == 0 && openErr != nil {
@@ -173,7 +173,7 @@ func (n *negotiation) accept() (change record.Change, refusal *kerberos.Refusal)
 		return change, kerberos.Refuse(causeNoRule, "no access rule names %s or its realm", principal)
 	}
 	n.accepted.Client = string(principal)
-	stored, err := n.sealContext(n.query.name, &n.accepted, entryIDs[n.accepted.Key], now)
+	stored, err := n.sealContext(n.query.name, &n.accepted, refTo(view, entrySlots[n.accepted.Key]), now)
 	if err != nil {
 		return change, kerberos.Refuse(causeSecret, "cannot encrypt the context: %v", err)
 	}

@@ -3,7 +3,7 @@ package gss
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,7 +28,6 @@ type storedEntry struct {
 	Principal string  `json:"principal"`
 	Version   uint32  `json:"kvno"`
 	Types     []int32 `json:"types"`
-	ID        string  `json:"id"`     // random; contexts refer to it
 	Sealed    []byte  `json:"sealed"` // the keys in the order of Types, as JSON
 }
 
@@ -42,16 +41,51 @@ func (e storedEntry) sealContext() []byte {
 var keytabList = slots.Declare(slots.List[storedEntry]{
 	Kind: slots.Kind{
 		Name: "keytab entry", Plural: "keytab entries", First: record.SettingKeytab, Limit: record.MaxKeytabEntries,
-		Counter: slots.Counter{Setting: record.SettingKeytabs, Lists: 1}, Level: record.KerberosLevel, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingKeytabs, Lists: 1, Extra: generationSize * record.MaxKeytabEntries},
+		Level:   record.KerberosLevel, Restore: slots.AfterZones,
 	},
-	Key: storedEntry.key,
-	// A restore replaces no entry: that of the backup may be encrypted with another secret.
-	Merge: func(current, saved []storedEntry, _ bool) ([]storedEntry, []string) {
-		return slices.DeleteFunc(saved, func(e storedEntry) bool {
-			return slices.ContainsFunc(current, func(other storedEntry) bool { return other.key() == e.key() })
-		}), nil
-	},
+	Key:   storedEntry.key,
+	Merge: missingEntries,
 })
+
+// missingEntries returns the entries that a restore adds. It replaces none, since those of the backup
+// may be encrypted with another secret.
+func missingEntries(current, saved []storedEntry, _ bool) (missing []storedEntry, warnings []string) {
+	for _, e := range saved {
+		if slices.ContainsFunc(current, func(other storedEntry) bool { return other.key() == e.key() }) {
+			continue
+		}
+		missing = append(missing, e)
+		if len(current) > 0 {
+			warnings = append(warnings, "the backup adds the keytab entry "+e.key()+"; remove it if you had retired that key")
+		}
+	}
+	return missing, warnings
+}
+
+// generationSize is the size in bytes of the generation of a slot: the number of entries that were
+// removed from it. The counter of the list holds them, so that no restore resets them.
+const generationSize = 2
+
+// entryRef identifies the entry with which a context was negotiated.
+type entryRef struct {
+	Slot       uint8
+	Generation uint16
+}
+
+func generationOf(edit *slots.Edit, slot int) []byte { return edit.Extra()[generationSize*slot:] }
+
+// refTo returns the reference to the current entry in a slot.
+func refTo(view slots.Reader, slot int) entryRef {
+	return entryRef{uint8(slot), binary.BigEndian.Uint16(generationOf(keytabList.Edit(view), slot))}
+}
+
+// removeEntry frees a slot, which ends the contexts of its entry.
+func removeEntry(edit *slots.Edit, slot int) {
+	generation := generationOf(edit, slot)
+	binary.BigEndian.PutUint16(generation, binary.BigEndian.Uint16(generation)+1)
+	edit.Write(keytabList.Setting(slot), nil)
+}
 
 // HasKeytab reports whether the cluster has a keytab entry, even if this node cannot decrypt it.
 func HasKeytab(view slots.Reader) bool {
@@ -169,7 +203,7 @@ func (e *Editor) checkSecret(view slots.Reader) error {
 
 // seal returns the entry for the keys of one principal and version.
 func (e *Editor) seal(keys []kerberos.ServiceKey) (entry storedEntry, err error) {
-	entry = storedEntry{Principal: keys[0].Principal, Version: keys[0].Version, ID: rand.Text()}
+	entry = storedEntry{Principal: keys[0].Principal, Version: keys[0].Version}
 	var secrets [][]byte
 	for _, k := range keys {
 		entry.Types, secrets = append(entry.Types, k.Type), append(secrets, k.Secret)
@@ -182,13 +216,14 @@ func (e *Editor) seal(keys []kerberos.ServiceKey) (entry storedEntry, err error)
 // put stores an entry unless the cluster has its keys already, and returns the outcome.
 func (e *Editor) put(edit *slots.Edit, entry storedEntry, keys []kerberos.ServiceKey) string {
 	outcome := "added"
-	if previous, _, exists := keytabList.Find(edit, entry.key()); exists {
+	if previous, slot, exists := keytabList.Find(edit, entry.key()); exists {
 		if previousKeys, _ := previous.open(e.secret); slices.EqualFunc(previousKeys, keys, isSameKey) {
 			return "unchanged"
 		}
+		removeEntry(edit, slot)
 		outcome = "replaced"
 	}
-	keytabList.Put(edit, entry)
+	keytabList.Add(edit, entry)
 	return outcome
 }
 
@@ -202,7 +237,7 @@ func (e *Editor) Remove(ctx context.Context, principal string, version *int64) (
 		var err error = &access.NotFoundError{What: what + "; `eider keytab list` shows the entries"}
 		for slot, entry := range keytabList.All(edit) {
 			if entry.Principal == principal && (version == nil || int64(entry.Version) == *version) {
-				edit.Write(keytabList.Setting(slot), nil)
+				removeEntry(edit, slot)
 				err = nil
 			}
 		}

@@ -58,7 +58,8 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 	host := a.client.Principal.Host()
 	isHost := func(target []byte) bool { return record.Name(target).Equal(host) }
 	namesHost := len(op.Data) > 0 && isHost(op.Data[0])
-	isFromAddress := a.transport != access.UDP && op.Owner.Equal(record.ReverseName(a.client.From))
+	address, _ := op.Owner.ReverseAddress()
+	isFromAddress := a.transport != access.UDP && address == a.client.From.WithZone("")
 	switch {
 	case isOwnPTR && mayReplace && isFromAddress && namesHost == (op.Kind == record.OpAdd):
 		if !a.message.replacesPTR {

@@ -235,7 +235,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	case undecryptable && sig != nil && !sig.Good():
 		a.noReply = true // the key exists; a node with the secret can respond
 		if a.server.undecryptableLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Error("cannot decrypt a TSIG key because the cluster's secret is missing",
+			a.server.options.Log.Error("cannot decrypt a TSIG key or Kerberos context: the cluster's secret is missing or wrong",
 				slog.String("key", sig.KeyName().String()))
 		}
 		return 0, true

@@ -24,7 +24,8 @@ func (b *batchState) replacePTRs(ops []record.Op, grants []record.Grant) (replac
 		}
 		_, disabled := b.othersIn(s)
 		foreign := slices.Collect(b.foreignSets(s, false))
-		if len(foreign) != 1 || foreign[0].t != record.TypePTR || len(disabled) > 0 {
+		hasOtherTypes := slices.ContainsFunc(foreign, func(f foreignSet) bool { return f.t != record.TypePTR })
+		if len(foreign) == 0 || hasOtherTypes || len(disabled) > 0 {
 			continue
 		}
 		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})

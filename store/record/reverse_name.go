@@ -1,9 +1,11 @@
 package record
 
 import (
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // The reverse trees (RFC 1035 section 3.5, RFC 3596 section 2.5).
@@ -34,4 +36,25 @@ func ReverseName(addr netip.Addr) Name {
 		return Name(wire) + ReverseIPv4
 	}
 	return Name(wire) + ReverseIPv6
+}
+
+// ReverseAddress is the inverse of ReverseName. It also accepts the names in classless zones, such as
+// 5.0/25.2.0.192.in-addr.arpa (RFC 2317), without checking their ranges.
+func (n Name) ReverseAddress() (addr netip.Addr, ok bool) {
+	if !n.IsReverse() {
+		return addr, false
+	}
+	var labels []string
+	for rest := n; rest.Labels() > ReverseIPv4.Labels(); rest = rest.Parent() {
+		labels = append(labels, string(rest[1:1+rest[0]]))
+	}
+	if len(labels) == 5 && strings.ContainsAny(labels[1], "/-") {
+		labels, n = slices.Delete(labels, 1, 2), n[:1+n[0]]+n.Parent().Parent()
+	}
+	slices.Reverse(labels)
+	addr, _ = netip.ParseAddr(strings.Join(labels, "."))
+	if raw, err := hex.DecodeString(strings.Join(labels, "")); err == nil && len(raw) == 16 {
+		addr = netip.AddrFrom16([16]byte(raw))
+	}
+	return addr, addr.IsValid() && n.Equal(ReverseName(addr))
 }

@@ -142,7 +142,7 @@ func clientOf(ticket *messages.EncTicketPart, realm string) (client string, refu
 	client, ok := formatPrincipal(ticket.CName.NameString, ticket.CRealm)
 	switch {
 	case !ok, strings.HasPrefix(client, "WELLKNOWN/"): // anonymous (RFC 8062)
-		return "", Refuse(InvalidToken, "the client name %.100q is unsupported", client)
+		return "", Refuse(InvalidToken, "the client %.100q is anonymous, has special characters, or exceeds %d bytes", client, MaxPrincipal)
 	case ticket.CRealm != realm:
 		return "", Refuse(Realm, "%s has a ticket for a service of another realm, %s", client, realm)
 	}
