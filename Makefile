@@ -145,7 +145,7 @@ $(BIN)/golangci-lint:
 PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest|cmd/internal/modeltest
 RACED     := $(call alternatives,HistoryIsLinearizable KillAllInTheMiddle TLSKillsAndRotation TestNsupdate KeyAndACLCommands \
 	CatalogConsumer SecondaryExpires TransferInOverTLS RemoteOperators RollbackOfManyChanges BackupAndRestore \
-	GarbageOnEveryInput LeftBehindNodeDiscardsDivergentState QueriesDuringReloads)
+	GarbageOnEveryInput LeftBehindNodeDiscardsDivergentState QueriesDuringReloads KerberosContextWorks)
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 race: ## unit tests and some end-to-end tests with the race detector
