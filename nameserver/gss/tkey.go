@@ -39,7 +39,9 @@ func parseQuery(packet []byte) (q *tkeyQuery, code uint16, refusal *kerberos.Ref
 		return q, 0, kerberos.Refuse(kerberos.InvalidToken, "the TKEY query is malformed")
 	}
 	for _, rr := range slices.Concat(q.msg.Answer, q.msg.Extra) { // Windows 2000 and `nsupdate -o` use the answer section
-		if tkey, ok := rr.(*dns.TKEY); ok && dns.CanonicalName(tkey.Hdr.Name) == dns.CanonicalName(q.msg.Question[0].Name) {
+		tkey, ok := rr.(*dns.TKEY)
+		hasData := ok && tkey.Algorithm != ""
+		if hasData && dns.CanonicalName(tkey.Hdr.Name) == dns.CanonicalName(q.msg.Question[0].Name) {
 			q.record = tkey
 		}
 	}
