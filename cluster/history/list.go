@@ -40,7 +40,8 @@ func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 	if f.By == "" || contains(a.String()) || contains(string(a.Owner)) || contains(a.Trial) {
 		return true
 	}
-	// Authors are escaped ASCII. That of a principal stands for its owner, which has another encoding.
+	// Authors are stored as escaped ASCII. An owner ID encodes a principal differently, so a filter for
+	// that owner is compared with the author.
 	escaped := record.EscapeAuthor(strings.Replace(f.By, record.OwnerPrincipal, "principal ", 1))
 	return strings.Contains(strings.ToLower(a.Author), strings.ToLower(escaped))
 }

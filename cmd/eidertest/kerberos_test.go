@@ -286,7 +286,7 @@ func TestMachinesWriteOnlyTheirPTRRecords(t *testing.T) {
 		{"the previous one cannot remove it", pc1, "tcp", "clear 1 PTR", "REFUSED", "1", "pc2.zone.test."},
 		{"it removes its own", pc1, "tcp", "clear 2 PTR", "NOERROR", "2", ""},
 	} {
-		if tt.principal == pc3 { // a comment is no obstacle to the steps that follow
+		if tt.principal == pc3 { // a comment must not prevent the later replacement
 			run(t, c, "record", "comment", "1."+zone, "PTR", tt.rule)
 		}
 		client := dns.Client{Net: tt.network}

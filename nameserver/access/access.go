@@ -267,8 +267,8 @@ type Rule struct {
 
 	Principal Principal // Kerberos client or pattern, in its canonical form
 	Realm     string    // all Kerberos clients of this realm
-	// ReplacePTR lets a machine replace the PTR records of the address from which it connects, whoever
-	// owns them.
+	// ReplacePTR lets a machine replace the PTR records of the address from which it connects,
+	// regardless of their owner.
 	ReplacePTR bool
 }
 

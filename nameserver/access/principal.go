@@ -49,7 +49,7 @@ func (p Principal) pattern() Principal {
 // Author returns the author of the changes of a principal, for the history and the audit log.
 func (p Principal) Author() string { return record.EscapeAuthor("principal " + string(p)) }
 
-// IsPattern reports whether p stands for several principals.
+// IsPattern reports whether p is one of the two patterns.
 func (p Principal) IsPattern() bool { return p != "" && p == p.pattern() }
 
 // Canonical returns the form that rules and owners compare. A domain controller issues tickets for a
@@ -70,7 +70,7 @@ func (p Principal) Canonical() Principal {
 
 // Host returns the domain name that MatchSelf means for a machine: pc1.example.com for
 // PC1$@EXAMPLE.COM, and for host/pc1.example.com in any realm. It is empty for other principals, and
-// unless all labels are those of a host name.
+// if the result is not a valid host name.
 func (p Principal) Host() record.Name {
 	name, realm := p.split()
 	text, isHostPrincipal := strings.CutPrefix(name, hostService)

@@ -142,7 +142,7 @@ type Editor struct {
 	cluster slots.Cluster
 }
 
-// NewEditor returns an Editor for the cluster whose TSIG keys another one changes.
+// NewEditor returns an Editor that uses the same cluster and secret as the editor of TSIG keys.
 func NewEditor(keys *access.Editor) *Editor {
 	return &Editor{keys.Secret, slots.Cluster{View: func() slots.View { return keys.View() }, Propose: keys.Propose, CatchUp: keys.CatchUp}}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The outcomes besides the causes of package kerberos.
+// The outcomes in addition to the causes of package kerberos.
 const (
 	accepted         kerberos.Cause = "accepted"
 	causeNoRule      kerberos.Cause = "no_rule"
@@ -59,7 +59,7 @@ type RefusedClient struct {
 	settings []byte // result of settingsVersion at that time
 }
 
-// outcomes is indexed like outcomeTable.
+// outcomes holds the count, the latest client and the log limit of each row of outcomeTable.
 type outcomes struct {
 	mu     sync.Mutex
 	counts [len(outcomeTable)]uint64

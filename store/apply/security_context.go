@@ -55,7 +55,7 @@ func (b *batchState) storeContext(op *record.Op) error {
 	return nil
 }
 
-// makeRoomForContext drops expired contexts, and the oldest one that c would exceed a limit with.
+// makeRoomForContext drops expired contexts. If c would exceed a limit, it also drops the oldest one.
 func (b *batchState) makeRoomForContext(c *record.SecurityContext) error {
 	all, own := []byte{layout.Context, layout.ContextByTime}, layout.PrincipalContexts(c)
 	for range maxDroppedContexts {
