@@ -1,0 +1,57 @@
+package suggest
+
+import (
+	"regexp"
+	"strings"
+)
+
+const (
+	wordPattern = "(?:'[^'\n]*'|[^\\s'\"`;()|>])+"
+
+	// These parts of a message have no command for the shell of its reader.
+	quotedText   = `"(?:[^"\\\n]|\\.)*"`                     // values and record data
+	attribution  = `\([^()\n]*: (?:[^()\n]|\([^()\n]*\))*\)` // (author: reason)
+	otherProgram = `sudo eider|[\w./-]eider`                 // a command for the host of a node, or the end of a name
+)
+
+var (
+	commandWord = regexp.MustCompile(wordPattern)
+	messagePart = regexp.MustCompile(quotedText + "|" + attribution + "|" + otherProgram + "|eider(?: " + wordPattern + ")+")
+)
+
+// Extend adds options to the commands that a message suggests. It works on the text, since most
+// messages come from a node, which may run another release. options gets the words that follow
+// "eider", still quoted, up to a "--".
+//
+// A command ends with its line, at a backquote, a semicolon, a parenthesis, a pipe or a redirection,
+// or after a word that a comma or a colon follows. Text of users is unchanged if it is in double
+// quotes or in the form (author: reason), and so is a command that starts with sudo.
+func Extend(message string, options func(words []string) Options) string {
+	return messagePart.ReplaceAllStringFunc(message, func(part string) string {
+		if !strings.HasPrefix(part, "eider ") {
+			return part
+		}
+		var words []string
+		var end int
+		var rest string
+		for _, at := range commandWord.FindAllStringIndex(part, -1) {
+			word := strings.TrimRight(part[at[0]:at[1]], ",:")
+			if strings.HasSuffix(part[:at[1]], "::") { // an IPv6 address
+				word = part[at[0]:at[1]]
+			}
+			if word == "--" {
+				rest = part[end:]
+				break
+			}
+			words, end = append(words, word), at[0]+len(word)
+			if end < at[1] {
+				rest = Extend(part[end:], options)
+				break
+			}
+		}
+		if added := options(words[1:]); added != "" {
+			return part[:end] + " " + string(added) + rest
+		}
+		return part[:end] + rest
+	})
+}
