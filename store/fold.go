@@ -60,8 +60,16 @@ func (s *Store) currentState() (to file.State, changes int) {
 // Scrub reads all keys of the file in a transaction that blocks nothing. It verifies their
 // checksums, order, number and sum, and returns ErrDamaged if any is wrong. Queries are not
 // affected, since they read memory. It does not check unused pages, and may read pages from the
-// cache of the system instead of the disk.
-func (s *Store) Scrub(ctx context.Context) error { return s.file.Scrub(ctx) }
+// cache of the system instead of the disk. Finally, it checks the path and the structure of the file,
+// while checkpoints wait.
+func (s *Store) Scrub(ctx context.Context) error {
+	if err := s.file.Scrub(ctx); err != nil {
+		return err
+	}
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
+	return s.file.CheckStructure()
+}
 
 // Rewrite writes a new file from memory, which contains all data of the file and was verified when
 // it was read. The new file replaces the old one; before that, keep is called with the path of the
@@ -74,6 +82,9 @@ func (s *Store) Rewrite(keep func(path string)) error {
 		return err
 	}
 	to, changes := s.currentState()
+	if file.Sum(to.Root, func() bool { return true }) != s.file.ExpectedSum()(to.Root) {
+		s.MarkMemoryDamaged() // the new file hides the difference
+	}
 	if err := s.file.Rewrite(to, keep); err != nil {
 		return err
 	}

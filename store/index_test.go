@@ -211,6 +211,7 @@ func TestIndexOfManyZones(t *testing.T) {
 // Index entries of dropped content are removed by later commits, a limited number by each.
 func TestIndexRemovesDroppedContent(t *testing.T) {
 	s := open(t)
+	s.indexer.MakeLarge(1<<30, s.startLargeIndex) // a background build would change the buckets at any time
 	for round := range 3 {
 		fill(t, s, 20_000) // replaces the zone of the previous round
 		garbage := IndexGarbage(s.View())

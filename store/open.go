@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/file"
@@ -15,8 +16,9 @@ import (
 // Load is called. It returns ErrLocked if another process has the file open for a second, and
 // ErrDamaged if the file is damaged.
 func Open(path string, o Options) (*Store, error) {
-	f, err := file.Open(path,
-		file.Options{Disk: o.Disk, NoSync: o.NoSync, LowMemory: o.LowMemory, Check: codec.Check, InUse: codec.ContentInUse})
+	f, err := file.Open(path, file.Options{
+		Disk: o.Disk, NoSync: o.NoSync, LowMemory: o.LowMemory, ReadOnly: o.ReadOnly, Check: codec.Check, InUse: codec.ContentInUse,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +115,6 @@ func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
 		s.applied.Config, s.applied.ConfigIndex = conf, confIndex
 		s.dirtyChanges++
 	}
-	s.loaded = true
+	s.loaded, s.isMemoryDamaged = true, new(atomic.Bool)
 	s.publish(s.applied.Applied(), true)
 }

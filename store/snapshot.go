@@ -22,6 +22,15 @@ func (s *Store) Snapshot() (*Copy, error) {
 	return s.file.Snapshot()
 }
 
+// SnapshotOfMemory is like Snapshot for the current state, without a checkpoint.
+func (s *Store) SnapshotOfMemory() (*Copy, error) {
+	if err := s.checkWritable(); err != nil {
+		return nil, err
+	}
+	state, _ := s.currentState()
+	return s.file.SnapshotOf(state)
+}
+
 // SnapshotOf is like Snapshot for the state after the changes of a preview so far.
 func (s *Store) SnapshotOf(p *Preview) (*Copy, error) {
 	root, entries, at := p.State()

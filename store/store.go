@@ -50,6 +50,8 @@ type Options struct {
 	NoSync bool
 	// LowMemory keeps the pages of the file out of the resident set, which makes folds slower.
 	LowMemory bool
+	// ReadOnly opens an existing file without write access. Checkpoints of changes then fail.
+	ReadOnly bool
 	// Disk is the disk of the file. nil means the disk of the system. bbolt does not use it for
 	// writes.
 	Disk disk.Disk
@@ -92,6 +94,8 @@ type Store struct {
 	dirtyChanges int        // number of changes applied since the last checkpoint
 	loaded       bool
 	closed       bool
+	// isMemoryDamaged is replaced with the state, so that a scan of the previous one cannot set it.
+	isMemoryDamaged *atomic.Bool
 
 	fileMu     sync.Mutex // held while the whole file is read or written
 	file       *file.File
@@ -130,6 +134,9 @@ func (s *Store) Current() Meta {
 	defer s.mu.Unlock()
 	return s.applied
 }
+
+// Path returns the path of the file.
+func (s *Store) Path() string { return s.path }
 
 // Durable returns the position of the file, from which the node starts after a power failure.
 func (s *Store) Durable() Meta { return s.file.Durable() }

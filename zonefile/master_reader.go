@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // masterReader parses a master file (RFC 1035 section 5) with $TTL (RFC 2308 section 4) and
@@ -47,6 +48,15 @@ type source struct {
 	scanner tokenizer
 }
 
+// addCommand returns the command that adds the records of a file, with the same origin.
+func addCommand(o Options) string {
+	file := cmp.Or(o.Name, "FILE")
+	if o.Origin == "" {
+		return suggest.Command("eider record add -f=%v", file)
+	}
+	return suggest.Command("eider record add -f=%v --zone=%v", file, o.Origin)
+}
+
 func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, error) {
 	r := &masterReader{opts: o, emit: emit, origin: o.Origin, sum: Summary{Form: RFC1035}, roots: map[string]*os.Root{}}
 	r.fileTTL, r.hasFileTTL = min(o.Before.TTL, record.MaxTTL), o.Before.TTL != 0
@@ -75,9 +85,9 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	if r.zone.apex == "" {
 		err := &Error{
 			File: o.Name, Line: max(1, src.scanner.lines.line), Column: 1,
-			What: fmt.Sprintf("expected an SOA record before the end of the file, got none; "+
-				"for example: @ IN %s; to add records to an existing zone, run: eider record add -f %s",
-				example(record.TypeSOA), cmp.Or(o.Name, "FILE")),
+			What: fmt.Sprintf("expected an SOA record before the end of the file, got none; for example: @ IN %s; "+
+				"to add records to an existing zone, run: %s",
+				example(record.TypeSOA), addCommand(o)),
 		}
 		if o.onError == nil || !o.onError(err) {
 			return r.sum, err

@@ -14,6 +14,9 @@ import (
 // The arguments of a TXT form a single string, unless one contains a space: then each is a separate
 // string.
 func QuoteArgs(args []string) []string {
+	if strings.HasPrefix(args[0], "#") { // names are printed without this escape
+		args = append([]string{`\` + args[0]}, args[1:]...)
+	}
 	at := 1 + slices.IndexFunc(args[1:], func(w string) bool { _, is := ParseType(w); return is })
 	data := args[at+1:]
 	if at == 0 || len(data) == 0 || data[0] == `\#` || strings.HasPrefix(data[0], "[") {

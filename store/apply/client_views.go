@@ -287,16 +287,15 @@ func (b *batchState) replaceViewRRsets(prefix []byte, accepts func(key []byte) b
 	return changed
 }
 
-// markViewsChanged gives the zone a new serial and marks the name for signing. The journal does not
-// contain the changed RRsets, but each serial identifies one version of the zone, including its
-// views.
+// markViewsChanged gives the zone a new serial. The journal does not contain the changed RRsets, but
+// each serial identifies one version of the zone, including its views.
 func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
 	if z.isLoad {
 		return
 	}
 	z.needsSerial = true
 	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
-		b.signingScope.zone(z.apexKey).add(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
+		b.signingScope.zone(z.apexKey).count(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}
 }
 

@@ -155,7 +155,7 @@ func (b *batchState) finishZone(z *zoneState) bool {
 	if d.Signed && b.signingScope != nil {
 		touched := b.signingScope.zone(z.apexKey)
 		for i := range writes {
-			touched.add(b.signingScope, writes[i].key)
+			touched.count(b.signingScope, writes[i].key)
 		}
 	}
 	return true

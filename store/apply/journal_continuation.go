@@ -7,14 +7,13 @@ import (
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
 // maxCompared is the maximum number of RRsets that a load compares to generate a diff. Each takes
 // about 0.2 microseconds, during which other changes wait. If there are more, the previous content
-// is retained instead.
-const maxCompared = 10_000
+// is retained instead. Only tests change it: all nodes need the same value.
+var maxCompared = 10_000
 
 // continueJournal continues the journal of a zone in the content that this change has created. It
 // adds a diff from the previous content, or a new start if there is no such diff (Journal).
@@ -35,9 +34,6 @@ func (b *batchState) continueJournal(z *zoneState) {
 	if b.level >= level7 && z.previousContent != 0 {
 		previous = b.previousAttributes(z)
 		comparable = comparable && b.compareAttributes(previous, z)
-	}
-	if signed && b.signingScope != nil {
-		b.markContentForSigning(z, comparable)
 	}
 	if !comparable {
 		b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, Like: z.restoredSerial}
@@ -66,24 +62,6 @@ func (b *batchState) continueJournal(z *zoneState) {
 func (b *batchState) compareAttributes(previous journal.AttributeSource, z *zoneState) bool {
 	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
 	return previous.ID|current.ID == 0 || b.diff.CompareAttributes(previous, current, int(b.journalBounds(z.apexKey).Bytes), b.ch.restoring)
-}
-
-// markContentForSigning marks the RRsets of new content that may lack signatures, in addition to
-// those that compareContents has found: all of them if the comparison was incomplete, and signed
-// RRsets that ops of this change have modified.
-func (b *batchState) markContentForSigning(z *zoneState, compared bool) {
-	scope := b.signingScope.zone(z.apexKey)
-	scope.allTouched = scope.allTouched || !compared
-	for _, u := range b.ch.touchedIn(z.id) {
-		if u.had && record.Set(u.old).SigCount() > 0 {
-			scope.add(b.signingScope, u.key)
-		}
-	}
-	for key := range scan.SetsIn(b.tree.Root, layout.Maker, z.id) {
-		if _, _, t, _ := layout.SplitSet(key); t == record.TypeView { // reuseSignatures skips signatures in views
-			scope.add(b.signingScope, key)
-		}
-	}
 }
 
 // diffSinceRollback adds the effects of this change on restored content to b.diff. If they exceed
@@ -166,16 +144,6 @@ func (b *batchState) compareContents(z *zoneState) bool {
 		MaxBytes:   int(b.journalBounds(z.apexKey).Bytes),
 		MaxRRsets:  maxCompared,
 		Diff:       &b.diff,
-	}
-	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
-		touched := b.signingScope.zone(z.apexKey)
-		c.Differs = func(key []byte) {
-			if val, has := b.tree.Get(keyInContent(key, z.id)); has && record.Set(val).SigCount() > 0 {
-				touched.allTouched = true // they are new, and the signer checks them
-				return
-			}
-			touched.add(b.signingScope, key)
-		}
 	}
 	return c.Run(z.apexKey)
 }

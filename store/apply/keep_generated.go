@@ -40,9 +40,9 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 	case hasOwnDigest || b.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
 		k.room = 0 // any further record would invalidate the zone
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
-		k.room, k.signedInSteps = maxKeptWithNSEC3, true
+		k.room = maxKeptWithNSEC3
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC, z.id):
-		k.room, k.signedInSteps = maxKeptWithNSEC, true
+		k.room = maxKeptWithNSEC
 	}
 	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) { // the zone and those below it
 		k.keep(claimedSet{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
@@ -62,12 +62,11 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 
 // generatedKeeper is the state of keepGenerated.
 type generatedKeeper struct {
-	b             *batchState
-	z             *zoneState
-	root          *tree.Node // has the previous content, and the new one as it was loaded
-	classifier    record.Classifier
-	room          int // number of RRsets that may still be kept
-	signedInSteps bool
+	b          *batchState
+	z          *zoneState
+	root       *tree.Node // has the previous content, and the new one as it was loaded
+	classifier record.Classifier
+	room       int // number of RRsets that may still be kept
 }
 
 // keep copies the generated records of an RRset if they survive the load.
@@ -90,9 +89,6 @@ func (k *generatedKeeper) keep(s claimedSet, claims record.Claims) {
 		return // the load excludes it, for example by a DNAME record
 	}
 	k.room--
-	if scope := k.b.signingScope; scope != nil && k.signedInSteps {
-		scope.zone(k.z.apexKey).add(scope, layout.AppendSet(nil, layout.RRset, k.z.id, s.name, s.t))
-	}
 }
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/names"
@@ -151,7 +152,7 @@ func (b *batchState) loadAdd(op *record.Op) error {
 // loadSigned is loadAdd by the signer. A large load is signed in steps while it is open, as a zone
 // is.
 func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) error {
-	if z.loadInfo.Flags&record.OpSigner == 0 {
+	if z.loadInfo.Flags&record.OpSigner == 0 && b.level < record.SignedRestoreLevel { // its commit may restore the keys
 		return refuse(record.ReasonLoadNotSigned, z.apex)
 	}
 	switch {
@@ -212,7 +213,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if names.SetIn(b.tree.Root, load.id, load.apexKey, record.TypeNS) == nil {
 		return refuse(record.ReasonLoadNS, load.apex)
 	}
-	if err := b.checkSourcesSigned(&load, soa); err != nil {
+	if err := b.checkSourcesSigned(&load, soa); err != nil && !b.restoresKeys(load.apex) {
 		if b.level < level6 {
 			return err
 		}
@@ -265,6 +266,17 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	b.closeLoad(op.Load, 0)
 	b.setZone(next)
 	return nil
+}
+
+// restoresKeys reports whether the change restores the signing state and the policy of a zone. The
+// signatures in its load are then those of the cluster.
+func (b *batchState) restoresKeys(apex record.Name) bool {
+	sets := func(n record.ZoneSetting) bool {
+		return slices.ContainsFunc(b.ch.ops, func(op record.Op) bool {
+			return op.Kind == record.OpZoneSetting && op.Type == n && len(op.Data) > 0 && op.Owner.Equal(apex)
+		})
+	}
+	return b.level >= record.SignedRestoreLevel && sets(record.ZoneSigning) && sets(record.ZoneDNSSEC)
 }
 
 // loadAbort applies OpLoadAbort.

@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -23,6 +22,10 @@ type PreviewedEntry struct {
 	Changes int             // number of changes considered; the others should be in a later entry
 	Zones   []PreviewedZone // sorted by apex
 	Deleted []DeletedZone   // without record.OpLenient
+
+	// Split, unless it is 0, is the index of the first change that has to wait for the next entry,
+	// since it or an earlier one replaces or deletes a signed zone that both affect.
+	Split int
 }
 
 // PreviewedZone is a signed zone after the changes. It needs signing changes (record.SignedBy) in
@@ -32,8 +35,8 @@ type PreviewedZone struct {
 	ID             uint32 // of its content
 	Serial         uint32
 	First          int              // the first change that affects the zone
-	Touched        []dnssec.Touched // modified and removed RRsets, in key order
-	Whole          bool             // the content was created, loaded or restored, so any of it may lack signatures
+	Touched        []dnssec.Touched // RRsets that differ from the content for which the signatures were made, in key order
+	Whole          bool             // that content was not served with signatures, so any of it may lack them
 	Was            []byte           // record.ZoneDNSSEC before the changes; nil: the zone was not signed
 	Setting        []byte           // the same after the changes; nil: the zone will not be signed
 	dnssec.Content                  // after the changes
@@ -145,7 +148,7 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 
 // toPreviewedEntry returns the recorded effects between two roots.
 func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchState) *PreviewedEntry {
-	out := &PreviewedEntry{Changes: p.changeCount, Deleted: p.deleted}
+	out := &PreviewedEntry{Changes: p.changeCount, Deleted: p.deleted, Split: p.split}
 	slices.SortFunc(p.signedChanged, func(a, b signedZoneChange) int { return cmp.Compare(a.apexKey, b.apexKey) })
 	for i := range p.signedChanged {
 		apexKey := p.signedChanged[i].apexKey
@@ -156,7 +159,7 @@ func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 			ID:     v.ID,
 			Serial: v.Serial,
 			First:  recorded.first,
-			Whole:  recorded.allTouched,
+			Whole:  recorded.signingStarted,
 			root:   after,
 			key:    []byte(apexKey),
 			fork:   fork,
@@ -164,12 +167,7 @@ func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 		z.Content = scan.Reader{Root: after}.Content(v.ID)
 		z.Setting = z.ZoneSetting(record.ZoneDNSSEC)
 		z.Was, _ = before.Get(codec.AppendZoneSettingKey(nil, z.key, record.ZoneDNSSEC))
-		soa := record.AppendTypeKey([]byte(apexKey), record.TypeSOA)
-		recorded.touched[string(soa)] = struct{}{}
-		for _, key := range slices.Sorted(maps.Keys(recorded.touched)) {
-			_, name, t, _ := layout.SplitSet(append(make([]byte, layout.IDLen, layout.IDLen+len(key)), key...))
-			z.Touched = append(z.Touched, dnssec.Touched{Key: name, Type: t})
-		}
+		z.compareWithBase(before)
 		out.Zones = append(out.Zones, z)
 	}
 	return out

@@ -153,6 +153,7 @@ func (b *batchState) checkNamesUnchanged(p *record.Precondition, z *zoneState) e
 		return refuse(record.ReasonUnknownPre, p.Kind)
 	}
 	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(b.ch.ops, z.apex)
+	scope.ignoresSerial = b.level >= record.UndoLevel
 	serial, budget := z.serial, maxUnchangedDiffs
 	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 		prefix := layout.AppendID(nil, space, z.id)
@@ -180,6 +181,8 @@ type changeScope struct {
 	names map[record.Name]bool // in lower case
 	soa   bool
 	all   bool
+
+	ignoresSerial bool // a new serial alone does not affect the SOA record
 }
 
 func scopeOf(ops []record.Op, apex record.Name) changeScope {
@@ -200,7 +203,7 @@ func (s *changeScope) isAffectedBy(d *journal.Diff) bool {
 	d.DropSignatures()
 	isAffected := func(set record.RRset) bool {
 		if set.Type == record.TypeSOA || set.Type == record.TypeZONEMD { // they change with each serial
-			return s.soa
+			return s.soa && (!s.ignoresSerial || d.ChangesSOA())
 		}
 		return s.all || s.names[set.Owner.Lower()]
 	}

@@ -17,8 +17,8 @@ import (
 
 // maxReusedSets is the maximum number of RRsets in a zone whose signatures one change reuses. Each
 // takes about 2 microseconds, during which other changes wait. Larger loads reuse signatures in
-// steps while they are open.
-const maxReusedSets = 100_000
+// steps while they are open. Only tests change it: all nodes need the same value.
+var maxReusedSets = 100_000
 
 // MaxReusedNames is the maximum number of names for which one op reuses signatures in an open load.
 // This takes about 20 ms.
@@ -37,13 +37,13 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 			b.tree.Delete(key)
 		}
 	}
-	if scan.HasSets(before, layout.NSEC, z.id) || scan.HasSets(before, layout.NSEC3, z.id) {
+	if hasChain(before, z.id) {
 		return // it was signed when it was retained, or while the load was open
 	}
 	if hasMoreThan(before, z.previousContent, maxReusedSets) || hasMoreThan(before, z.id, maxReusedSets) {
 		return
 	}
-	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
+	for _, space := range chainSpaces {
 		b.deleteSpace(space, z.id)
 		for key, set := range scan.SetsIn(before, space, z.previousContent) {
 			b.tree.Put(keyInContent(key, z.id), set)

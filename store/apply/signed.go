@@ -39,9 +39,6 @@ func (b *batchState) setSigning(z *zoneState, value []byte) {
 		b.startOwnSerials(z)
 		b.counters.Signed++
 		z.signingStarted = true
-		if b.signingScope != nil { // the same entry may have loaded and signed it before
-			b.signingScope.zone(z.apexKey).allTouched = true
-		}
 	} else if old != nil && value == nil {
 		b.counters.Signed--
 		z.signingEnded = true
@@ -214,12 +211,16 @@ func (b *batchState) recordSignedZones() error {
 			continue
 		}
 		m := b.changedSignedZone(z.apexKey)
+		isSigned := m != nil || z.signingEnded || b.clusterSigns(z.apexKey)
+		if isSigned && b.signingScope != nil {
+			b.signingScope.recordChange(z)
+		}
 		switch {
 		case z.deleted:
 			b.signedChanged = slices.DeleteFunc(b.signedChanged, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
 		case m != nil:
 			*m = signedZoneChange{apexKey: m.apexKey}
-		case z.signingEnded || b.clusterSigns(z.apexKey):
+		case isSigned:
 			b.signedChanged = append(b.signedChanged, signedZoneChange{apexKey: string(z.apexKey)})
 		}
 	}

@@ -25,6 +25,7 @@ type signingScope struct {
 	changeCount        int                     // number of previewed changes
 	signatures         int                     // estimated number of signatures
 	previousSignatures int                     // the same without the last change
+	split              int                     // PreviewedEntry.Split
 	deleted            []DeletedZone
 }
 
@@ -33,10 +34,11 @@ func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
 }
 
 type touchedZone struct {
-	first      int
-	allTouched bool
-	touched    map[string]struct{} // keys of RRsets without key space and id
-	names      map[string]bool
+	first          int                 // index of the first change
+	signingStarted bool                // it may have other keys now
+	replaced       bool                // its content was replaced or deleted, or its signing started
+	counted        map[string]struct{} // keys of RRsets without key space and id
+	names          map[string]bool
 }
 
 // startChange is called before each change. It returns false if the entry is full.
@@ -52,24 +54,36 @@ func (p *signingScope) startChange() bool {
 func (p *signingScope) zone(apexKey []byte) *touchedZone {
 	z := p.zones[string(apexKey)]
 	if z == nil {
-		z = &touchedZone{first: p.changeCount - 1, touched: make(map[string]struct{}), names: make(map[string]bool)}
+		z = &touchedZone{first: p.changeCount - 1, counted: make(map[string]struct{}), names: make(map[string]bool)}
 		p.zones[string(apexKey)] = z
 		p.signatures++ // for the SOA
 	}
 	return z
 }
 
-// add records a modified RRset by its key. It needs a signature. Its name and the previous one each
-// need an NSEC or NSEC3 record.
-func (z *touchedZone) add(p *signingScope, key []byte) {
+// recordChange records that the current change affects a signed zone. A version is signed only at
+// the end of its entry. If it were retained before that, it would keep outdated signatures, and
+// compareWithBase would take them for valid.
+func (p *signingScope) recordChange(z *zoneState) {
+	touched := p.zone(z.apexKey)
+	touched.signingStarted = touched.signingStarted || z.signingStarted
+	touched.replaced = touched.replaced || z.created || z.deleted || z.signingStarted
+	if current := p.changeCount - 1; touched.replaced && touched.first < current && p.split == 0 {
+		p.split = current
+	}
+}
+
+// count adds a modified RRset to the estimate, by its key. It needs a signature. Its name and the
+// previous one each need an NSEC or NSEC3 record.
+func (z *touchedZone) count(p *signingScope, key []byte) {
 	if _, _, t, _ := layout.SplitSet(key); t.IsAddressSource() {
-		return // the generated records are recorded separately
+		return // the generated records are counted separately
 	}
 	key = key[layout.IDLen:]
-	if _, known := z.touched[string(key)]; known {
+	if _, known := z.counted[string(key)]; known {
 		return
 	}
-	z.touched[string(key)] = struct{}{}
+	z.counted[string(key)] = struct{}{}
 	p.signatures++
 	if name := key[:len(key)-3]; !z.names[string(name)] {
 		z.names[string(name)] = true

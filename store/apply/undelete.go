@@ -127,9 +127,6 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	if ownSerials && (last != serial || !b.externallySigned(apexKey, soa)) {
 		serial = b.nextSerial(apexKey, last, serial, b.externallySigned(apexKey, soa))
 	}
-	if b.signingScope != nil && b.clusterSigns(apexKey) {
-		b.signingScope.zone(apexKey).allTouched = true
-	}
 	z := zoneState{id: k.ID, apex: k.Apex, apexKey: apexKey, serial: k.Serial, changed: true, signedRoot: signedRoot}
 	if k.ID != newest.ID {
 		z.created, z.serial, z.previousContent, z.previousSerial, z.restoredSerial = true, serial, newest.ID, newest.Serial, k.Serial

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -107,8 +108,8 @@ func Open(path, dir string) (f *File, err error) {
 	}
 	defer in.Close()
 	if info, err := in.Stat(); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: eider cluster recover %s",
-			path, path)
+		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: %s",
+			path, suggest.Command("eider cluster recover %v", path))
 	}
 	f = &File{}
 	if f.dir, err = os.MkdirTemp(dir, "eider-backup-"); err != nil {

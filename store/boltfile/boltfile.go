@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math"
 	"os"
 	"syscall"
 
@@ -73,6 +74,9 @@ type walker struct {
 	visited []uint64 // bitmap of pages
 	fn      Func
 	path    []byte // path of the current bucket, as passed to fn
+
+	leaves    leafMode
+	leafDepth int // of all leaves of the current bucket; 0 until the first one was read
 }
 
 // Func is called for every key of every bucket, in order. bucket is the path from the root, with a
@@ -85,6 +89,10 @@ func Walk(path string, fn Func) (Info, error) { return WalkOn(disk.System{}, pat
 
 // WalkOn is like Walk, but opens the file on d.
 func WalkOn(d disk.Disk, path string, fn Func) (Info, error) {
+	return walkPath(d, path, &walker{fn: fn})
+}
+
+func walkPath(d disk.Disk, path string, w *walker) (Info, error) {
 	f, err := d.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return Info{}, err
@@ -100,25 +108,35 @@ func WalkOn(d disk.Disk, path string, fn Func) (Info, error) {
 	if err := lock(disk.Of(f)); err != nil {
 		return Info{}, err
 	}
-	w := &walker{r: f, size: uint64(info.Size()), fn: fn}
+	w.r, w.size = f, uint64(info.Size())
 	if err := w.walk(); err != nil {
-		if errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = fmt.Errorf("%w: %w", ErrDamaged, err)
-		}
-		return Info{}, err
+		return Info{}, asDamage(err)
 	}
 	return w.Info, nil
+}
+
+// asDamage wraps ErrDamaged around a read error that means that data is lost.
+func asDamage(err error) error {
+	if errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return err
 }
 
 // CheckMeta returns ErrDamaged if f has no valid meta page. In that case bbolt's DB.Begin would
 // panic and never release its lock. CheckMeta returns nil if it cannot examine f, for example
 // because f is closed.
 func CheckMeta(f *os.File) error {
-	info, err := f.Stat()
-	if err != nil {
+	w := &walker{r: f, size: math.MaxUint64}
+	_, _, err := w.readMeta()
+	info, statErr := f.Stat() // afterwards, since a concurrent commit may enlarge the file
+	if statErr != nil {
 		return nil //nolint:nilerr // as above
 	}
-	_, _, err = (&walker{r: f, size: uint64(info.Size())}).readMeta()
+	if err == nil {
+		w.size = uint64(info.Size())
+		err = w.checkSize()
+	}
 	if errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -156,6 +174,9 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 	}
 	found := 0
 	for _, at := range offsets {
+		if found > 0 && at != int64(w.PageSize) {
+			continue
+		}
 		m := make([]byte, metaLength)
 		if _, err := w.r.ReadAt(m, at); err != nil {
 			if errors.Is(err, io.EOF) {
@@ -181,10 +202,14 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 		return 0, 0, fmt.Errorf("%w: neither of its meta pages is valid", ErrDamaged)
 	}
 	w.OneMeta = found == 1
+	return root, freelist, w.checkSize()
+}
+
+func (w *walker) checkSize() error {
 	if w.Pages > w.size/uint64(w.PageSize) {
-		return 0, 0, fmt.Errorf("%w: %w: it has %d bytes, but needs %d pages of %d", ErrDamaged, ErrTruncated, w.size, w.Pages, w.PageSize)
+		return fmt.Errorf("%w: %w: it has %d bytes, but needs %d pages of %d", ErrDamaged, ErrTruncated, w.size, w.Pages, w.PageSize)
 	}
-	return root, freelist, nil
+	return nil
 }
 
 // readPage reads a page with its overflow pages and marks them as visited.
@@ -201,14 +226,8 @@ func (w *walker) readPage(id uint64) ([]byte, error) {
 		return nil, damaged(id, "has the ID %d", storedID)
 	}
 	span := uint64(binary.LittleEndian.Uint32(p[12:])) + 1
-	if span > w.Pages-id || span*uint64(w.PageSize) > maxSpan {
-		return nil, damaged(id, "has an invalid length of %d pages", span)
-	}
-	for i := id; i < id+span; i++ {
-		if w.visited[i/64]>>(i%64)&1 != 0 {
-			return nil, damaged(i, "is used twice")
-		}
-		w.visited[i/64] |= 1 << (i % 64)
+	if err := w.visit(id, span); err != nil {
+		return nil, err
 	}
 	if span > 1 {
 		full := make([]byte, span*uint64(w.PageSize))
@@ -220,10 +239,27 @@ func (w *walker) readPage(id uint64) ([]byte, error) {
 	return p, nil
 }
 
+// visit marks a page with its overflow as visited.
+func (w *walker) visit(id, span uint64) error {
+	if span > w.Pages-id || span*uint64(w.PageSize) > maxSpan {
+		return damaged(id, "has an invalid length of %d pages", span)
+	}
+	for i := id; i < id+span; i++ {
+		if w.visited[i/64]>>(i%64)&1 != 0 {
+			return damaged(i, "is used twice")
+		}
+		w.visited[i/64] |= 1 << (i % 64)
+	}
+	return nil
+}
+
 // walkTree walks the subtree at page id, whose keys must be in [low, high). nil means unbounded.
 func (w *walker) walkTree(id uint64, low, high []byte, depth int) error {
 	if depth > maxDepth {
 		return damaged(id, "is more than %d deep", maxDepth)
+	}
+	if w.leaves != wholeLeaves && len(w.path) > 0 && depth == w.leafDepth {
+		return w.skipLeaf(id)
 	}
 	p, err := w.readPage(id)
 	if err != nil {
@@ -243,6 +279,7 @@ func (w *walker) walkPage(id uint64, p, low, high []byte, depth int) error {
 		}
 		return w.walkBranch(id, p, count, low, high, depth)
 	}
+	w.leafDepth = depth
 	return w.walkLeaf(id, p, count, low, high, depth)
 }
 
@@ -328,6 +365,7 @@ func (w *walker) walkBucket(id uint64, name, val []byte, depth int) error {
 		return damaged(id, "has a bucket that is truncated or nested too deeply")
 	}
 	length := len(w.path)
+	w.leafDepth = 0
 	w.path = append(append(w.path, '/'), name...)
 	defer func() { w.path = w.path[:length] }()
 	root := binary.LittleEndian.Uint64(val)

@@ -114,6 +114,8 @@ type link struct {
 	key    []byte // of the NSEC3
 	bitmap []byte
 	exists bool // the name needs an NSEC3
+
+	isOrphan bool // a Pass has found no name for the NSEC3
 }
 
 // addLinks queues a name and the empty non-terminals above it for updateNSEC3Chain. s.nodes must
@@ -121,6 +123,9 @@ type link struct {
 func (s *signing) addLinks(key []byte, kind nameKind, scope linkScope) {
 	if scope != noLinks {
 		s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
+	}
+	if scope == ownLink && s.nsec3At(key) != nil { // Pass identifies an orphan by its owner
+		s.links = append(s.links, link{key: key, isOrphan: true})
 	}
 	if scope != allLinks {
 		return
@@ -156,11 +161,11 @@ type gap struct{ first, last []byte }
 
 // updateNSEC3Chain updates the NSEC3 records of the queued names and of their predecessors.
 func (s *signing) updateNSEC3Chain() {
-	if len(s.links) == 0 {
+	links := s.confirmOrphans(s.links)
+	s.links = nil
+	if len(links) == 0 {
 		return
 	}
-	links := s.links
-	s.links = nil
 	slices.SortFunc(links, func(a, b link) int { return bytes.Compare(a.key, b.key) })
 	links = slices.CompactFunc(links, func(a, b link) bool { return bytes.Equal(a.key, b.key) })
 	gaps := make([]gap, len(links))

@@ -21,10 +21,13 @@ type Pass struct {
 	Hidden bool
 
 	cursor   []byte // of the walk
-	walked   bool   // only deferred links remain
+	walked   bool   // only deferred links and orphans remain
 	records  int    // number of records visited
 	deferred []deferredLink
 	names    []byte // keys of the deferred names without the apex, each after its length
+
+	searched bool     // the chain was searched for orphans, which is the last phase
+	orphans  [][]byte // keys of those that remain
 }
 
 // deferredLink is a name whose NSEC3 is due.
@@ -35,7 +38,8 @@ type deferredLink struct {
 
 // Step returns about limit due RRsets, or none if it has visited many names without finding any.
 // done reports whether the pass is complete, in which case the next step starts another one. An
-// NSEC3 record is identified by the name that it belongs to.
+// NSEC3 record is identified by the name that it belongs to, or by its owner if that name does not
+// exist.
 func (p *Pass) Step(z *Zone, c Content, now int64, limit int) (due []Touched, done bool) {
 	s, err := z.newSigning(c, now, math.MaxInt)
 	if err != nil {
@@ -47,7 +51,11 @@ func (p *Pass) Step(z *Zone, c Content, now int64, limit int) (due []Touched, do
 	} else {
 		due = p.walk(s, limit)
 	}
-	done = p.walked && len(p.deferred) == 0
+	isWalkDone := p.walked && len(p.deferred) == 0
+	if isWalkDone && len(due) == 0 {
+		due = p.takeOrphans(s, max(limit, minOrphansPerStep))
+	}
+	done = isWalkDone && (s.param == nil || p.searched && len(p.orphans) == 0)
 	if done {
 		*p = Pass{Hidden: p.Hidden}
 	}
@@ -117,5 +125,18 @@ func (p *Pass) takeDeferred(apex []byte, limit int) []Touched {
 		due[i] = Touched{Key: append(bytes.Clone(apex), name...), Type: record.TypeNSEC3}
 	}
 	p.deferred = p.deferred[len(due):]
+	return due
+}
+
+// takeOrphans removes and returns up to limit orphans. The first call searches for them.
+func (p *Pass) takeOrphans(s *signing, limit int) []Touched {
+	if !p.searched {
+		p.searched, p.orphans = true, s.findOrphans()
+	}
+	due := make([]Touched, min(limit, len(p.orphans)))
+	for i := range due {
+		due[i] = Touched{Key: p.orphans[i], Type: record.TypeNSEC3}
+	}
+	p.orphans = p.orphans[len(due):]
 	return due
 }

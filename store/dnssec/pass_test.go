@@ -2,6 +2,7 @@ package dnssec_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -114,5 +115,67 @@ func TestPassRepairsAServedChainWithItsName(t *testing.T) {
 	checked := validator.Zone{Content: c, Apex: apex, Now: testTime}
 	if problems := checked.Check(&validator.Signing{Ops: ops, Most: 1000}); len(ops) == 0 || len(problems) > 0 {
 		t.Errorf("%d ops with the problems %v", len(ops), problems)
+	}
+}
+
+// Each step has to pass validation, although the rest of the zone is still damaged.
+func TestPassRepairsAnyDamage(t *testing.T) {
+	params := testZone(t)
+	rapid.Check(t, func(rt *rapid.T) {
+		z := *params
+		z.Denial = dnssec.Denial(rapid.IntRange(0, 2).Draw(rt, "denial"))
+		c := zoneOf(t, minimalZone)
+		edit(rt, c, rapid.IntRange(0, 20).Draw(rt, "size"))
+		signAllDue(t, &z, c, testTime)
+		for _, changed := range edit(rt, c, rapid.IntRange(0, 6).Draw(rt, "unsigned changes")) {
+			owner, _ := record.NameFromKey(changed.Key)
+			set := c.rrset(owner, changed.Type)
+			set.Sigs = nil
+			c.put(owner, set)
+		}
+		for _, set := range slices.Collect(c.sets) {
+			switch damage := rapid.IntRange(0, 15).Draw(rt, "damage"); {
+			case damage == 15 && (set.Type == record.TypeNSEC || set.Type == record.TypeNSEC3):
+				set.Data = nil
+			case damage == 14, set.Type == record.TypeSOA: // edit has changed the serial
+				set.Sigs = nil
+			}
+			c.put(set.Owner, set)
+		}
+		limit := rapid.IntRange(1, 8).Draw(rt, "limit")
+		var p dnssec.Pass
+		for done := false; !done; {
+			var ops []record.Op
+			ops, done = passStep(t, &p, &z, c, limit)
+			checked := validator.Zone{Content: freeze(c), Apex: apex, Now: testTime}
+			if problems := checked.Check(&validator.Signing{Ops: ops, Most: 1000}); len(problems) > 0 {
+				rt.Fatalf("a step is refused: %v\n%s", problems, c.text(t, apex))
+			}
+			c.apply(t, ops)
+		}
+		fromScratch := unsignedCopy(t, &z, c)
+		signAllDue(t, &z, fromScratch, testTime)
+		if !equal(c, fromScratch) {
+			rt.Fatalf("repaired:\n%s\nfrom scratch:\n%s", c.text(t, apex), fromScratch.text(t, apex))
+		}
+	})
+}
+
+func TestPassKeepsNSEC3OfNameThatReturns(t *testing.T) {
+	z := testZone(t)
+	z.Denial = dnssec.NSEC3
+	c := zoneOf(t, minimalZone)
+	owner, set := record.MustName("a.b.example."), record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{10, 0, 0, 1}}}
+	c.put(owner, set)
+	signAllDue(t, z, c, testTime)
+	complete := c.clone()
+	c.put(owner, record.RRset{Type: record.TypeA})
+	due, _ := new(dnssec.Pass).Step(z, freeze(c), testTime, 100)
+	if len(due) != 2 {
+		t.Fatalf("due: %v, want the NSEC3 records of the name and of its empty non-terminal", due)
+	}
+	ops, err := z.SignDue(freeze(complete), nil, due, testTime, 100)
+	if err != nil || slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNSEC3 }) {
+		t.Errorf("the chain was changed: %v %v", ops, err)
 	}
 }

@@ -176,12 +176,8 @@ func (s *signing) appendDescendants(list []candidate, key []byte) []candidate {
 			return list
 		}
 	}
-	at := key
-	for n := 0; n <= s.limit; n++ { // each needs an update, so more would exceed the limit
-		at = s.c.After(OfData, at, nil)
-		if at == nil || !bytes.HasPrefix(at, key) {
-			break
-		}
+	// The limit does not bound the list: glue, and delegations with opt-out, need no update.
+	for at := s.c.After(OfData, key, nil); at != nil && bytes.HasPrefix(at, key); at = s.c.After(OfData, at, nil) {
 		list = append(list, candidate{key: at})
 	}
 	return list

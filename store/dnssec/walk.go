@@ -8,8 +8,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxWalk is the maximum number of names in one step of a walk. It takes about 20 ms.
-const maxWalk = 10_000
+// maxWalk is the maximum number of names in one step of a walk. It takes about 20 ms. Only tests
+// change it.
+var maxWalk = 10_000
 
 // Due performs one step of a walk over the zone. It returns, in key order, the RRsets that Sign
 // must update: those with missing or due signatures, signatures of inactive keys, or a missing,
@@ -45,14 +46,15 @@ func CursorKey(cursor []byte) []byte {
 	return cursor[1:]
 }
 
-// takePending appends the RRsets for which s has queued work at a name, and clears the queue.
+// takePending appends the RRsets for which s has queued work at a name, and clears the queue. The
+// type VIEW is repeated for each RRset of a view or weighted address, so that limits count them.
 func (s *signing) takePending(touched []Touched, key []byte) []Touched {
 	if len(s.sets)+len(s.ops) == 0 {
 		return touched
 	}
 	key = bytes.Clone(key)
 	add := func(t record.Type) {
-		if n := len(touched); n == 0 || touched[n-1].Type != t || !bytes.Equal(touched[n-1].Key, key) {
+		if n := len(touched); n == 0 || t == record.TypeView || touched[n-1].Type != t || !bytes.Equal(touched[n-1].Key, key) {
 			touched = append(touched, Touched{Key: key, Type: t})
 		}
 	}

@@ -39,6 +39,7 @@ type Options struct {
 	NoSync bool      // folds are not synced
 	// LowMemory makes each fold remove the pages of the file from the resident set.
 	LowMemory bool
+	ReadOnly  bool // the file must exist, and folds fail
 
 	// Check validates a value whose checksum is correct. It must be safe for concurrent use.
 	Check func(key, val []byte) error
@@ -83,7 +84,7 @@ func Open(path string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := removeLeftovers(o.Disk, path); err != nil { // safe now that this process holds the lock
+	if err := removeLeftovers(o.Disk, path); err != nil && !o.ReadOnly { // safe now that this process holds the lock
 		db.Close()
 		return nil, err
 	}
@@ -157,6 +158,9 @@ const checkEvery = 1 << 14
 // garbage, in order. The returned tree is the base for the next fold.
 func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree, Meta, error) {
 	t, m, err := f.read(ctx, f.db.Load(), each)
+	if err == nil {
+		err = f.db.Load().checkPages()
+	}
 	if err != nil {
 		return tree.Tree{}, Meta{}, fmt.Errorf("load store file %s: %w", f.path, err)
 	}

@@ -33,6 +33,9 @@ const (
 // If the commit fails, the file keeps the previous state. Fold then reopens it, since a bbolt
 // handle is unreliable after a failed sync, and returns the error.
 func (f *File) Fold(to State) (written int, err error) {
+	if err := f.checkPath(); err != nil {
+		return 0, err
+	}
 	if err := f.SyncName(); err != nil {
 		return 0, err
 	}

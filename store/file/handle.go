@@ -51,9 +51,10 @@ func openFile(path string, o Options) (db *handle, err error) {
 	db.DB, err = bbolt.Open(path, 0o600, &bbolt.Options{
 		OpenFile:        open,
 		Timeout:         lockTimeout,
-		InitialMmapSize: mmapSize,
+		InitialMmapSize: boltfile.MapSize(mmapSize),
 		FreelistType:    bbolt.FreelistMapType,
 		NoSync:          o.NoSync,
+		ReadOnly:        o.ReadOnly,
 		PreLoadFreelist: true,
 		NoStatistics:    true,
 	})
@@ -112,6 +113,15 @@ func (h *handle) checkMeta() error {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil
+}
+
+// checkPages returns ErrDamaged for damage that only a write would find, too late to recover.
+func (h *handle) checkPages() error {
+	err := boltfile.CheckPages(h.file)
+	if errors.Is(err, boltfile.ErrDamaged) {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return err
 }
 
 // checkFileLength refuses a file that is shorter than its newest meta page declares. bbolt does not

@@ -6,7 +6,26 @@ import (
 	"fmt"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/eider-dns/eider/store/disk"
 )
+
+// CheckStructure returns ErrDamaged if the file was deleted or replaced, or for damage that Load
+// refuses and Scrub does not see, such as a wrong free list.
+func (f *File) CheckStructure() error {
+	if err := f.db.Load().checkPages(); errors.Is(err, ErrDamaged) {
+		return fmt.Errorf("verify store file %s: %w", f.path, err)
+	}
+	return f.checkPath()
+}
+
+// checkPath returns ErrDamaged and disk.ErrReplaced if the file was deleted or replaced.
+func (f *File) checkPath() error {
+	if err := disk.CheckPath(f.db.Load().file, f.path); err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return nil
+}
 
 // Scrub verifies the checksums, order, number and sum of all keys in a read transaction, which
 // blocks nothing. It returns ErrDamaged for any mismatch. It cannot detect damage in pages without

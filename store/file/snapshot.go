@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"syscall"
 
 	"go.etcd.io/bbolt"
 
@@ -64,7 +66,12 @@ func (f *File) SnapshotOf(state State) (*Copy, error) {
 
 // spool returns a temporary file with the content that write gives it.
 func (f *File) spool(write func(disk.File, *Copy) error) (*Copy, error) {
-	spool, err := f.o.Disk.OpenFile(f.path+spoolSuffix+rand.Text(), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	const flags = os.O_CREATE | os.O_EXCL | os.O_RDWR
+	path := f.path + spoolSuffix + rand.Text()
+	spool, err := f.o.Disk.OpenFile(path, flags, 0o600)
+	if errors.Is(err, syscall.EROFS) { // a backup can still save the data of a failing disk
+		spool, err = f.o.Disk.OpenFile(filepath.Join(os.TempDir(), filepath.Base(path)), flags, 0o600)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("create spool file: %w", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/eider-dns/eider/store/tree"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -39,4 +41,36 @@ func verifyValue(key, stored []byte) (val []byte, crc uint32, err error) {
 		return nil, 0, fmt.Errorf("%w: the value of key %x has checksum %08x, not %08x", ErrDamaged, key, got, crc)
 	}
 	return val, crc, nil
+}
+
+// Sum computes the Meta.Sum of a state from all its keys. It calls proceed for each key, and
+// returns an incomplete sum if that returns false.
+func Sum(root *tree.Node, proceed func() bool) (total uint64) {
+	var c tree.Cursor
+	var key, val []byte
+	for ok := c.First(root); ok && proceed(); ok = c.Next() {
+		key, val = c.Read(key)
+		total += mixCRC(sum(key, val))
+	}
+	return total
+}
+
+// ExpectedSum returns a function that derives the Meta.Sum of a state from that of the file, and from
+// the keys in which the two differ. Unlike Sum, it is not affected if other keys have changed in
+// memory since they were written. The function may be called at any time.
+func (f *File) ExpectedSum() func(root *tree.Node) uint64 {
+	folded, foldedSum := f.folded, f.sum
+	return func(root *tree.Node) uint64 {
+		total := foldedSum
+		_ = tree.Diff(folded, root, func(key, oldVal, val []byte, had, has bool) error { // never fails
+			if had {
+				total -= mixCRC(sum(key, oldVal))
+			}
+			if has {
+				total += mixCRC(sum(key, val))
+			}
+			return nil
+		})
+		return total
+	}
 }

@@ -3,6 +3,7 @@ package names
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,12 +12,26 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Check compares the index with root, for tests. Every name and zone must occur once with its data.
-// Any other entries must be garbage of deleted contents.
+var errStopped = errors.New("stopped")
+
+// Check is Verify for tests. It also checks the size of the buckets.
 func (n *Index) Check(root *tree.Node) error {
+	size := 0
+	n.EachBucket(func(b []byte) { size += len(b) })
+	if size > int(n.buckets)*bucketSize {
+		return fmt.Errorf("%d bytes in %d buckets", size, n.buckets)
+	}
+	return n.Verify(root, func() bool { return true })
+}
+
+// Verify compares the index with root. Every name and zone must occur once with its data. Any other
+// entries must be garbage of deleted contents. It calls proceed for each name and bucket, and returns
+// an error if that returns false.
+func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 	if n.empty {
 		return nil // views use the tree
 	}
+	var buf []byte
 	want, zones := 0, 0
 	live := map[uint32]bool{0: true}
 	var err error
@@ -27,12 +42,15 @@ func (n *Index) Check(root *tree.Node) error {
 		zones++
 		var d record.Depths
 		for name, sets := range EachNameOf(root, id, len(apex)) {
+			if !proceed() {
+				return errStopped
+			}
 			d = depthsWith(d, name, sets)
 			if slices.Contains(n.pending, id) {
 				continue // its names are pending, so none may be indexed
 			}
 			want++
-			if problem := n.checkName(id, name, sets); problem != nil {
+			if problem := n.checkName(id, name, sets, &buf); problem != nil {
 				err = problem
 			}
 		}
@@ -43,10 +61,12 @@ func (n *Index) Check(root *tree.Node) error {
 	if listed := zones <= maxListedZones; listed != (n.zoneList != nil) || listed && len(n.zoneList) != zones {
 		err = fmt.Errorf("the list has %d zones, want %d", len(n.zoneList), zones)
 	}
-	got, size := 0, 0
+	got := 0
 	for b := range n.buckets {
+		if !proceed() {
+			return errStopped
+		}
 		p := n.bucket(b)
-		size += len(p)
 		for i := range p.count() {
 			id, key := p.zoneOf(i), p.keyOf(i)
 			if bucketIndex(hashName(key), n.buckets) != b {
@@ -57,29 +77,27 @@ func (n *Index) Check(root *tree.Node) error {
 			}
 		}
 	}
-	switch {
-	case err != nil:
-	case got != want:
+	if err == nil && got != want {
 		err = fmt.Errorf("%d names and zones in the index, want %d", got, want)
-	case size > int(n.buckets)*bucketSize:
-		err = fmt.Errorf("%d bytes in %d buckets", size, n.buckets)
 	}
 	return err
 }
 
-// checkName compares the entry of a name with its RRsets.
-func (n *Index) checkName(id uint32, name []byte, sets []record.TypeSet) error {
+// checkName compares the entry of a name with its RRsets. It reuses buf.
+func (n *Index) checkName(id uint32, name []byte, sets []record.TypeSet, buf *[]byte) error {
 	h := hashName(name)
 	p := n.bucket(bucketIndex(h, n.buckets))
 	i, _ := p.find(h, id, name)
 	if i < 0 {
 		return fmt.Errorf("content %d: %q is not in the index", id, name)
 	}
-	if bytes.HasPrefix(p[p.start(i):], appendEntryHeader(nil, id, name, moreInTree)) {
+	*buf = appendEntryHeader((*buf)[:0], id, name, moreInTree)
+	if bytes.HasPrefix(p[p.start(i):], *buf) {
 		return nil // all sets are only in the tree
 	}
-	if e := appendNameEntry(nil, id, name, sets); !p.entryEquals(i, e) {
-		return fmt.Errorf("content %d: %q has other sets in the index: %q, want %q", id, name, p[p.start(i):p.start(i+1)], e)
+	*buf = appendNameEntry((*buf)[:0], id, name, sets)
+	if !p.entryEquals(i, *buf) {
+		return fmt.Errorf("content %d: %q has other sets in the index: %q, want %q", id, name, p[p.start(i):p.start(i+1)], *buf)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ const MaxBy = 255
 const MaxChangeReason = 2048
 
 // maxAttribution is the maximum size of an encoded Attribution in bytes.
-const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + trialIDLen + maxChangeRef
+const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + trialIDLen + maxChangeRef + MaxDetails
 
 // Attribution is what the history knows about a change, apart from its effect.
 type Attribution struct {
@@ -30,6 +30,10 @@ type Attribution struct {
 	Undoes string  // the change that this one undoes: a TrialID or a ChangeRef
 	Partly bool    // with Undoes: some of its effects remain
 
+	// Details describes an undo, as encoded by cluster/history, from UndoLevel on. It names other changes
+	// and zones, so String omits it.
+	Details string
+
 	// FromText is set if the fields were parsed from the text of an earlier feature level, where a
 	// reason can imitate them. It is not encoded.
 	FromText bool
@@ -37,7 +41,7 @@ type Attribution struct {
 
 // Attribution returns the parts of the attribution that the proposer of c states.
 func (c *Change) Attribution() Attribution {
-	return Attribution{Author: c.By, Reason: c.Reason, Undoes: c.Undoes, Partly: c.Partly}
+	return Attribution{Author: c.By, Reason: c.Reason, Undoes: c.Undoes, Partly: c.Partly, Details: c.Details}
 }
 
 // String returns the author and the reason, for display.
@@ -70,12 +74,18 @@ func Shorten(text string, size int) string {
 }
 
 // fields returns the encoded fields in their order.
-func (a *Attribution) fields() [5]*string {
-	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.Trial, &a.Undoes}
+func (a *Attribution) fields() [len(fieldBits)]*string {
+	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.Trial, &a.Undoes, &a.Details}
 }
 
-// attributionPartly is the bit for Attribution.Partly, after those of the fields.
-const attributionPartly = 1 << 5
+// The bits for Attribution.Partly and for the last field.
+const (
+	attributionPartly  = 1 << 5
+	attributionDetails = 1 << 6
+)
+
+// fieldBits has the bit for each of the fields.
+var fieldBits = [...]byte{1 << 0, 1 << 1, 1 << 2, 1 << 3, 1 << 4, attributionDetails}
 
 // Append appends the encoding of a: one bit for each field that is not empty, and then the length
 // and text of these fields.
@@ -87,7 +97,7 @@ func (a *Attribution) Append(dst []byte) []byte {
 	}
 	for i, field := range a.fields() {
 		if *field != "" {
-			dst[present] |= 1 << i
+			dst[present] |= fieldBits[i]
 			dst = append(binary.AppendUvarint(dst, uint64(len(*field))), *field...)
 		}
 	}
@@ -106,13 +116,13 @@ func CutAttribution(b []byte) (a Attribution, rest []byte, ok bool) {
 }
 
 // splitAttribution is CutAttribution without allocations.
-func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
-	if len(b) == 0 || b[0] >= 2*attributionPartly {
+func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok bool) {
+	if len(b) == 0 || b[0] >= 2*attributionDetails {
 		return texts, nil, false
 	}
 	rest = b[1:]
 	for i := range texts {
-		if b[0]&(1<<i) == 0 {
+		if b[0]&fieldBits[i] == 0 {
 			continue
 		}
 		size, n := binary.Uvarint(rest)
@@ -129,7 +139,8 @@ func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
 func (a *Attribution) isValidInChange() bool {
 	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
 	validUndo := a.Undoes == "" && !a.Partly || isTrialID(a.Undoes) || isChangeRef(a.Undoes)
-	return validReason && validUndo && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
+	validDetails := a.Details == "" || a.Undoes != "" && len(a.Details) <= MaxDetails
+	return validReason && validUndo && validDetails && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
 }
 
 // maxChangeRef is the maximum length of a ChangeRef in bytes.

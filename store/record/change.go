@@ -288,6 +288,9 @@ const (
 	SettingRevocations Setting = 14
 	// SettingKeytabs is the version counter of keytab entries.
 	SettingKeytabs Setting = 15
+	// SettingClockGaps lists the periods that steps of the agreed time have skipped, as encoded by
+	// nameserver/signer.
+	SettingClockGaps Setting = 16
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000
@@ -386,6 +389,8 @@ type Change struct {
 	Undoes string // the change that this one undoes: a TrialID (UndoReason) or a ChangeRef
 	Partly bool   // with Undoes: some of its effects remain
 
+	Details string // with Undoes: see Attribution; it requires UndoLevel
+
 	// Level is the feature level that the change requires, if that is 7 or higher. Otherwise it is
 	// 0. Code that adds a value which earlier levels do not support sets it.
 	Level uint16
@@ -467,6 +472,13 @@ type Result struct {
 	Reason string      // the reason for a refusal, or a warning; empty if Coded is set
 	Coded  string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
 	Each   []OpOutcome // for a change with Each: the ops with a status other than OK, or with a warning
+}
+
+// HasSerialNote reports whether Reason is ReasonNoteSerial. Callers that write an SOA record without
+// choosing its serial expect this note, and hide it.
+func (r Result) HasSerialNote() bool {
+	const belowCorrectedLevel = "the serial given is not after the zone's, which was counted up instead"
+	return r.Reason == belowCorrectedLevel || r.Reason == NewReason(ReasonNoteSerial).Error()
 }
 
 // Refusal is an error that refuses a change before it is proposed. The change gets a Result with

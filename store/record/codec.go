@@ -261,6 +261,8 @@ func (r *reader) attribution(c *Change, version byte) {
 	case r.err != nil:
 	case version >= version7:
 		a, rest, ok := CutAttribution(r.b)
+		ok = ok && (a.Details == "" || version >= UndoLevel)
+		c.Details = a.Details
 		if !ok || !a.isValidInChange() {
 			r.fail("the author or the reason of a change is invalid")
 		}

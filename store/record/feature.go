@@ -34,6 +34,9 @@ var features = []struct {
 	{version7, "zones that automatic PTR records do not use (reverse=exclude)"},
 	{version7, "overriding only owners or only guards (force=owner, force=guard), and leases for single steps of a transaction"},
 	{version7, "updates with Kerberos (keytab import, --principal, --realm)"},
+	{version8, "details of undos that are filtered for each reader of the history"},
+	{version8, "restores that keep the signatures of zones with POOL, ALIAS or views"},
+	{version8, "key rollovers that remember a step of the clocks across restarts"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one
@@ -48,7 +51,7 @@ func FeaturesUpTo(from, to uint16) (names []string) {
 }
 
 // releases maps feature levels to their newest release. Update it with each release.
-var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0"}
+var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0", 7: "d73e73e3"}
 
 // Release returns the newest release whose highest feature level is level, or "".
 func Release(level uint16) string { return releases[level] }

@@ -6,7 +6,11 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // ReasonNumber identifies a message about a change (reason_texts.go).
@@ -38,7 +42,31 @@ func (r *Reason) Error() string {
 	if !strings.Contains(text, "%") {
 		return text
 	}
-	return fmt.Sprintf(text, r.Args...)
+	args := slices.Clip(r.Args)
+	text = commandInReason.ReplaceAllStringFunc(text, func(template string) string {
+		args = append(args, suggest.Command(template, r.commandArgs()...))
+		return fmt.Sprintf("%%[%d]s", len(args))
+	})
+	return fmt.Sprintf(text, args...)
+}
+
+// commandInReason matches a suggested command with arguments in the table of reasons. It extends to
+// a semicolon or the end of the message, and its verbs have indexes.
+var commandInReason = regexp.MustCompile("eider [^;`%]*%[^;`]*")
+
+// commandArgs returns the arguments for a suggested command. A text that the encoding may have
+// truncated becomes a placeholder: the beginning of a POOL would be accepted, without the rest.
+func (r *Reason) commandArgs() []any {
+	args := slices.Clone(r.Args)
+	for i, a := range args {
+		switch text, _ := a.(string); {
+		case len(text) >= maxReasonText:
+			args[i] = "DATA"
+		case strings.Contains(text, " "): // record data
+			args[i] = strings.Fields(text)
+		}
+	}
+	return args
 }
 
 // Unwrap returns the kind of the error, such as ErrRData, and the errors among the arguments.
@@ -167,10 +195,14 @@ func FormatReasons(results []Result) []Result {
 func (res *Result) formatReasons() {
 	if res.Coded != "" {
 		res.Reason, res.Coded = message(res.Cause, res.Coded), ""
+	} else if res.Cause == CauseGuard { // the text of an earlier feature level; see cutGuardAuthor
+		res.Reason = CutUndoDetails(res.Reason)
 	}
 	for i := range res.Each {
 		if e := &res.Each[i]; e.Coded != "" {
 			e.Reason, e.Coded = message(e.Cause, e.Coded), ""
+		} else if e.Cause == CauseGuard {
+			e.Reason = CutUndoDetails(e.Reason)
 		}
 	}
 }
@@ -200,5 +232,19 @@ func message(cause Cause, coded string) string {
 	if !r.known() && cause > CauseNone && cause < causes {
 		return fmt.Sprintf("refused because of %s: %v", causeTexts[cause], r)
 	}
+	r.cutGuardAuthor()
 	return r.Error()
+}
+
+// cutGuardAuthor removes the details of an undo from the author of a guard that the undo has
+// restored. Every writer of the zone can read the message, also one without access to other zones.
+func (r *Reason) cutGuardAuthor() {
+	const authorArg = 2
+	namesAuthor := slices.Contains([]ReasonNumber{ReasonGuardKeeps, ReasonGuardRemovals, ReasonGuardDelete, ReasonLeasesOnly}, r.Number)
+	if !namesAuthor || len(r.Args) <= authorArg {
+		return
+	}
+	if by, ok := r.Args[authorArg].(string); ok {
+		r.Args[authorArg] = CutUndoDetails(by)
+	}
 }

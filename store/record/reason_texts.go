@@ -309,6 +309,7 @@ const (
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
+// Reason.Error quotes the arguments of suggested commands (commandInReason).
 var reasons = [...]struct {
 	cause Cause
 	kind  error // is wrapped
@@ -350,10 +351,13 @@ var reasons = [...]struct {
 		"cannot move %v to another catalog: its move from %v to %v is in progress; " +
 			"try again after the secondaries have transferred both catalogs",
 	},
-	ReasonNoZone:    {CauseNoZone, nil, "unknown zone %[1]v; create it first: eider zone create %[1]v"},
+	ReasonNoZone: {
+		CauseNoZone, nil,
+		"unknown zone %[1]v; if it was deleted, restore it: eider zone undelete %[1]v; otherwise create it first: eider zone create %[1]v",
+	},
 	ReasonNotInZone: {CauseNotZone, nil, "cannot change %v: the name is not in zone %v"},
 	ReasonNoZoneOf: {
-		CauseNoZone, nil, "cannot change %v: no zone of the cluster contains the name; create the zone first: eider zone create %v",
+		CauseNoZone, nil, "cannot change %v: no zone of the cluster contains the name; create the zone first: eider zone create %[2]v",
 	},
 	ReasonBadEach:        {CauseFormat, nil, "cannot apply the change: it has too many independent operations"},
 	ReasonNotIndependent: {CauseFormat, nil, "cannot apply %v of %v: the operation needs a change of its own"},
@@ -391,8 +395,8 @@ var reasons = [...]struct {
 			"have the cluster sign the zone first: eider zone set %[1]v dnssec=on",
 	},
 	ReasonNoView:          {CauseRule, nil, "unknown view %[1]q; create it first: eider view set %[1]v PREFIX"},
-	ReasonViewCNAME:       {CauseRule, nil, "cannot add a CNAME record to %v in view %v: the name has other records there"},
-	ReasonViewAddresses:   {CauseRule, nil, "cannot add a POOL or ALIAS record to %v in view %v: the name has other addresses there"},
+	ReasonViewCNAME:       {CauseRule, nil, "cannot change %v in view %v: it would have a CNAME and another record there"},
+	ReasonViewAddresses:   {CauseRule, nil, "cannot change %v in view %v: it would have a POOL or ALIAS and other addresses there"},
 	ReasonNameViews:       {CauseRule, nil, "cannot change %v: it would have records for %v views, at most %v are allowed"},
 	ReasonViewSignature:   {CauseFormat, nil, "cannot sign %v in a view: the signatures name no RRset"},
 	ReasonOtherSignatures: {CauseFormat, nil, "cannot sign %v %v: the signatures cover another type"},
@@ -415,7 +419,7 @@ var reasons = [...]struct {
 	ReasonGenerated: {
 		CauseRule, nil,
 		"cannot set addresses of %[1]v: its %[2]v record generates them; change that record: " +
-			"eider record set %[1]v %[2]v %.100[3]s; or remove it first: eider record remove %[1]v %[2]v",
+			"eider record set %[1]v %[2]v %[3]v; or remove it first: eider record remove %[1]v %[2]v",
 	},
 	ReasonGeneratedNS: {
 		CauseRule, nil, "cannot use %v as a name server: its %v record generates changing addresses; give it A and AAAA records",
@@ -426,14 +430,14 @@ var reasons = [...]struct {
 	},
 	ReasonSecondMaker: {
 		CauseRule, nil,
-		"cannot add a %[2]v record to %[1]v: it has one, and only one is allowed; replace it: eider record set %[1]v %[2]v %.100[3]s",
+		"cannot add another %[2]v record to %[1]v: it has one, and only one is allowed; replace it: eider record set %[1]v %[2]v %[3]v",
 	},
 	ReasonBesideCNAME: {
 		CauseRule, nil,
 		"cannot add the record to %[1]v: the name has a CNAME record, which excludes all others; " +
 			"remove it first: eider record remove %[1]v CNAME",
 	},
-	ReasonMakerDelegated: {CauseRule, nil, "cannot add a %[3]v record to %[2]v: %[1]v is delegated to other servers"},
+	ReasonMakerDelegated: {CauseRule, nil, "cannot add the %[3]v record to %[2]v: %[1]v is delegated to other servers"},
 	ReasonMakerOfNS: {
 		CauseRule, nil,
 		"cannot generate the addresses of %v: it is a name server of %v and needs permanent ones; give it A and AAAA records",
@@ -481,13 +485,15 @@ var reasons = [...]struct {
 	ReasonUndeleteNone:      {CauseExists, nil, "cannot restore zone %v: it exists, and no deleted version is stored"},
 	ReasonUndeleteExists: {
 		CauseExists, nil,
-		"cannot restore zone %[1]v: a new zone of that name exists; compare them: eider zone diff %[1]v %[2]v; " +
-			"go back to the deleted version: eider zone rollback %[1]v %[2]v",
+		"cannot restore zone %[1]v: a new zone of that name exists; " +
+			"compare it with the last deleted one: eider zone diff %[1]v %[2]v; " +
+			"to restore that with its settings and DNSSEC keys, first delete the new zone: eider zone delete %[1]v; " +
+			"then run: eider zone undelete --serial=%[2]v %[1]v",
 	},
 	ReasonNoDeleted: {
 		CauseNoZone, nil,
 		"cannot restore zone %[1]v: no deleted version is stored; list deleted zones: eider zone list --deleted; " +
-			"restore it from a backup: eider restore --zone %[1]v FILE",
+			"restore it from a backup: eider restore --zone=%[1]v FILE",
 	},
 	ReasonNoDeletedSerial: {
 		CauseSerial, nil,
@@ -513,7 +519,7 @@ var reasons = [...]struct {
 	ReasonCNAMEBeside: {
 		CauseRule, nil,
 		"cannot add a CNAME record to %[1]v: the name has other records, which a CNAME excludes; " +
-			"remove them first: eider record remove --name %[1]v",
+			"remove them first, by type, or all at once including those of views: eider record remove --name %[1]v",
 	},
 	ReasonBelowNewDNAME: {CauseRule, nil, "cannot add a DNAME record to %v: it would hide the names below"},
 	ReasonNSAndDNAME:    {CauseRule, nil, "cannot change %v: below the apex, a name cannot have both NS and DNAME records"},
@@ -578,7 +584,7 @@ var reasons = [...]struct {
 		CauseRule, nil, "cannot apply the change with confirmation: it affects too many zones or settings; split it",
 	},
 	ReasonTrials: {
-		CauseRule, nil, "cannot apply the change with confirmation: %v changes are waiting for one; list yours: eider confirm",
+		CauseRule, nil, "cannot apply the change with confirmation: %v changes are waiting for one; list them: eider confirm --list",
 	},
 	ReasonTrialContent: {
 		CauseRule, nil, "cannot apply the change with confirmation: the old content of %v is too large to be restored",
@@ -648,7 +654,7 @@ var reasons = [...]struct {
 	},
 	ReasonNoteSerial: {CauseNone, nil, "the given serial is not later than that of the zone, which was incremented instead"},
 	ReasonNoteMember: {CauseNone, nil, "the zone was a member of %v, which is no longer a catalog of this cluster"},
-	ReasonNoteTrial:  {CauseNone, nil, "the change will be undone at %v unless you confirm it: eider confirm %v"},
+	ReasonNoteTrial:  {CauseNone, nil, "the change will be undone at %v unless you confirm it: eider confirm %[2]v"},
 	ReasonNoteSignedDigest: {
 		CauseNone, nil, "no ZONEMD record was generated: the zone is signed elsewhere, and its signer generates one",
 	},

@@ -25,6 +25,20 @@ func UndoReason(id, details string) string {
 	return Shorten(undoMark+id+" "+details, MaxChangeReason)
 }
 
+// detailsInText matches the start of the reason of an undo below UndoLevel. In the author of a
+// guard, escapeMarks has inserted "#".
+var detailsInText = regexp.MustCompile(`((?:^|: )undo (?:change [0-9]+|#?[0-9a-f]{8})) (?:of|but for) `)
+
+// CutUndoDetails returns a reason, with or without its author, up to the details that an undo has
+// stored in it below UndoLevel. They can name other zones and changes, and cannot be separated from
+// each other, or from the text that follows them.
+func CutUndoDetails(text string) string {
+	if at := detailsInText.FindStringSubmatchIndex(text); at != nil {
+		return text[:at[3]]
+	}
+	return text
+}
+
 // ParseAttribution parses the text that the history stores below AttributionLevel.
 func ParseAttribution(by string) Attribution {
 	if by == "" {

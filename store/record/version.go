@@ -12,8 +12,9 @@ const (
 	version5 = 5 // adds guards, trials, POOL, ALIAS and views; SettingLeap also skips serials served after the last change
 	version6 = 6 // adds owners, leases and validation; the state machine no longer reproduces the bugs of earlier releases
 	version7 = 7 // replaces By with an Attribution, and adds preconditions to Each
+	version8 = 8 // adds Attribution.Details
 
-	latestVersion = version7
+	latestVersion = version8
 )
 
 // FirstStatedLevel is the lowest value of Change.Level. Lower levels follow from the content.
@@ -69,6 +70,9 @@ func (c *Change) version() uint16 {
 	stated := c.Level
 	if c.Reason != "" || c.Undoes != "" || c.Each && len(c.Pre) > 0 || c.hasKindAfter(lastOp6, lastPre6) {
 		stated = max(stated, version7)
+	}
+	if c.Details != "" {
+		stated = max(stated, UndoLevel)
 	}
 	for i := range c.Ops {
 		if c.Ops[i].isPartialOverride() {

@@ -124,6 +124,12 @@ func (w *world) tick() string {
 	}
 	w.dsSeen[w.ds] = w.t
 	now := &w.log[len(w.log)-1]
+	for _, v := range now.Signing { // the leader validates each step as if there were a DS
+		published := now.Published()
+		if v.Stopped == 0 && v.Keys != 0 && !validates(now.Keys, now.KSKs(published), published, v.Keys) {
+			return fmt.Sprintf("second %d: serves DNSKEY %b, signed by %b of %+v", w.t, published, v.Keys, now.Keys)
+		}
+	}
 	for d, at := range w.dsSeen {
 		for k, keysAt := range w.keysSeen {
 			for s, signed := range w.signaturesSeen {
@@ -192,7 +198,10 @@ func run(seed uint64, change func(*world)) (bogus string, done bool, w *world) {
 	if w.r.IntN(5) > 0 {
 		w.addKeys(&s, 0)
 		s = Adopt(0, s.Keys, 0)
-		w.ds = s.KSKs(s.Want)
+		if seed%4 == 0 { // no DS was requested yet
+			s.Ask = 0
+		}
+		w.ds = s.Ask
 		s.DS[0].Keys = w.ds
 	}
 	w.propose(w.changeGoal(s))

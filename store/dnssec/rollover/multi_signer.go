@@ -31,11 +31,14 @@ func (s State) Join(now int64, parent bool) State {
 
 // Leave ends multi-signer mode. at is the time in Unix seconds from which resolvers no longer query
 // the other signers. Their keys are removed once that is safe.
-func (s State) Leave(at int64) State {
+func (s State) Leave(at int64) State { return s.LeaveAfter(at, 0) }
+
+// LeaveAfter is like Leave for the time at which delay seconds have elapsed since now.
+func (s State) LeaveAfter(now, delay int64) State {
 	s.Want &^= s.ExternalKeys()
 	s.Others = slices.Clone(s.Others)
 	current := &s.Others[len(s.Others)-1]
-	current.Stopped, current.Ended = at, at
+	current.Stopped, current.Ended, current.Delay = now+delay, now+delay, delay
 	return s
 }
 

@@ -80,7 +80,7 @@ func expireVersions(list []Version, f Facts) []Version {
 // move makes the first safe move toward the goal.
 func (s State) move(f Facts) (State, Move) {
 	published := s.Published()
-	if add := s.Want &^ published; add != 0 && s.mayPublish(published|add, f) {
+	if add := s.Want &^ published; add != 0 && s.mayMoveKeys(published|add, f) {
 		return s.publish(published|add, f), Publish
 	}
 	if signing, ok := s.nextSigners(f); ok {
@@ -99,7 +99,7 @@ func (s State) move(f Facts) (State, Move) {
 		if same := s.keysOf(1 << (k.Algorithm & 31)); leaving != 0 && same&s.Want == 0 {
 			leaving = same & published // each published algorithm needs its signatures (RFC 4035 section 2.2)
 		}
-		if leaving != 0 && s.mayPublish(published&^leaving, f) {
+		if leaving != 0 && s.mayMoveKeys(published&^leaving, f) {
 			return s.publish(published&^leaving, f), Retire
 		}
 	}

@@ -49,6 +49,7 @@ type Version struct {
 	Stopped int64  `json:"stopped,omitempty"` // when it was replaced or its last signature removed; 0 if not yet
 	Ended   int64  `json:"ended,omitempty"`   // when all nodes had applied that; 0 if not yet
 	TTL     uint32 `json:"ttl"`               // the largest TTL it was served with, in seconds
+	Delay   int64  `json:"delay,omitempty"`   // seconds by which Ended was ahead when it was set
 }
 
 // State is the current and the wanted state of a zone's keys.
@@ -72,6 +73,7 @@ type Facts struct {
 	KeyTTL      uint32 // the largest TTL in seconds with which the DNSKEY RRset, or its absence, may be cached
 	ZoneTTL     uint32 // the largest TTL in seconds with which other data may be cached
 	Propagation int64  // propagation delay to external secondaries, in seconds
+	Gaps        *Gaps  // periods before Now that have not elapsed
 }
 
 // New returns the state of an unsigned zone without a DS.
@@ -206,7 +208,7 @@ func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint3
 	// If the parent zone has the latest requested DS after all nodes served the request, it will
 	// not act on older requests once pending updates have propagated. Until then, it may publish
 	// any of them unobserved, so they count as cached.
-	done := s.AskedAt + f.Propagation
+	done := f.Gaps.After(s.AskedAt, f.Propagation)
 	if keys != s.Ask || s.AskedAt == 0 || at < s.AskedAt || f.Now < done {
 		return s
 	}

@@ -82,6 +82,22 @@ func TestRolloverSequences(t *testing.T) {
 	}
 }
 
+// RFC 4035 section 2.2: a new algorithm signs before its key is published, even if the parent zone
+// cannot have a DS yet.
+func TestAlgorithmRolloverBeforeFirstDS(t *testing.T) {
+	f := facts()
+	s := New(f.Now)
+	old, _ := s.Add(Key{Algorithm: 13, KSK: true, ZSK: true})
+	s.Want = 1 << old
+	s, _ = s.Next(f)
+	s, _ = s.Next(f)
+	id, _ := s.Add(Key{Algorithm: 15, KSK: true, ZSK: true})
+	s.Want = 1 << id
+	if got, want := advance(&s, &f), []Move{Resign, Publish, Retire, Resign, Ask}; !reflect.DeepEqual(got, want) {
+		t.Errorf("moves %v, want %v: %+v", got, want, s)
+	}
+}
+
 // Signing starts and stops without a DS ever pointing to a missing key.
 func TestEnableAndDisableSigning(t *testing.T) {
 	f := facts()

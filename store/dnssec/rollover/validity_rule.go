@@ -26,6 +26,14 @@ func (s *State) valid(d dsSet, k keySet, signing Set) bool {
 	return s.algorithms(k.keys)&^s.algorithms(k.keys&signing) == 0
 }
 
+// isWellFormed reports whether a zone with these keys meets RFC 4035 section 2.2: each published
+// algorithm signs, and does so with published keys. Unlike valid, this applies without a DS, too,
+// since the leader serves no other zone. Signing starts and ends with no signing keys.
+func (s *State) isWellFormed(published, signing Set) bool {
+	algorithms := s.algorithms(published)
+	return signing == 0 || s.algorithms(signing&published) == algorithms && s.algorithms(signing&^published)&algorithms == 0
+}
+
 // cachedKeys returns the keys of each version that may be cached.
 func cachedKeys(list []Version, f Facts) (out []Set) {
 	for i := range list {
@@ -41,7 +49,7 @@ func (v *Version) mayBeCached(f Facts) bool { return v.Ended == 0 || f.Now <= v.
 
 // CachedUntil returns the last second at which an ended version may be cached.
 func (v *Version) CachedUntil(f Facts) int64 {
-	return v.Ended + min(int64(v.TTL), LongestTTL) + f.Propagation
+	return f.Gaps.After(v.Ended-v.Delay, v.Delay+min(int64(v.TTL), LongestTTL)+f.Propagation)
 }
 
 // possibleDS returns the DS RRsets that may be cached or that the parent zone may still publish.
@@ -75,7 +83,18 @@ func (s *State) mayPublish(keys Set, f Facts) bool {
 	return true
 }
 
+// mayMoveKeys is like mayPublish, and also keeps the served zone well-formed.
+func (s *State) mayMoveKeys(keys Set, f Facts) bool {
+	breaks := func(v Version) bool {
+		return v.Stopped == 0 && s.isWellFormed(s.Published(), v.Keys) && !s.isWellFormed(keys, v.Keys)
+	}
+	return !slices.ContainsFunc(s.Signing, breaks) && s.mayPublish(keys, f)
+}
+
 func (s *State) maySign(signing Set, f Facts) bool {
+	if s.isWellFormed(s.Published(), s.Signers()) && !s.isWellFormed(s.Published(), signing) {
+		return false
+	}
 	before := cachedKeys(s.Signing, f)
 	for _, d := range s.possibleDS(f) {
 		for _, keys := range s.cachedKeySets(f) {

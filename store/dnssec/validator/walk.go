@@ -74,10 +74,30 @@ func (w *Walk) checkNames(c *checker, limit int) (done bool) {
 		}
 		done = !w.advance(c)
 	}
-	if surplus := w.total - c.matched; done && surplus > 0 && !w.changed {
+	surplus := w.total - c.matched
+	if done && w.changed && w.hashes { // the two numbers are from different versions
+		surplus = c.Zone.countSurplusNSEC3()
+	}
+	if done && surplus > 0 {
 		c.report(c.Apex, 0, " has %d NSEC3 records that match no name", surplus)
 	}
 	return done
+}
+
+// countSurplusNSEC3 returns the number of NSEC3 records that match no name. It visits the whole zone
+// at once, but verifies no signatures.
+func (z *Zone) countSurplusNSEC3() int {
+	c, total := z.newChecker(), 0
+	for key := c.apexKey; key != nil; key = c.After(OfData, key, nil) {
+		kind, _ := c.kindOf(key)
+		c.nodes = c.Node(key, c.nodes[:0])
+		c.checkHashedName(key, kind)
+		c.problems = c.problems[:0]
+	}
+	for key := c.After(OfNSEC3, c.apexKey, nil); key != nil; key = c.After(OfNSEC3, key, nil) {
+		total++
+	}
+	return total - c.matched
 }
 
 // advance moves to the next name and reports whether there is one.

@@ -1,0 +1,108 @@
+package apply
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// What an entry must sign follows from the states before and after it, whichever ops it has. The
+// base of a zone is the content for which its signatures and its chain were made. Each RRset that
+// differs from the base is signed again. Unless the base is the signed version that was served, the
+// signer also checks the whole zone.
+
+// signedSpaces are the key spaces of the RRsets that queries get, apart from the chain.
+var signedSpaces = [...]byte{layout.RRset, layout.InView}
+
+// chainSpaces are the key spaces of the NSEC and NSEC3 chains.
+var chainSpaces = [...]byte{layout.NSEC, layout.NSEC3}
+
+// compareWithBase sets z.Touched and z.Whole. before is the state before the entry.
+func (z *PreviewedZone) compareWithBase(before *tree.Node) {
+	served, wasServed := codec.ReadZone(before, z.key)
+	z.Touched = []dnssec.Touched{{Key: z.key, Type: record.TypeSOA}}
+	z.Whole = z.Whole || z.Was == nil
+	switch {
+	case wasServed && served.ID == z.ID:
+		z.addWritten(before)
+	case hasChain(before, z.ID): // a retained version, or a load that was signed while it was open
+		z.Whole = true
+		z.addWritten(before)
+	case z.Was != nil && z.hasChainOf(before, served.ID): // by reuseSignatures
+		z.addDifferent(before, served.ID)
+	default:
+		z.Whole = true
+	}
+	compare := func(a, b dnssec.Touched) int {
+		if order := bytes.Compare(a.Key, b.Key); order != 0 {
+			return order
+		}
+		return int(a.Type) - int(b.Type)
+	}
+	slices.SortFunc(z.Touched, compare)
+	z.Touched = slices.CompactFunc(z.Touched, func(a, b dnssec.Touched) bool { return compare(a, b) == 0 })
+}
+
+// hasChain reports whether some content has NSEC or NSEC3 records.
+func hasChain(root *tree.Node, id uint32) bool {
+	return scan.HasSets(root, layout.NSEC, id) || scan.HasSets(root, layout.NSEC3, id)
+}
+
+// hasChainOf reports whether z has exactly the NSEC and NSEC3 records of other content.
+func (z *PreviewedZone) hasChainOf(root *tree.Node, id uint32) bool {
+	for _, space := range chainSpaces {
+		for p := range scan.Pairs(root, id, z.root, z.ID, space) {
+			if !bytes.Equal(p.Old, p.New) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// errEndOfContent stops a comparison of two trees.
+var errEndOfContent = errors.New("end of the content")
+
+// addWritten adds the RRsets that differ from the same content in an earlier state. The cost depends
+// on their number.
+func (z *PreviewedZone) addWritten(before *tree.Node) {
+	for _, space := range signedSpaces {
+		prefix := layout.AppendID(nil, space, z.ID)
+		_ = tree.DiffFrom(before, z.root, prefix, func(key, _, _ []byte, _, _ bool) error { // the only error is errEndOfContent
+			if !bytes.HasPrefix(key, prefix) {
+				return errEndOfContent
+			}
+			z.addTouched(key)
+			return nil
+		})
+	}
+}
+
+// addDifferent adds the RRsets that differ from other content. The cost depends on the size of both.
+func (z *PreviewedZone) addDifferent(root *tree.Node, id uint32) {
+	for _, space := range signedSpaces {
+		for p := range scan.Pairs(root, id, z.root, z.ID, space) {
+			if !bytes.Equal(p.Old, p.New) {
+				z.addTouched(p.Key)
+			}
+		}
+	}
+}
+
+// addTouched adds an RRset by its key. The type VIEW stands for all RRsets of views and weighted
+// addresses at a name.
+func (z *PreviewedZone) addTouched(key []byte) {
+	_, name, t, _ := layout.SplitSet(key)
+	if key[0] == layout.InView {
+		_, name, _, _, _ = layout.SplitInView(key)
+		t = record.TypeView
+	}
+	z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})
+}

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package boltfile
+
+// MapSize returns the number of bytes to map when bbolt opens a file.
+func MapSize(preferred int) int { return preferred }
