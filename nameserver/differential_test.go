@@ -18,14 +18,11 @@ import (
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
 
-var differential = flag.Int("differential", 0, "number of random questions for the comparison with installed nsd and knotd (see DESIGN.md)")
+var differential = flag.Int("differential", 1000, "number of random queries for the comparison with NSD and Knot DNS (see DESIGN.md)")
 
 // TestDifferential sends random questions about the golden zones to Eider, NSD and Knot, and
 // compares rcode, AA, TC and the sections as sets. Function known names intended differences.
 func TestDifferential(t *testing.T) {
-	if *differential == 0 {
-		t.Skip("requires -differential=N")
-	}
 	for _, file := range []string{"basic", "nested", "dname", "nsec", "nsec3", "optout"} {
 		zones, texts := lookuptest.New(), make(map[string]string)
 		for _, f := range readArchive(t, filepath.Join("testdata", file+".txtar")).files {

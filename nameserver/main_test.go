@@ -9,7 +9,7 @@ import (
 
 func TestMain(m *testing.M) {
 	// The thread that starts other nameservers remains, since they would exit with it.
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/eider-dns/eider/cmd/eidertest.startsProcesses"))
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/eider-dns/eider/cmd/eidertest.runStartQueue"))
 }
 
 func cidrs(list ...string) (out []netip.Prefix) {

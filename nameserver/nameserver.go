@@ -28,8 +28,10 @@ import (
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/nameserver/xdp"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // View is an immutable snapshot of all zones in the store. It is unrelated to DNS views (split
@@ -135,6 +137,9 @@ type Options struct {
 	Update func(packets [][]byte, from netip.AddrPort, t Transport) (replies [][]byte)
 	// Negotiator answers TKEY queries. It may be nil.
 	Negotiator Negotiator
+	// FindContext returns the valid context of GSS-TSIG with a key name in lower case, or nil. After an
+	// error the query gets no response. It may block, and may be nil.
+	FindContext func(name record.Name) (tsig.Context, error)
 
 	Stale Stale // how to answer while this node is isolated
 

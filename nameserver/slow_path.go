@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -26,7 +28,7 @@ type slowPath struct {
 
 // verifiedTSIG is the valid signature of a query.
 type verifiedTSIG struct {
-	key  record.Name // key name in lower case; empty: unsigned or invalid
+	key  record.Name // key name in lower case; empty: unsigned, invalid or GSS-TSIG
 	size int         // maximum size of the reply's signature in bytes
 }
 
@@ -115,20 +117,15 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		}
 		return sendReply(send, reply)
 	}
-	var snapshot *access.Snapshot
-	if s.options.Access != nil {
-		snapshot = s.options.Access()
-	}
-	if snapshot == nil {
-		snapshot = new(access.Snapshot)
-	}
-	client, sig, _, err := snapshot.Verify(packet, w.from, s.tsigTime())
+	client, sig, err := s.verifyQuery(packet, w.from)
 	var reply []byte
 	switch {
 	case errors.Is(err, access.ErrUndecryptableKey): // the key exists, but this node cannot decrypt it; another node may be able to answer
 		if s.undecryptableLog.Allow(time.Now()) {
 			s.log.LogAttrs(context.Background(), slog.LevelError, "signed query not answered", slog.Any("err", err))
 		}
+		return nil
+	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node may know the context
 		return nil
 	case err != nil:
 		reply = s.emptyReply(w, packet, t, message.FormErr, edeNone)
@@ -150,6 +147,27 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		}
 	}
 	return sendReply(send, reply)
+}
+
+// verifyQuery verifies the signature of a query, by a key or by a context of GSS-TSIG. The error is
+// that of access.Snapshot.Verify or of Options.FindContext.
+func (s *Server) verifyQuery(packet []byte, from netip.Addr) (access.Client, *tsig.Request, error) {
+	var snapshot *access.Snapshot
+	if s.options.Access != nil {
+		snapshot = s.options.Access()
+	}
+	if snapshot == nil {
+		snapshot = new(access.Snapshot)
+	}
+	var contextErr error
+	findContext := func(name record.Name) (found tsig.Context) {
+		if s.options.FindContext != nil {
+			found, contextErr = s.options.FindContext(name)
+		}
+		return found
+	}
+	client, sig, _, err := snapshot.VerifyWithContexts(packet, from, findContext, s.tsigTime())
+	return client, sig, cmp.Or(err, contextErr)
 }
 
 // sendReply sends a reply unless it is nil.

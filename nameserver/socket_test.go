@@ -257,21 +257,25 @@ func TestTCPLargeMessages(t *testing.T) {
 // Memory for a long message is allocated as it arrives, not when it is announced.
 func TestTCPAnnouncedLengths(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
-	const connections = 100
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for range connections {
-		c := dial(t, addrs[0])
-		if _, err := c.Write([]byte{0xff, 0xff, 0x12, 0x34}); err != nil {
-			t.Fatal(err)
+	const connections, limit = 100, 16 << 10
+	allocatedByEach := func() uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for range connections {
+			c := dial(t, addrs[0])
+			if _, err := c.Write([]byte{0xff, 0xff, 0x12, 0x34}); err != nil {
+				t.Fatal(err)
+			}
+			_ = c.CloseWrite()
+			if n, _ := c.Read(make([]byte, 1)); n > 0 { // closed after the server has read everything
+				t.Fatal("an incomplete message got an answer")
+			}
 		}
-		_ = c.CloseWrite()
-		if n, _ := c.Read(make([]byte, 1)); n > 0 { // closed after the server has read everything
-			t.Fatal("an incomplete message got an answer")
-		}
+		runtime.ReadMemStats(&after)
+		return (after.TotalAlloc - before.TotalAlloc) / connections
 	}
-	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / connections; each > 16<<10 {
+	// The UDP workers allocate their buffers when they first run, which can be during any round.
+	if each := min(allocatedByEach(), allocatedByEach(), allocatedByEach()); each > limit {
 		t.Errorf("a connection with four bytes allocates %d bytes", each)
 	}
 }

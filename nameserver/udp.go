@@ -9,9 +9,9 @@ const (
 	// socketBuffer is the requested size of socket buffers in bytes, for packets that arrive while
 	// a worker is not running. The kernel may grant less.
 	socketBuffer = 4 << 20
-	// maxUDPQuery is the maximum size of a query in bytes. Longer ones are truncated, which makes
-	// them FORMERR; normal queries are far smaller.
-	maxUDPQuery = 4096
+	// maxUDPQuery is the maximum size of a message in bytes. Longer ones are truncated, which makes
+	// them FORMERR. Queries are far smaller, but Terraform sends updates of any size over UDP.
+	maxUDPQuery = 16 << 10
 	// controlSize is the buffer size for the destination address of a packet in bytes.
 	controlSize = 128
 )

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -145,5 +146,26 @@ func TestUpdateWithoutHandler(t *testing.T) {
 	c := dns.Client{Timeout: testTimeout}
 	if r, _, err := c.Exchange(updateMessage(7), addrs[0].String()); err != nil || r.Rcode != dns.RcodeNotImplemented {
 		t.Errorf("%v, %v", r, err)
+	}
+}
+
+func TestLargeUpdateOverUDPIsComplete(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems do not send such large datagrams by default")
+	}
+	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
+		reply := emptyReply(p[0])
+		if new(dns.Msg).Unpack(p[0]) != nil {
+			reply[3] = dns.RcodeFormatError
+		}
+		return [][]byte{reply}
+	}})
+	m := updateMessage(7)
+	for range 70 {
+		m.Insert([]dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: "example.org.", Rrtype: dns.TypeTXT}, Txt: []string{strings.Repeat("a", 200)}}})
+	}
+	c := dns.Client{Timeout: testTimeout}
+	if r, _, err := c.Exchange(m, addrs[0].String()); err != nil || r.Rcode != dns.RcodeSuccess {
+		t.Errorf("an update of %d bytes: %v, %v", m.Len(), r, err)
 	}
 }

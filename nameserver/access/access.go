@@ -210,18 +210,26 @@ var ErrUndecryptableKey = errors.New("this node cannot decrypt the TSIG key beca
 // is false if the signature is invalid; end is the length of the message without its TSIG record.
 // An error wraps ErrUndecryptableKey or tsig.ErrFormat.
 func (s *Snapshot) Verify(msg []byte, from netip.Addr, now time.Time) (client Client, sig *tsig.Request, end int, err error) {
+	return s.VerifyWithContexts(msg, from, nil, now)
+}
+
+// VerifyWithContexts is like Verify, and also accepts GSS-TSIG unless findContext is nil. The client of
+// such a message has the rights of an unsigned one.
+func (s *Snapshot) VerifyWithContexts(msg []byte, from netip.Addr, findContext tsig.ContextFunc, now time.Time) (
+	client Client, sig *tsig.Request, end int, err error,
+) {
 	client.From = from.Unmap()
 	undecryptable := false
-	sig, end, err = tsig.Verify(msg, func(name record.Name) (key *tsig.Key) {
+	sig, end, err = tsig.VerifyWithContexts(msg, func(name record.Name) (key *tsig.Key) {
 		key, undecryptable = s.Key(name)
 		return key
-	}, now)
+	}, findContext, now)
 	switch {
 	case err != nil || sig == nil:
 		return client, nil, len(msg), err
 	case undecryptable && !sig.Good():
 		return client, nil, len(msg), fmt.Errorf("%w: %v", ErrUndecryptableKey, sig.KeyName())
-	case sig.Good():
+	case sig.Good() && sig.Key != nil:
 		client.Key = sig.Key.Name
 	}
 	return client, sig, end, nil

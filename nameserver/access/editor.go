@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // View is a Reader that must be closed after use.
@@ -132,7 +133,9 @@ func (e *Editor) checkUnused(name record.Name) error {
 	if more := len(uses) - maxListedUses; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Errorf("the key %v is used by zone settings: %s; change them first: eider zone set %s=", name, text, uses[0])
+	zone, setting, _ := strings.Cut(uses[0], " ") // the text of a name has no spaces
+	return fmt.Errorf("the key %v is used by zone settings: %s; `%s` shows the value; set it without the key first: %s",
+		name, text, suggest.Command("eider zone show %v", zone), suggest.Command("eider zone set %v %v=VALUE", zone, setting))
 }
 
 // RemoveKey removes a key. It fails if a rule or a zone setting contains the key.
@@ -144,8 +147,8 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 	return e.edit(ctx, func(edit *slots.Edit) error {
 		for _, r := range RulesIn(edit) {
 			if r.Key == name {
-				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: eider acl remove %[1]d",
-					r.ID, r.Apexes()[0], name)
+				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: %s",
+					r.ID, r.Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
 		if err := e.checkUnused(name); err != nil {
@@ -200,7 +203,7 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 	}
 	res, err = e.edit(ctx, func(edit *slots.Edit) error {
 		if r.Key != "" && !e.hasKey(edit, r.Key) {
-			return &NotFoundError{fmt.Sprintf("key %v; add it first: eider key add %v", r.Key, r.Key)}
+			return &NotFoundError{fmt.Sprintf("key %v; add it first: %s", r.Key, suggest.Command("eider key add %v", r.Key))}
 		}
 		id = ruleList.Add(edit, r) + 1
 		return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -241,9 +242,8 @@ func (f *Follower) logProblem(p *plan) {
 	case p.err != nil:
 		problem = fmt.Errorf("not followed: %w", p.err)
 	case p.needsConfirmation:
-		problem = fmt.Errorf("changes of member zones need confirmation (removals: %d, resets: %d): "+
-			"eider zone refresh --confirm-removals %v",
-			len(p.remove), len(p.reset), p.apex)
+		problem = fmt.Errorf("changes of member zones need confirmation (removals: %d, resets: %d): %s",
+			len(p.remove), len(p.reset), suggest.Command("eider zone refresh --confirm-removals %v", p.apex))
 	case len(p.clashes) > 0:
 		problem = fmt.Errorf("member %v is ignored because a zone with that name exists; ignored members: %d", p.clashes[0], len(p.clashes))
 	}

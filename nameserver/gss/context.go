@@ -1,6 +1,7 @@
 package gss
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/internal/kerberos"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -81,4 +83,29 @@ func (s *Server) FindContext(name record.Name) (*Context, error) {
 		return nil, errRemovedKeytab
 	}
 	return &Context{part.Context, access.Principal(text[n:]), keytabsUnchanged(view)}, nil
+}
+
+// errMayBeOutdated means that this node lacks a context that other nodes may have.
+var errMayBeOutdated = errors.New("the Kerberos context is unknown, and this node cannot reach the leader")
+
+// QueryContext returns the valid context for the key name of a signed query, or nil. It catches up
+// before it returns nil, since the client may just have negotiated with another node, and gives up after
+// BADKEY. After an error, only another node can decide.
+func (s *Server) QueryContext(name record.Name) (tsig.Context, error) {
+	found, err := s.FindContext(name)
+	if err != nil && !errors.Is(err, access.ErrUndecryptableKey) {
+		ctx, cancel := context.WithTimeout(s.ctx, maxWait)
+		defer cancel()
+		if !s.options.CatchUp(ctx) {
+			return nil, errMayBeOutdated
+		}
+		found, err = s.FindContext(name)
+	}
+	switch {
+	case err == nil:
+		return found, nil
+	case errors.Is(err, access.ErrUndecryptableKey):
+		return nil, err
+	}
+	return nil, nil
 }

@@ -1,5 +1,5 @@
 // Package gss negotiates the security contexts of GSS-TSIG (RFC 3645) with Kerberos, and stores them
-// in the cluster, so that every node accepts the updates that they sign. It also manages the keytab.
+// in the cluster, so that every node accepts the messages that they sign. It also manages the keytab.
 // Without one, it processes no token.
 //
 // It must not depend on sockets or the consensus of the cluster.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Limits of a query.
@@ -118,7 +119,8 @@ func (a *Asker) findServers(
 		}
 		if len(names) == 0 {
 			return out, nil,
-				fmt.Errorf("parent zone of %v not found; specify its name servers: eider zone set %v parent=ADDRESS[,ADDRESS]", zone, zone)
+				fmt.Errorf("parent zone of %v not found; specify its name servers: %s",
+					zone, suggest.Command("eider zone set %v parent=ADDRESS[,ADDRESS]", zone))
 		}
 		out.Parent = apex
 		for _, name := range names {

@@ -30,20 +30,23 @@ func (p *Puller) updateExpired() {
 	if !changed && now <= p.nextExpiry && now >= p.expiryCheckedAt {
 		return
 	}
+	if p.expiryStale {
+		p.findPlaceholders(view)
+	}
 	if changed {
 		p.expirySettings, p.expiryStale = view.Settings(), false
 		p.readLifetimes(view)
+		p.dropFilledPlaceholders(view)
 	}
-	var expired map[uint32]struct{}
+	expired := make(map[uint32]struct{})
+	for _, id := range p.placeholders {
+		expired[id] = struct{}{}
+	}
 	p.expiryCheckedAt, p.nextExpiry = now, math.MaxInt64
 	for id, l := range *p.lifetimes.Load() {
-		switch {
-		case now <= l.expires:
+		if now <= l.expires {
 			p.nextExpiry = min(p.nextExpiry, l.expires)
-		case expired == nil:
-			expired = make(map[uint32]struct{})
-			fallthrough
-		default:
+		} else {
 			expired[id] = struct{}{}
 		}
 	}
@@ -116,12 +119,15 @@ func (p *Puller) Changed(zones []record.ZoneSerial, more bool) {
 	defer view.Close()
 	next := p.expired
 	for _, z := range zones {
+		isExpired := p.updatePlaceholder(view, z.Zone)
 		zone, ok := view.FindZone(z.Zone)
-		if !ok || view.ZoneSetting(z.Zone, record.ZoneSecondary) == nil {
+		if !ok {
 			continue
 		}
-		r, known := DecodeRefreshed(view.ZoneSetting(z.Zone, record.ZoneRefresh))
-		isExpired := known && now > r.Expires
+		if view.ZoneSetting(z.Zone, record.ZoneSecondary) != nil {
+			r, known := DecodeRefreshed(view.ZoneSetting(z.Zone, record.ZoneRefresh))
+			isExpired = isExpired || known && now > r.Expires
+		}
 		if _, wasExpired := next[zone.ID]; wasExpired == isExpired {
 			continue
 		}

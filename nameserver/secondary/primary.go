@@ -202,9 +202,8 @@ func Restored(value []byte) []byte {
 // Create returns the ops that create an empty secondary zone, which counts as expired until its
 // first transfer. setting is the value of record.ZoneSecondary.
 func Create(apex record.Name, setting []byte) []record.Op {
-	soa := append([]byte(record.Root+record.Root), make([]byte, 5*4)...) // root names, serial 0 and timers 0
 	return []record.Op{
-		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{soa, []byte(record.Root)}},
+		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
 		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{setting}},
 		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneRefresh, Data: [][]byte{(&Refreshed{}).encode()}},
 	}

@@ -119,6 +119,7 @@ type Puller struct {
 	expiryCheckedAt int64  // Unix seconds, like nextExpiry
 	nextExpiry      int64  // no zone expires before or at this time
 	expired         map[uint32]struct{}
+	placeholders    map[record.Name]uint32        // content IDs of the zones that have no content yet (draft.IsPlaceholder)
 	leaderRequests  map[record.Name]leaderRequest // requests sent to the leader after a NOTIFY
 	invalidSettings map[record.Name]string        // values of ZoneSecondary that could not be decoded
 
@@ -145,6 +146,7 @@ func Open(o Options) *Puller {
 		tasks:           make(map[record.Name]*task),
 		leaderRequests:  make(map[record.Name]leaderRequest),
 		invalidSettings: make(map[record.Name]string),
+		placeholders:    make(map[record.Name]uint32),
 		expiryStale:     true,
 		slots:           transferSlots{byAddress: make(map[netip.Addr]int)},
 		memory:          newMemoryPool(o.Memory),

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -57,7 +59,8 @@ func (p *Puller) requestWithMode(ctx context.Context, apex record.Name, mode ref
 	view.Close()
 	switch {
 	case !secondary:
-		return fmt.Errorf("%v is %w; run `eider zone set %v primaries=ADDR` to make it one", apex, ErrNotSecondary, apex)
+		return fmt.Errorf("%v is %w; run `%s` to make it one",
+			apex, ErrNotSecondary, suggest.Command("eider zone set %v primaries=ADDR", apex))
 	case p.options.Leading():
 		p.scheduleNow(apex, mode)
 		return nil
@@ -180,7 +183,7 @@ type Status struct {
 	Serial *uint32 `json:"primary_serial,omitempty"`
 }
 
-// Status returns the status of a zone; ok is false if it is not secondary.
+// Status returns the status of a zone. If it is not secondary, ok is false and only Expired is set.
 func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	apex = apex.Lower()
 	view := p.options.View()
@@ -188,7 +191,7 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	zone, found := view.FindZone(apex)
 	setting := view.ZoneSetting(apex, record.ZoneSecondary)
 	if !found || setting == nil {
-		return s, false
+		return Status{Expired: found && draft.IsPlaceholder(view, zone)}, false
 	}
 	primaries, _ := DecodePrimaries(setting) // unreadable entries are left out
 	for _, m := range primaries {

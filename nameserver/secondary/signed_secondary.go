@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // A secondary zone that the cluster signs has its own signatures, denials and serials
@@ -20,8 +21,8 @@ func (h *zoneState) checkSignatures(content *draft.Content) error {
 		return nil
 	case h.isSigned:
 		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: "+
-			"run `eider zone set %v dnssec=off` to serve it unchanged, or configure the primary to send it unsigned",
-			h.zone.Apex, h.zone.Apex)
+			"run `%s` to serve it unchanged, or configure the primary to send it unsigned",
+			h.zone.Apex, suggest.Command("eider zone set %v dnssec=off", h.zone.Apex))
 	}
 	return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
 		h.zone.Apex, content.Serial(), h.zone.Serial)

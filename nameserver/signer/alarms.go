@@ -16,6 +16,7 @@ const (
 	alarmRefusal = iota // a change was refused because resolvers would reject the zone after it
 	alarmInvalid        // revalidation found an error in the zone
 	alarmWrongDS        // a DS was not written into the parent zone, because it matches no key
+	alarmTime           // a scan found a signature that has expired or is not valid yet
 	alarmKinds
 )
 
@@ -89,6 +90,9 @@ func (a *alarms) findings() (list []Finding, zones int) {
 			if kind == alarmRefusal && time.Since(found.at) > refusalAlarmTime {
 				delete(item, apex)
 				continue
+			}
+			if _, isInvalid := a.byKind[alarmInvalid][apex]; kind == alarmTime && isInvalid {
+				continue // usually the same signatures
 			}
 			list, named[apex] = append(list, Finding{Zone: apex.String(), Text: found.text}), true
 		}

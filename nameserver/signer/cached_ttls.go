@@ -16,15 +16,17 @@ import (
 // cached. It scans the zone and its journal, so it is called only when a step is about to be taken.
 func withCachedTTLs(f rollover.Facts, cfg *signingConfig, view *store.View) rollover.Facts {
 	content, apex := view.Content(cfg.zone.ID), cfg.zone.Apex
-	removedTTL := removedTTLs(view, apex, f.Now)
+	removedTTL := removedTTLs(view, apex, f.Now, f.Gaps)
 	f.ZoneTTL = max(f.ZoneTTL, scanZone(view, cfg.zone.ID).maxTTL, removedTTL.Any)
 	f.KeyTTL = dnskeyCacheTTL(content, apex, cfg.state.publishesKeys(), f.KeyTTL, removedTTL)
 	return f
 }
 
-// removedTTLs returns the TTLs of removed records that resolvers may still have cached.
-func removedTTLs(view *store.View, apex record.Name, now int64) store.CachedTTLs {
-	return view.CachedTTLs(apex, now-rollover.LongestTTL, now)
+// removedTTLs returns the TTLs of removed records that resolvers may still have cached. It subtracts
+// recent gaps from the age of all removals, including later ones.
+func removedTTLs(view *store.View, apex record.Name, now int64, gaps *rollover.Gaps) store.CachedTTLs {
+	since := gaps.Before(now, rollover.LongestTTL)
+	return view.CachedTTLs(apex, since, since+rollover.LongestTTL)
 }
 
 // dnskeyCacheTTL returns for how many seconds resolvers may cache the DNSKEY RRset of a zone, or
@@ -78,7 +80,7 @@ type previousTTLs struct {
 func (s *Signer) previousTTLs(z *store.PreviewedZone, published bool, now int64) previousTTLs {
 	view := s.options.View()
 	defer view.Close()
-	removedTTL := removedTTLs(view, z.Apex, now)
+	removedTTL := removedTTLs(view, z.Apex, now, s.gapsAt(now))
 	return previousTTLs{
 		publishedKeys: published, keys: dnskeyCacheTTL(z, z.Apex, published, dnskeyTTL(z, z.Apex), removedTTL),
 		zone: max(z.LongestTTL(), removedTTL.Any), ns: nsCacheTTL(z, view, z.Apex, removedTTL),

@@ -3,12 +3,15 @@ package signer
 import (
 	"log/slog"
 	"time"
+
+	"github.com/eider-dns/eider/store/dnssec/rollover"
 )
 
 const (
 	// clockInterval is the interval between comparisons of the nodes' clocks; clockRetryInterval
-	// applies until the first one succeeds.
-	clockInterval      = time.Minute
+	// applies until the first one succeeds. A node must report within a minute that its signatures
+	// have expired by the clocks of the others.
+	clockInterval      = 45 * time.Second
 	clockRetryInterval = 200 * time.Millisecond
 	// maxClockWait is how long the first signatures wait for a comparison if too few nodes respond.
 	maxClockWait = 5 * time.Second
@@ -20,7 +23,11 @@ const (
 // calculated with the monotonic clock, so changes of the wall clock do not affect them.
 type clockReading struct {
 	local   time.Time
-	cluster time.Time // without a monotonic reading
+	cluster time.Time     // without a monotonic reading
+	took    time.Duration // duration of the comparison
+
+	lastStep time.Time      // local time of the latest step
+	gaps     []rollover.Gap // known at that step
 }
 
 // now returns the time for signatures, which is that of the majority of nodes: a leader whose clock
@@ -55,13 +62,20 @@ func (s *Signer) Time() (now time.Time, compared bool) {
 	return time.Time{}, false
 }
 
-// compareClocks regularly measures the offset of the local clock to the majority.
-func (s *Signer) compareClocks() {
-	warned := false
+// compareClocks regularly measures the offset of the local clock to the majority. Until the
+// first comparison, the signer has used the wall clock, which showed start.
+func (s *Signer) compareClocks(start time.Time) {
+	previous, warned := &clockReading{local: start, cluster: start.Round(0)}, false
 	for wait := clockRetryInterval; ; {
-		local := time.Now() // the offset refers to the wall clock before the comparison, during which it may jump
+		local := time.Now()
 		if ahead, ok := s.options.Ahead(s.ctx); ok {
-			s.clock.Store(&clockReading{local: local, cluster: local.Round(0).Add(ahead)})
+			r := &clockReading{local: local, cluster: local.Round(0).Add(ahead), took: time.Since(local)}
+			if jump := time.Since(local.Round(0)) - r.took; jump.Abs() > time.Second {
+				continue // the offset may refer to the wall clock before or after its jump
+			}
+			s.follow(r, previous)
+			previous = r
+			s.clock.Store(r)
 			s.markClocksCompared()
 			wait = clockInterval
 			if isOff := ahead.Abs() > clockWarnOffset; isOff != warned {
@@ -72,7 +86,10 @@ func (s *Signer) compareClocks() {
 				}
 			}
 		}
-		if !s.sleep(wait) {
+		select {
+		case <-time.After(wait):
+		case <-s.compareNow:
+		case <-s.ctx.Done():
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -35,15 +36,19 @@ func (s *Signer) rolloverFacts(cfg *signingConfig, view *store.View, now time.Ti
 	s.mu.Lock()
 	ttl := s.zoneScans[cfg.zone.Apex.Lower()].maxTTL
 	s.mu.Unlock()
-	return rollover.Facts{
-		Now: now.Unix(), KeyTTL: dnskeyTTL(view.Content(cfg.zone.ID), cfg.zone.Apex), ZoneTTL: ttl,
-		Propagation: int64(cfg.policy.propagation() / time.Second),
-	}
+	f := s.timeFacts(cfg.policy, now.Unix())
+	f.KeyTTL, f.ZoneTTL = dnskeyTTL(view.Content(cfg.zone.ID), cfg.zone.Apex), ttl
+	return f
+}
+
+// timeFacts returns the facts that determine when a wait ends. now is in Unix seconds.
+func (s *Signer) timeFacts(p Policy, now int64) rollover.Facts {
+	return rollover.Facts{Now: now, Propagation: int64(p.propagation() / time.Second), Gaps: s.gapsAt(now)}
 }
 
 // nextState returns the state after the next rollover step, if one is possible.
 func nextState(st State, f rollover.Facts) (State, rollover.Move) {
-	st = st.withParentDS(f)
+	st = st.rewound(f.Now).withParentDS(f)
 	if st.Roll.Want == 0 && (st.Parent == nil || st.Parent.Keys != 0 || st.Parent.Strange) {
 		withoutDS := st // The parent zone may still have a DS: request its removal first.
 		if moved, move := withoutDS.Roll.Next(f); move == rollover.Ask || move == rollover.None {
@@ -65,7 +70,11 @@ func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 // advanceRollover takes the next rollover step of a zone whose signatures all match its state.
 func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zoneProgress) (more bool, err error) {
 	now := s.now()
+	if err := s.checkTime(now); err != nil {
+		return false, err
+	}
 	f := s.rolloverFacts(cfg, view, now)
+	checkInterval := min(max(cfg.policy.propagation()/60, pollInterval), time.Minute)
 	st, move := s.nextSignedState(cfg, f, p.appliedIndex)
 	if string(st.encode()) != string(cfg.state.encode()) {
 		st, move = s.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
@@ -74,9 +83,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 	if want, configured := denialsByOption[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
-	change := record.Change{Pre: []record.Precondition{
-		{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}},
-	}}
+	change := record.Change{Pre: cfg.stateUnchanged()}
 	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
 		if change.Ops, err = s.replaceZSKs(cfg, &st, now); err != nil {
 			return false, err
@@ -86,7 +93,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		change.Ops = append(change.Ops, settingOp(cfg.zone.Apex, record.ZoneKey+record.ZoneSetting(id), nil))
 	})
 	if string(st.encode()) == string(cfg.state.encode()) {
-		p.nextRolloverCheck = time.Now().Add(min(max(cfg.policy.propagation()/60, pollInterval), time.Minute))
+		p.nextRolloverCheck = time.Now().Add(checkInterval)
 		return false, nil
 	}
 	if move != rollover.None || newChain {
@@ -113,6 +120,13 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		err = nil
 	}
 	return true, err
+}
+
+// stateUnchanged returns the precondition that the stored signing state is still the one that was
+// read.
+func (cfg *signingConfig) stateUnchanged() []record.Precondition {
+	stored := cfg.setting(record.ZoneSigning)
+	return []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{stored}}}
 }
 
 // nextSignedState returns the next state of a zone whose signatures all match its current state. It
@@ -191,8 +205,7 @@ func (s *Signer) editState(ctx context.Context, apex record.Name, fn func(cfg *s
 		cfg, err := readSigningConfig(view, apex)
 		var c record.Change
 		if err == nil {
-			before := cfg.setting(record.ZoneSigning)
-			c.Pre = []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{before}}}
+			c.Pre = cfg.stateUnchanged()
 			c.Ops, err = fn(&cfg)
 		}
 		view.Close()
@@ -224,8 +237,8 @@ func (s *Signer) Roll(ctx context.Context, apex record.Name, which RolloverReque
 		}
 		roll := &cfg.state.Roll
 		if roll.Published() != roll.Want {
-			return nil, refusalf("a key rollover of %v is already in progress; `eider dnssec status %v` shows what it waits for",
-				apex, apex)
+			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for",
+				apex, suggest.Command("eider dnssec status %v", apex))
 		}
 		for _, k := range roll.Keys {
 			bit := rollover.Set(1) << k.ID
@@ -276,7 +289,7 @@ func (s *Signer) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl
 						apex, tag, strings.Join(known, ", "))
 			}
 		}
-		cfg.recordParentDS(seen)
+		s.recordParentDS(cfg, seen)
 		return nil, nil
 	})
 }

@@ -23,6 +23,7 @@ import (
 // loadProgress is this leader's progress in signing an open load. Signer.mu guards all fields.
 type loadProgress struct {
 	zoneID        uint32         // zone ID under which the load's records are stored
+	restored      *signingConfig // the policy and keys that the commit restores; nil if the served zone has them
 	paramsID      string         // identifies the signing parameters of the current pass
 	records       int            // number of records when the pass started
 	reused        bool           // the signatures of unchanged RRsets were copied from the served zone
@@ -47,12 +48,18 @@ const (
 	// loadPreviewInterval is the interval at which the commit of an unsigned load is previewed,
 	// since it may be refused for other reasons by now. All other changes wait for a preview.
 	loadPreviewInterval = 10 * time.Second
-	// rrsetsPerLoadStep is the number of RRsets signed in one step, also on a busy leader, since
-	// other changes do not wait for these signatures.
-	rrsetsPerLoadStep = 1024
 	// maxLoadOps is the number of ops in one change: about 30 KB, so that two changes fit into an
 	// entry.
 	maxLoadOps = 200
+)
+
+// The sizes of the steps of a load. Only tests change them.
+var (
+	// rrsetsPerLoadStep is the number of RRsets signed in one step, also on a busy leader, since
+	// other changes do not wait for these signatures.
+	rrsetsPerLoadStep = 1024
+	// namesPerReuseStep is the number of names whose signatures one step copies from the served zone.
+	namesPerReuseStep = store.MaxReusedNames
 )
 
 // isLoadCommit reports whether a change commits an open load without adding records to it.
@@ -77,14 +84,14 @@ func (s *Signer) findUnsignedCommit(changes [][]byte) (at int, reason error) {
 	maps.DeleteFunc(s.loads, func(id record.LoadID, _ *loadProgress) bool { return !view.LoadIsOpen(id) })
 	at = len(changes)
 	for open := range view.OpenLoads() {
-		if !open.Signed {
+		l := s.loads[open.Load]
+		if l == nil && !open.Signed {
 			continue
 		}
 		i := slices.IndexFunc(changes[:at], func(c []byte) bool { return isLoadCommit(c, open.Load) })
 		if i < 0 {
 			continue
 		}
-		l := s.loads[open.Load]
 		if l == nil && hasDenial(view.Content(open.ID), open.Apex) { // by the previous leader
 			l = s.trackLoad(&open)
 		}
@@ -120,7 +127,10 @@ func (s *Signer) trackLoad(open *store.OpenLoad) *loadProgress {
 
 // restart starts signing from the first name.
 func (l *loadProgress) restart(paramsID string, records int) {
-	*l = loadProgress{zoneID: l.zoneID, paramsID: paramsID, records: records, requestedAt: l.requestedAt, previewedAt: l.previewedAt}
+	*l = loadProgress{
+		zoneID: l.zoneID, restored: l.restored, paramsID: paramsID, records: records,
+		requestedAt: l.requestedAt, previewedAt: l.previewedAt,
+	}
 }
 
 // progressError returns the refusal for a commit that came too early.
@@ -138,13 +148,20 @@ func (l *loadProgress) progressError(apex record.Name) error {
 }
 
 // signLoadFirst starts to sign the load that a change commits, if the change needs too many
-// signatures for one entry. Any other change is refused.
-func (s *Signer) signLoadFirst(change []byte) error {
+// signatures for one entry. Any other change is refused. entry is the preview of the change.
+func (s *Signer) signLoadFirst(change []byte, entry *store.PreviewedEntry) error {
 	view := s.options.View()
 	defer view.Close()
 	for open := range view.OpenLoads() {
-		if !open.Signed || !isLoadCommit(change, open.Load) {
+		if !isLoadCommit(change, open.Load) {
 			continue
+		}
+		var restored *signingConfig
+		if !open.Signed {
+			restored = restoredConfig(entry, open.ID)
+			if restored == nil || view.Level() < record.SignedRestoreLevel {
+				continue
+			}
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -152,9 +169,41 @@ func (s *Signer) signLoadFirst(change []byte) error {
 		if l == nil {
 			l = s.trackLoad(&open)
 		}
+		l.restored = restored
 		return l.progressError(open.Apex)
 	}
 	return toRefusal(dnssec.ErrTooMany)
+}
+
+// restoredConfig returns the policy and keys that an entry gives to the zone with this ID, or nil if
+// there are none.
+func restoredConfig(entry *store.PreviewedEntry, zoneID uint32) *signingConfig {
+	at := slices.IndexFunc(entry.Zones, func(z store.PreviewedZone) bool { return z.ID == zoneID })
+	if at < 0 {
+		return nil
+	}
+	z := &entry.Zones[at]
+	policy, policyErr := DecodePolicy(z.Setting)
+	state, stateErr := decodeState(z.ZoneSetting(record.ZoneSigning))
+	if policyErr != nil || stateErr != nil || state.Imported {
+		return nil
+	}
+	keys := make(map[record.ZoneSetting][]byte) // the preview is not retained
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		keys[n] = bytes.Clone(z.ZoneSetting(n))
+	}
+	return &signingConfig{policy: policy, state: state, setting: func(n record.ZoneSetting) []byte { return keys[n] }}
+}
+
+// loadConfig returns the policy and keys with which a load is signed.
+func (s *Signer) loadConfig(view *store.View, apex record.Name, l *loadProgress) (signingConfig, error) {
+	s.mu.Lock()
+	restored := l.restored
+	s.mu.Unlock()
+	if restored != nil {
+		return *restored, nil
+	}
+	return readSigningConfig(view, apex)
 }
 
 // loadState reports whether a zone ID belongs to a load that is signed in steps, and whether it is
@@ -241,7 +290,7 @@ func (s *Signer) signLoads() (more bool) {
 
 // signLoad takes one step for a load. more reports whether the next step is due immediately.
 func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgress) (more bool, err error) {
-	cfg, err := readSigningConfig(view, open.Apex)
+	cfg, err := s.loadConfig(view, open.Apex, l)
 	if err != nil {
 		return false, err
 	}
@@ -268,7 +317,7 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	switch {
 	case done:
 		return false, nil
-	case !reused:
+	case !reused && open.Signed:
 		next, err := s.reuseSignatures(content, open, reusePosition)
 		if err == nil {
 			s.mu.Lock()
@@ -320,9 +369,9 @@ func (s *Signer) reuseSignatures(content dnssec.Content, open *store.OpenLoad, f
 	}
 	owner, _ := record.NameFromKey(from)
 	reuse := record.Op{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, Load: open.Load}
-	err = s.proposeLoadOps([]record.Op{reuse.WithCount(store.MaxReusedNames)})
+	err = s.proposeLoadOps([]record.Op{reuse.WithCount(uint32(namesPerReuseStep))})
 	next = from
-	for n := 0; n < store.MaxReusedNames && next != nil; n++ {
+	for n := 0; n < namesPerReuseStep && next != nil; n++ {
 		next = content.After(dnssec.OfData, next, nil)
 	}
 	return next, err

@@ -39,6 +39,7 @@ type zoneProgress struct {
 	pass              dnssec.Pass   // the current one
 	foundExpired      bool          // it found expired signatures, so resolvers reject the zone until it is done
 	foundDue          bool          // the current pass found RRsets to sign
+	repaired          int           // number of errors that the passes have repaired since the last report
 	fullySigned       bool          // a complete pass with these settings found nothing to sign
 	dueAt             time.Time     // reference time for expiration; constant until a pass finds nothing due
 	nextPass          time.Time     // when to start the next pass
@@ -58,7 +59,7 @@ func (p *zoneProgress) isIdle(now time.Time) bool {
 // maintainZones renews signatures and advances key rollovers while this node is the leader.
 func (s *Signer) maintainZones() {
 	progress := make(map[record.Name]*zoneProgress)
-	var nextHandOver time.Time
+	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for busy := false; busy || ticker.Wait(s.ctx); {
@@ -71,6 +72,10 @@ func (s *Signer) maintainZones() {
 			s.clearLoads()
 			continue
 		}
+		if step := s.lastClockStep(); !step.Equal(lastStep) {
+			lastStep = step
+			clear(progress)
+		}
 		if now := time.Now(); s.undecryptableZones.Load() > 0 && s.options.HandOver != nil && now.After(nextHandOver) {
 			nextHandOver = now.Add(leaderTransferInterval)
 			if err := s.options.HandOver(s.ctx); err != nil {
@@ -81,6 +86,7 @@ func (s *Signer) maintainZones() {
 		zones := s.listSignedZones(view)
 		view.Close()
 		busy = s.signLoads()
+		s.scheduleRequestedPasses(progress)
 		for _, zone := range zones {
 			p := progress[zone.Apex]
 			if p == nil {
@@ -117,7 +123,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	case state != p.state:
 		*p = zoneProgress{
 			policy: policy, state: state, appliedIndex: view.Index(),
-			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil,
+			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired,
 		}
 	}
 	p.settingsVersion = view.Settings()
@@ -164,12 +170,12 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	due, done := p.pass.Step(&params, content, p.dueAt.UnixNano(), pace.rrsets)
 	if len(due) > 0 {
 		p.foundDue, p.foundExpired = true, p.foundExpired || hasExpired(content, due, now)
-		if err := s.proposeStep(&step{apex: apex, due: due, workers: pace.workers}, record.Change{}); err != nil {
+		if err := s.signDue(&step{apex: apex, due: due, workers: pace.workers}, content, p); err != nil {
 			p.pass = dnssec.Pass{}
 			return false, err
 		}
 	}
-	if !p.foundExpired {
+	if !p.foundExpired && p.repaired == 0 {
 		s.yield(localNow)
 	}
 	if !done {
@@ -181,6 +187,9 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 		p.signedWith, p.signedUntil = signaturesID(&params), p.nextPass
 	}
 	p.foundDue, p.foundExpired = false, false
+	if p.fullySigned && p.repaired > 0 {
+		return true, s.finishRepair(&cfg, p)
+	}
 	return !p.fullySigned, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Other providers may sign a zone, too, with their own private keys (RFC 8901 section 2.1.2),
@@ -62,7 +63,8 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 // updateOtherSigners updates the state of a signed zone after a change of the other signers, in
 // Policy.Others or in the published DNSKEY records.
 func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *State, now int64) (ops []record.Op, err error) {
-	f := rollover.Facts{Now: now / 1e9, KeyTTL: dnskeyTTL(z, z.Apex), Propagation: int64(p.propagation() / time.Second)}
+	f := s.timeFacts(p, now/1e9)
+	f.KeyTTL = dnskeyTTL(z, z.Apex)
 	isMultiSigner, changed := state.Roll.IsMultiSigner(), false
 	switch {
 	case p.Others != "" && !isMultiSigner:
@@ -70,13 +72,13 @@ func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *Sta
 	case p.Others == "" && isMultiSigner:
 		if st := state.withParentDS(f); !p.Off && !st.Roll.Trusted(f) {
 			return nil, refusalf("resolvers would reject responses for %v without its other signers; "+
-				"`eider dnssec status %v` shows what is missing, and dnssec=off,force disables signing anyway",
-				z.Apex, z.Apex)
+				"`%s` shows what is missing, and dnssec=off,force disables signing anyway",
+				z.Apex, suggest.Command("eider dnssec status %v", z.Apex))
 		}
 		view := s.options.View()
-		nsTTL := nsCacheTTL(z, view, z.Apex, removedTTLs(view, z.Apex, f.Now))
+		nsTTL := nsCacheTTL(z, view, z.Apex, removedTTLs(view, z.Apex, f.Now, f.Gaps))
 		view.Close()
-		state.Roll, changed = state.Roll.Leave(f.Now+int64(nsTTL)), true
+		state.Roll, changed = state.Roll.LeaveAfter(f.Now, int64(nsTTL)), true
 	}
 	isKeys := func(t dnssec.Touched) bool {
 		return t.Type == record.TypeDNSKEY && string(t.Key) == string(z.Apex.Key())
@@ -115,8 +117,8 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 	}
 	if len(newKeys) > 0 && p.Others == "" {
 		return nil, false, refusalf("the keys of %v are managed by the cluster; "+
-			"if another provider signs the zone, too, specify its name server first: eider zone set %v dnssec=%v,%s=ADDR",
-			z.Apex, z.Apex, p, multiSignerOption)
+			"if another provider signs the zone, too, specify its name server first: %s",
+			z.Apex, suggest.Command("eider zone set %v dnssec=%v,%v=ADDR", z.Apex, p, multiSignerOption))
 	}
 	for _, d := range newKeys {
 		sameAlgorithm := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }
@@ -134,8 +136,8 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 	var ok bool
 	if s.Roll, ok = s.withParentDS(f).Roll.PublishExternal(after, f); !ok {
 		return nil, false, refusalf("resolvers still need one of the DNSKEY records removed from %v; "+
-			"to remove the other signers, run `eider zone set %v dnssec=` without %s",
-			z.Apex, z.Apex, multiSignerOption)
+			"to remove the other signers, run `%s`",
+			z.Apex, suggest.Command("eider zone set %v dnssec=%v", z.Apex, withoutMultiSigner(p.String())))
 	}
 	return ops, true, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Step is something that remains to be done for a signed zone.
@@ -101,14 +102,13 @@ func (z *Status) bogusNote() string {
 // addProblems adds what the operator has to fix regardless of rollovers.
 func (l *stepList) addProblems(now time.Time) {
 	for _, child := range l.Undelegated {
-		l.addOperatorStep(StepDelegate, "in %s, add NS records for %s (eider zone edit %s): "+
+		l.addOperatorStep(StepDelegate, "in %s, add NS records for %s (%s): "+
 			"it is a separate zone, and validating resolvers reject it without a delegation",
-			l.Zone, child, l.Zone)
+			l.Zone, child, suggest.Command("eider zone edit %v", l.Zone))
 	}
 	for _, child := range l.Keyless {
-		l.addOperatorStep(StepKeyless, "remove the DS of %s (eider record remove %s DS) or sign that zone (eider zone set %s dnssec=on): "+
-			"it is unsigned, so validating resolvers reject it",
-			child, child, child)
+		l.addOperatorStep(StepKeyless, "remove the DS of %s (%s): that zone is unsigned, so validating resolvers reject it",
+			child, suggest.Command("eider record remove %v DS", child))
 	}
 	if l.HasExpiredSignature(now) {
 		l.addOperatorStep(StepExpired, "find out why the signatures were not renewed: see `eider cluster status` and the log of the leader")
@@ -118,22 +118,22 @@ func (l *stepList) addProblems(now time.Time) {
 		if l.State == StateLeaving {
 			reason += ", and without other DS records resolvers would reject it"
 		}
-		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (eider zone edit %s): %s",
-			strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
+		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (%s): %s",
+			strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, suggest.Command("eider zone edit %v", a.Zone), reason)
 	} else if l.WrongDS && a == nil && l.Waits != "parent" {
 		l.addOperatorStep(StepRemoveDS,
-			"ask the parent zone to remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s",
-			l.Zone, l.bogusNote())
+			"ask the parent zone to remove each DS that `%s` does not list: it matches no key of the zone%s",
+			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
 	}
 	if l.SOAExpire != 0 {
-		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): "+
+		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (%s): "+
 			"secondaries that cannot reach any node answer for that long, even with expired signatures",
-			l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
+			l.Zone, l.SOAExpire, l.LeastLeft, suggest.Command("eider zone edit %v", l.Zone))
 	}
 	if l.Iterations != 0 {
-		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; "+
+		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (%s; "+
 			"or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned",
-			l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
+			suggest.Command("eider zone set %v dnssec=%v,nsec3", l.Zone, l.Policy), l.Iterations, dnssec.MaxSafeIterations)
 	}
 }
 
@@ -157,24 +157,25 @@ func (l *stepList) addParentDSSteps() {
 	leaving := l.State == StateLeaving
 	switch a := l.Above; {
 	case a != nil && a.Lacks && !leaving:
-		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (eider zone edit %s); the DS is then added automatically",
-			a.Zone, l.Zone, a.Zone)
+		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (%s); the DS is then added automatically",
+			a.Zone, l.Zone, suggest.Command("eider zone edit %v", a.Zone))
 	case a != nil:
 		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
 	case leaving && l.Looks:
 		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
 		l.addOperatorStep(StepNoDS,
-			"ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s",
-			l.Zone, l.Zone, l.bogusNote())
+			"ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: %s%s",
+			suggest.Word(l.Zone), suggest.Command("eider dnssec ds-seen %v none", l.Zone), l.bogusNote())
 	case l.Looks:
 		l.addOperatorStep(StepDS,
-			"ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s",
-			l.Zone, l.bogusNote())
+			"ask the parent zone to publish exactly the DS that `%s` lists; the cluster detects this automatically%s",
+			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
 	default:
 		l.addOperatorStep(StepDS,
-			"ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s",
-			l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
+			"ask the parent zone to publish exactly the DS that `%s` lists, and confirm it: %s%s",
+			suggest.Command("eider dnssec ds %v", l.Zone),
+			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())), l.bogusNote())
 	}
 }
 
@@ -184,19 +185,20 @@ func (l *stepList) addMultiSignerSteps() {
 	e := l.Elsewhere
 	if len(e.Missing) > 0 {
 		l.addOperatorStep(StepOthers,
-			"ask the other signers to publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
+			"ask the other signers to publish the keys of this cluster, too: `%s` lists their DNSKEY records",
+			suggest.Command("eider dnssec ds %v", l.Zone))
 	}
 	if e.Strange {
 		l.addOperatorStep(StepOthers,
 			"add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -",
-			l.Zone)
+			suggest.Word(l.Zone))
 	}
 	switch {
 	case e.Trusted:
 		l.addOperatorStep(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
-		l.add("then", StepOthers, "to continue without the other signers: remove them from the NS records, "+
-			"wait until the old records have expired everywhere (two days with most parent zones), and run: eider zone set %s dnssec=%s",
-			l.Zone, withoutMultiSigner(l.Policy))
+		l.add("then", StepOthers, "to continue without the other signers: "+
+			"remove them from the NS records, wait until the old records have expired everywhere (two days with most parent zones), "+
+			"and run: %s", suggest.Command("eider zone set %v dnssec=%v", l.Zone, withoutMultiSigner(l.Policy)))
 	case !e.From.IsZero():
 		l.addWait(StepOthers, "until %s before you direct resolvers to this cluster: they would reject its responses", formatTime(e.From))
 	default:

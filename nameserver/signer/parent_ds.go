@@ -196,7 +196,7 @@ func (s *Signer) updateParentDS(term context.Context, apex record.Name) (done bo
 		return false, nil
 	}
 	seen.At = max(s.now().Unix(), requestedAt)
-	cfg.recordParentDS(seen)
+	s.recordParentDS(&cfg, seen)
 	// No served data changes, so the serial stays.
 	err = s.propose(term,
 		record.Change{By: stepAuthor, Pre: unchanged, Ops: []record.Op{settingOp(apex, record.ZoneSigning, cfg.state.encode())}})

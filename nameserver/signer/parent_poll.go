@@ -190,7 +190,7 @@ func (s *Signer) pollParent(term context.Context, apex record.Name) error {
 		if before.Keys != 0 && before.Keys != seen.Keys && before.TTL == 0 {
 			seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second)) // the TTL of the previous DS RRset is unknown
 		}
-		cfg.recordParentDS(seen)
+		s.recordParentDS(cfg, seen)
 		return nil, nil
 	})
 }

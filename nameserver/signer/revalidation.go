@@ -3,6 +3,7 @@ package signer
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
@@ -10,11 +11,12 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
-// Nodes other than the leader continuously validate their own copy of every signed zone. This
-// detects errors that the leader missed, and corruption of a disk or memory, before many clients
-// are affected.
+// All nodes continuously validate their own copy of every signed zone. This detects errors that the
+// signer missed, and corruption of a disk or memory, before many clients are affected. The leader
+// repairs what it finds (repair.go).
 
 const (
 	// revalidationBatchSize is the number of names checked between two readings of the clock: about
@@ -39,24 +41,20 @@ type revalidation struct {
 	walk         validator.Walk
 	problems     []validator.Problem // the first errors of the current zone
 	moreProblems int                 // number of further errors
+	requested    bool                // a pass of the signer was requested for the current zone
 	next         time.Time           // earliest start of the next pass
 }
 
-// revalidateZones runs while another node is the leader, or there is none. In a cluster of one node
-// it always runs.
+// revalidateZones validates the signed zones until the Signer is closed.
 func (s *Signer) revalidateZones() {
 	r, faulty := revalidation{}, revalidation{invalidOnly: true}
 	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
-		wait = time.Second
-		if s.options.Leading() && !(s.options.Alone != nil && s.options.Alone()) {
-			continue
-		}
 		start := time.Now()
 		for more := true; more && time.Since(start) < revalidationTime; {
 			more = s.revalidateStep(&faulty)
 			more = s.revalidateStep(&r) || more
 		}
-		wait = max(wait, revalidationPauseFactor*time.Since(start))
+		wait = max(time.Second, revalidationPauseFactor*time.Since(start))
 	}
 }
 
@@ -100,6 +98,10 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	if len(problems) > 0 {
 		s.reportProblems(apex, r)
 	}
+	if !r.requested && s.options.Leading() && slices.ContainsFunc(problems, isDamage) {
+		r.requested = true
+		s.requestPass(apex)
+	}
 	if done {
 		if len(r.problems) == 0 && s.alarms.clear(alarmInvalid, apex) {
 			s.options.Log.Info("signed zone validates again", slog.String("zone", apex.String()))
@@ -108,6 +110,10 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	}
 	return true
 }
+
+// isDamage reports whether a problem is in the signatures or the chain themselves, rather than in the
+// clock or a DS record.
+func isDamage(p validator.Problem) bool { return p.Kind != validator.KindTime && !p.IsUnmatchedDS() }
 
 // start begins a pass with the first zone.
 func (r *revalidation) start(s *Signer, view *store.View) {
@@ -142,19 +148,25 @@ func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. ", apex, summary)
 	switch first := r.problems[0]; {
 	case first.IsUnmatchedDS():
-		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", first.Owner)
+		text += fmt.Sprintf("To fix it, run `%s`", suggest.Command("eider record remove %v DS", first.Owner))
 	case first.Kind == validator.KindTime: // the data is intact
-		text += fmt.Sprintf("Check the clock of this host, by which it is %s. "+
-			"If it is correct, the node needs a leader to renew the signatures",
-			s.nowOrLocal().UTC().Format(time.DateOnly))
+		text += clockAdvice(s.nowOrLocal())
 	default:
-		text += fmt.Sprintf("If only one node reports this and all others are healthy, move its data directory away and start it again; "+
-			"if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again",
-			apex)
+		text += "The leader repairs missing signatures and the NSEC chain; `eider dnssec status` shows when it did. "
+		text += fmt.Sprintf("If the error remains on one node and all others are healthy, "+
+			"move its data directory away and start it again; if it remains on all, sign the whole zone again: "+
+			"repeat its setting dnssec, which `%s` shows, with another validity such as validity=62d",
+			suggest.Command("eider zone show %v", apex))
 	}
 	if s.alarms.raise(alarmInvalid, apex, text) {
 		s.options.Log.Error("signed zone failed validation", slog.String("zone", apex.String()), slog.String("err", summary))
 	}
+}
+
+// clockAdvice is the remedy for signatures that are not valid now.
+func clockAdvice(now time.Time) string {
+	return fmt.Sprintf("Check the clock of this host, by which it is %s. If it is correct, the node needs a leader to renew the signatures",
+		now.UTC().Format(time.DateOnly))
 }
 
 // hasBrokenDS returns a function that reports whether a DS RRset matches no key of its child zone,

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Limits for the signatures in one log entry, since all other changes wait for it.
@@ -39,6 +40,10 @@ func (s *Signer) Complete(changes [][]byte, now int64) (n int, more [][]byte, er
 		if err != nil {
 			return 0, nil, err
 		}
+		if entry.Split > 0 {
+			changes = changes[:entry.Split]
+			continue
+		}
 		changes = changes[:entry.Changes]
 		more, err := s.signEntry(entry, len(changes) == 1, s.findStep(changes))
 		switch {
@@ -48,7 +53,7 @@ func (s *Signer) Complete(changes [][]byte, now int64) (n int, more [][]byte, er
 		case len(changes) == 1:
 			_ = s.alertIfBogus(err)
 			if errors.Is(err, dnssec.ErrTooMany) {
-				return 0, nil, s.signLoadFirst(changes[0])
+				return 0, nil, s.signLoadFirst(changes[0], entry)
 			}
 			return 0, nil, toRefusal(err)
 		}
@@ -107,7 +112,7 @@ func (s *Signer) signZones(entry *store.PreviewedEntry, single bool, st *step) (
 	if single {
 		limit = maxSignatures
 	}
-	if err := checkDeletions(entry.Deleted, now); err != nil {
+	if err := s.checkDeletions(entry.Deleted, now); err != nil {
 		return nil, 0, err
 	}
 	for i := range entry.Zones {
@@ -130,8 +135,12 @@ func (s *Signer) signZones(entry *store.PreviewedEntry, single bool, st *step) (
 
 func countSignatures(ops []record.Op) (n int) {
 	for i := range ops {
-		if ops[i].Kind == record.OpSign {
-			n += len(ops[i].Data)
+		switch op := &ops[i]; {
+		case op.Kind != record.OpSign:
+		case op.Type == record.TypeView: // its first item identifies the RRset
+			n += len(op.Data) - 1
+		default:
+			n += len(op.Data)
 		}
 	}
 	return n
@@ -176,6 +185,7 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 	if err != nil && !errors.Is(err, errNoKeys) {
 		return nil, err
 	}
+	hasOnlyOtherKeys := errors.Is(err, errNoKeys) && z.Was == nil && len(dnskeys(z, z.Apex)) > 0
 	policy := Policy{Off: true}
 	switch {
 	case z.Setting != nil:
@@ -183,13 +193,22 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 			return nil, err
 		}
 	case hasKeys && !state.isFinished():
-		return nil, refusalf("%v is signed; disable signing with `eider zone set %v dnssec=off`", z.Apex, z.Apex)
+		return nil, refusalf("%v is signed; disable signing with `%s`", z.Apex, suggest.Command("eider zone set %v dnssec=off", z.Apex))
 	}
+	isStarting := !hasKeys && !policy.Off
 	switch {
-	case !hasKeys && !policy.Off:
-		return s.startSigning(z, policy, &state, now, limit, single)
+	case isStarting:
+	case hasOnlyOtherKeys && z.Setting != nil:
+		return nil, refusalf("cannot stop signing %v: the cluster does not sign it, and its DNSKEY records are those of another signer; "+
+			"to serve it unsigned, remove its DS record from the parent zone, then load or transfer an unsigned version", z.Apex)
 	case !hasKeys, state.Ending, state.isFinished(), policy.Off && (policy.Force || !state.publishesKeys()):
 		return s.unsignZone(z, &state, limit)
+	}
+	if err := s.checkTime(time.Unix(0, now)); err != nil {
+		return nil, err
+	}
+	if isStarting {
+		return s.startSigning(z, policy, &state, now, limit, single)
 	}
 	if policy.Off != (state.Roll.Want == 0) {
 		parentSetting := z.ZoneSetting(record.ZoneParent)
@@ -209,26 +228,50 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 		return nil, err
 	}
 	params := signingParams(z, z.Apex, policy, &state, &keys)
-	var due, stepDue []dnssec.Touched
-	stepDue, params.Workers = st.of(z.Apex)
+	var due []dnssec.Touched
+	due, params.Workers = st.of(z.Apex)
 	isLoad, signed := s.loadState(z.ID, &params)
+	var more []record.Op
 	switch {
-	case signed: // everything is signed except for what this change modifies
-	case isLoad:
+	case isLoad && !signed:
 		return nil, dnssec.ErrTooMany
-	case (z.Whole || z.Was == nil) && state.publishesKeys(): // restored from a backup or undeleted
-		var ok bool
-		// It was deleted for long: keep the old signatures, which the leader renews in steps.
-		if due, ok = findDue(&params, z, now, limit); !ok {
-			late := params
-			late.Late = true
-			if due, ok = findDue(&late, z, now, limit); !ok {
-				return nil, dnssec.ErrTooMany
-			}
+	case z.Whole && !signed && state.publishesKeys():
+		more, err = signWhole(params, z, now, limit)
+		if errors.Is(err, dnssec.ErrTooMany) && single && s.mayRenewLater(z, now) {
+			params.Late = true
+			more, err = signWhole(params, z, now, limit)
+		}
+	default:
+		more, err = signWithDigest(params, z, z.Touched, due, now, limit)
+	}
+	return append(ops, more...), err
+}
+
+// mayRenewLater reports whether a zone may return with old signatures, which the leader then renews
+// in steps. Expired ones must not replace a valid version: such a rollback is repeated as a load.
+func (s *Signer) mayRenewLater(z *store.PreviewedZone, now int64) bool {
+	if z.Was == nil {
+		return true
+	}
+	view := s.options.View()
+	defer view.Close()
+	return scanZone(view, z.ID).expires.After(time.Unix(0, now))
+}
+
+// signWhole is like signWithDigest for z.Touched, and also repairs everything else that a pass over
+// the zone finds.
+func signWhole(params dnssec.Zone, z *store.PreviewedZone, now int64, limit int) ([]record.Op, error) {
+	var due []dnssec.Touched
+	pass := dnssec.Pass{Hidden: true}
+	for done := false; !done; {
+		var more []dnssec.Touched
+		more, done = pass.Step(&params, z, now, limit-len(due)+1)
+		due = append(due, more...)
+		if len(due) > limit {
+			return nil, dnssec.ErrTooMany
 		}
 	}
-	more, err := signWithDigest(params, z, mergeTouched(z.Touched, due), stepDue, now, limit)
-	return append(ops, more...), err
+	return signWithDigest(params, z, z.Touched, due, now, limit)
 }
 
 // unsignZone removes everything that the signer added to a zone, including keys, or as much as

@@ -22,7 +22,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Options are the dependencies of a Signer. HandOver, Ahead, Alone, QueryLoad, Resolvers and Log
+// Options are the dependencies of a Signer. HandOver, Ahead, QueryLoad, Resolvers and Log
 // are optional. The functions are called from several goroutines; View, Preview and Leading must
 // not wait for other nodes.
 type Options struct {
@@ -39,8 +39,9 @@ type Options struct {
 	// Ahead returns how far the clocks of the majority are ahead of the local one; false if no node
 	// responded. It is nil if there is no other node.
 	Ahead func(ctx context.Context) (time.Duration, bool)
-	// Alone reports whether this node is the only one, and therefore revalidates zones although it
-	// is the leader; nil means false.
+	// Alone is ignored.
+	//
+	// Deprecated: all nodes revalidate their zones, including the leader.
 	Alone func() bool
 	// QueryLoad returns the load of the node, to which signing yields; nil means NoQueries.
 	QueryLoad func() QueryLoad
@@ -49,6 +50,8 @@ type Options struct {
 	Resolvers func() resolver.Servers
 	Log       *slog.Logger
 	Offline   bool // no queries are sent to parent zones and other signers
+	// NotBefore is a time that has certainly passed. Nothing is signed with an earlier one.
+	NotBefore time.Time
 
 	// Plan is the former name of Preview.
 	//
@@ -67,6 +70,7 @@ type Signer struct {
 	clock              atomic.Pointer[clockReading] // nil until the clocks have been compared
 	clocksCompared     chan struct{}                // closed when signatures no longer wait for that comparison
 	markClocksCompared func()                       // closes clocksCompared
+	compareNow         chan struct{}                // see Replan
 
 	signatureCount     atomic.Uint64 // created since the start
 	signingTime        atomic.Int64  // spent on them, in nanoseconds
@@ -88,8 +92,9 @@ type Signer struct {
 	mu                 sync.Mutex
 	loads              map[record.LoadID]*loadProgress // open loads that are being signed
 	zoneScans          map[record.Name]zoneScan
-	signedZones        []record.Zone // cached list of the zones with a policy
-	signedZonesVersion uint64        // store.View.Settings when signedZones was read
+	requestedPasses    map[record.Name]bool // zones in which revalidation has found an error
+	signedZones        []record.Zone        // cached list of the zones with a policy
+	signedZonesVersion uint64               // store.View.Settings when signedZones was read
 	signedZonesRead    bool
 }
 
@@ -102,11 +107,13 @@ func Open(o Options) *Signer {
 		o.Preview = o.Plan
 	}
 	s := &Signer{
-		options:        o,
-		keyring:        keyring{sealer: o.Secret},
-		loads:          make(map[record.LoadID]*loadProgress),
-		zoneScans:      make(map[record.Name]zoneScan),
-		clocksCompared: make(chan struct{}),
+		options:         o,
+		keyring:         keyring{sealer: o.Secret},
+		loads:           make(map[record.LoadID]*loadProgress),
+		zoneScans:       make(map[record.Name]zoneScan),
+		requestedPasses: make(map[record.Name]bool),
+		clocksCompared:  make(chan struct{}),
+		compareNow:      make(chan struct{}, 1),
 	}
 	_, _ = rand.Read(s.stepPrefix[:]) // never fails
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
@@ -114,7 +121,9 @@ func Open(o Options) *Signer {
 	s.running.Go(s.maintainZones)
 	s.running.Go(s.scanZones)
 	if o.Ahead != nil {
-		s.running.Go(s.compareClocks)
+		start := time.Now()
+		s.running.Go(func() { s.compareClocks(start) })
+		s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.storeGaps) })
 	} else {
 		s.markClocksCompared()
 	}

@@ -31,6 +31,7 @@ type node struct {
 
 	mu    sync.Mutex // serializes entries
 	index uint64
+	level uint16 // the feature level of entries
 }
 
 var apex = record.MustName("signed.test.")
@@ -42,7 +43,7 @@ func open(t testing.TB, secret bool, ttl uint32) *node {
 
 func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options)) *node {
 	t.Helper()
-	n := &node{t: t}
+	n := &node{t: t, level: 4}
 	dir := t.TempDir()
 	var err error
 	if n.store, err = store.Open(filepath.Join(dir, "store.db"), store.Options{}); err != nil {
@@ -78,33 +79,45 @@ func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options
 }
 
 func (n *node) propose(_ context.Context, changes []record.Change) (results []record.Result, err error) {
+	for i := range changes {
+		more, err := n.proposeEntry(changes[i : i+1])
+		if err != nil {
+			return results, err
+		}
+		results = append(results, more...)
+	}
+	return results, nil
+}
+
+// proposeEntry applies as many of the changes as the signer accepts for one entry.
+func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	var entry [][]byte
 	for i := range changes {
 		encoded, err := changes[i].AppendBinary(nil)
 		if err != nil {
-			return results, err
+			return nil, err
 		}
-		now := time.Now().UnixNano()
-		_, more, err := n.signer.Complete([][]byte{encoded}, now)
-		var refused *record.Refusal
-		if errors.As(err, &refused) {
-			results = append(results, record.Result{Status: record.Refused, Cause: refused.Cause, Reason: refused.Reason})
-			continue
-		}
-		if err != nil {
-			return results, err
-		}
-		n.index++
-		got := n.store.Apply([]store.Entry{{Index: n.index, Term: 1, Time: now, Level: 4, Changes: append([][]byte{encoded}, more...)}})[0]
-		for _, res := range got[1:] {
-			if res.Status == record.Refused {
-				n.t.Errorf("a signing change was refused: %s", res.Reason)
-			}
-		}
-		results = append(results, got[0])
+		entry = append(entry, encoded)
 	}
-	return results, nil
+	now := time.Now().UnixNano()
+	accepted, more, err := n.signer.Complete(entry, now)
+	var refused *record.Refusal
+	if errors.As(err, &refused) {
+		return []record.Result{{Status: record.Refused, Cause: refused.Cause, Reason: refused.Reason}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	n.index++
+	got := n.store.Apply([]store.Entry{{Index: n.index, Term: 1, Time: now, Level: n.level, Changes: append(entry[:accepted], more...)}})[0]
+	for _, res := range got[accepted:] {
+		if res.Status == record.Refused {
+			n.t.Errorf("a signing change was refused: %s", res.Reason)
+		}
+	}
+	return got[:accepted], nil
 }
 
 // tryChange proposes one change and returns its result.

@@ -1,9 +1,6 @@
 package signer
 
 import (
-	"bytes"
-	"slices"
-
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
@@ -57,38 +54,4 @@ func dnskeyTTL(c dnssec.Content, apex record.Name) uint32 {
 		return dnssec.DefaultKeyTTL
 	}
 	return max(1, min(dnssec.DefaultKeyTTL, soa.TTL()))
-}
-
-// mergeTouched returns the union of both lists in key order.
-func mergeTouched(touched, due []dnssec.Touched) []dnssec.Touched {
-	if len(due) == 0 {
-		return touched
-	}
-	all := slices.Concat(touched, due)
-	slices.SortFunc(all, compareTouched)
-	return slices.CompactFunc(all, func(a, b dnssec.Touched) bool { return compareTouched(a, b) == 0 })
-}
-
-func compareTouched(a, b dnssec.Touched) int {
-	if c := bytes.Compare(a.Key, b.Key); c != 0 {
-		return c
-	}
-	return int(a.Type) - int(b.Type)
-}
-
-// findDue returns all RRsets of a zone that need signatures or denials; ok is false if there are
-// more than limit.
-func findDue(z *dnssec.Zone, c dnssec.Content, now int64, limit int) (due []dnssec.Touched, ok bool) {
-	var next []byte
-	for {
-		var more []dnssec.Touched
-		more, next = z.Due(c, next, now, limit-len(due)+1)
-		if len(due)+len(more) > limit {
-			return nil, false
-		}
-		due = append(due, more...)
-		if next == nil {
-			return due, true
-		}
-	}
 }

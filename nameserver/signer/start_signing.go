@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // startSigning creates the keys of a zone and signs it, if one entry is enough. Otherwise the
@@ -25,12 +26,12 @@ func (s *Signer) startSigning(
 		return nil, refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
 	case policy.Others != "" && imported.Imported:
 		return nil,
-			refusalf("the keys of %v were imported, so it needs no other signer: run `eider zone set %v dnssec=on` to continue with them",
-				z.Apex, z.Apex)
+			refusalf("the keys of %v were imported, so it needs no other signer: run `%s` to continue with them",
+				z.Apex, suggest.Command("eider zone set %v dnssec=%v", z.Apex, withoutMultiSigner(policy.String())))
 	case policy.Others != "" && len(published) == 0:
 		return nil, refusalf("%v has no DNSKEY records of its other signers; "+
 			"add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -",
-			z.Apex, z.Apex)
+			z.Apex, suggest.Word(z.Apex.String()))
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
 		return nil, refusalf("%v is signed with keys that this cluster does not have, "+
 			"and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
@@ -67,21 +68,16 @@ func (s *Signer) startSigning(
 		unpublished.Roll, state.Roll = cached.addPreviousServers(unpublished.Roll, now/1e9), cached.addPreviousServers(state.Roll, now/1e9)
 	}
 	params := signingParams(z, z.Apex, policy, &state, &keys)
-	var more []record.Op
-	due, ok := findDue(&params, z, now, limit)
-	if !ok && len(published) > 0 { // the existing signatures are valid, and the leader renews them in steps
-		due, ok = nil, true
-	}
-	err = dnssec.ErrTooMany
-	if ok {
-		more, err = signWithDigest(params, z, mergeTouched(z.Touched, due), nil, now, limit)
-	}
+	more, err := signWhole(params, z, now, limit)
 	if errors.Is(err, dnssec.ErrTooMany) {
-		if !single || len(published) > 0 {
+		if !single {
 			return nil, err // retried as the only change of an entry, which may have more signatures
 		}
-		state = unpublished
-		params = signingParams(z, z.Apex, policy, &state, &keys)
+		// The leader signs the rest in steps. Until then, an imported zone has its valid signatures.
+		if len(published) == 0 {
+			state = unpublished
+			params = signingParams(z, z.Apex, policy, &state, &keys)
+		}
 		more, err = signWithDigest(params, z, z.Touched, nil, now, limit)
 	}
 	return append(append(ops, more...), settingOp(z.Apex, record.ZoneSigning, state.encode())), err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
@@ -22,6 +21,9 @@ type State struct {
 	Imported bool `json:"imported,omitempty"`
 	// Ending reports that the keys are removed, and the leader is removing the signatures in steps.
 	Ending bool `json:"ending,omitempty"`
+	// Repaired is when the leader last repaired signatures or the chain, in Unix seconds. Releases
+	// without this field drop it, which does no harm.
+	Repaired int64 `json:"repaired,omitempty"`
 	// Words are the policy options of a zone that is no longer signed, for the case that signing is
 	// enabled again. All other fields are zero then.
 	Words *Policy `json:"words,omitempty"`
@@ -54,9 +56,8 @@ func (s State) withParentDS(f rollover.Facts) State {
 }
 
 // recordParentDS stores the result of a check of the parent zone, after applying the previous one.
-func (cfg *signingConfig) recordParentDS(seen ObservedDS) {
-	f := rollover.Facts{Now: seen.At, Propagation: int64(cfg.policy.propagation() / time.Second)}
-	cfg.state = cfg.state.withParentDS(f)
+func (s *Signer) recordParentDS(cfg *signingConfig, seen ObservedDS) {
+	cfg.state = cfg.state.withParentDS(s.timeFacts(cfg.policy, seen.At))
 	cfg.state.Parent = &seen
 }
 

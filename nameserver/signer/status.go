@@ -67,6 +67,8 @@ type Status struct {
 	LeastLeft uint32 `json:"least_left,omitempty"`
 	// Iterations is the number of NSEC3 iterations, if some resolvers do not accept that many.
 	Iterations int `json:"nsec3_iterations,omitempty"`
+	// Repaired is when the leader last added missing signatures or corrected the NSEC chain.
+	Repaired time.Time `json:"repaired,omitzero"`
 }
 
 // Key is the public part of a zone's key.
@@ -123,6 +125,9 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 		return out
 	}
 	out.Keys, out.Above = keyStatus(cfg), parentStatus(view, cfg)
+	if at := cfg.state.Repaired; at != 0 {
+		out.Repaired = time.Unix(at, 0).UTC()
+	}
 	parentSetting := cfg.setting(record.ZoneParent)
 	out.Looks = out.Above == nil && parentSetting != nil && string(parentSetting) != parentOff
 	out.addWarnings(view.Content(cfg.zone.ID), cfg)
@@ -172,7 +177,7 @@ func (s State) nextRolloverStep(f rollover.Facts) (next rollover.Move, reason ro
 	f.Applied = !s.Roll.Stuck(f.Now, int64(stallTimeout/time.Second))
 	f.Swept = f.Applied
 	next, reason, until = s.nextRolloverStepAt(f)
-	done := s.Roll.AskedAt + f.Propagation
+	done := f.Gaps.After(s.Roll.AskedAt, f.Propagation)
 	if reason != rollover.Parent || s.Roll.AskedAt == 0 || f.Now >= done {
 		return next, reason, until
 	}

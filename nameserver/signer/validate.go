@@ -19,8 +19,8 @@ import (
 
 // maxValidatedNames is the size up to which a zone is completely validated when an entry changes
 // its keys or its NSEC chain: 50 ms. The leader validates larger zones in steps before it proposes
-// such a change.
-const maxValidatedNames = 10_000
+// such a change. Only tests change it.
+var maxValidatedNames = 10_000
 
 // bogusError is returned for signatures or denials that resolvers would reject.
 type bogusError struct {
@@ -73,11 +73,11 @@ func (s *Signer) validate(z *store.PreviewedZone, ops []record.Op, now int64, wo
 			check.Coming = s.unpublishedKeys(&state, setting)
 		}
 	}
-	maxNames := maxValidatedNames
+	signing := validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxValidatedNames}
 	if s.isValidatedLoad(z.ID) {
-		maxNames = 1
+		signing.Whole, signing.Most = false, 1
 	}
-	problems := check.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxNames})
+	problems := check.Check(&signing)
 	if len(problems) > 0 {
 		return &bogusError{z.Apex, problems}
 	}

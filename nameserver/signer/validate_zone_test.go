@@ -51,7 +51,9 @@ func TestLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 		www := hostWithTTL("www", 60)
 		www.Kind = record.OpRemove
 		n.do(www)
-		time.Sleep(2 * time.Hour)
+		for i := 0; i < 120 && state() != signer.StateSigned; i++ { // not longer, since the leader revalidates a signed zone
+			time.Sleep(time.Minute)
+		}
 		if found := n.signer.Findings(); state() != signer.StateSigned || len(found) > 0 {
 			t.Errorf("state %s, findings %v", state(), found)
 		}

@@ -5,12 +5,15 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // checkDeletions refuses to delete zones for which resolvers may have a DS. They would reject all
 // unsigned responses for these names, from any server, until the DS is removed and has expired.
-func checkDeletions(deleted []store.DeletedZone, now int64) error {
+func (s *Signer) checkDeletions(deleted []store.DeletedZone, now int64) error {
 	for i := range deleted {
 		z := &deleted[i]
 		policy, err := DecodePolicy(z.DNSSEC)
@@ -22,32 +25,39 @@ func checkDeletions(deleted []store.DeletedZone, now int64) error {
 			continue
 		}
 		if err != nil {
-			return refusalf("cannot determine whether the parent zone of %v has a DS for it: %v; "+
-				"use `eider zone delete --force %v` to delete it anyway",
-				z.Apex, err, z.Apex)
+			return refusalf("cannot determine whether the parent zone of %v has a DS for it: %v; use `%s` to delete it anyway",
+				z.Apex, err, suggest.Command("eider zone delete --force %v", z.Apex))
 		}
 		if state.awaitsParentCheck() {
-			return refusalf("the parent of %v may have a DS by now, since the zone requests one with CDS records, and resolvers would "+
-				"reject unsigned responses for its names: run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
-				"use `eider zone delete --force %v` to delete it anyway", z.Apex, z.Apex, z.Apex, z.Apex)
+			return refusalf("the parent of %v may have a DS by now, since the zone requests one with CDS records, "+
+				"and resolvers would reject unsigned responses for its names: run `%s` first, then follow `%s`; "+
+				"use `%s` to delete it anyway",
+				z.Apex, suggest.Command("eider zone set %v dnssec=off", z.Apex), suggest.Command("eider dnssec status %v", z.Apex),
+				suggest.Command("eider zone delete --force %v", z.Apex))
 		}
-		hasDS, until := state.dsLifetime(rollover.Facts{
-			Now:         now / 1e9,
-			Applied:     true,
-			Propagation: int64(policy.propagation() / time.Second),
-		})
+		hasDS, until := state.dsLifetime(s.timeFacts(policy, now/1e9))
 		switch {
-		case hasDS:
+		case hasDS || s.hasLocalDS(z.Apex):
 			return refusalf("the parent zone of %v has a DS, so resolvers would reject unsigned responses for its names: "+
-				"run `eider zone set %v dnssec=off` first, then follow `eider dnssec status %v`; "+
-				"use `eider zone delete --force %v` to delete it anyway", z.Apex, z.Apex, z.Apex, z.Apex)
+				"run `%s` first, then follow `%s`; use `%s` to delete it anyway",
+				z.Apex, suggest.Command("eider zone set %v dnssec=off", z.Apex), suggest.Command("eider dnssec status %v", z.Apex),
+				suggest.Command("eider zone delete --force %v", z.Apex))
 		case until != 0:
 			return refusalf("resolvers may have the DS of %v cached until %s, and would reject unsigned responses for its names; "+
-				"use `eider zone delete --force %v` to delete it anyway",
-				z.Apex, time.Unix(until, 0).UTC().Format(time.RFC3339), z.Apex)
+				"use `%s` to delete it anyway",
+				z.Apex, time.Unix(until, 0).UTC().Format(time.RFC3339), suggest.Command("eider zone delete --force %v", z.Apex))
 		}
 	}
 	return nil
+}
+
+// hasLocalDS reports whether the parent zone on this cluster has a DS for a zone. The signing state
+// includes a DS that a user has added only seconds later.
+func (s *Signer) hasLocalDS(apex record.Name) bool {
+	view := s.options.View()
+	defer view.Close()
+	d, isLocal := localDelegation(view, apex)
+	return isLocal && len(dnssec.UsableDS(d.ds)) > 0
 }
 
 // awaitsParentCheck reports whether all nodes publish CDS records that request a DS (RFC 7344), and

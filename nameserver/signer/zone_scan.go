@@ -3,6 +3,7 @@ package signer
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -19,15 +20,23 @@ const (
 	scanInterval = time.Second
 	// scanPauseFactor is the pause after a scan as a multiple of its duration.
 	scanPauseFactor = 3
+	// overdueScanInterval is the interval between scans of a zone whose signatures should have been
+	// renewed, and invalidScanInterval of one whose signatures are not valid.
+	overdueScanInterval = 20 * time.Second
+	invalidScanInterval = 3 * time.Second
 )
 
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
 	state           string
 	expires         time.Time     // first expiration of a signature; zero if unsigned
+	begins          time.Time     // last inception of a signature; zero if unsigned
 	validity        time.Duration // of new signatures
 	maxTTL          uint32        // largest TTL of all RRsets in seconds
 	scannedAt       time.Time
+	clusterTime     time.Time // at scannedAt
+	lastStep        time.Time // Signer.lastClockStep at scannedAt
+	isServedSigned  bool
 	zoneID          uint32
 	signingSetting  string          // value of the setting ZoneSigning
 	validUntil      time.Time       // when to scan again if neither the zone nor any setting changes; zero: with the next scan
@@ -52,12 +61,17 @@ func (s *Signer) scanZones() {
 			s.mu.Lock()
 			scan := s.zoneScans[apex]
 			s.mu.Unlock()
+			lastStep := s.lastClockStep()
+			if !scan.lastStep.Equal(lastStep) {
+				scan = zoneScan{}
+			}
 			current, _ := view.FindZone(apex)
 			if scan.settingsVersion == view.Settings() && scan.zoneID == current.ID && now.Before(scan.validUntil) {
 				scans[apex] = scan
 				continue
 			}
 			cfg, err := readSigningConfig(view, zone.Apex)
+			isServedSigned := err == nil && cfg.state.publishesKeys() && !cfg.state.Ending
 			if err == nil {
 				_, err = s.keyring.decryptAll(zone.Apex, &cfg.state, cfg.setting)
 			}
@@ -67,8 +81,10 @@ func (s *Signer) scanZones() {
 			}
 			signing := string(cfg.setting(record.ZoneSigning))
 			if scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
+				clusterTime := s.nowOrLocal()
 				scan = scanZone(view, cfg.zone.ID)
-				scan.signingSetting = signing
+				scan.signingSetting, scan.clusterTime, scan.lastStep = signing, clusterTime, lastStep
+				scan.isServedSigned = isServedSigned
 			}
 			scan.state, scan.settingsVersion, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
 			scan.validity = cfg.policy.validity()
@@ -93,6 +109,7 @@ func (s *Signer) scanZones() {
 			scans[apex] = scan
 		}
 		view.Close()
+		s.reportInvalidTimes(scans)
 		s.mu.Lock()
 		s.zoneScans = scans
 		s.mu.Unlock()
@@ -108,6 +125,34 @@ func (s *Signer) scanZones() {
 	}
 }
 
+// reportInvalidTimes updates the alarms about signatures that have expired or are not valid yet.
+// Revalidation finds them too, but can take hours.
+func (s *Signer) reportInvalidTimes(scans map[record.Name]zoneScan) {
+	resolved := s.alarms.zones(alarmTime)
+	for apex, scan := range scans {
+		if reason := scan.invalidTime(); reason != "" {
+			delete(resolved, apex)
+			s.alarms.raise(alarmTime, apex,
+				fmt.Sprintf("resolvers reject responses for %v: %s. %s", apex, reason, clockAdvice(scan.clusterTime)))
+		}
+	}
+	for apex := range resolved {
+		s.alarms.clear(alarmTime, apex)
+	}
+}
+
+// invalidTime describes a signature that was not valid at the time of the scan, or returns "".
+func (z *zoneScan) invalidTime() string {
+	switch {
+	case !z.isServedSigned || z.expires.IsZero():
+	case z.expires.Before(z.clusterTime):
+		return "a signature expired " + z.expires.Format(time.RFC3339)
+	case z.begins.After(z.clusterTime):
+		return "a signature is not valid before " + z.begins.Format(time.RFC3339)
+	}
+	return ""
+}
+
 // scanPause returns the pause after a scan of this duration. Any changed setting causes all zones
 // to be scanned again, which could otherwise keep a node with many zones permanently busy.
 // Rollovers need the TTLs that are found, so the pause is at most a minute.
@@ -118,26 +163,37 @@ func scanPause(took time.Duration) time.Duration {
 // maxAge returns how long the result is used. Signatures that expire soon are about to be renewed,
 // so the zone is scanned again quickly to avoid a false alarm.
 func (z *zoneScan) maxAge(p Policy) time.Duration {
-	if validity := p.validity(); z.expires.IsZero() || z.expires.Sub(z.scannedAt) > validity/3 {
+	if z.invalidTime() != "" {
+		return invalidScanInterval
+	}
+	if validity := p.validity(); z.expires.IsZero() || z.expires.Sub(z.clusterTime) > validity/3 {
 		return validity / scansPerValidity
 	}
-	return min(p.validity()/scansPerValidity, time.Minute)
+	return min(p.validity()/scansPerValidity, overdueScanInterval)
 }
 
-// expirationOffset is the offset of the signature expiration in RRSIG rdata (RFC 4034 section 3.1).
-const expirationOffset = 8
+// Offsets in RRSIG rdata (RFC 4034 section 3.1).
+const (
+	expirationOffset = 8
+	inceptionOffset  = 12
+)
 
-// signatureExpiration returns the expiration of an RRSIG. It uses serial number arithmetic relative
-// to now (RFC 4034 section 3.1.5).
+// signatureExpiration returns the expiration of an RRSIG.
 func signatureExpiration(rrsig []byte, now time.Time) time.Time {
-	if len(rrsig) < expirationOffset+4 {
+	return signatureTime(rrsig, expirationOffset, now)
+}
+
+// signatureTime returns the time at an offset of an RRSIG. It uses serial number arithmetic relative
+// to now (RFC 4034 section 3.1.5).
+func signatureTime(rrsig []byte, offset int, now time.Time) time.Time {
+	if len(rrsig) < offset+4 {
 		return now
 	}
-	remaining := int32(binary.BigEndian.Uint32(rrsig[expirationOffset:]) - uint32(now.Unix()))
+	remaining := int32(binary.BigEndian.Uint32(rrsig[offset:]) - uint32(now.Unix()))
 	return time.Unix(now.Unix()+int64(remaining), 0).UTC()
 }
 
-// scanZone returns the first signature expiration and the largest TTL of a zone.
+// scanZone returns the period in which all signatures of a zone are valid, and its largest TTL.
 func scanZone(view *store.View, zone uint32) zoneScan {
 	out := zoneScan{scannedAt: time.Now(), zoneID: zone}
 	view.EachSet(zone, func(_ []byte, _ record.Type, set record.Set) bool {
@@ -145,6 +201,9 @@ func scanZone(view *store.View, zone uint32) zoneScan {
 		for it := set.Sigs(); it.Next(); {
 			if at := signatureExpiration(it.RData(), out.scannedAt); out.expires.IsZero() || at.Before(out.expires) {
 				out.expires = at
+			}
+			if at := signatureTime(it.RData(), inceptionOffset, out.scannedAt); at.After(out.begins) {
+				out.begins = at
 			}
 		}
 		return true

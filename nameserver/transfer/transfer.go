@@ -83,7 +83,7 @@ type Options struct {
 	Log     *slog.Logger
 	// PlainThreads disables scheduler tuning: transfers do not yield the CPU between messages.
 	PlainThreads bool
-	// Down reports whether a secondary zone has expired and must not be transferred. Nil: never.
+	// Down reports whether a zone must not be transferred, for example since it has expired. Nil: never.
 	Down func(zone uint32) bool
 	// Left returns the number of seconds until a secondary zone expires. If it is nil or returns
 	// false, the value in the SOA applies (RFC 7314).

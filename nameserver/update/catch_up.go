@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// minCatchUpInterval is the minimum interval between two calls of CatchUp. Each call adds a log
-// entry, so frequent unauthorized messages must not cause constant writes.
+// minCatchUpInterval is the minimum interval between two calls of CatchUp. Each call involves a
+// majority of the nodes, which frequent unauthorized messages must not keep busy.
 const minCatchUpInterval = 50 * time.Millisecond
 
 // maxCatchUpWaiters is the maximum number of calls of Handle that wait for CatchUp. Each of them

@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// edeProhibited is the Extended DNS Error for conflicts (RFC 8914 section 4.19).
+// edeProhibited is the Extended DNS Error for updates that are not applied (RFC 8914 section 4.19).
 const edeProhibited = 18
 
 // Stats contains counters of messages since the start of the Server.
@@ -32,8 +32,8 @@ func (s *Server) Stats() Stats {
 	return Stats{Partial: c.partial.Load(), Conflicts: c.conflicts.Load(), Protected: c.protected.Load(), Leases: c.leases.Load()}
 }
 
-// replyTo returns the response for the result of the message's change, and counts and logs
-// conflicts.
+// replyTo returns the response for the result of the message's change, counts conflicts, and logs
+// why updates were not applied.
 func (a *request) replyTo(res *record.Result) []byte {
 	code, counters := resultCode(res), &a.server.counters
 	hasLease := a.message.lease.records != 0
@@ -52,7 +52,7 @@ func (a *request) replyTo(res *record.Result) []byte {
 		counters.conflicts.Add(1)
 	case code == refused && res.Cause == record.CauseGuard:
 		counters.protected.Add(1)
-	case code != refused || !hasLease: // not all records can have a lease
+	case code == noError || isPrerequisiteFailure(code):
 		return a.reply(code, options...)
 	}
 	a.logResult(code, res.Reason)
@@ -61,6 +61,19 @@ func (a *request) replyTo(res *record.Result) []byte {
 		text, _, _ = strings.Cut(text, "; ") // the rest is advice for users of the CLI
 	}
 	return a.reply(code, a.appendError(options, text)...)
+}
+
+// isPrerequisiteFailure reports whether a code is the answer to a prerequisite, which needs no reason.
+func isPrerequisiteFailure(code rcode) bool {
+	return code == yxDomain || code == yxRRset || code == nxDomain || code == nxRRset
+}
+
+// refusalReply returns the response to a message that is not proposed. It names an invalid record.
+func (a *request) refusalReply(code rcode) []byte {
+	if a.message.invalidRecord == nil {
+		return a.reply(code)
+	}
+	return a.reply(code, a.appendError(nil, a.message.invalidRecord.Error())...)
 }
 
 // transfersOwnRecords reports whether the client's rule with Own also allows transfers. Such a

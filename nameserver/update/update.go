@@ -98,7 +98,7 @@ type Server struct {
 	undecryptableLog access.LogLimiter // log lines about keys that this node cannot decrypt
 	refusalLog       access.LogLimiter // log lines about refused messages
 
-	resultLog  access.LogLimiter // log lines about conflicts
+	resultLog  access.LogLimiter // log lines about the results of changes
 	warningLog access.LogLimiter // log lines about records that secondaries may refuse
 
 	counters counters
@@ -193,7 +193,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 		case a.mayBeOutdated && !isCurrent:
 			outdated = true
 		case !a.noReply:
-			replies[a.index] = a.reply(code)
+			replies[a.index] = a.refusalReply(code)
 			a.logRefusal(code)
 		}
 	}
@@ -369,8 +369,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
 		a.setWriter(&change)
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
-			s.options.Log.Debug("refused an update that exceeds a limit", slog.Any("err", err))
-			replies[a.index] = a.reply(refused)
+			replies[a.index] = a.replyTo(&record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()})
 			continue
 		}
 		release, ok := s.admit(pendingKey{change.ID, a.from}, a.client, a.transport != access.UDP)

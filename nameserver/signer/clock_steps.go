@@ -1,0 +1,140 @@
+package signer
+
+import (
+	"context"
+	"encoding/binary"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// minClockStep is the difference between two readings, beyond their uncertainty, that is a step.
+	minClockStep = 5 * time.Second
+	// maxGaps is the number of skipped periods that are remembered.
+	maxGaps = 64
+	// gapSize is the size of a period in record.SettingClockGaps: two times of eight bytes.
+	gapSize = 16
+)
+
+// checkTime refuses a time that is certainly wrong, since its signatures would replace valid ones.
+func (s *Signer) checkTime(now time.Time) error {
+	if now.Before(s.options.NotBefore) {
+		return refusalf("cannot sign with the wrong date %s; set the clocks of the nodes", now.UTC().Format(time.DateOnly))
+	}
+	return nil
+}
+
+// Replan compares the clocks at once. If the time has stepped, all signatures are checked again. It
+// does not block.
+func (s *Signer) Replan() {
+	select {
+	case s.compareNow <- struct{}{}:
+	default:
+	}
+}
+
+// follow copies the steps of the previous reading, and adds one if r does not continue it.
+func (s *Signer) follow(r, previous *clockReading) {
+	r.lastStep, r.gaps = previous.lastStep, previous.gaps
+	expected := previous.cluster.Add(r.local.Sub(previous.local))
+	if r.cluster.Sub(expected).Abs() <= minClockStep+(r.took+previous.took)/2 {
+		return
+	}
+	gaps := append(slices.Clone(s.gapsAt(expected.Unix()).List()), rollover.Gap{From: expected.Unix(), To: r.cluster.Unix()})
+	for i := range gaps {
+		gaps[i].To = min(gaps[i].To, r.cluster.Unix()) // after a step back, the rest will elapse after all
+	}
+	r.lastStep, r.gaps = r.local, rollover.NewGaps(gaps).List()
+}
+
+// lastClockStep returns the local time of the latest step, or the zero time. Earlier plans are void.
+func (s *Signer) lastClockStep() time.Time {
+	if r := s.clock.Load(); r != nil {
+		return r.lastStep
+	}
+	return time.Time{}
+}
+
+// gapsAt returns the periods that the cluster time has skipped until now, in Unix seconds: the stored
+// ones, and those that this node has noticed.
+func (s *Signer) gapsAt(now int64) *rollover.Gaps {
+	view := s.options.View()
+	gaps := storedGaps(view)
+	view.Close()
+	if r := s.clock.Load(); r != nil {
+		gaps = append(gaps, r.gaps...)
+	}
+	return pastGaps(gaps, now)
+}
+
+// pastGaps returns the newest gaps, except those that a step back has undone. It modifies list.
+func pastGaps(list []rollover.Gap, now int64) *rollover.Gaps {
+	list = slices.DeleteFunc(list, func(g rollover.Gap) bool { return g.To > now+int64(clockWarnOffset/time.Second) })
+	if len(list) == 0 {
+		return nil
+	}
+	list = rollover.NewGaps(list).List()
+	return rollover.NewGaps(list[max(0, len(list)-maxGaps):])
+}
+
+func storedGaps(view *store.View) (list []rollover.Gap) {
+	for b := view.Setting(record.SettingClockGaps); len(b) >= gapSize; b = b[gapSize:] {
+		list = append(list, rollover.Gap{From: int64(binary.BigEndian.Uint64(b)), To: int64(binary.BigEndian.Uint64(b[8:]))})
+	}
+	return list
+}
+
+// storeGaps replicates the gaps that this leader has noticed, so that they outlast restarts.
+func (s *Signer) storeGaps(term context.Context) {
+	for range scheduling.Ticks(term, time.Second) {
+		change, isDue := s.gapsChange()
+		if !isDue {
+			continue
+		}
+		if err := s.propose(term, change); err != nil && term.Err() == nil {
+			s.options.Log.Warn("failed to store a step of the agreed time; will retry", slog.Any("err", err))
+		}
+	}
+}
+
+// gapsChange returns the change that adds the gaps of this node to the stored ones, if any are missing.
+func (s *Signer) gapsChange() (c record.Change, isDue bool) {
+	r := s.clock.Load()
+	if r == nil || len(r.gaps) == 0 {
+		return c, false
+	}
+	view := s.options.View()
+	defer view.Close()
+	now := s.now().Unix()
+	all := pastGaps(append(storedGaps(view), r.gaps...), now).List()
+	if view.Level() < record.ClockGapsLevel || slices.Equal(all, pastGaps(storedGaps(view), now).List()) {
+		return c, false
+	}
+	var value []byte
+	for _, g := range all {
+		value = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(value, uint64(g.From)), uint64(g.To))
+	}
+	unchanged := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingClockGaps}
+	if stored := view.Setting(record.SettingClockGaps); stored != nil {
+		unchanged.Data = [][]byte{slices.Clone(stored)}
+	}
+	op := record.Op{Kind: record.OpSetting, Type: record.SettingClockGaps, Data: [][]byte{value}}
+	return record.Change{By: stepAuthor, Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}}, true
+}
+
+// rewound returns the state without the times of a clock that was far ahead of now.
+func (s State) rewound(now int64) State {
+	s.Roll = s.Roll.Rewound(now)
+	if s.Parent != nil && rollover.IsFarAhead(s.Parent.At, now) {
+		seen := *s.Parent
+		seen.At = now
+		s.Parent = &seen
+	}
+	return s
+}

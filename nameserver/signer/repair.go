@@ -1,0 +1,73 @@
+package signer
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// The pass that renews signatures also repairs a zone: it adds missing signatures and corrects the
+// chain. A new leader starts one for each zone, and revalidation requests one if it finds an error.
+//
+// A signature that fails cryptographic verification is not replaced. The leader's copy of the RRset
+// may be corrupt, and a signature for it would be invalid on all other nodes.
+
+// requestPass asks maintainZones for a pass over a zone before the next one is due.
+func (s *Signer) requestPass(apex record.Name) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.requestedPasses[apex] = true
+}
+
+// scheduleRequestedPasses makes the requested passes due. A zone with an unfinished pass needs none:
+// if that pass misses the error, revalidation repeats the request.
+func (s *Signer) scheduleRequestedPasses(progress map[record.Name]*zoneProgress) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for apex := range s.requestedPasses {
+		if p := progress[apex]; p != nil && p.fullySigned {
+			p.fullySigned, p.signedWith, p.nextPass = false, "", time.Time{}
+		}
+	}
+	clear(s.requestedPasses)
+}
+
+// signDue proposes a step of a pass. It counts the errors that the step repairs, and logs the first.
+func (s *Signer) signDue(st *step, content dnssec.Content, p *zoneProgress) error {
+	served := validator.Zone{Content: content, Apex: st.apex, Ring: s.keyring.verifier}
+	damage := served.Damage(st.due)
+	if err := s.proposeStep(st, record.Change{}); err != nil {
+		return err
+	}
+	if len(damage) > 0 && p.repaired == 0 {
+		s.options.Log.Warn("repairing a signed zone", slog.String("zone", st.apex.String()), slog.String("err", damage[0].String()))
+	}
+	p.repaired += len(damage)
+	return nil
+}
+
+// finishRepair stores the time of a repair in the signing state, so that the status of each node
+// shows it.
+func (s *Signer) finishRepair(cfg *signingConfig, p *zoneProgress) error {
+	state := cfg.state
+	state.Repaired = s.now().Unix()
+	err := s.propose(s.ctx, record.Change{
+		By:  stepAuthor,
+		Pre: cfg.stateUnchanged(),
+		Ops: []record.Op{settingOp(cfg.zone.Apex, record.ZoneSigning, state.encode())},
+	})
+	if err != nil {
+		p.signedWith = "" // the next pass tries again
+		if errors.Is(err, errConcurrentChange) {
+			return nil
+		}
+		return err
+	}
+	s.options.Log.Info("signed zone repaired", slog.String("zone", cfg.zone.Apex.String()), slog.Int("errors", p.repaired))
+	p.repaired = 0
+	return nil
+}
