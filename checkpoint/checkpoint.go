@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -22,7 +23,7 @@ import (
 
 // Level is the highest feature level of log entries that this release can apply. An entry with a
 // higher level stops this node's state machine, since skipping it would make the node diverge.
-const Level = 7
+const Level = 8
 
 // ErrStopped is wrapped by the results of all entries after one that the state machine cannot
 // apply. The state machine stops before that entry, and queries are answered from its last state.
@@ -89,12 +90,17 @@ type FSM struct {
 	stopped sync.WaitGroup
 	closing sync.Once
 
+	applying  applyLock // held while the state changes; taken before writeMu
+	recording atomic.Pointer[recording]
+
 	writeMu   sync.Mutex // held while writing a checkpoint
 	written   chan struct{}
 	writtenMu sync.Mutex // protects written
 
 	complete      atomic.Pointer[CompleteFunc]
 	configuration atomic.Pointer[decodedConfiguration] // of the latest checkpoint for which metadata was requested
+
+	isFileInDoubt atomic.Bool // see doubtFile
 
 	halted       atomic.Pointer[haltError]
 	stats        counters
@@ -141,12 +147,13 @@ func New(st *store.Store, o Options) (*FSM, error) {
 	f := &FSM{
 		store: st, options: o, log: o.Log,
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), damaged: make(chan struct{}, 1),
-		done: make(chan struct{}), written: make(chan struct{}),
+		applying: make(applyLock, 1), done: make(chan struct{}), written: make(chan struct{}),
 	}
-	if err := f.removeLeftovers(); err != nil {
+	if err := f.removeLeftovers(); err != nil && !errors.Is(err, syscall.EROFS) {
 		return nil, err
 	}
 	f.checkLevel()
+	f.loadDoubt()
 	f.stopped.Add(2)
 	go f.runWriter()
 	go f.runVerifier()

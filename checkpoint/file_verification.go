@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -72,12 +73,16 @@ func (f *FSM) verifiedCopy() (*store.Copy, error) {
 	return c, nil
 }
 
-// rewrite replaces a damaged file by one written from memory.
-func (f *FSM) rewrite(reason error) {
+// rewrite replaces a damaged file by one written from memory, and reports whether it succeeded.
+func (f *FSM) rewrite(reason error) bool {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 	start := time.Now()
 	err := f.store.Rewrite(func(path string) {
+		if f.store.IsMemoryDamaged() {
+			f.recordDoubt()
+			reason = fmt.Errorf("the data in memory has changed without a log entry: %w", reason)
+		}
 		if f.options.Keep != nil {
 			f.options.Keep(path, reason)
 		}
@@ -86,10 +91,11 @@ func (f *FSM) rewrite(reason error) {
 		f.reportFailure(err) // may free space by removing quarantined files
 		f.log.Error("failed to rewrite the damaged file of the store; the node keeps answering queries from memory",
 			slog.Any("err", errors.Join(reason, err)))
-		return
+		return false
 	}
 	f.notifyWritten(nil)
 	f.stats.rewrites.Add(1)
 	f.log.Error("rewrote the damaged file of the store from memory",
 		slog.Any("err", reason), slog.Uint64("index", f.store.Durable().Index), slog.Duration("took", time.Since(start)))
+	return true
 }

@@ -20,6 +20,23 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // It is nil for all other entries, and for entries that have already been applied.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	start := time.Now() // only for statistics; the state must not depend on it
+	var answers []any
+	f.applying.lock()
+	if r := f.recording.Load(); r.covers(logs) {
+		answers = f.applyRecorded(r, logs)
+	} else {
+		answers = f.applyEntries(logs)
+	}
+	f.observe(answers)
+	f.applying.unlock()
+	truncateZones(answers)
+	f.stats.applyNanos.Add(int64(time.Since(start)))
+	f.afterApply()
+	return answers
+}
+
+// applyEntries applies entries to the store, and returns the results of ApplyBatch.
+func (f *FSM) applyEntries(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	entries := make([]store.Entry, 0, len(logs))
 	positions := make([]int, 0, len(logs)) // index in logs of each entry
@@ -74,10 +91,6 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	flush()
-	f.observe(answers)
-	truncateZones(answers)
-	f.stats.applyNanos.Add(int64(time.Since(start)))
-	f.afterApply()
 	return answers
 }
 
@@ -172,6 +185,8 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 	var source any = from
 	for {
 		if r, ok := source.(*receivedSnapshot); ok {
+			f.applying.lock()
+			defer f.applying.unlock()
 			return f.install(r)
 		}
 		w, ok := source.(raft.ReadCloserWrapper)

@@ -57,11 +57,7 @@ func (f *FSM) runWriter() {
 				timer.Stop()
 				return
 			}
-			err := f.writeCheckpoint(store.LogPosition{})
-			if errors.Is(err, store.ErrDamaged) {
-				f.rewrite(err)
-			}
-			if err == nil {
+			if f.Checkpoint() == nil {
 				break
 			}
 		}
@@ -105,14 +101,28 @@ func (f *FSM) notifyWritten(err error) {
 	f.written = make(chan struct{})
 }
 
-// Checkpoint writes a checkpoint that includes all entries applied before the call.
-func (f *FSM) Checkpoint() error { return f.writeCheckpoint(store.LogPosition{}) }
+// Checkpoint writes a checkpoint that includes all entries applied before the call. If the file is
+// damaged or lost, it writes a new one.
+func (f *FSM) Checkpoint() error {
+	err := f.writeCheckpoint(store.LogPosition{})
+	if errors.Is(err, store.ErrDamaged) && f.rewrite(err) {
+		return nil
+	}
+	return err
+}
 
 // Close writes a last checkpoint and stops all goroutines. The store remains open.
 func (f *FSM) Close() error {
 	f.closing.Do(func() { close(f.done) })
 	f.stopped.Wait()
-	return f.writeCheckpoint(store.LogPosition{})
+	err := f.Checkpoint()
+	// A change of a damaged RRset leaves a wrong sum in the file, with which the node could not start.
+	if err == nil && f.store.IsMemoryDamaged() {
+		if damage := f.verifyFile(); errors.Is(damage, store.ErrDamaged) && !f.rewrite(damage) {
+			return damage
+		}
+	}
+	return err
 }
 
 func (f *FSM) reportFailure(err error) {

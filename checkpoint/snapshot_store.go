@@ -58,6 +58,9 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		s.fsm.Rotten(err)
 		return nil, nil, fmt.Errorf("open the checkpoint: %w", err)
 	}
+	if s.fsm.store.IsMemoryDamaged() { // the file may have been written from it
+		return nil, nil, errors.Join(errors.New("the memory of this node is damaged, so it sends no snapshots"), c.Close())
+	}
 	meta, err := s.fsm.meta(ownID, c.Meta)
 	if err != nil {
 		c.Close()
@@ -226,13 +229,22 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 	}
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
-	if err := f.store.Replace(path); err != nil {
-		f.reportFailure(err)
+	if err := f.replaceStore(path); err != nil {
 		return fmt.Errorf("install the snapshot at index %d: %w", r.meta.Index, err)
 	}
 	f.stats.snapshotsIn.Add(1)
-	f.checkLevel()
 	f.log.Info("installed a snapshot", slog.Uint64("index", r.meta.Index))
+	return nil
+}
+
+// replaceStore replaces the store's file and state. The caller holds f.applying and f.writeMu.
+func (f *FSM) replaceStore(path string) error {
+	if err := f.store.Replace(path); err != nil {
+		f.reportFailure(err)
+		return err
+	}
+	f.clearDoubt()
+	f.checkLevel()
 	if f.options.Observe != nil {
 		f.options.Observe(nil, true)
 	}
@@ -247,7 +259,8 @@ func (f *FSM) removeLeftovers() error {
 		return fmt.Errorf("find incomplete snapshots: %w", err)
 	}
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), receivedPrefix) || !strings.HasSuffix(e.Name(), receivedSuffix) {
+		// The store of a repair appends to the suffix for its temporary files.
+		if !strings.HasPrefix(e.Name(), receivedPrefix) || !strings.Contains(e.Name(), receivedSuffix) {
 			continue
 		}
 		if err := f.options.Disk.Remove(filepath.Join(f.options.Dir, e.Name())); err != nil {

@@ -1,0 +1,102 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// replayBatch is the number of entries that a repair applies at a time.
+const replayBatch = 64
+
+// Repair replaces the store by a state that another node has exported, whose checksum must be sum.
+// That state is older than this node's, so Repair first applies the later entries of logs to it:
+// queries never see an earlier version. keep is called with the path of the old file just before it is
+// replaced. After an error of keep or before it, the store is unchanged.
+func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.LogStore, keep func(path string) error) error {
+	path := f.receivedPath(receivedPrefix + "repair")
+	defer func() { _ = disk.RemoveIfThere(f.options.Disk, path) }() // otherwise the next start removes it
+	if err := f.receive(path, from); err != nil {
+		return fmt.Errorf("receive the data of the leader: %w", err)
+	}
+	m, err := f.store.Verify(path)
+	if err != nil {
+		return err
+	}
+	if m.Sum != sum {
+		return errors.New("the data that the leader sent differs from that of the majority")
+	}
+	replacement, err := store.Open(path, store.Options{Disk: f.options.Disk, LowMemory: true})
+	if err != nil {
+		return err
+	}
+	defer replacement.Close()
+	if err := replacement.Load(ctx); err != nil {
+		return err
+	}
+	// Entries wait only for the second replay.
+	if err := f.replay(ctx, replacement, logs); err != nil {
+		return err
+	}
+	if err := f.applying.lockWithin(ctx); err != nil {
+		return err
+	}
+	defer f.applying.unlock()
+	_ = f.writeCheckpoint(store.LogPosition{}) // completes the old file, unless that is damaged
+	f.writeMu.Lock()
+	defer f.writeMu.Unlock()
+	if err := f.replay(ctx, replacement, logs); err != nil {
+		return err
+	}
+	own, replayed := f.Chain(), replacement.Current().Chain
+	if agreement, _ := own.Compare(&replayed); agreement != record.Agree || own.Index != replayed.Index {
+		return errors.New("later entries have other results with the data of the majority")
+	}
+	if err := replacement.Close(); err != nil {
+		return err
+	}
+	if err := keep(f.store.Path()); err != nil {
+		return err
+	}
+	return f.replaceStore(path)
+}
+
+// receive writes a file.
+func (f *FSM) receive(path string, from io.Reader) error {
+	file, err := f.options.Disk.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, from)
+	return errors.Join(err, file.Close())
+}
+
+// replay brings another store and its file to the log position of this one.
+func (f *FSM) replay(ctx context.Context, to *store.Store, logs raft.LogStore) error {
+	at := f.store.Current()
+	other := &FSM{store: to, log: slog.New(slog.DiscardHandler)}
+	for next := to.Current().Index + 1; next <= at.Index; {
+		var entries []*raft.Log
+		for ; next <= at.Index && len(entries) < replayBatch; next++ {
+			e := new(raft.Log)
+			if err := logs.GetLog(next, e); err != nil {
+				return fmt.Errorf("read log entry %d: %w", next, err)
+			}
+			entries = append(entries, e)
+		}
+		other.applyEntries(entries)
+		if err := errors.Join(other.Halted(), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return to.Fold(store.LogPosition{Index: at.Index, Term: at.Term, ConfigIndex: at.ConfigIndex, Config: at.Config})
+}
