@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // manyRules is the number of rules above which zones share rules. Small imports keep the rules of each
@@ -148,8 +149,8 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 				return p, fmt.Errorf("zone %s: invalid access rule: %w", t.tasks[i].zone.Apex, err)
 			}
 			if k := t.conflictingKey(r.Key); k != nil {
-				if text := audit.RuleText(&r); !slices.Contains(p.skipped[r.Key], text) {
-					p.skipped[r.Key] = append(p.skipped[r.Key], text)
+				if add := suggest.Command("eider acl add %v", audit.RuleOptions(&r)); !slices.Contains(p.skipped[r.Key], add) {
+					p.skipped[r.Key] = append(p.skipped[r.Key], add)
 				}
 				continue
 			}
@@ -213,9 +214,9 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			if covered(task.zone.Rules, &r) {
 				continue
 			}
-			remove := fmt.Sprintf("eider acl remove %d", r.ID)
+			remove := suggest.Command("eider acl remove %v", r.ID)
 			if len(r.Zones) > 0 {
-				r, remove = r.WithZones(task.zone.Apex), remove+" --zone "+task.zone.Apex.String()
+				r, remove = r.WithZones(task.zone.Apex), suggest.Command("eider acl remove %v --zone=%v", r.ID, task.zone.Apex)
 			}
 			if t.oldServerKnowsClients(&r) && !t.Open {
 				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+

@@ -97,9 +97,9 @@ func (t *Importer) addKeys(ctx context.Context) error {
 		if k.conflicts {
 			text := "the cluster has a key of this name with a different secret, which is unchanged"
 			if len(k.skippedRules) > 0 {
-				text += fmt.Sprintf("; after replacing it, add its %s: eider acl add %s",
+				text += fmt.Sprintf("; after replacing it, add its %s: %s",
 					operator.Count(len(k.skippedRules), "access rule"),
-					strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; eider acl add "))
+					strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; "))
 			}
 			t.fail("key "+k.key.Name.String(), errors.New(text))
 		}

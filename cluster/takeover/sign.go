@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // sign imports the DNSSEC keys of a zone and enables signing. Until then, the zone is served with
@@ -41,7 +42,8 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 	}
 	if err != nil {
 		t.fail("zone "+apex.String(),
-			fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `eider zone set %s dnssec=on`", err, apex))
+			fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `%s`",
+				err, suggest.Command("eider zone set %v dnssec=on", apex)))
 		return nil
 	}
 	t.result.Signed++

@@ -62,7 +62,7 @@ type keyTask struct {
 	exists    bool
 	conflicts bool // the existing key has a different secret or algorithm
 
-	skippedRules []string // rules that are skipped because of the conflict
+	skippedRules []string // commands that add the rules which are skipped because of the conflict
 }
 
 // Prepare compares the plan with the cluster and validates all new zones, so that problems are

@@ -195,7 +195,7 @@ func (t *Importer) reportViews(task *task) {
 				"provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned",
 				"presigned zones cannot differ by view: clients of view %s get the default records", d.view)
 		case d.typesDiffer > 0:
-			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; "+
+			t.Plan.NotImported(at, "a separate zone with `eider acl add --zone ZONE --prefix PREFIX --allow query --hidden`; "+
 				"or remove the DS record from the parent zone and use --unsigned",
 				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
 				d.view, operator.Count(d.typesDiffer, "name"))

@@ -2,7 +2,6 @@ package takeover
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // The API route for views, and the feature level that they require.
@@ -75,8 +75,8 @@ func (t *Importer) compareViews(ctx context.Context) error {
 				slices.Equal(slices.Sorted(slices.Values(other.Locations())), slices.Sorted(slices.Values(v.Locations()))):
 				task.exists = true
 			default:
-				t.blocker = errors.New("view " + v.Name + " exists in the cluster with different clients; run `eider view remove " +
-					v.Name + "` first, or rename the view in the configuration")
+				t.blocker = fmt.Errorf("view %s exists in the cluster with different clients; "+
+					"run `%s` first, or rename the view in the configuration", v.Name, suggest.Command("eider view remove %v", v.Name))
 			}
 		}
 		t.views = append(t.views, task)

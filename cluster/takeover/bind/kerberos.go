@@ -12,7 +12,7 @@ import (
 )
 
 // hintKerberos is the alternative to a grant for Kerberos clients.
-const hintKerberos = "`eider acl add --principal PRINCIPAL --allow update`, with --name and --type"
+const hintKerberos = "`eider acl add --zone ZONE --principal PRINCIPAL --allow update`, with --name and --type"
 
 // anyRealm is the Realm of a rule for a deny that may apply to any principal.
 const anyRealm = "ANY"

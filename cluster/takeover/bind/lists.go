@@ -41,7 +41,7 @@ func writeBlock(b *strings.Builder, block []statement) {
 func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) []access.Rule {
 	secure := strings.EqualFold(argumentOf(s.words, "transport"), "tls") // allow-transfer port 853 transport tls { ... }
 	if port := argumentOf(s.words, "port"); port != "" && !secure {
-		r.plan.CloseZones(s.at, op, "`eider acl add --prefix PREFIX`, and a firewall",
+		r.plan.CloseZones(s.at, op, plan.HintPrefix+", and a firewall",
 			"`%s` is limited to port %s, which access rules cannot express", s.name(), port)
 		return nil
 	}
@@ -86,7 +86,7 @@ func (r *reader) elements(s *statement) []plan.Match {
 	r.budget = maxElements
 	list := r.matches(s.block(), 0)
 	if r.budget < 0 {
-		r.plan.NotImported(s.at, "`eider acl add --prefix PREFIX`", "`%s` expands to more than %d elements and allows no client",
+		r.plan.NotImported(s.at, plan.HintPrefix, "`%s` expands to more than %d elements and allows no client",
 			s.name(), maxElements)
 		return nil
 	}
@@ -112,7 +112,7 @@ func (r *reader) matches(block []statement, depth int) []plan.Match {
 		}
 		m := r.match(s.at, words, depth)
 		if m.Unknown {
-			text, instead := statementText(&statement{words: words}), "`eider acl add --prefix PREFIX`"
+			text, instead := statementText(&statement{words: words}), plan.HintPrefix
 			if r.merged && len(words) > 1 {
 				instead = "`--ignore " + strings.ToLower(words[0].text) + "`, if its clients may get the default view"
 			}
@@ -186,7 +186,7 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 			return unknown
 		case !r.plan.HasKey(key): // no client can use the key
 			if !r.refusedKeys[key.Lower()] {
-				r.plan.NotImported(at, "`eider key add`, then `eider acl add`", "key %q is not imported, nor are the settings that use it",
+				r.plan.NotImported(at, plan.HintKey, "key %q is not imported, nor are the settings that use it",
 					words[1].text)
 			}
 			return plan.MatchNone()
@@ -209,13 +209,13 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 	case "none":
 		return plan.Match{Not: true}
 	case "localhost":
-		r.plan.Difference(at, "`eider acl add --prefix ADDRESS` for other addresses", "\"localhost\" is imported as 127.0.0.1 and ::1")
+		r.plan.Difference(at, plan.HintPrefix+" for other addresses", "\"localhost\" is imported as 127.0.0.1 and ::1")
 		return plan.Match{Set: localhost}
 	case "localnets":
 		if r.Files.Root != "" {
 			return unknown // the networks of another host are unknown
 		}
-		r.plan.Difference(at, "`eider acl add --prefix PREFIX` for other networks",
+		r.plan.Difference(at, plan.HintPrefix+" for other networks",
 			"\"localnets\" is imported as the networks of this host: %v", r.Networks)
 		return plan.Match{Set: plan.Addresses(r.Networks...)}
 	}
@@ -300,7 +300,7 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 		key = r.peerKey(addr)
 	}
 	if _, ok := r.plan.UseKey(key); key != "" && !ok {
-		r.plan.NotImported(at, "`eider key add`, then `eider zone set`", "server %s is skipped: its key %q is not imported", text, key)
+		r.plan.NotImported(at, plan.HintServerKey, "server %s is skipped: its key %q is not imported", text, key)
 		return nil
 	}
 	m := remote{addr: addr.String(), key: key, tls: tls}

@@ -90,8 +90,8 @@ var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.
 	"filter-aaaa-on-v4":    plan.Restrictive(access.Query, hintAccess),
 	"filter-aaaa-on-v6":    plan.Restrictive(access.Query, hintAccess),
 	"filter-aaaa":          plan.Supported,
-	"dlz":                  plan.Restrictive(plan.AllOperations, hintLoad),
-	"dyndb":                plan.Restrictive(plan.AllOperations, hintLoad),
+	"dlz":                  plan.ZoneSource,
+	"dyndb":                plan.ZoneSource,
 })
 
 // topLevelOptions are the top-level statements that the reader does not convert.

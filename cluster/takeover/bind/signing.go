@@ -98,7 +98,7 @@ func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context)
 	if file == "" {
 		return nil
 	}
-	signed := r.Files.Path(r.dir, file) + ".signed"
+	signed := r.Files.Path(r.dir, file+".signed")
 	return func(ctx context.Context) (serial uint32) {
 		c := compileJob{apex: apex, path: signed, format: "raw", dir: r.dir}
 		if exists(signed + ".jnl") {

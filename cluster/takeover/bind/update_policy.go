@@ -67,7 +67,7 @@ func statementText(s *statement) string {
 }
 
 // hintUseKey is the alternative to identities that are not TSIG keys.
-const hintUseKey = "`eider acl add --key KEY --allow update`, with a TSIG key for each client"
+const hintUseKey = "`eider acl add --zone ZONE --key KEY --allow update`, with a TSIG key for each client"
 
 // commonTypes are the types of a grant without a type list. BIND allows all but SOA, NS and DNSSEC
 // types; this list also omits rare types.
@@ -122,7 +122,7 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 		err = fmt.Errorf("unsupported rule type %q", p.kind)
 	}
 	if err == nil && implicit && !p.isDeny && len(rules[0].Types) == len(commonTypes) {
-		r.plan.Difference(s.at, "`eider acl add --type TYPE` for other types",
+		r.plan.Difference(s.at, plan.HintUpdates+" for other types",
 			"an update-policy rule without types is imported for the common types, not for all except NS and SOA")
 	}
 	return rules, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -123,7 +124,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	file = strings.NewReplacer("$name", strings.TrimSuffix(z.Apex.Lower().String(), "."), "$view",
 		cmp.Or(r.View, "_default"), "$type", firstArgument(in.statements["type"])).Replace(file)
 	path := r.Files.Path(r.dir, file)
-	journal := path + ".jnl"
+	journal := r.Files.Path(r.dir, file+".jnl") // next to a symbolic link, not to its target
 	if j := firstArgument(in.statements["journal"]); j != "" {
 		journal = r.Files.Path(r.dir, j)
 	}
@@ -134,7 +135,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 		if !r.Unsigned {
 			z.Keys, z.DNSSEC = r.keyLoader(z, in), r.dnssecSetting(in)
 		}
-		if signed := path + ".signed"; exists(signed) { // inline signing: named serves this file
+		if signed := r.Files.Path(r.dir, file+".signed"); exists(signed) { // inline signing: named serves this file
 			path, journal, format = signed, signed+".jnl", "raw"
 		}
 	}
@@ -142,6 +143,9 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 		journal = ""
 	}
 	c := compileJob{apex: z.Apex, path: path, format: format, journal: journal, dir: r.dir}
+	if r.Files.Root != "" && format == "text" {
+		c.include = z.Include
+	}
 	z.Text = c.text
 	if format == "text" && journal == "" {
 		z.File = path // Text is only the fallback
@@ -173,10 +177,28 @@ const compileProgram = "named-compilezone"
 type compileJob struct {
 	apex                       record.Name
 	path, format, journal, dir string
+	include                    func(name string) string // resolves $INCLUDE; nil: the program does
 }
 
 // text returns the zone in zone file format, with the journal applied.
 func (c compileJob) text(ctx context.Context) ([]byte, error) {
+	// A copy of a server's files may lack its empty working directory. The program needs one, and
+	// must not find the files of $INCLUDE lines in ours, or elsewhere outside the copy.
+	includes := includeRewriter{resolve: c.include, copies: map[string]string{}}
+	if c.include != nil || !exists(c.dir) {
+		empty, err := os.MkdirTemp("", "eider-import-")
+		if err != nil {
+			return nil, fmt.Errorf("create a working directory for %s: %w", compileProgram, err)
+		}
+		defer os.RemoveAll(empty)
+		c.dir, includes.dir = empty, empty
+	}
+	if c.include != nil {
+		var err error
+		if c.path, err = includes.rewrite(c.path); err != nil {
+			return nil, err
+		}
+	}
 	args := []string{
 		"-q", "-i", "none", "-k", "ignore", "-m", "ignore", "-M", "ignore", "-n", "ignore", "-r", "ignore",
 		"-S", "ignore", "-W", "ignore", "-f", c.format, "-F", "text", "-s", "full", "-o", "-", "-w", c.dir,
@@ -191,7 +213,7 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 		cmd = plan.Command(ctx, compileProgram, append(args[1:], c.apex.String(), c.path)...)
 		cmd.Stdout = nil
 		why, _ := cmd.CombinedOutput()
-		return nil, errors.New(compileProgram + ": " + strings.Join(strings.Fields(plan.Truncate(string(why))), " "))
+		return nil, fmt.Errorf("%s: %.500s", compileProgram, strings.Join(strings.Fields(includes.withOriginalPaths(string(why))), " "))
 	}
 	return out, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // entry is an element of an ACL. The first match decides.
@@ -89,7 +90,7 @@ var certificateKeys = []string{"cert-key", "cert-hostname", "cert-validate"}
 // isSupported reports whether access rules can express all conditions of an ACL. If not, it adds a
 // remark, and the ACL allows no client.
 func (r *reader) isSupported(it *item) bool {
-	const hintKey = "a TSIG key: `eider key add`, then `eider acl add --key KEY`"
+	const hintKey = "a TSIG key: " + plan.HintKey
 	unsupported, instead := "", hintKey
 	for _, l := range it.lines {
 		switch {
@@ -166,7 +167,9 @@ func (r *reader) remoteEntries(list []remote, complete bool) (out []entry, _ boo
 		p, ok := plan.ParsePrefix(addr)
 		if !ok || m.certificate {
 			if m.certificate {
-				r.notImportedOnce(m.at, "a TSIG key: `eider key add`, then `eider acl add --key KEY --prefix "+addr+"`",
+				r.notImportedOnce(m.at,
+					"a TSIG key: `eider key add KEY`, then `"+
+						suggest.Command("eider acl add --zone ZONE --key KEY --prefix=%v --allow OPERATION", addr)+"`",
 					"remote %q is denied: it authenticates with a certificate, which access rules cannot express", m.id)
 			}
 			complete = false
@@ -211,7 +214,7 @@ func (r *reader) findClients(it *item) (out []entry, complete bool) {
 		key, ok := r.plan.UseKey(text)
 		if !ok {
 			complete = false
-			r.notImportedOnce(it.at, "`eider key add`, then `eider acl add`", "acl %q: its key %q is not imported", it.id, text)
+			r.notImportedOnce(it.at, plan.HintKey, "acl %q: its key %q is not imported", it.id, text)
 			continue
 		}
 		out = append(out, entry{Match: plan.Match{Set: set, Key: key}, tls: encrypted})

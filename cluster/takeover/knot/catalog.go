@@ -37,7 +37,8 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 			z.Settings = append(z.Settings, "template="+strings.Join(template, ","))
 		}
 		if len(t.all("acl"))+len(t.all("notify")) > 0 || len(list) > 1 {
-			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER` and `eider zone set MEMBER notify=ADDR`",
+			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER --prefix PREFIX --allow transfer` "+
+				"and `eider zone set MEMBER notify=ADDR`",
 				"catalog %s: transfer ACLs and NOTIFY targets of its member zones", z.Apex)
 		}
 	}

@@ -85,7 +85,7 @@ func (r *reader) parseAddresses(at plan.Location, list []string) (set *netipx.IP
 			}
 		} else {
 			complete = false
-			r.notImportedOnce(at, "`eider acl add --prefix PREFIX`", "invalid address %q", text)
+			r.notImportedOnce(at, plan.HintPrefix, "invalid address %q", text)
 		}
 	}
 	set, err := b.IPSet()

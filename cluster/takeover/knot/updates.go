@@ -30,7 +30,7 @@ func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, cl
 	for _, rule := range rules {
 		c, err := r.scopeOf(apex, it, rule.Key)
 		if err != "" {
-			r.notImportedOnce(it.at, "`eider acl add --name NAMES --type TYPE --allow update`, for each name", "acl %q in zone %s: %s",
+			r.notImportedOnce(it.at, plan.HintUpdates+", for each name", "acl %q in zone %s: %s",
 				it.id, apex, err)
 		}
 		for _, owner := range c.owners {
@@ -73,7 +73,7 @@ func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, befor
 		open := r.buildRules(append(slices.Clone(out), clients...), access.Update)
 		closed := r.buildRules(append(append(slices.Clone(out), narrowed...), clients...), access.Update)
 		if !sameRules(open, closed) {
-			r.notImportedOnce(it.at, "`eider acl add --name NAMES --type TYPE --allow update` for the permitted updates",
+			r.notImportedOnce(it.at, plan.HintUpdates+" for the permitted updates",
 				"acl %q denies part of what acl %q allows; access rules can only allow, so clients that match both are denied all of it",
 				it.id, allow.id)
 		}

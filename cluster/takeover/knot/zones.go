@@ -263,7 +263,7 @@ func (r *reader) remote(at plan.Location, id string) (out []remote, complete boo
 	if key := it.last("key"); key != "" {
 		name, ok := r.plan.UseKey(key)
 		if !ok {
-			r.notImportedOnce(it.at, "`eider key add`, then `eider zone set`", "remote %q is skipped: its key %q is not imported", id, key)
+			r.notImportedOnce(it.at, plan.HintServerKey, "remote %q is skipped: its key %q is not imported", id, key)
 			return nil, false
 		}
 		m.key = name

@@ -1,7 +1,9 @@
 package nsd
 
 import (
+	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"unsafe"
@@ -125,7 +127,7 @@ func (r *reader) addZone(at plan.Location, name string, attrs []attribute) error
 		return nil
 	default:
 		z.FileTTL = fileTTL
-		z.File = r.Files.Path(r.dir, expandFileName(file[len(file)-1].value(0), apex))
+		z.File = r.zoneFile(file[len(file)-1].value(0), name, apex)
 		z.Include = func(name string) string { return r.Files.Path(r.dir, name) } // NSD's working directory
 	}
 	z.Rules = append(z.Rules, r.allow(byName["provide-xfr"], access.Transfer)...)
@@ -167,13 +169,30 @@ func (r *reader) setConsumer(z *plan.Zone, pattern []attribute) {
 	}
 }
 
-// expandFileName expands the % placeholders in the name of a zone file.
-func expandFileName(pattern string, apex record.Name) string {
-	name := strings.TrimSuffix(apex.String(), ".")
+// zoneFile returns the path of a zone's file. For a slash in %s, NSD uses a subdirectory or \047,
+// depending on its release.
+func (r *reader) zoneFile(pattern, name string, apex record.Name) string {
+	path := r.Files.Path(r.dir, expandFileName(pattern, name, apex))
+	if !strings.Contains(name, "/") {
+		return path
+	}
+	escaped := r.Files.Path(r.dir, expandFileName(strings.ReplaceAll(pattern, "%s", strings.ReplaceAll(name, "/", `\047`)), name, apex))
+	if _, err := os.Stat(escaped); err == nil {
+		return escaped
+	}
+	return path
+}
+
+// expandFileName expands the % placeholders in the name of a zone file. %s and its characters are the
+// name as the configuration spells it, with its case and any final dot. Labels are in lower case.
+func expandFileName(pattern, name string, apex record.Name) string {
 	if !strings.Contains(pattern, "%") {
 		return pattern
 	}
-	labels := strings.Split(name, ".")
+	var labels []string
+	for at := apex.Lower(); at.Labels() > 0; at = at.Parent() {
+		labels = append(labels, escapeLabel(string(at[1:1+at[0]])))
+	}
 	slices.Reverse(labels)
 	label := func(i int) string {
 		if i < len(labels) {
@@ -189,6 +208,22 @@ func expandFileName(pattern string, apex record.Name) string {
 	}
 	return strings.NewReplacer("%s",
 		name, "%1", char(0), "%2", char(1), "%3", char(2), "%z", label(0), "%y", label(1), "%x", label(2)).Replace(pattern)
+}
+
+// escapeLabel returns a label in lower case as NSD writes it in the name of a file.
+func escapeLabel(label string) string {
+	var out []byte
+	for _, b := range []byte(label) {
+		switch {
+		case b >= 'a' && b <= 'z', b >= '0' && b <= '9', b == '-', b == '_', b == '*':
+			out = append(out, b)
+		case b == '.', b == '\\':
+			out = append(out, '\\', b)
+		default:
+			out = fmt.Appendf(out, `\%03d`, b)
+		}
+	}
+	return string(out)
 }
 
 // resolveKey returns the name of a key, or "" for NOKEY, and reports whether it is usable.
@@ -286,7 +321,7 @@ func (r *reader) buildRules(lines []attribute, op access.Operation) []access.Rul
 		set, ok := parseAddresses(a.value(0))
 		if a.value(1) == "BLOCKED" {
 			if !ok {
-				r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`", "invalid address %q, so `%s` allows no client",
+				r.plan.NotImported(a.at, plan.HintPrefix, "invalid address %q, so `%s` allows no client",
 					a.value(0), a.name)
 			}
 			blocked = append(blocked, plan.Match{Not: true, Set: set, Unknown: !ok})
@@ -298,12 +333,13 @@ func (r *reader) buildRules(lines []attribute, op access.Operation) []access.Rul
 		}
 		switch {
 		case !ok:
-			r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`", "invalid address %q", a.value(0))
+			r.plan.NotImported(a.at, plan.HintPrefix, "invalid address %q", a.value(0))
 		case hasPort:
-			r.plan.NotImported(a.at, "`eider acl add --prefix PREFIX`, without the port",
+			r.plan.NotImported(a.at, plan.HintPrefix+", without the port",
 				"`%s` is limited to source port %s, which access rules cannot express", a.name, port)
 		case a.value(2) != "":
-			r.plan.NotImported(a.at, "`eider acl add --key KEY --tls --allow transfer`, with a TSIG key instead of the certificate",
+			r.plan.NotImported(a.at,
+				"`eider acl add --zone ZONE --key KEY --tls --allow transfer`, with a TSIG key instead of the certificate",
 				"`%s` requires the certificate of %q, which access rules cannot express", a.name, a.value(2))
 		default:
 			if key, ok := r.resolveKey(a.at, a.value(1)); ok {

@@ -19,6 +19,8 @@ const (
 	maxFiles = MaxZones + 1000
 	// maxText is their maximum total size in bytes; 100,000 zones need 20 MB.
 	maxText = 512 << 20
+	// maxLinks is the maximum length of a chain of symbolic links.
+	maxLinks = 8
 )
 
 // Files reads configuration files and limits their number and size. The zero value is ready to use.
@@ -31,13 +33,38 @@ type Files struct {
 
 // Path resolves a file name from a configuration against dir and Root.
 func (f *Files) Path(dir, name string) string {
-	if !filepath.IsAbs(name) {
-		return filepath.Join(dir, name)
+	switch {
+	case !filepath.IsAbs(name):
+		name = filepath.Join(dir, name)
+	case f.Root == "" || f.isInRoot(name):
+		name = filepath.Clean(name)
+	default:
+		name = filepath.Join(f.Root, name)
 	}
-	if f.Root == "" || name == f.Root || strings.HasPrefix(name, strings.TrimSuffix(f.Root, "/")+"/") {
-		return filepath.Clean(name)
+	return f.followLinks(name, maxLinks)
+}
+
+func (f *Files) isInRoot(path string) bool {
+	return path == f.Root || strings.HasPrefix(path, strings.TrimSuffix(f.Root, "/")+"/")
+}
+
+// followLinks resolves up to limit absolute symbolic links in path whose targets exist below Root.
+// The system would follow them to the files of this host.
+func (f *Files) followLinks(path string, limit int) string {
+	parent := filepath.Dir(path)
+	if f.Root == "" || limit == 0 || parent == path || !f.isInRoot(parent) {
+		return path
 	}
-	return filepath.Join(f.Root, name)
+	path = filepath.Join(f.followLinks(parent, limit), filepath.Base(path))
+	target, err := os.Readlink(path)
+	if err != nil || !filepath.IsAbs(target) {
+		return path
+	}
+	target = f.followLinks(filepath.Join(f.Root, target), limit-1)
+	if _, err := os.Stat(target); err != nil {
+		return path
+	}
+	return target
 }
 
 // Read returns the content of a configuration file.
@@ -91,7 +118,7 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 		slices.Sort(paths)
 	}
 	for _, path := range paths {
-		content, err := f.Read(path)
+		content, err := f.Read(f.followLinks(path, maxLinks))
 		if errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("%s: included file %s does not exist; for a copy of another host's files, set --root to its directory",
 				at, path)

@@ -17,4 +17,8 @@ const (
 	HintSource     = "the operating system selects the source address"
 	HintForwarding = "send updates to the primary; secondary zones refuse them"
 	HintTransfer   = "`eider zone load ZONE --from-primary ADDR` from the running server"
+	HintPrefix     = "`eider acl add --zone ZONE --prefix PREFIX --allow OPERATION`"
+	HintKey        = "`eider key add KEY --secret SECRET`, then `eider acl add --zone ZONE --key KEY --allow OPERATION`"
+	HintServerKey  = "`eider key add KEY --secret SECRET`, then ADDR%KEY in primaries= or notify= of `eider zone set`"
+	HintUpdates    = "`eider acl add --zone ZONE --key KEY --name NAMES --type TYPE --allow update`"
 )

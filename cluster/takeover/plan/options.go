@@ -34,6 +34,7 @@ type OptionEffect struct {
 	instead string // the closest equivalent
 	denies  access.Operation
 	silent  bool
+	lost    bool // the option provides zones, which are not imported
 }
 
 // Supported marks an option that the reader converts or that needs no conversion. It causes no
@@ -49,6 +50,10 @@ func Unrestrictive(instead string) OptionEffect { return OptionEffect{instead: i
 func Restrictive(ops access.Operation, instead string) OptionEffect {
 	return OptionEffect{instead: instead, denies: ops}
 }
+
+// ZoneSource marks an option that provides zones which the reader cannot list. It does not affect
+// other zones.
+var ZoneSource = OptionEffect{instead: HintTransfer, lost: true}
 
 // UnknownOption is the entry for options that a table does not contain. Without it, an unknown option
 // closes zones only if its name suggests access control.
@@ -87,6 +92,9 @@ func (p *Plan) CheckOption(at Location, table OptionTable, name, section string)
 			Truncate(name), section)
 	case !known:
 		p.Difference(at, "", "`%s` in %s is unknown and ignored; its name does not suggest access control", Truncate(name), section)
+		return 0
+	case effect.lost:
+		p.NotImported(at, effect.instead, "the zones that `%s` in %s provides are not imported", name, section)
 		return 0
 	case effect.denies != 0:
 		return p.CloseZones(at, effect.denies, effect.instead, "`%s` in %s has no equivalent access rule", name, section)

@@ -45,6 +45,7 @@ func (p *Plan) SkipProducer(at Location, apex record.Name) {
 // RestrictedMembers adds a remark about a catalog that does not become a consumer, because its
 // member zones would be open to all clients.
 func (p *Plan) RestrictedMembers(at Location, catalog record.Name) {
-	p.NotImported(at, "`eider acl add --zone MEMBER --allow query` for each, then `eider zone set CATALOG catalog=consumer`",
+	p.NotImported(at, "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each, "+
+		"then `eider zone set CATALOG catalog=consumer`",
 		"member zones of catalog %s: queries to them are restricted, but Eider would allow all clients", catalog)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // View is the plan for one view of a configuration.
@@ -146,7 +147,7 @@ func (m *merger) assignClients() error {
 				v.Name, name)
 			continue
 		case len(prefixes) == 0 && !view.HasLocations():
-			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, to add clients",
+			m.p.NotImported(v.At, "`"+suggest.Command("eider view set %v PREFIX", name)+"`, to add clients",
 				"no address selects view %q; its records are imported, but no client sees them", v.Name)
 		}
 		m.names[viewOf[k]] = name
@@ -256,7 +257,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 			z.Settings = mergeNotify(z.Settings, other.Settings)
 		}
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
-			m.p.NotImported(other.At, "`eider record set NAME@"+m.names[other.view]+"`, or the HTTP API",
+			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
 				"dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
 		}
 	}

@@ -53,3 +53,24 @@ func TestBINDBackendFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestBINDBackendNotifiesTheTargetsOfBothFiles(t *testing.T) {
+	for settings, want := range map[string]string{
+		"":                                "notify=192.0.2.2",
+		"also-notify=192.0.2.1,192.0.2.2": "notify=192.0.2.1,192.0.2.2",
+		"only-notify=":                    "notify=only:192.0.2.2",
+	} {
+		dir := plantest.Write(t, map[string]string{
+			"pdns.conf":  "launch=bind\nbind-config=DIR/named.conf\n" + settings + "\n",
+			"named.conf": `zone "z.test" { type master; file "DIR/z"; also-notify { 192.0.2.2; }; };`,
+			"z":          "@ 60 SOA ns.test. h.test. 7 3600 900 604800 300\n@ 60 NS ns.test.\n",
+		})
+		p, err := Read(dir+"/pdns.conf", plan.Options{})
+		if err != nil || len(p.Zones) != 1 {
+			t.Fatalf("%q: %+v, %v", settings, p, err)
+		}
+		if got := strings.Join(p.Zones[0].Settings, " "); got != want {
+			t.Errorf("%q: the settings are %q, want %q", settings, got, want)
+		}
+	}
+}

@@ -12,15 +12,16 @@ import (
 // Closest equivalents that several settings share.
 const (
 	hintCatalog = "a catalog consumer: `eider zone create CATALOG primaries=ADDR catalog=consumer`"
-	hintNotify  = "`eider acl add --allow notify`; the primaries of a zone may always send NOTIFY"
+	hintNotify  = "`eider acl add --zone ZONE --prefix PREFIX --allow notify`; the primaries of a zone may always send NOTIFY"
 	hintAPI     = "`http_loc` and tokens: docs/http-api.md"
 )
 
 // scriptOptions are the settings that restrict access with a script.
 var scriptOptions = plan.OptionTable{
-	"lua-prequery-script": plan.Restrictive(access.Query, "`eider acl add --allow query` for the clients that the script allows"),
+	"lua-prequery-script": plan.Restrictive(access.Query,
+		"`eider acl add --zone ZONE --prefix PREFIX --allow query` for the clients that the script allows"),
 	"lua-dnsupdate-policy-script": plan.Restrictive(access.Update,
-		"`eider acl add --name NAMES --type TYPE --allow update` for the updates that the script allows"),
+		plan.HintUpdates+" for the updates that the script allows"),
 }
 
 // configOptions are the settings of pdns.conf.

@@ -75,7 +75,7 @@ func (r *reader) addAlias(d *domain, next row) {
 	name := strings.ToLower(strings.TrimSuffix(next.name, "."))
 	if previous, ok := d.aliases[name]; ok {
 		r.spool.commentOut(previous.offset)
-		r.plan.NotImported(d.at, "`eider record set` with a POOL, to answer with both",
+		r.plan.NotImported(d.at, "to answer with both: `eider record remove NAME ALIAS`, then `eider record set NAME POOL ADDRESS...`",
 			"the ALIAS record of %s in zone %s to %s: a name can have only one, and PowerDNS uses the last, to %s",
 			next.name, d.name, previous.target, next.content)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // In PowerDNS 5, a zone such as example.org. can have variants such as example.org..office. A view
@@ -58,7 +59,8 @@ func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all
 	for _, n := range networks.Networks {
 		p, ok := plan.ParsePrefix(n.Network)
 		if !ok {
-			r.plan.NotImported(at, "`eider view set "+n.View+" PREFIX`", "invalid network %q in view %q", n.Network, n.View)
+			r.plan.NotImported(at, "`"+suggest.Command("eider view set %v PREFIX", n.View)+"`",
+				"invalid network %q in view %q", n.Network, n.View)
 			continue
 		}
 		list = append(list, network{p, max(0, slices.IndexFunc(parts, func(v plan.View) bool { return v.Name == n.View }))})

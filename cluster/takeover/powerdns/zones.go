@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // metadata holds the metadata of a zone, by upper-case kind.
@@ -132,7 +133,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	script := cmp.Or(d.meta.first("LUA-AXFR-SCRIPT"), r.settings["lua-axfr-script"].value)
 	if z.Secondary() && script != "" && !strings.EqualFold(script, "NONE") {
 		z.Closed |= r.plan.CloseZones(d.at, access.Query|access.Transfer,
-			"filter the zone on the primary, then `eider acl add --allow query`",
+			"filter the zone on the primary, then `eider acl add --zone ZONE --prefix PREFIX --allow query`",
 			"the script %s modifies incoming transfers, which Eider stores unmodified", script)
 	}
 	r.addRules(&z, d)
@@ -168,7 +169,8 @@ func (r *reader) keySuffix(names []string) string {
 func (r *reader) setPrimaries(z *plan.Zone, d *domain) bool {
 	key := r.keySuffix(d.meta["AXFR-MASTER-TSIG"])
 	if key == "" && d.meta.first("AXFR-MASTER-TSIG") != "" {
-		r.plan.NotImported(d.at, "`eider key add`", "zone %s is transferred with a key that is not imported", d.name)
+		r.plan.NotImported(d.at, "`eider key add KEY --secret SECRET`, then `eider zone set ZONE primaries=ADDR%KEY`",
+			"zone %s is transferred with a key that is not imported", d.name)
 	}
 	var texts []string
 	for _, m := range d.masters {
@@ -196,7 +198,7 @@ func (r *reader) matches(d *domain, what string, op access.Operation, prefixes [
 			all = append(all, entry{p, text[0] == '!'})
 			continue
 		}
-		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix ADDR --allow "+op.Names()[0]+
+		r.plan.NotImported(d.at, "`"+suggest.Command("eider acl add --zone ZONE --prefix ADDR --allow=%v", op.Names()[0])+
 			"` for each address (for AUTO-NS: those of the zone's name servers)",
 			"%s: unsupported address %q", what, text)
 		if text[0] == '!' {
@@ -241,7 +243,7 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 	}
 	if d.fromFile {
 		if r.isOn("dnsupdate") {
-			r.plan.Difference(d.at, "`eider acl add --allow update`",
+			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow update`",
 				"`dnsupdate` is on, but the BIND backend does not support updates; they remain denied")
 		}
 		return
@@ -250,13 +252,13 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 	own := d.meta["ALLOW-DNSUPDATE-FROM"]
 	if !r.isOn("dnsupdate") {
 		if len(keys)+len(own) > 0 {
-			r.plan.Difference(d.at, "`eider acl add --allow update`",
+			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow update`",
 				"zone metadata allows updates, but `dnsupdate` is off; they remain denied")
 		}
 		return
 	}
 	if len(keys) == 0 && r.isRestrictionOn("dnsupdate-require-tsig") {
-		r.plan.Difference(d.at, "`eider acl add --key KEY --allow update`",
+		r.plan.Difference(d.at, "`eider acl add --zone ZONE --key KEY --allow update`",
 			"updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`")
 		return
 	}
@@ -296,7 +298,7 @@ func (r *reader) sharedRules(op access.Operation, from, keys []string, clients f
 func (r *reader) withKey(d *domain, text string, from []plan.Match) []plan.Match {
 	key, ok := r.plan.UseKey(text)
 	if !ok {
-		r.plan.NotImported(d.at, "`eider key add`, then `eider acl add`",
+		r.plan.NotImported(d.at, plan.HintKey,
 			"zone %s: key %q is not imported, nor are the settings that use it", d.name, text)
 		return nil
 	}
@@ -327,8 +329,13 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 			r.reportImplicitTransfer(z, d, addr, key)
 		}
 	}
-	slices.Sort(targets)
-	only, setting := r.listOr("only-notify", "0.0.0.0/0", "::/0"), strings.Join(targets, ",")
+	only := r.listOr("only-notify", "0.0.0.0/0", "::/0")
+	if len(targets) > 0 || len(only) == 0 {
+		targets = append(targets, takeNotifyTargets(z)...)
+		slices.Sort(targets)
+		targets = slices.Compact(targets)
+	}
+	setting := r.plan.JoinTargets(d.at, targets)
 	switch {
 	case len(only) == 0 && len(targets) == 0:
 		setting = "off"
@@ -356,6 +363,21 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 	}
 }
 
+// takeNotifyTargets removes the setting notify= that a zone of the BIND backend has from named.conf,
+// and returns its targets.
+func takeNotifyTargets(z *plan.Zone) []string {
+	at := slices.IndexFunc(z.Settings, func(s string) bool { return strings.HasPrefix(s, "notify=") })
+	if at < 0 {
+		return nil
+	}
+	list := strings.TrimPrefix(strings.TrimPrefix(z.Settings[at], "notify="), "only:")
+	z.Settings = slices.Delete(z.Settings, at, at+1)
+	if list == "off" {
+		return nil
+	}
+	return strings.Split(list, ",")
+}
+
 // reportImplicitTransfer adds a remark if no rule allows a NOTIFY target to transfer the zone.
 // PowerDNS allows that temporarily after each NOTIFY.
 func (r *reader) reportImplicitTransfer(z *plan.Zone, d *domain, addr, key string) {
@@ -368,7 +390,7 @@ func (r *reader) reportImplicitTransfer(z *plan.Zone, d *domain, addr, key strin
 		return rule.Allow&access.Transfer != 0 && rule.Key == "" &&
 			slices.ContainsFunc(rule.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
 	}) {
-		r.plan.NotImported(d.at, "`eider acl add --zone ZONE --prefix "+host+" --allow transfer`",
+		r.plan.NotImported(d.at, "`"+suggest.Command("eider acl add --zone ZONE --prefix=%v --allow transfer", host)+"`",
 			"NOTIFY target %s is not in any transfer ACL; PowerDNS allows transfers for 15 minutes after a NOTIFY, but Eider does not",
 			host)
 	}

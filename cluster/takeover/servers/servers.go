@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/nsd"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/powerdns"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // server is a supported nameserver.
@@ -95,8 +96,8 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil,
-			fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `eider zone load %s`",
-				path, path)
+			fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `%s`",
+				path, suggest.Command("eider zone load %v", path))
 	}
 	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s", path, strings.Join(Names(), "|"))
 }

@@ -1,0 +1,87 @@
+package bind
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+)
+
+// The zones of dlz and dyndb are reported as missing, and the other zones stay open.
+func TestZoneSourcesCloseNoZone(t *testing.T) {
+	const zone = `zone "z.test" { type primary; file "z"; };`
+	for _, source := range []string{
+		`dlz "AD DNS Zone" { database "dlopen /usr/lib/samba/bind9/dlz_bind9_18.so"; };`,
+		`dyndb "ipa" "/usr/lib64/bind/ldap.so" { uri "ldapi://%2fvar%2frun%2fslapd.socket"; base "cn=dns,dc=test"; auth_method "sasl"; };`,
+	} {
+		for _, rest := range []string{source + zone, `view "v" { ` + source + zone + " };"} {
+			p, text := readWithKeytab(t, "", rest, plan.Options{})
+			remark := "!1 the zones that `" + strings.Fields(source)[0] + "`"
+			if len(p.Zones) != 1 || p.Zones[0].Closed != 0 || len(p.Zones[0].Rules) != 0 || strings.Count(text, remark) != 1 {
+				t.Errorf("%s:\n%s", rest, text)
+			}
+		}
+	}
+}
+
+// A copy of a server's files needs no working directory, and ours does not replace it.
+func TestCopyWithoutWorkingDirectory(t *testing.T) {
+	if _, err := plan.LookPath(compileProgram); err != nil {
+		t.Skipf("%v (Debian: bind9-utils)", err)
+	}
+	const records = "$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n"
+	root := plantest.Write(t, map[string]string{
+		"etc/named.conf": `zone "a.test" { type primary; file "/etc/a"; }; zone "b.test" { type primary; file "/etc/b"; };`,
+		"etc/a":          records + "www A 192.0.2.1\nother.example. A 192.0.2.2\n",
+		"etc/b":          records + "$INCLUDE more\n",
+		"more":           "www A 192.0.2.3\n",
+	})
+	t.Chdir(root)
+	p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
+	if err != nil || len(p.Zones) != 2 {
+		t.Fatal(plantest.Text(p, err, root))
+	}
+	if text, err := p.Zones[0].Text(t.Context()); err != nil || !strings.Contains(string(text), "192.0.2.1") {
+		t.Errorf("%v: %s", err, text)
+	}
+	if text, err := p.Zones[1].Text(t.Context()); err == nil {
+		t.Errorf("a file of the current directory was included: %s", text)
+	}
+}
+
+// The included files of a copy are those in the copy, also if this host has files with the same paths.
+func TestIncludesStayInTheCopy(t *testing.T) {
+	if _, err := plan.LookPath(compileProgram); err != nil {
+		t.Skipf("%v (Debian: bind9-utils)", err)
+	}
+	host := plantest.Write(t, map[string]string{"both": "www A 192.0.2.66\n", "missing": "www A 192.0.2.66\n"})
+	for _, tt := range []struct{ rule, line, want string }{
+		{"absolute", "$INCLUDE " + host + "/both", "www.a.test. 60 IN A 192.0.2.1"},
+		{"quoted, with an origin", `$include "/etc/two words" sub ; comment`, "www.sub.a.test. 60 IN A 192.0.2.2"},
+		{"below a relative one", "$INCLUDE nested\n$INCLUDE nested sub", "www.sub.a.test. 60 IN A 192.0.2.1"},
+		{"only on the host", "$INCLUDE " + host + "/missing", "no such file"},
+		{"errors name the original", "$INCLUDE nested\nwww A wrong", "/etc/a:5"},
+	} {
+		root := plantest.Write(t, map[string]string{
+			"etc/named.conf": `options { directory "/var"; }; zone "a.test" { type primary; file "/etc/a"; };`,
+			"etc/a":          "$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n" + tt.line + "\n",
+			"etc/two words":  "www A 192.0.2.2\n",
+			"var/nested":     "$INCLUDE " + host + "/both\n",
+			host + "/both":   "www A 192.0.2.1\n",
+		})
+		p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
+		if err != nil || len(p.Zones) != 1 {
+			t.Fatal(plantest.Text(p, err, root))
+		}
+		text, err := p.Zones[0].Text(t.Context())
+		got := strings.Join(strings.Fields(string(text)), " ")
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, tt.want) || strings.Contains(got, "192.0.2.66") {
+			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
+		}
+	}
+}
