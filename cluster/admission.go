@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // admit adds a node with a new disk to the cluster. If the node's ID is known, the votes and
@@ -131,7 +132,7 @@ func (t *appliedTable) checkAdmission(peer peerInfo) error {
 			peer.ID)
 	}
 	if _, ok := t.table.Nodes[peer.ID]; !ok {
-		return fmt.Errorf("node %s is %w; to admit it, run: eider cluster join %s", peer.ID, errNotExpected, peer.ID)
+		return fmt.Errorf("node %s is %w; to admit it, run: %s", peer.ID, errNotExpected, suggest.Command("eider cluster join %v", peer.ID))
 	}
 	return nil
 }

@@ -22,6 +22,9 @@ const (
 	callRequest       port.Method = 'q' // pass a request to Options.Asked (Node.Ask)
 	callLeaderSilence port.Method = 'l' // return the time since the last contact with a leader
 	callSnapshot      port.Method = 'i' // receive a piece of a snapshot
+	callContent       port.Method = 'c' // take a step in the comparison of data
+	callExport        port.Method = 'x' // return a piece of the state that repairs the caller
+	callProbe         port.Method = 'g' // return a progress.Voter to a leader whose entries wait
 )
 
 // handleCall answers a call of another node.
@@ -61,6 +64,20 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 			return nil, n.notRunningError()
 		}
 		return r.trans.ReceiveSnapshot(ctx, payload)
+	case callContent:
+		return n.content.onCall(ctx, from, payload)
+	case callExport:
+		r := n.running.Load()
+		if r == nil {
+			return nil, n.notRunningError()
+		}
+		return r.comparer.onExport(payload)
+	case callProbe:
+		r := n.running.Load()
+		if r == nil {
+			return nil, n.notRunningError()
+		}
+		return r.onProbe(ctx, from.ID)
 	case callLeaderSilence:
 		return n.onLeaderSilence()
 	case callTransfer:

@@ -74,6 +74,9 @@ type Options struct {
 	Log    *slog.Logger // nil: no logging
 	Keys   *pki.Keeper  // certificates for mutual TLS; required if the configuration has "tls"
 
+	// Release identifies the program. Nodes are only repaired automatically while all have the same.
+	Release string
+
 	// MayLead reports whether a witness may transfer its leadership to the node that returned this
 	// Report. If it is nil, it may.
 	MayLead func(report []byte) bool
@@ -114,7 +117,7 @@ type Tuning struct {
 // FeatureLevel is the highest level of entries that this release proposes. An entry has the highest
 // level of its changes. A node that does not support the level of an entry stops applying instead
 // of skipping the entry.
-const FeatureLevel = 7
+const FeatureLevel = 8
 
 // Defaults of Tuning.
 const (

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // If a cluster is recovered on two disks that cannot reach each other, there are two clusters with
@@ -82,10 +83,10 @@ func (n *Node) yieldedError(id string, winner datadir.Token) error {
 	return &conflictingRecoveryError{
 		winner,
 		fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; "+
-			"the other recovery is active, and the two cannot be merged. "+
-			"To keep the other one, save what only this node has (`eider zone dump`), move its data directory %s away and start it. "+
-			"To keep this one, stop the other cluster and run: eider cluster recover --yes %s",
-			errConflictingRecovery, id, epoch, n.dir, n.dir),
+			"the other recovery is active, and the two cannot be merged. To keep the other one, "+
+			"save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, "+
+			"stop the other cluster and run: %s",
+			errConflictingRecovery, id, epoch, n.dir, suggest.Command("eider cluster recover --yes %v", n.dir)),
 	}
 }
 

@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -77,9 +79,6 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 		}
 	}
 	m.node.setDiverged(after[m.node.id])
-	if after[m.node.id] != 0 && reference != m.node.id {
-		m.transferToHealthy(r, reference) // repeated with each poll until it succeeds, since that node may be slow now
-	}
 }
 
 // referenceNode returns the node to compare the others with: one of a majority of all nodes that
@@ -102,28 +101,46 @@ func referenceNode(chains map[string]record.Chain, leader string, nodes int) str
 
 // transferToHealthy transfers leadership to a node with the state of the majority, since new nodes
 // copy the state of the leader.
-func (m *memberManager) transferToHealthy(r *raftInstance, target string) {
-	ctx, cancel := context.WithTimeout(r.ctx, transferTimeout)
+func (m *memberManager) transferToHealthy(r *raftInstance) {
+	ctx, cancel := context.WithTimeout(r.ctx, m.node.Patience(transferTimeout))
 	defer cancel()
-	if m.node.isWitness(target) {
-		target = "" // prefer a full node that has not diverged
+	isHealthy := func(s raft.Server) bool {
+		return s.Suffrage == raft.Voter && string(s.ID) != m.node.id && !m.hasProblem(string(s.ID))
 	}
-	if err := r.transferLeadership(ctx, target); err != nil {
+	if r.raft.State() != raft.Leader || !slices.ContainsFunc(r.servers(), isHealthy) {
+		return
+	}
+	if err := r.transferLeadership(ctx, ""); err != nil {
 		m.node.log.Warn("failed to transfer leadership", slog.Any("err", err))
 	}
+}
+
+// divergedAt returns the first index at which the entries or the data of this node are known to
+// differ from those of the other nodes, or 0.
+func (n *Node) divergedAt() uint64 { return cmp.Or(n.diverged.Load(), n.content.differsSince.Load()) }
+
+// withheldSnapshots keeps a diverged leader from passing its data on.
+type withheldSnapshots struct {
+	raft.SnapshotStore
+	node *Node
+}
+
+func (s withheldSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if s.node.divergedAt() != 0 && s.node.IsLeader() {
+		return nil, nil, errors.New("this node has diverged, so it sends no snapshots")
+	}
+	return s.SnapshotStore.Open(id)
 }
 
 // setDiverged records the leader's result for this node: the first index at which its state is
 // known to differ from that of the other nodes, or 0.
 func (n *Node) setDiverged(index uint64) {
-	previous := n.diverged.Swap(index)
-	switch {
-	case index != 0 && previous == 0:
-		n.divergedAt.Store(time.Now().UnixNano())
+	if index != 0 {
+		n.guard.requestComparison() // Raft sees no conflict if a reverted disk has repeated a term
+	}
+	if previous := n.diverged.Swap(index); index != 0 && previous == 0 {
 		n.log.Error("state of this node differs from that of the other nodes, so its answers may be wrong; "+
 			"wipe its data directory to let it rejoin",
 			slog.Uint64("index", index))
-	case index == 0 && previous != 0:
-		n.divergedAt.Store(0)
 	}
 }

@@ -33,7 +33,7 @@ func TestLeaderUsesAgreedTime(t *testing.T) {
 	if _, err := n.Propose(t.Context(), []record.Change{setLevel(cluster.FeatureLevel - 1)}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.ReadIndex(t.Context()); err != nil { // appends an entry without a time
+	if err := c.Node(c.WaitLeader()).AppendBarrier(); err != nil { // an entry without a time
 		t.Fatal(err)
 	}
 	if at := n.LastEntryTime(); at.Sub(start).Abs() > time.Second {

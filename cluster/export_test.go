@@ -18,6 +18,17 @@ import (
 // FailLog simulates a failed write to the log.
 func (n *Node) FailLog() { n.running.Load().logs.Failed <- errors.New("no space left on device") }
 
+// AppendBarrier commits an entry that the state machine does not see.
+func (n *Node) AppendBarrier() error { return n.running.Load().raft.Barrier(0).Error() }
+
+// StartElection starts an election although this node has a leader, unless one is in progress.
+func (n *Node) StartElection() error {
+	if r := n.running.Load(); r != nil && r.raft.State() == raft.Follower {
+		return r.trans.StartElection()
+	}
+	return nil
+}
+
 // TermOnly leaves the files of a node that was killed while bootstrapping, between the two writes
 // of raft.BootstrapCluster.
 func TermOnly(dir string, c *config.Config) error {

@@ -62,6 +62,7 @@ func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, sin
 	}
 	var result proposeResult
 	if err == nil {
+		n.progress.recordLeaderCall(target.id, true)
 		result, err = parseForwardResult(response, count)
 	}
 	if err != nil { // the leader may have processed the request

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -95,7 +96,7 @@ func TestNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
 	})
 }
 
-// If the state machine of a new leader halts while a read waits for its barrier, the leader may
+// If the state machine of a new leader halts while a read waits for it, the leader may
 // lack changes that the previous one acknowledged.
 func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
 	t.Parallel()
@@ -130,10 +131,8 @@ func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
 	})
 	want := c.Node(old).Applied()
 	c.Lead(next)
-	var last uint64
 	c.Until("the log contains the first entry of the new leader", func() error {
 		s := c.Node(next).Status()
-		last = s.LastIndex
 		if s.LastTerm != s.Term {
 			return fmt.Errorf("the last entry has term %d, the current term is %d", s.LastTerm, s.Term)
 		}
@@ -147,12 +146,11 @@ func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
 		}
 		read <- err
 	}()
-	c.Until("the log contains the barrier", func() error {
-		if c.Node(next).Status().LastIndex == last {
-			return errors.New("not yet")
-		}
-		return nil
-	})
+	short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancelShort()
+	if index, err := c.Node(old).ReadIndex(short); err == nil && index < want {
+		t.Errorf("confirmed index %d, but %d was acknowledged before", index, want)
+	}
 	release()
 	if err := <-read; err != nil {
 		t.Error(err)

@@ -33,6 +33,9 @@ const (
 // with an empty disk does not bootstrap alone unless it is the only voter, since it cannot
 // distinguish a new cluster from one that it has forgotten.
 func (n *Node) waitForMembership(r *raftInstance) error {
+	if index := n.identity.Get().LostFrom; index != 0 {
+		return lostChangesError(index)
+	}
 	if id := n.identity.Get(); id.Admitted {
 		if id.SupersededBy > id.Epoch { // reported at an earlier start; the nodes that know it may be down now
 			return n.supersededError("of the recovered cluster", id.SupersededBy)
@@ -76,7 +79,8 @@ func (n *Node) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 		if n.Alone() {
 			return true, n.resumeFromCheckpoint(r)
 		}
-		n.setState(stateJoining, "this node has state but lost its log; it waits for a leader to readmit it")
+		n.setState(stateJoining, "this node has state but lost its log; it waits for a leader to readmit it; "+
+			"if most voters have lost theirs, run `eider cluster recover`")
 		return false, nil
 	}
 	switch {

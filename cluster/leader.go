@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -85,6 +84,12 @@ func (n *Node) IsLeader() bool {
 	return r != nil && r.raft.State() == raft.Leader
 }
 
+// HasLeader reports whether this node knows a leader.
+func (n *Node) HasLeader() bool {
+	l, _ := n.knownLeader()
+	return l.id != ""
+}
+
 // trackLeader updates the current leader from Raft's observations. It reads them continuously, so
 // that Raft never blocks.
 func (r *raftInstance) trackLeader() {
@@ -100,9 +105,6 @@ func (r *raftInstance) trackLeader() {
 	defer r.raft.DeregisterObserver(observer)
 	for {
 		address, id := r.raft.LeaderWithID()
-		if id != "" {
-			r.node.lastLeaderContact.Store(time.Now().UnixNano())
-		}
 		r.node.setLeader(leader{string(id), string(address)})
 		select {
 		case <-observations:

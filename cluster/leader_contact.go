@@ -6,17 +6,15 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
-// The time of the last contact with a leader is stored as the modification time of a file.
+// The time as of which the node is current is stored as the modification time of a file.
 // Otherwise, an isolated node that is restarted repeatedly would appear up to date each time. The
 // file is never synced.
 const (
 	contactFile = "leader-contact"
-	// contactInterval is the interval between updates. After a restart, a node may appear staler
-	// than it is by this time.
-	contactInterval = 5 * time.Second
 	// contactCheckInterval limits the time until the first contact is stored.
 	contactCheckInterval = 500 * time.Millisecond
 )
@@ -31,22 +29,36 @@ func LastContact(dir string) time.Time {
 	return info.ModTime()
 }
 
-// saveContactTimes updates the file until r is closed.
+// SetStaleLimit changes the stale_limit, which determines the precision of LastContact after a
+// crash. It is safe for concurrent use.
+func (n *Node) SetStaleLimit(limit time.Duration) { n.progress.staleLimit.Store(int64(limit)) }
+
+// saveContactTimes updates the file periodically, and when r is closed.
 func (r *raftInstance) saveContactTimes() {
-	failed := false
-	var saved time.Time
-	for range scheduling.Ticks(r.ctx, contactCheckInterval) {
-		s := r.node.stalenessMS(r, r.raft.State())
-		if s >= 0 && time.Duration(s)*time.Millisecond < contactInterval && time.Since(saved) >= contactInterval {
-			saved = time.Now()
-			err := touch(filepath.Join(r.node.dir, contactFile), saved.Add(-time.Duration(s)*time.Millisecond))
-			if err != nil && !failed {
-				r.node.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
-					slog.Any("err", err))
-			}
-			failed = err != nil
+	n, failed := r.node, false
+	var savedAt time.Time
+	var savedIndex uint64
+	saved := r.started
+	save := func() {
+		asOf := n.progress.observe().asOf
+		if !asOf.After(saved) {
+			return
+		}
+		saved, savedAt, savedIndex = asOf, time.Now(), n.Applied()
+		err := touch(filepath.Join(n.dir, contactFile), savedAt.Add(asOf.Sub(savedAt))) // the clock may have stepped since asOf
+		if err != nil && !failed {
+			n.log.Warn("failed to save the time of the last contact; after a restart, this node may appear staler than it is",
+				slog.Any("err", err))
+		}
+		failed = err != nil
+	}
+	for now := range scheduling.Ticks(r.ctx, contactCheckInterval) {
+		elapsed := now.Round(0).Sub(savedAt).Abs() // by the wall clock, since a step invalidates the stored time
+		if elapsed >= progress.SaveInterval(time.Duration(n.progress.staleLimit.Load()), n.Applied() == savedIndex) {
+			save()
 		}
 	}
+	save()
 }
 
 func touch(path string, at time.Time) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -86,10 +87,12 @@ func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 		case server == nil:
 			return nil, unknownMemberError(to)
 		case server.Suffrage != raft.Voter:
-			return nil, fmt.Errorf("node %s is not a voter and cannot become the leader; to make it a voter, run: eider cluster promote %s",
-				to, to)
+			return nil, fmt.Errorf("node %s is not a voter and cannot become the leader; to make it a voter, run: %s",
+				to, suggest.Command("eider cluster promote %v", to))
 		case isFenced(server.ID):
 			return nil, fmt.Errorf("node %s is being removed from the cluster", to)
+		case m.hasWrongData(to):
+			return nil, fmt.Errorf("node %s has wrong data, and would step down at once; see `eider cluster health`", to)
 		}
 		return []raft.Server{*server}, nil
 	}
@@ -111,7 +114,13 @@ func (m *memberManager) hasProblem(id string) bool {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	s := m.polled[id].status
-	return s.Degraded || s.Reason != "" || m.diverged[id] != 0
+	return s.Degraded || s.Reason != "" || s.Diverged != 0 || s.Content.isRefuted() || m.diverged[id] != 0
+}
+
+func (m *memberManager) hasWrongData(id string) bool {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	return m.polled[id].status.Content.isRefuted()
 }
 
 // transferTo transfers leadership to the first node that is ready. New changes wait for the

@@ -69,6 +69,10 @@ type leaderUpdate struct {
 	Voteless []string `json:"voteless,omitempty"`
 	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
 	Witnesses []string `json:"witnesses"`
+	// Target is the index that a current node has applied, unless NoQuorum is set. Older releases
+	// send neither.
+	Target   uint64 `json:"target,omitempty"`
+	NoQuorum bool   `json:"no_quorum,omitempty"`
 }
 
 // run polls all nodes while this node is the leader, and looks for a leader when there is none. It
@@ -135,6 +139,7 @@ func (m *memberManager) poll(r *raftInstance) {
 	defer cancel()
 	var calls sync.WaitGroup
 	var mu sync.Mutex
+	isComparisonDue := n.content.isDue()
 	answers, chains, reports := map[string]Status{}, map[string][]byte{}, map[string][]byte{}
 	for _, s := range servers {
 		if string(s.ID) == n.id {
@@ -148,6 +153,7 @@ func (m *memberManager) poll(r *raftInstance) {
 			n.witnesses.set(st.ID, st.Witness)
 			mu.Lock()
 			answers[st.ID], chains[st.ID], reports[st.ID] = st.Status, st.Chain, st.Report
+			isComparisonDue = isComparisonDue || st.IsComparisonDue && m.isCaughtUp(st.ID)
 			mu.Unlock()
 		})
 	}
@@ -159,6 +165,12 @@ func (m *memberManager) poll(r *raftInstance) {
 	n.safe.Store(safe)
 	m.recordAnswers(r, answers)
 	m.compareChains(r, chains)
+	if n.divergedAt() != 0 || n.content.currentStatus().isRefuted() {
+		m.transferToHealthy(r) // repeated with each poll until it succeeds, since the others may be slow now
+	}
+	if isComparisonDue && r.raft.State() == raft.Leader {
+		r.comparer.start(answers)
+	}
 	m.advanceUpgrade(r, servers, answers)
 	for _, s := range servers {
 		if s.Suffrage == raft.Nonvoter && m.isCaughtUp(string(s.ID)) && m.shouldVote(string(s.ID)) {
@@ -202,6 +214,8 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 		Diverged:  diverged,
 		Voteless:  voteless,
 		Witnesses: witnesses,
+		Target:    r.position().Target(),
+		NoQuorum:  !r.leadsQuorum(),
 	})
 }
 

@@ -41,18 +41,21 @@ type Node struct {
 	port          *port.Port
 	calls         *port.ClientPool
 	snapshotCalls *port.ClientPool // sends snapshots on separate connections, so that other calls do not wait
+	probeCalls    *port.ClientPool // sends callProbe, which must not wait behind large messages
 	members       *memberManager
+	content       *contentMember
+	progress      progressTracker
+	latencies     latencyRecorder
+	guard         historyGuard
 
-	roundTrips        replication.RoundTrips
-	measureRequests   chan struct{}                // requests a measurement of the round trips; has room for one
-	running           atomic.Pointer[raftInstance] // nil while Raft is not running
-	safe              atomic.Uint64                // entries up to this index are in the checkpoints of all live nodes
-	lastLeaderContact atomic.Int64                 // last contact with a leader, in Unix nanoseconds; 0: never
-	levelTimedOut     atomic.Bool                  // waiting for the first feature level timed out
-	haltedAt          atomic.Int64                 // when the state machine stopped, in Unix nanoseconds; 0: it is running
+	roundTrips      replication.RoundTrips
+	measureRequests chan struct{}                // requests a measurement of the round trips; has room for one
+	running         atomic.Pointer[raftInstance] // nil while Raft is not running
+	safe            atomic.Uint64                // entries up to this index are in the checkpoints of all live nodes
+	levelTimedOut   atomic.Bool                  // waiting for the first feature level timed out
+	haltedAt        atomic.Int64                 // when the state machine stopped, in Unix nanoseconds; 0: it is running
 
-	diverged   atomic.Uint64 // first index at which the state differs from that of the other nodes; 0: none known
-	divergedAt atomic.Int64  // when this was detected, in Unix nanoseconds; 0: not diverged
+	diverged atomic.Uint64 // first index at which the hash chain differs from that of the other nodes; 0: none known
 
 	lastConflict atomic.Pointer[conflictReport] // latest conflicting recovery
 
@@ -148,8 +151,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		}
 	}
 	n.quarantined = inspection.Aside
-	if lastContact := LastContact(n.dir); !lastContact.IsZero() {
-		n.lastLeaderContact.Store(lastContact.UnixNano())
+	n.progress.node, n.content = n, newContentMember(n, o.Release)
+	n.guard.node, n.guard.wake = n, make(chan struct{}, 1)
+	n.SetStaleLimit(self.Stale.Limit)
+	if saved := LastContact(n.dir); !saved.IsZero() {
+		n.progress.staleness.AsOf = time.Now().Add(-time.Since(saved)) // continues on the monotonic clock
 	}
 	if n.identity, err = datadir.OpenIdentity(n.dir, n.raftDir, n.id, n.config); err != nil {
 		return nil, err
@@ -183,7 +189,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)
 	}
-	n.calls, n.snapshotCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
+	n.calls, n.snapshotCalls, n.probeCalls = port.NewClientPool(n.port), port.NewClientPool(n.port), port.NewClientPool(n.port)
 	n.members = newMembers(n)
 	n.port.Start()
 	n.retrying.Go(n.retryWrites)
@@ -203,6 +209,9 @@ func clusterOf(sm StateMachine) datadir.Token {
 // prepare opens the log while the state machine loads its state. It then checks that both belong to
 // this node, and replays the entries that the node had applied.
 func (n *Node) prepare(o *Options) (*raftInstance, error) {
+	if o.Found != nil && o.Found.ReadOnly != "" {
+		return n.prepareReadOnly(o)
+	}
 	loaded := make(chan error, 1)
 	go func() {
 		if o.Load == nil {

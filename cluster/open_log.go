@@ -29,8 +29,8 @@ func (n *Node) ensureLogUsable(r *raftInstance) (*raftInstance, error) {
 	}
 	if n.Alone() {
 		return r, fmt.Errorf("%w; this is the only node of its cluster, so no other node can replace the lost entries: "+
-			"stop it and move %s away to continue from the checkpoint, or load a backup with `eider restore`",
-			err, raftlog.File)
+			"stop it and move %s away to continue from the checkpoint; %s",
+			err, raftlog.File, datadir.RestoreAdvice)
 	}
 	if closeErr := r.close(); closeErr != nil {
 		n.log.Warn("failed to close the log", slog.Any("err", closeErr))
@@ -47,18 +47,13 @@ func (n *Node) ensureLogUsable(r *raftInstance) (*raftInstance, error) {
 // replaceDamagedLog replaces a log that turned out to be damaged when it was opened. After a clean
 // shutdown, Inspect does not read the whole log. r and err are the results of openLog.
 func (n *Node) replaceDamagedLog(r *raftInstance, err error) (*raftInstance, error) {
-	if err != nil { // bbolt reports damage differently
-		if _, damage := raftlog.ReadFacts(n.raftDir); errors.Is(damage, boltfile.ErrDamaged) {
-			err = damage
-		}
-	}
 	if !errors.Is(err, segments.ErrDamaged) && !errors.Is(err, boltfile.ErrDamaged) {
 		return r, err
 	}
 	if n.Alone() {
 		return nil, fmt.Errorf("%w: %w; this is the only node of its cluster, so no other node can replace the log; "+
-			"load a backup with `eider restore`, or move %s away to continue from the checkpoint without later changes",
-			ErrDamaged, err, raftlog.File)
+			"move %s away to continue from the checkpoint without later changes; %s",
+			ErrDamaged, err, raftlog.File, datadir.RestoreAdvice)
 	}
 	if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
 		return nil, err
@@ -66,16 +61,19 @@ func (n *Node) replaceDamagedLog(r *raftInstance, err error) (*raftInstance, err
 	return n.openLog()
 }
 
+// saveBeforeDamage writes a checkpoint if Raft has failed at a damaged entry. If the node has applied
+// that entry, it then only loses the beginning of its log, and keeps its vote.
+func (n *Node) saveBeforeDamage(failure error) {
+	if sm, ok := n.fsm.sm.(interface{ Checkpoint() error }); ok && errors.Is(failure, raftlog.ErrEntryDamaged) {
+		_ = sm.Checkpoint() // the status reports it
+	}
+}
+
 // reopenLog opens the log after a failed write, or a new one after it was moved to quarantine. A
-// failing disk may also have damaged the log, and bbolt may panic when it opens a damaged file.
+// failing disk may also have damaged the log.
 func (n *Node) reopenLog() (*raftInstance, error) {
-	if _, err := raftlog.ReadFacts(n.raftDir); errors.Is(err, boltfile.ErrDamaged) {
-		if n.Alone() {
-			return nil, err
-		}
-		if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
-			return nil, err
-		}
+	if err := n.discardLostLog(); err != nil {
+		return nil, err
 	}
 	r, err := n.openLog()
 	if err != nil {
@@ -136,12 +134,15 @@ func (n *Node) openLog() (*raftInstance, error) {
 		CacheBytes:  n.tuning.CacheBytes,
 		StallAfter:  n.tuning.StallAfter,
 		Log:         n.log,
-		Safe:        n.safe.Load,
+		Safe:        n.content.trimLimit,
 		Snapshot:    n.lastSnapshot,
 	}); err != nil {
 		r.cancel()
 		return nil, err
 	}
+	n.guard.logs.Store(r.logs)
+	n.guard.offered.Store(nil) // it may belong to an earlier epoch
+	r.wg.Go(r.watchFiles)
 	return r, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
@@ -44,6 +45,8 @@ type peerInfo struct {
 	Chain         []byte                 `json:"chain,omitempty"`   // hash chain up to it
 	Founding      datadir.Token          `json:"founding,omitzero"` // of its cluster, if known
 
+	History progress.History `json:"history,omitzero"`
+
 	// The following fields are only used in responses.
 	Leader        string `json:"leader,omitempty"`
 	LeaderAddress string `json:"leader_address,omitempty"`
@@ -69,6 +72,7 @@ func (n *Node) peerInfo() peerInfo {
 		Address: n.self.RaftLoc, Voter: n.self.Voter, State: helloEmpty, Process: n.process,
 		Expect: n.config.Expect, BootstrapList: id.BootstrapList,
 		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(n.servers()),
+		History: n.guard.summary(),
 	}
 	leader, _ := n.knownLeader()
 	info.Leader, info.LeaderAddress = leader.id, leader.address
@@ -141,6 +145,7 @@ func (n *Node) sendHello(ctx context.Context, address string, m port.Method, loc
 func (n *Node) onHello(peer peerInfo) peerInfo {
 	n.checkConflict(peer) // first, since the response includes whether this node yielded
 	n.members.noteOlderRelease(peer)
+	n.guard.noteHello(peer)
 	answer := n.peerInfo()
 	if t := n.table(); t != nil {
 		answer.Removed = t.table.fenced(peer.Incarnation)

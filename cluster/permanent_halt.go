@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Errors that permanently stop Raft on a disk.
@@ -30,7 +31,7 @@ var (
 // err.
 func isPermanentHalt(err error) bool {
 	return errors.Is(err, ErrRemoved) || errors.Is(err, errSuperseded) || errors.Is(err, errConflictingRecovery) ||
-		errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster)
+		errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster) || errors.As(err, new(lostChangesError))
 }
 
 // supersededError returns the error for a disk without which the cluster was recovered.
@@ -52,8 +53,8 @@ type supersededError struct {
 func (e *supersededError) Unwrap() error { return e.error }
 
 // checkDiskValid checks whether other nodes have rejected this disk: because it was removed,
-// because the cluster was recovered without it, or because another process is running with a copy
-// of it. Only nodes of the same cluster are considered.
+// because the cluster was recovered without it, because another process is running with a copy of
+// it, or because its entries conflict with theirs. Only nodes of the same cluster are considered.
 func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
 	local := n.identity.Get()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
@@ -78,14 +79,13 @@ func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
 				errDuplicateIdentity, n.id, peer.YourAddress)
 		}
 	}
-	return nil
+	return n.guard.judge(answers)
 }
 
 // removedError returns ErrRemoved as reported by another node.
 func (n *Node) removedError(id string) error {
-	return fmt.Errorf("%w, as reported by node %s; "+
-		"to let this node join as a new one, move its data directory %s away and run: eider cluster join %s",
-		ErrRemoved, id, n.dir, n.id)
+	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, move its data directory %s away and run: %s",
+		ErrRemoved, id, n.dir, suggest.Command("eider cluster join %v", n.id))
 }
 
 // isRunningAt reports whether another process responds at an address with the identity of this
@@ -99,7 +99,7 @@ func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
 	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.OwnIdentityConns() == before
 }
 
-// requestHalt makes the supervisor stop Raft permanently.
+// requestHalt makes the supervisor stop Raft, permanently if isPermanentHalt says so.
 func (n *Node) requestHalt(reason error) {
 	select {
 	case n.haltRequests <- reason:
@@ -114,6 +114,12 @@ func (n *Node) persistHalt(reason error) {
 	if errors.As(reason, &superseded) {
 		if err := n.identity.Change(func(i *datadir.Identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
 			n.log.Warn("failed to save that the cluster was recovered without this disk", slog.Any("err", err))
+		}
+	}
+	var lost lostChangesError
+	if errors.As(reason, &lost) {
+		if err := n.identity.Change(func(i *datadir.Identity) { i.LostFrom = uint64(lost) }); err != nil {
+			n.log.Warn("failed to save that the leader has lost changes of this node", slog.Any("err", err))
 		}
 	}
 	var conflict *conflictingRecoveryError

@@ -188,7 +188,7 @@ func (n *Node) proposeLocal(ctx context.Context, r *raftInstance, changes [][]by
 		return result
 	}
 	if since > 0 { // a new leader may not have applied its whole log, and its number of processed requests would be too low
-		if _, err := r.confirmIndex(ctx); err != nil {
+		if _, err := r.reads.confirm(ctx); err != nil {
 			return failedOutcome(err)
 		}
 	}

@@ -40,7 +40,9 @@ type raftInstance struct {
 	trans       *replication.Transport
 	raft        *raft.Raft
 	batcher     *batch.Batcher
-	reads       *readBarriers
+	reads       *readConfirmer
+	comparer    contentComparer
+	repairs     chan func() // passes a repair to runRepairs
 	wg          sync.WaitGroup
 	started     time.Time
 	successor   atomic.Pointer[string] // ID of the next leader during a leadership transfer, otherwise nil
@@ -76,21 +78,24 @@ func (r *raftInstance) start() error {
 	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
 		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
 		Halted: func() bool { return n.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers, Applied: applied,
-		IsNonVoter: r.isNonVoter,
+		IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: n.guard.checkSnapshot,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return n.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
 	})
-	n.fsm.onInstall, n.fsm.onCommit = r.logs.DropStale, r.trans.Notifier.OnCommit
+	logs := &observedLog{Store: r.logs, instance: r}
+	n.fsm.onInstall, n.fsm.onCommit = logs.onInstall, r.trans.Notifier.OnCommit
 	r.logs.Early = r.trans.Notifier.AppendParallel
+	snapshots := replication.RejectOlderSnapshots(withheldSnapshots{n.snaps, n}, applied)
 	var err error
-	r.raft, err = raft.NewRaft(c, n.fsm, r.logs, r.logs, replication.RejectOlderSnapshots(n.snaps, applied), r.trans)
+	r.raft, err = logs.newRaft(c, snapshots)
 	if err != nil {
 		r.trans.Close()
 		return fmt.Errorf("start raft: %w", err)
 	}
-	r.batcher, r.reads = batch.New(r.ctx, n.identity.Get().Cluster, FeatureLevel, n.fsm.sm), newBarriers()
-	r.batcher.Now = r.entryTime
+	r.batcher, r.reads = batch.New(r.ctx, n.identity.Get().Cluster, FeatureLevel, n.fsm.sm), newReadConfirmer(r)
+	r.batcher.Now, r.batcher.OnCommit = r.entryTime, n.latencies.recordCommit
+	r.comparer.raft, r.repairs = r, make(chan func())
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	n.port.Attach(r.stream)
@@ -98,9 +103,12 @@ func (r *raftInstance) start() error {
 	n.setState("", "")
 	r.wg.Go(r.trackLeader)
 	r.wg.Go(func() { r.batcher.Run(r.raft, r.mayAppend) })
-	r.wg.Go(r.serveReads)
+	r.wg.Go(r.reads.run)
 	r.wg.Go(r.saveContactTimes)
+	r.wg.Go(r.watchCommits)
 	r.wg.Go(r.runSnapshots)
+	r.wg.Go(r.runRepairs)
+	r.wg.Go(func() { n.guard.run(r) })
 	r.wg.Go(r.runElectionTimer)
 	r.wg.Go(r.measureRoundTrips)
 	r.wg.Go(func() { n.members.run(r) })
@@ -147,6 +155,17 @@ func (r *raftInstance) configuration() (raft.Configuration, uint64) {
 
 func (r *raftInstance) servers() []raft.Server {
 	return r.raft.GetConfiguration().Configuration().Servers
+}
+
+// lastEntry returns the end of the log, or of a later snapshot. The term is 0 if it is unknown.
+func (r *raftInstance) lastEntry() raftlog.End {
+	last := raftlog.End{Index: r.raft.LastIndex()}
+	if _, end := r.logs.Ends(); end.Index == last.Index {
+		last.Term = end.Term
+	} else if at, term := r.node.lastSnapshot(); at == last.Index {
+		last.Term = term
+	}
+	return last
 }
 
 // followers returns the other nodes if this one is the leader.

@@ -8,8 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/hashicorp/raft"
+
 	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
 // ErrUnconfirmed means that no leader with a quorum confirmed the index for a linearizable read in
@@ -62,7 +64,7 @@ func (n *Node) confirmIndexOnce(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	if r != nil {
-		return r.confirmIndex(ctx)
+		return r.reads.confirm(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, port.TimeLeft(ctx, maxForwardTime))
 	defer cancel()
@@ -89,80 +91,144 @@ func (n *Node) onRead(ctx context.Context, payload []byte) ([]byte, error) {
 	if r == nil {
 		return nil, n.notRunningError()
 	}
-	index, err := r.confirmIndex(ctx)
+	index, err := r.reads.confirm(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return binary.BigEndian.AppendUint64(nil, index), nil
 }
 
-// readBarriers lets concurrent reads share log entries. At most one barrier is being committed, and
-// one more is waiting, however many reads there are.
-type readBarriers struct {
-	wake chan struct{}
+// readCheckInterval is the interval at which a waiting read checks what sends no signal: the end of
+// the leadership, and the first commit of a term.
+const readCheckInterval = 10 * time.Millisecond
+
+// readConfirmer confirms reads at the leader without writing to the log (Ongaro's thesis, section
+// 6.4). Concurrent reads share a round. At most one is running, and one more is waiting.
+type readConfirmer struct {
+	*raftInstance
+	wake          chan struct{}
+	committedTerm uint64 // latest term in which this node has committed an entry; only used by run
+
 	mu   sync.Mutex
-	next *barrier // not appended yet; new reads share it
+	next *readRound // not started yet; new reads share it
 }
 
-type barrier struct {
+type readRound struct {
 	done  chan struct{}
 	index uint64
 	err   error
 }
 
-func newBarriers() *readBarriers { return &readBarriers{wake: make(chan struct{}, 1)} }
+func newReadConfirmer(r *raftInstance) *readConfirmer {
+	return &readConfirmer{raftInstance: r, wake: make(chan struct{}, 1)}
+}
 
-// confirmIndex commits an entry that is appended after the call, and returns the index that this
-// leader had applied by then. Raft's VerifyLeader is not sufficient: a heartbeat sent before the
-// call satisfies it, and it does not cover entries of previous terms.
-func (r *raftInstance) confirmIndex(ctx context.Context) (uint64, error) {
-	if err := r.mayAppend(); err != nil {
+// confirm returns an index that this leader has applied, and that includes every change that any
+// node had applied before the call.
+func (c *readConfirmer) confirm(ctx context.Context) (uint64, error) {
+	if err := c.mayAppend(); err != nil {
 		return 0, err
 	}
-	r.reads.mu.Lock()
-	b := r.reads.next
-	if b == nil {
-		b = &barrier{done: make(chan struct{})}
-		r.reads.next = b
+	c.mu.Lock()
+	if c.next == nil {
+		c.next = &readRound{done: make(chan struct{})}
 	}
-	r.reads.mu.Unlock()
+	round := c.next
+	c.mu.Unlock()
 	select {
-	case r.reads.wake <- struct{}{}:
+	case c.wake <- struct{}{}:
 	default:
 	}
 	select {
-	case <-b.done:
-		return b.index, b.err
+	case <-round.done:
+		return round.index, round.err
 	case <-ctx.Done():
 		return 0, ctx.Err()
-	case <-r.ctx.Done():
+	case <-c.ctx.Done():
 		return 0, ErrStopped
 	}
 }
 
-// serveReads commits the barriers until r is closed.
-func (r *raftInstance) serveReads() {
+// run runs the rounds until the Raft instance is closed.
+func (c *readConfirmer) run() {
 	for {
 		select {
-		case <-r.reads.wake:
-		case <-r.ctx.Done():
+		case <-c.wake:
+		case <-c.ctx.Done():
 			return
 		}
-		r.reads.mu.Lock()
-		b := r.reads.next
-		r.reads.next = nil
-		r.reads.mu.Unlock()
-		if b == nil {
-			continue
+		c.mu.Lock()
+		round := c.next
+		c.next = nil
+		c.mu.Unlock()
+		if round != nil {
+			round.index, round.err = c.runRound()
+			close(round.done)
 		}
-		b.err = r.mayAppend()
-		if b.err == nil { // may have changed while the previous barrier was being committed
-			b.err = r.await(r.raft.Barrier(batch.EnqueueTimeout))
-		}
-		if b.err == nil {
-			b.err = r.checkApplying() // otherwise, acknowledged entries before the barrier may not be applied
-		}
-		b.index = r.node.Applied()
-		close(b.done)
 	}
+}
+
+func (c *readConfirmer) runRound() (uint64, error) {
+	term := c.raft.CurrentTerm()
+	if err := c.waitForMajority(term); err != nil {
+		return 0, err
+	}
+	durable := c.node.durable() // read first, so that the applied index includes it
+	index, err := c.position().ReadIndex(durable, func(index uint64) (bool, error) {
+		var e raft.Log
+		err := c.logs.GetLog(index, &e)
+		return raftlog.Applies(&e), err
+	})
+	for err == nil && c.node.Applied() < index {
+		ctx, cancel := context.WithTimeout(c.ctx, readCheckInterval)
+		if c.node.WaitApplied(ctx, index) != nil {
+			err = c.checkLeading(term)
+		}
+		cancel()
+	}
+	return index, err
+}
+
+// waitForMajority waits until the commit index includes all earlier terms, and a majority proves
+// that there was no later term when it was called.
+func (c *readConfirmer) waitForMajority(term uint64) error {
+	start := time.Now()
+	// This only makes Raft send heartbeats now. Its result proves nothing: it counts responses to
+	// earlier messages, and those of non-voters.
+	c.raft.VerifyLeader()
+	tick := time.NewTicker(readCheckInterval)
+	defer tick.Stop()
+	for {
+		confirmed := c.trans.NextConfirmation()
+		if err := c.checkLeading(term); err != nil {
+			return err
+		}
+		if c.hasCommitted(term) && c.trans.IsTermConfirmed(c.raft.GetConfiguration().Configuration(), term, start) {
+			return nil
+		}
+		select {
+		case <-confirmed:
+		case <-tick.C:
+		}
+	}
+}
+
+// hasCommitted reports whether an entry of a term is committed.
+func (c *readConfirmer) hasCommitted(term uint64) bool {
+	var e raft.Log
+	if c.committedTerm != term && c.logs.GetLog(c.raft.CommitIndex(), &e) == nil && e.Term == term {
+		c.committedTerm = term
+	}
+	return c.committedTerm == term
+}
+
+// checkLeading returns an error unless this node leads a term and applies entries.
+func (c *readConfirmer) checkLeading(term uint64) error {
+	switch {
+	case c.ctx.Err() != nil || c.node.isStopping():
+		return ErrStopped
+	case c.raft.State() != raft.Leader || c.raft.CurrentTerm() != term:
+		return fmt.Errorf("node %s is not the leader", c.node.id)
+	}
+	return c.checkApplying()
 }

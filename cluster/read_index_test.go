@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -73,27 +74,64 @@ func TestReadIndexCoversAcknowledgedChanges(t *testing.T) {
 	}
 }
 
-// Concurrent reads share log entries.
-func TestConcurrentReadsShareEntries(t *testing.T) {
+func TestReadsAppendNoEntries(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
-	leader := c.WaitLeader()
-	propose(t, c.Node(leader), 1)
-	const readers, each = 200, 20
-	before := c.Node(leader).Status().LastIndex
-	var reading sync.WaitGroup
-	for i := range readers {
-		reading.Go(func() {
-			for range each {
-				if _, err := c.Node(i % 3).ReadIndex(context.Background()); err != nil {
-					t.Error(err)
+	for _, o := range []clustertest.Options{{Nodes: 1}, {Nodes: 2, Voters: 1}, {Nodes: 4, Voters: 3}} {
+		t.Run(fmt.Sprint(o.Nodes, " nodes"), func(t *testing.T) {
+			t.Parallel()
+			c := clustertest.Start(t, o)
+			propose(t, c.Node(0), 1)
+			c.Until("the log stays the same during reads", func() error { // a new cluster appends entries of its own
+				before := c.Node(0).Status().LastIndex
+				var reading sync.WaitGroup
+				for i := range 100 {
+					reading.Go(func() {
+						if _, err := c.Node(i % o.Nodes).ReadIndex(t.Context()); err != nil {
+							t.Error(err)
+						}
+					})
 				}
-			}
+				reading.Wait()
+				if entries := c.Node(0).Status().LastIndex - before; entries > 0 {
+					return fmt.Errorf("%d entries were appended", entries)
+				}
+				return nil
+			})
 		})
 	}
-	reading.Wait()
-	if entries := c.Node(leader).Status().LastIndex - before; entries > readers*each/4 {
-		t.Errorf("%d reads by %d clients created %d entries", readers*each, readers, entries)
+}
+
+// The former leader still has its lease, and a non-voter still answers it.
+func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, clustertest.Options{Nodes: 4, Voters: 3, Timeouts: config.Timeouts{
+		Propose: clustertest.Patience, Heartbeat: 3 * time.Second, Election: 3 * time.Second, LeaderLease: 3 * time.Second,
+		Commit: 50 * time.Millisecond,
+	}})
+	old := c.WaitLeader()
+	propose(t, c.Node(old), 1)
+	c.WaitEqual()
+	next := (old + 1) % 3
+	for _, other := range []int{next, (old + 2) % 3} {
+		for _, isolated := range []int{old, 3} {
+			c.Hold(isolated, other)
+			c.Hold(other, isolated)
+		}
+	}
+	c.Until("another node leads", func() error {
+		if c.Node(next).IsLeader() {
+			return nil
+		}
+		return errors.Join(errors.New("not yet"), c.Node(next).StartElection())
+	})
+	propose(t, c.Node(next), 1)
+	for _, i := range []int{old, 3} {
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		index, err := c.Node(i).ReadIndex(ctx)
+		cancel()
+		if !errors.Is(err, cluster.ErrUnconfirmed) {
+			t.Errorf("node %d confirmed index %d (%v); the new leader has applied %d", i, index, err, c.Node(next).Applied())
+		}
 	}
 }
 
@@ -124,8 +162,8 @@ func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
 	})
 }
 
-// Reads create log entries that the state machine does not see. Snapshots remove them like other
-// entries.
+// Older releases append a barrier for each read, which the state machine does not see. Snapshots
+// remove them like other entries.
 func TestBarrierEntriesAreTruncated(t *testing.T) {
 	t.Parallel()
 	const most = 10
@@ -137,9 +175,9 @@ func TestBarrierEntriesAreTruncated(t *testing.T) {
 	if _, err := node.Propose(t.Context(), []record.Change{newChange()}); err != nil {
 		t.Fatal(err)
 	}
-	c.Until("the log is trimmed although there are only reads", func() error {
+	c.Until("the log is trimmed although there are only barriers", func() error {
 		for range most {
-			if _, err := node.ReadIndex(t.Context()); err != nil {
+			if err := node.AppendBarrier(); err != nil {
 				return err
 			}
 		}
@@ -150,7 +188,7 @@ func TestBarrierEntriesAreTruncated(t *testing.T) {
 	})
 }
 
-// A checkpoint may end at an entry that the state machine does not see, such as that of a read. A
+// A checkpoint may end at an entry that the state machine does not see, such as a barrier. A
 // leader that starts from such a checkpoint must not make other nodes wait for this index.
 func TestReadsAfterLeaderRestart(t *testing.T) {
 	t.Parallel()
@@ -158,7 +196,7 @@ func TestReadsAfterLeaderRestart(t *testing.T) {
 	for range 3 { // the first new leader may append other entries
 		leader := c.WaitLeader()
 		propose(t, c.Node(leader), 1)
-		if _, err := c.Node(leader).ReadIndex(t.Context()); err != nil {
+		if err := c.Node(leader).AppendBarrier(); err != nil {
 			t.Fatal(err)
 		}
 		c.Stop(leader)

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // A cluster that has permanently lost a majority is recovered from the disk with the most recent
@@ -125,7 +126,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
 			formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
-		i.RecoveryPoint = &point
+		i.RecoveryPoint, i.LostFrom = &point, 0
 	})
 	if err != nil {
 		return err
@@ -170,7 +171,8 @@ type recoveryRequest struct{ done chan error }
 func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error) {
 	r := n.running.Load()
 	if r == nil {
-		return 0, fmt.Errorf("%w; stop it and name its data directory: eider cluster recover --yes %s", n.notRunningError(), n.dir)
+		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
+			n.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
 	}
 	if err := n.waitLeaderless(ctx); err != nil {
 		return 0, err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/port"
 )
 
 const (
@@ -93,7 +95,10 @@ func (r *raftInstance) measurePeer(s raft.Server) {
 	calls.Go(func() {
 		ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
 		defer cancel()
-		_, _ = r.node.queryLeaderSilence(ctx, string(s.Address)) // releases without this method also respond
+		_, err := r.node.queryLeaderSilence(ctx, string(s.Address))
+		if _, leader := r.raft.LeaderWithID(); leader == s.ID {
+			r.node.progress.recordLeaderCall(string(leader), err == nil || port.IsRemote(err, port.ErrUnknownCall))
+		}
 	})
 	sendAppend()
 	calls.Wait()

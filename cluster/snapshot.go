@@ -61,7 +61,7 @@ func (r *raftInstance) runSnapshots() {
 	tick := scheduling.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
 	defer tick.Stop()
 	for tick.Wait(r.ctx) {
-		// The state machine does not see the entries of reads.
+		// The state machine does not see all entries.
 		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex())
 		r.trimLog(durable)
 		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {

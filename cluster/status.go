@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,11 +67,17 @@ type Status struct {
 
 	Left map[string]string `json:"left,omitempty"` // IDs of nodes that left the cluster, by host; without hosts of current nodes
 
-	StalenessMS int64 `json:"staleness_ms"` // milliseconds since the last contact with a leader; 0 on the leader, -1 if there was none
+	StalenessMS int64 `json:"staleness_ms"` // milliseconds since it last had all committed changes; -1: never
+
+	Delays Delays `json:"delays,omitzero"`
 
 	LeftBehind uint64 `json:"left_behind,omitempty"` // epoch of a recovery that took place without this disk; 0: none known
 
 	Diverged uint64 `json:"diverged,omitempty"` // first index at which its state is known to differ from that of the other nodes; 0: none
+
+	HoldsLostChanges bool `json:"holds_lost_changes,omitempty"` // it has diverged since it keeps changes that the leader has lost
+
+	Content ContentStatus `json:"content,omitzero"`
 
 	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
 
@@ -104,6 +111,7 @@ func (n *Node) Status() Status { return n.status() }
 func (n *Node) status() Status {
 	id := n.identity.Get()
 	l, _ := n.knownLeader()
+	observed := n.progress.observe()
 	n.mu.Lock()
 	s := Status{
 		ID:           n.id,
@@ -121,14 +129,17 @@ func (n *Node) status() Status {
 		Recovery:     id.RecoveryText(),
 		Applied:      n.fsm.waiters.applied.Load(),
 		Safe:         n.safe.Load(),
-		StalenessMS:  -1,
+		StalenessMS:  observed.stalenessMS,
+		Delays:       observed.delays,
 		Level:        FeatureLevel,
 		ClusterLevel: n.ClusterLevel(),
 		Aside:        slices.Clone(n.quarantined),
-		Diverged:     n.diverged.Load(),
+		Diverged:     cmp.Or(id.LostFrom, n.divergedAt()),
 	}
 	n.mu.Unlock()
 	s.ToVote = n.shouldVote(n.id, n.self.Voter)
+	s.Content = n.content.currentStatus()
+	s.HoldsLostChanges = id.LostFrom != 0
 	s.Troubles = n.diskErrors()
 	s.Upgrade = UpgradeOf(n.setting)
 	switch {
@@ -147,20 +158,13 @@ func (n *Node) status() Status {
 	}
 	r := n.running.Load()
 	if r == nil {
-		s.StalenessMS = n.contactAgeMS(time.Time{})
 		return s
 	}
 	state := r.raft.State()
-	s.State, s.StalenessMS = stateName(state), n.stalenessMS(r, state)
-	s.Term, s.LastIndex = r.raft.CurrentTerm(), r.raft.LastIndex()
+	last := r.lastEntry()
+	s.State, s.Term, s.LastIndex, s.LastTerm = stateName(state), r.raft.CurrentTerm(), last.Index, last.Term
 	s.Commit = max(s.Applied, min(r.raft.CommitIndex(), r.logs.ToApply()))
-	first, end := r.logs.Ends()
-	s.FirstIndex = first
-	if end.Index == s.LastIndex {
-		s.LastTerm = end.Term
-	} else if at, term := n.lastSnapshot(); at == s.LastIndex {
-		s.LastTerm = term
-	}
+	s.FirstIndex, _ = r.logs.Ends()
 	c := r.raft.GetConfiguration().Configuration()
 	s.Voters, s.Left = countVoters(c.Servers), n.formerNodes(c.Servers)
 	s.NonVoters = len(c.Servers) - s.Voters
@@ -207,48 +211,13 @@ func stateName(s raft.RaftState) string {
 	return stateStopped
 }
 
-// Staleness is equivalent to Status().Staleness() but much cheaper.
-func (n *Node) Staleness() (d time.Duration, ok bool) {
-	s := Status{StalenessMS: n.contactAgeMS(time.Time{})}
-	if r := n.running.Load(); r != nil {
-		s.StalenessMS = n.stalenessMS(r, r.raft.State())
-	}
-	return s.Staleness()
-}
-
-// stalenessMS returns the milliseconds since this node was last up to date with the cluster, or -1
-// if it never was.
-func (n *Node) stalenessMS(r *raftInstance, state raft.RaftState) int64 {
-	ms := int64(0)
-	if state != raft.Leader {
-		ms = n.contactAgeMS(r.raft.LastContact())
-	}
-	if at := n.haltedAt.Load(); at != 0 { // it receives entries but does not apply them
-		ms = max(ms, time.Since(time.Unix(0, at)).Milliseconds())
-	}
-	if at := n.divergedAt.Load(); at != 0 { // its state differs from that of the cluster
-		ms = max(ms, time.Since(time.Unix(0, at)).Milliseconds())
-	}
-	return ms
-}
-
-// contactAgeMS returns the milliseconds since the last contact with a leader, or -1 if there was
-// none.
-func (n *Node) contactAgeMS(contact time.Time) int64 {
-	if last := n.lastLeaderContact.Load(); contact.IsZero() && last != 0 {
-		contact = time.Unix(0, last)
-	}
-	if contact.IsZero() {
-		return -1
-	}
-	return max(time.Since(contact).Milliseconds(), 0)
-}
-
 // statusAnswer is the response of callStatus.
 type statusAnswer struct {
 	Status
 	Report []byte `json:"report,omitempty"`
 	Chain  []byte `json:"chain,omitempty"` // hash chain, for the leader
+
+	IsComparisonDue bool `json:"comparison_due,omitempty"` // asks the leader to compare the data of the nodes
 }
 
 // onStatus answers callStatus and applies the leaderUpdate in the request, if any.
@@ -260,9 +229,12 @@ func (n *Node) onStatus(from port.Hello, payload []byte) ([]byte, error) {
 			return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 		}
 		n.applyLeaderUpdate(from, update)
-		answer.Chain = n.encodedChain()
+		answer.Chain, answer.IsComparisonDue = n.encodedChain(), n.content.isDue()
 	}
 	answer.Status = n.status()
+	if answer.HoldsLostChanges {
+		answer.Chain = nil // the leader would advise wiping this node
+	}
 	return json.Marshal(answer)
 }
 
@@ -286,6 +258,9 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	}
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])
+	}
+	if !update.NoQuorum {
+		n.progress.expect(update.Target)
 	}
 	_ = errors.Join(n.identity.UpdatePeers(update.Nodes), n.identity.PrunePeers(r.servers())) // diskErrors reports it
 }

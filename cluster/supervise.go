@@ -68,6 +68,7 @@ func (n *Node) supervise(r *raftInstance) {
 		}
 		n.setState(stateFailed, err.Error())
 		n.freeSpace(err)
+		n.saveBeforeDamage(err)
 		r, pause = n.reopen(r, pause)
 		if r == nil {
 			break

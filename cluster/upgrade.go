@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // When all nodes run a new release, the feature level remains unchanged until the upgrade is
@@ -100,9 +101,8 @@ func UndeleteLevelError(c record.Change) error {
 		return nil
 	}
 	apex := strings.TrimSuffix(c.Ops[i].Owner.String(), ".")
-	return fmt.Errorf("%w: zones deleted before the upgrade is finished cannot be undeleted; "+
-		"restore %s from a backup: eider restore --zone %s FILE",
-		ErrLevel, apex, apex)
+	return fmt.Errorf("%w: zones deleted before the upgrade is finished cannot be undeleted; restore %s from a backup: %s",
+		ErrLevel, apex, suggest.Command("eider restore --zone=%v FILE", apex))
 }
 
 // maxClockError is the number of seconds after which an overdue upgrade indicates a wrong clock.

@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Options configures a Manager. Only Log is required.
@@ -157,7 +158,8 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		switch {
 		case !ok:
 			return &access.NotFoundError{
-				What: fmt.Sprintf("token %s; create it first: eider token add %s --role rules", rule.Token, rule.Token),
+				What: fmt.Sprintf("token %s; create it first: %s",
+					rule.Token, suggest.Command("eider token add %v --role rules", rule.Token)),
 			}
 		case t.Role != tokens.Rules:
 			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
@@ -172,7 +174,8 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		switch {
 		case !ok:
 			return &access.NotFoundError{
-				What: fmt.Sprintf("user %s; add the user first: eider user add %s --role rules", rule.Person, rule.Person),
+				What: fmt.Sprintf("user %s; add the user first: %s",
+					rule.Person, suggest.Command("eider user add %v --role rules", rule.Person)),
 			}
 		case user.Role != tokens.Rules:
 			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, tokens.Rules)

@@ -121,6 +121,7 @@ func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change
 	steps = slices.Clone(steps)
 	for i := range steps {
 		steps[i].Reason, steps[i].Undoes, steps[i].Partly = p.change.Reason, p.change.Undoes, p.change.Partly
+		steps[i].Details = p.change.Details
 	}
 	return p.Proposer.Propose(ctx, steps)
 }

@@ -57,7 +57,7 @@ func (s *Server) Cluster(ctx context.Context) monitor.ClusterStatus {
 	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
-		n.Lag = newest - n.Applied
+		n.Lag = newest - min(n.Applied, newest)
 		if n.Role == monitor.RoleUnreachable {
 			n.Lag = 0
 		}

@@ -113,9 +113,15 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 	var failures []error
 	for i := range expired {
 		t := &expired[i]
-		res, _, err := s.undo(ctx, operator.Caller{Who: history.AutomaticUndo}, t)
-		if errors.Is(err, history.ErrZoneDeleted) {
-			s.undoExistingZones(ctx, t)
+		caller := operator.Caller{Who: history.AutomaticUndo}
+		if steps, waits := s.stepsBeforeUndelete(caller, t); waits {
+			for _, step := range steps {
+				_, _, _ = s.applyPlan(ctx, caller, record.MaxOps, step) // the next call tries again
+			}
+			continue
+		}
+		res, _, err := s.undo(ctx, caller, t)
+		if errors.Is(err, history.ErrZoneDeleted) { // since the check above
 			continue
 		}
 		if err == nil && res.Status == record.Refused && res.Cause != record.CauseSetting { // otherwise, another caller was faster
@@ -130,13 +136,42 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 	return undone, errors.Join(failures...)
 }
 
-// undoExistingZones restores the content of the zones of a change that still exist. The rest of the
-// change can be reverted only after its deleted zone is restored.
-func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
-	caller := operator.Caller{Who: history.AutomaticUndo}
-	for i := range t.Zones {
-		_, _, _ = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
+// stepsBeforeUndelete reports whether the undo of a change waits for a deleted zone, and returns the
+// remaining steps that restore the content of its other zones. It reads only local data: the wait can
+// last for weeks, and each confirmed view adds an entry to the log.
+func (s *Server) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTrial) (steps []planner, waits bool) {
+	view := s.Here()
+	if view == nil {
+		return nil, false
 	}
+	defer view.Close()
+	isMissing := func(z record.TrialZone) bool {
+		apex, err := record.ParseName(z.Zone)
+		if err != nil {
+			return false
+		}
+		_, exists := record.ZoneAt(view, apex)
+		return !exists
+	}
+	if !slices.ContainsFunc(t.Zones, isMissing) { // avoids planning an ordinary undo twice
+		return nil, false
+	}
+	whole, err := s.trialPlanner(caller, t, nil)(view)
+	if !errors.Is(err, history.ErrZoneDeleted) && (err != nil || endsTrial(&whole)) {
+		return nil, false
+	}
+	for i := range t.Zones {
+		step := s.trialPlanner(caller, t, &t.Zones[i])
+		if plan, err := step(view); err == nil && plan.HasEffect() {
+			steps = append(steps, step)
+		}
+	}
+	return steps, true
+}
+
+// endsTrial reports whether the undo of a change is final, instead of waiting for a deleted zone.
+func endsTrial(plan *history.Plan) bool {
+	return slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return history.EndsTrial(&op) })
 }
 
 // maxCombinedUndoOps is the maximum number of ops for reverting several zones in one change. For a
@@ -155,6 +190,15 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 		return res, plan.Omissions, err
 	}
 	ctx = operator.WithoutRequest(ctx)
+	if !endsTrial(&plan) {
+		steps, _ := s.stepsBeforeUndelete(caller, t)
+		for _, step := range steps {
+			if res, _, err = s.applyPlan(ctx, caller, record.MaxOps, step); err != nil || res.Status == record.Refused {
+				break
+			}
+		}
+		return res, plan.Omissions, err
+	}
 	var steps history.Plan
 	for i := range t.Zones {
 		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
@@ -173,9 +217,9 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 func (s *Server) trialPlanner(caller operator.Caller, t *history.OpenTrial, zone *record.TrialZone) planner {
 	return func(view operator.Reader) (plan history.Plan, err error) {
 		if zone == nil {
-			plan, err = s.restorer(view).UndoTrial(t)
+			plan, err = s.Restorer(view).UndoTrial(t)
 		} else {
-			plan, err = s.restorer(view).UndoTrialContent(t, *zone)
+			plan, err = s.Restorer(view).UndoTrialContent(t, *zone)
 		}
 		mayOverride := caller.Token == "" && caller.Role != tokens.Rules // the previous content may violate guards
 		operator.ChangeOptions{Owner: t.Owner, Force: mayOverride}.AddTo(&plan.Change)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -13,15 +14,48 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // AgreedTime returns the time on which the nodes agree.
 func (s *Server) AgreedTime() time.Time { return s.clock() }
 
-// restorer returns the builder of undos and rollbacks for a view.
-func (s *Server) restorer(view operator.Reader) *history.Restorer {
-	return &history.Restorer{View: view, Now: s.clock(), SettingName: zoneconfig.SettingKey}
+// Restorer returns the builder of undos and rollbacks for a view.
+func (s *Server) Restorer(view operator.Reader) *history.Restorer {
+	return &history.Restorer{View: view, Now: s.clock(), SettingName: zoneconfig.SettingKey, Check: s.checkRestoring}
+}
+
+// checkRestoring returns an error if the signer refuses to delete a zone, or the write path refuses a
+// pool. It does not pass other changes to them, since it would sign or validate each step of an undo.
+func (s *Server) checkRestoring(state *store.Preview, c record.Change) error {
+	var deletesZone, hasSource bool
+	for i := range c.Ops {
+		deletesZone = deletesZone || c.Ops[i].Kind == record.OpZoneDelete
+		for range c.Ops[i].AddressSources() {
+			hasSource = true
+		}
+	}
+	if deletesZone {
+		if res, _, err := s.previewSigning(state, c); err != nil || res.Cause == record.CauseRule {
+			return cmp.Or(err, errors.New(res.Reason))
+		}
+	}
+	if !hasSource || s.dryRun == nil {
+		return nil
+	}
+	results, err := s.dryRun(s.ctx, func() *store.View { return store.ViewOfPreview(state) }, noCommit{}, []record.Change{c})
+	if err == nil && results[0].Cause == record.CauseRule {
+		return errors.New(results[0].Reason)
+	}
+	return nil // other errors concern the request, and its commit reports them
+}
+
+// noCommit is a Proposer that applies nothing.
+type noCommit struct{}
+
+func (noCommit) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	return slices.Repeat([]record.Result{{Status: record.Unchanged}}, len(changes)), nil
 }
 
 // planner builds an undo or a rollback, including its options.
@@ -86,7 +120,7 @@ func (s *Server) PlanUndo(view operator.Reader, c *history.Change, options opera
 	if _, pending := c.Trial(view); pending && options.Confirm != 0 {
 		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
 	}
-	return s.restorer(view).UndoChange(c)
+	return s.Restorer(view).UndoChange(c)
 }
 
 // ParseChangeNumber parses the number of a change in the history.
@@ -133,7 +167,7 @@ func (s *Server) postRollback(r *request) (any, error) {
 		if err != nil {
 			return plan, err
 		}
-		plan, err = s.restorer(view).Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
+		plan, err = s.Restorer(view).Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
 		return plan, withStatus(http.StatusConflict, err)
 	})
 	if err == nil && len(out.Zones) == 0 { // it keeps its serial

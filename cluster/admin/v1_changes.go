@@ -68,7 +68,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		if err := s.access.CheckWorkingKeys(&changes[i]); err != nil {
 			return nil, withStatus(http.StatusConflict, err)
 		}
-		changes[i].Undoes, changes[i].Partly = "", false // only this node states that a change is an undo
+		changes[i].Undoes, changes[i].Partly, changes[i].Details = "", false, "" // only this node states that a change is an undo
 		operator.SetAuthor(r.Context(), &changes[i])
 	}
 	s.retainSigningSettings(changes...)

@@ -42,7 +42,8 @@ type Server struct {
 	events       eventHub
 	limiter      rateLimiter
 	openAPI      func() []byte
-	dynDNSLog    access.LogLimiter
+
+	dynDNSLog, dynDNSWarningLog access.LogLimiter
 }
 
 // Prefixes are the paths that a Server handles at http_loc. At the admin socket and at

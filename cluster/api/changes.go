@@ -46,8 +46,8 @@ func (opBody) RejectUnknownMembers() {}
 var opMembers = map[string][]string{
 	"replace":         {"zone", "type", "ttl", "records", "expires"},
 	"add":             {"zone", "type", "ttl", "records", "expires"},
-	"remove":          {"zone", "type", "records"},
-	"delete":          {"zone", "type"},
+	"remove":          {"zone", "type", "ttl", "records"},
+	"delete":          {"zone", "type", "ttl"},
 	"comment":         {"zone", "type", "comments"},
 	"disable":         {"zone", "type", "records"},
 	"enable":          {"zone", "type", "records"},
@@ -73,7 +73,7 @@ func (b *opBody) checkMembers() error {
 		{"zone", "its name is that of the zone", b.Zone != ""},
 		{"expires", "only add and replace set a lease", b.Expires != ""},
 		{"records", "use remove for single records, or add or replace", len(b.Records) > 0},
-		{"ttl", "only add and replace set a TTL", b.TTL != nil && *b.TTL != 0},
+		{"ttl", "only add and replace set a TTL", b.hasTTL()},
 		{"force", "to override a guard, use the parameter force=1", b.Force},
 		{"servers", "only create-zone has servers", len(b.Servers) > 0},
 		{"template", "only create-zone has a template", b.Template != ""},
@@ -85,6 +85,24 @@ func (b *opBody) checkMembers() error {
 		}
 	}
 	return nil
+}
+
+// hasTTL reports whether a step states a TTL. Generated clients send 0 for none.
+func (b *opBody) hasTTL() bool { return b.TTL != nil && *b.TTL != 0 }
+
+// removesWithTTL reports whether a step removes records and repeats their TTL, as from a client that
+// sends back an RRset that it has read.
+func (b *opBody) removesWithTTL() bool { return (b.Do == "remove" || b.Do == "delete") && b.hasTTL() }
+
+// checkRemovedTTL returns an error if the TTL of a removal is not that of its RRset. The client may
+// then expect it to set the TTL, or to select records.
+func (b *opBody) checkRemovedTTL(view operator.Reader, op *record.Op) error {
+	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
+	if len(stored.Data) == 0 || stored.TTL == *b.TTL || op.Type == record.TypeView { // records of views contain their TTLs
+		return nil
+	}
+	return endpoint.Invalidf("%s %s: the RRset has the TTL %d, not %d; omit ttl in %s, since only add and replace set a TTL",
+		b.Name, b.Type, stored.TTL, *b.TTL, b.Do)
 }
 
 // addsRecordsTo reports whether the transaction adds records to the RRset of a step.
@@ -162,7 +180,7 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 func (b *changesBody) readsState() bool {
 	return slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" || len(p.Settings) > 0 }) ||
 		slices.ContainsFunc(b.Ops, func(s opBody) bool {
-			return s.Do == "comment" || s.isDisabling() || s.Template != "" || s.Expires != ""
+			return s.Do == "comment" || s.isDisabling() || s.Template != "" || s.Expires != "" || s.removesWithTTL()
 		})
 }
 
@@ -184,6 +202,9 @@ func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBo
 		return step.disablingOps(c, view)
 	}
 	ops, err := step.ops()
+	if err == nil && step.removesWithTTL() && !b.addsRecordsTo(step) { // otherwise the transaction determines the TTL
+		err = step.checkRemovedTTL(view, &ops[0])
+	}
 	if err != nil || step.Expires == "" {
 		return ops, err
 	}

@@ -44,7 +44,8 @@ func TestUnknownInputIsRejected(t *testing.T) {
 			`{"ops":[{"do":"create-zone","name":"b.test.","settings":{"dnssec":"on"}}]}`, 422, "only set-zone",
 		},
 		{"comments in add", "POST", changes, step(`"do":"add","records":["192.0.2.3"],"comments":["rack 7"]}]}`), 422, "comment step"},
-		{"a TTL in remove", "POST", changes, step(`"do":"remove","ttl":5,"records":["192.0.2.1"]}]}`), 422, "only add and replace"},
+		{"another TTL in remove", "POST", changes, step(`"do":"remove","ttl":5,"records":["192.0.2.1"]}]}`), 422, "only add and replace"},
+		{"another TTL in delete", "POST", changes, step(`"do":"delete","ttl":5}]}`), 422, "has the TTL 60, not 5"},
 		{"force in delete", "POST", changes, step(`"do":"delete","force":true}]}`), 422, "force=1"},
 		{
 			"a serial of an RRset", "POST", changes,
@@ -63,7 +64,10 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"an empty object as the body", "GET", changes, "{ }\n", 200, "changes"},
 		{"null as the body", "GET", changes, "null", 200, "changes"},
 		{"within without wait", "POST", changes + "?within=5s", step(`"do":"delete"}]}`), 422, "wait=secondaries"},
-		{"within with wait=all", "POST", changes + "?within=5s&wait=all", step(`"do":"delete"}]}`), 422, "wait=secondaries"},
+		{"within with wait=all", "POST", changes + "?within=5s&wait=all", `{"ops":[]}`, 422, "ops is empty"},
+		{"an invalid within with wait=all", "POST", changes + "?within=5&wait=all", step(`"do":"delete"}]}`), 422, "invalid duration"},
+		{"the parameter that bypasses caches", "GET", "/eider/v1/rrsets?_=1700000000&_=1", "", 200, "192.0.2.1"},
+		{"that parameter in a change", "POST", changes + "?_=1", step(`"do":"delete"}]}`), 422, "has no parameter"},
 		{"misspelled filter", "GET", "/eider/v1/rrsets?owner=git", "", 422, "owned_by"},
 		{"repeated filter", "GET", "/eider/v1/rrsets?type=A&type=MX", "", 422, "several values"},
 		{"malformed query", "POST", changes + "?dry_run=1;force=1", step(`"do":"delete"}]}`), 422, "invalid query"},
@@ -99,6 +103,35 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		s.ServeHTTP(w, r)
 		if w.Code != tt.status || !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s: %d %s, want %d and %s", tt.rule, w.Code, w.Body, tt.status, tt.want)
+		}
+	}
+}
+
+// A client may send back an RRset that it has read, with its TTL, and may repeat the request.
+func TestRemovalAcceptsTheTTLOfItsRRset(t *testing.T) {
+	const rrset = `"name":"a.example.org.","type":"A",`
+	for _, tt := range []struct{ rule, ops, want string }{
+		{"remove", `{"do":"remove",` + rrset + `"ttl":60,"records":["192.0.2.1"]}`, `"records":["192.0.2.2"]`},
+		{"delete", `{"do":"delete",` + rrset + `"ttl":60}`, `"rrsets":[]`},
+		{
+			"another step changes the TTL",
+			`{"do":"delete",` + rrset + `"ttl":60},{"do":"add",` + rrset + `"ttl":90,"records":["192.0.2.3"]}`, `"records":["192.0.2.3"]`,
+		},
+	} {
+		backend := &storeBackend{store: storetest.Open(t)}
+		backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
+		s := New(Options{Door: backend})
+		for range 2 {
+			w := httptest.NewRecorder()
+			s.ServeHTTP(w, newRequest("POST", "/eider/v1/changes", `{"ops":[`+tt.ops+`]}`))
+			if w.Code != 200 {
+				t.Errorf("%s: %d %s", tt.rule, w.Code, w.Body)
+			}
+		}
+		w := httptest.NewRecorder()
+		s.ServeHTTP(w, newRequest("GET", "/eider/v1/rrsets?type=A", ""))
+		if !strings.Contains(w.Body.String(), tt.want) {
+			t.Errorf("%s: %s, want %s", tt.rule, w.Body, tt.want)
 		}
 	}
 }

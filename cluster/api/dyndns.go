@@ -77,6 +77,7 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	if err == nil {
 		var update dynDNSRequest
 		if update, err = parseDynDNSRequest(received.URL.RawQuery, from.Addr(), errFrom); err == nil {
+			s.reportDynDNSWarnings(w, req, caller, update.warnings)
 			replies, err = s.updateHosts(w, req, caller, &update)
 		}
 	}
@@ -90,6 +91,8 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	case replies[0] == replyBadAuth:
 		h.Set("WWW-Authenticate", `Basic realm="eider"`) // RFC 7617
 		w.WriteHeader(http.StatusUnauthorized)
+	case slices.Contains(replies, replyTryLater): // after 200, inadyn would exit, and OPNsense would record a success
+		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	_, _ = io.WriteString(w, strings.Join(replies, "\n")+"\n") // ignore clients that have disconnected
 }
@@ -102,6 +105,10 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	}
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "none" { // browsers also store passwords
 		return none, dynDNSErrorf(replyBadAgent, "a web page has caused this request; enter the URL yourself")
+	}
+	if r.Host == "" { // optional in HTTP/1.0; browsers and proxies send it, so the connection decides whether the client is local
+		r = r.Clone(r.Context())
+		r.Host = "localhost"
 	}
 	if _, err := signin.Authorize(s.env, r, &route.Route{Role: route.NoAuth}); err != nil { // requires TLS
 		return none, dynDNSErrorf(replyBadAgent, "%v", err)
@@ -277,6 +284,19 @@ func (s *Server) reportDynDNSError(w http.ResponseWriter, req *http.Request, cal
 			slog.String("reply", reply), slog.String("why", err.Error()))
 	}
 	return reply
+}
+
+// reportDynDNSWarnings writes the warnings about a request to a header and to the log.
+func (s *Server) reportDynDNSWarnings(w http.ResponseWriter, req *http.Request, caller operator.Caller, warnings []string) {
+	if len(warnings) == 0 {
+		return
+	}
+	text := strings.Join(warnings, "; ")
+	(&endpoint.Call{W: w}).SetWarning(text)
+	if s.Log != nil && s.dynDNSWarningLog.Allow(time.Now()) {
+		s.Log.Info("ignored an address of a DynDNS update", slog.String("who", caller.Who), slog.String("from", req.RemoteAddr),
+			slog.String("why", text))
+	}
 }
 
 func dynDNSReply(err error) string {

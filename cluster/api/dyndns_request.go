@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -19,7 +20,14 @@ const maxDynDNSHosts = 20
 type dynDNSRequest struct {
 	hosts     []string     // as sent
 	addresses []netip.Addr // sorted, so IPv4 comes first
+	warnings  []string     // about addresses that are not published
 }
+
+// addressParameters are the parameters with the addresses of the hosts.
+var addressParameters = []string{"myip", "myipv6", "myipv4", "myip6", "ip"}
+
+// maxDynDNSWarnings is the maximum number of warnings about a request.
+const maxDynDNSWarnings = 4
 
 // unsupportedDynDNSOptions are parameters that request something else than new addresses. Clients send
 // them with values that switch them off. All other parameters are ignored.
@@ -47,21 +55,70 @@ func parseDynDNSRequest(rawQuery string, from netip.Addr, errFrom error) (r dynD
 	case len(r.hosts) > maxDynDNSHosts:
 		return r, dynDNSErrorf(replyNumHost, "%d host names; send at most %d in a request", len(r.hosts), maxDynDNSHosts)
 	}
-	for _, text := range splitValues(slices.Concat(query["myip"], query["myipv6"])) {
-		a, err := netip.ParseAddr(text)
-		a = a.Unmap()
-		if err != nil || a.Zone() != "" || a.IsUnspecified() || a.IsMulticast() {
-			return r, dynDNSErrorf(replyBadAgent, "myip: invalid address of a host; for example myip=192.0.2.1,2001:db8::1")
+	r.warnAboutIgnoredAddresses(query)
+	given, err := parseDynDNSAddresses(query)
+	switch {
+	case err != nil:
+		return r, err
+	case len(given) == 0 && errFrom != nil:
+		return r, errFrom
+	case len(given) == 0:
+		given = []netip.Addr{from}
+	}
+	for _, a := range given {
+		if a.IsLinkLocalUnicast() {
+			r.warn("link-local addresses are not published")
+		} else if !a.IsUnspecified() { // routers send it if they have no address of its family
+			r.addresses = append(r.addresses, a)
 		}
-		r.addresses = append(r.addresses, a)
 	}
 	if len(r.addresses) == 0 {
-		r.addresses = []netip.Addr{from}
-		return r, errFrom
+		return r, dynDNSErrorf(replyBadAgent, "all addresses are link-local, 0.0.0.0 or ::; send another one, for example myip=192.0.2.1")
 	}
 	slices.SortFunc(r.addresses, netip.Addr.Compare)
 	r.addresses = slices.Compact(r.addresses)
 	return r, nil
+}
+
+// parseDynDNSAddresses returns the addresses in the addressParameters of a query.
+func parseDynDNSAddresses(query url.Values) (addresses []netip.Addr, err error) {
+	for _, name := range addressParameters {
+		// The URLs of other providers have words such as auto or preserve in their own parameters.
+		allowsWords := name != "myip" && name != "myipv6"
+		for _, text := range splitValues(query[name]) {
+			if allowsWords && !strings.ContainsAny(text, ".:") {
+				continue
+			}
+			a, err := netip.ParseAddr(text)
+			a = a.Unmap()
+			isGroup := a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255})
+			if err != nil || isGroup || a.Zone() != "" && !a.IsLinkLocalUnicast() {
+				return nil, dynDNSErrorf(replyBadAgent, "%s: invalid address of a host; for example myip=192.0.2.1,2001:db8::1", name)
+			}
+			addresses = append(addresses, a)
+		}
+	}
+	return addresses, nil
+}
+
+// warnAboutIgnoredAddresses adds a warning for each unknown parameter that holds an address.
+func (r *dynDNSRequest) warnAboutIgnoredAddresses(query url.Values) {
+	isAddress := func(text string) bool {
+		address, _, _ := strings.Cut(text, "/")
+		_, err := netip.ParseAddr(address)
+		return err == nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if name != "hostname" && !slices.Contains(addressParameters, name) && slices.ContainsFunc(splitValues(query[name]), isAddress) {
+			r.warn(fmt.Sprintf("the address in the unknown parameter %.20q is ignored; send it in myip", name))
+		}
+	}
+}
+
+func (r *dynDNSRequest) warn(text string) {
+	if len(r.warnings) < maxDynDNSWarnings && !slices.Contains(r.warnings, text) {
+		r.warnings = append(r.warnings, text)
+	}
 }
 
 // splitValues returns the items of comma-separated lists. Routers leave an item empty if they have no

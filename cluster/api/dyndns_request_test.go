@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"testing"
 )
 
@@ -57,6 +58,41 @@ func TestDynDNSParameters(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)
+		}
+	}
+}
+
+// A request publishes exactly its usable addresses, and warns about the others.
+func TestDynDNSAddresses(t *testing.T) {
+	for _, tt := range []struct{ query, from, want, warning string }{
+		{"myipv4=192.0.2.1&myipv6=2001:db8::1", "192.0.2.9", "192.0.2.1,2001:db8::1", ""},
+		{"ip=192.0.2.1&myip6=2001:db8::1", "192.0.2.9", "192.0.2.1,2001:db8::1", ""},
+		{"myipv4=192.0.2.1&myip=192.0.2.1", "192.0.2.9", "192.0.2.1", ""},
+		{"myipv4=192.0.2&myipv6=2001:db8::1", "192.0.2.9", replyBadAgent, ""},
+		{"myipv4=preserve&myipv6=2001:db8::1", "192.0.2.9", "2001:db8::1", ""},
+		{"ip=auto", "192.0.2.9", "192.0.2.9", ""},
+		{"myip=auto", "192.0.2.9", replyBadAgent, ""},
+		{"myip=0.0.0.0,2001:db8::1", "192.0.2.9", "2001:db8::1", ""},
+		{"myip=192.0.2.1&myipv6=::", "192.0.2.9", "192.0.2.1", ""},
+		{"myip=0.0.0.0&myipv6=::", "192.0.2.9", replyBadAgent, ""},
+		{"myip=192.0.2.1,fe80::1,fe80::2%25eth0", "192.0.2.9", "192.0.2.1", "link-local"},
+		{"myip=169.254.0.1,::ffff:169.254.0.2,2001:db8::1", "192.0.2.9", "2001:db8::1", "link-local"},
+		{"myip=fe80::1", "192.0.2.9", replyBadAgent, "link-local"},
+		{"", "fe80::1", replyBadAgent, "link-local"},
+		{"myip=192.0.2.1,2001:db8::1%25eth0", "192.0.2.9", replyBadAgent, ""},
+		{"myip=255.255.255.255", "192.0.2.9", replyBadAgent, ""},
+		{"myip=192.0.2.1,ff02::1", "192.0.2.9", replyBadAgent, ""},
+		{"myip=192.0.2.1&ipv6=2001:db8::1", "192.0.2.9", "192.0.2.1", `"ipv6"`},
+		{"address=192.0.2.1/24", "192.0.2.9", "192.0.2.9", `"address"`},
+		{"system=dyndns&version=1.2", "192.0.2.9", "192.0.2.9", ""},
+	} {
+		r, err := parseDynDNSRequest("hostname=a&"+tt.query, netip.MustParseAddr(tt.from), nil)
+		got, warnings := r.addressText(), strings.Join(r.warnings, "; ")
+		if err != nil {
+			got = dynDNSReply(err)
+		}
+		if got != tt.want || !strings.Contains(warnings, tt.warning) || (warnings == "") != (tt.warning == "") {
+			t.Errorf("%s from %s: got %q with warnings %q, want %q with %q", tt.query, tt.from, got, warnings, tt.want, tt.warning)
 		}
 	}
 }

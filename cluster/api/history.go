@@ -121,6 +121,7 @@ func getDiff(c *endpoint.Call) error {
 		return endpoint.Invalidf("%v", err)
 	}
 	endpoint.HideClosedNames(view, &diff, true)
+	endpoint.VisibilityOf(view).Entry(&diff)
 	return c.WriteJSON(http.StatusOK, diff)
 }
 

@@ -24,6 +24,9 @@ func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
 	if c.IsRestricted() {
 		all = slices.DeleteFunc(all, func(t client.Trial) bool { return !t.Mine })
 	}
+	for i := range all {
+		all[i].By = endpoint.VisibilityOf(view).Text(all[i].By)
+	}
 	return all
 }
 
@@ -68,7 +71,7 @@ func finishTrial(c *endpoint.Call, isUndo bool) error {
 	} else {
 		res, err = c.Admin.ConfirmTrial(ctx, caller, c.R.PathValue("id"))
 	}
-	if err := trialError(res, err); err != nil {
+	if err := trialError(res, c.VisibleUndoError(err)); err != nil {
 		return err
 	}
 	return c.WriteResult(res)
@@ -84,7 +87,7 @@ func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
 	c.Caller = caller
 	out, err := c.DryRun(view, nil, func(p *admin.Preview, _ operator.ChangeOptions) (res record.Result, err error) {
 		res, c.Omissions, err = p.UndoTrial(c.R.Context(), c.R.PathValue("id"))
-		return res, trialError(record.Result{}, err)
+		return res, trialError(record.Result{}, c.VisibleUndoError(err))
 	})
 	if err != nil {
 		return err

@@ -1,11 +1,16 @@
 package api
 
 import (
+	"cmp"
+	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,25 +33,47 @@ func postUndoChange(c *endpoint.Call) error {
 	defer view.Close()
 	all := endpoint.Unrestricted(view)
 	change, err := history.FindChange(all, number)
-	if err != nil && c.IsRestricted() || err == nil && !endpoint.IsChangeVisible(view, change.Parts[0].Zone, change.Attribution.Owner) {
+	visible := slices.DeleteFunc(slices.Clone(change.Parts), func(part store.JournalEntry) bool {
+		return !endpoint.IsChangeVisible(view, part.Zone, change.Attribution.Owner)
+	})
+	if len(visible) == 0 && c.IsRestricted() {
 		err = history.UnknownChangeError(number)
 	}
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
 	if t, pending := change.Trial(all); pending && c.IsRestricted() {
+		if !slices.ContainsFunc(visibleTrials(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
+			return endpoint.Errorf(http.StatusConflict,
+				"change %d is waiting for confirmation, so only its author or an administrator can undo it; %s", number, c.AdminContacts())
+		}
 		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo",
 			number, endpoint.EiderPath, t.ID)
 	}
-	change.Limited = endpoint.IsLimited(view, change.Parts[0].Zone)
+	apex := visible[0].Zone
+	change.Limited = endpoint.IsLimited(view, apex)
 	if change.Limited && change.Attribution.Author != record.Author(c.Caller.Who) {
-		return c.CheckUnlimited(view, change.Parts[0].Zone, "undo a change of "+change.Attribution.Author)
+		return c.CheckUnlimited(view, apex, "undo a change of "+change.Attribution.Author)
 	}
 	plan, err := c.Admin.PlanUndo(all, &change, options)
-	if err != nil {
-		return endpoint.Errorf(http.StatusConflict, "%v", err)
+	mayNameAnyZone := err != nil && !errors.Is(err, history.ErrConflict)
+	if len(visible) < len(change.Parts) && (mayNameAnyZone || changesOtherZones(&plan.Change, visible)) {
+		return endpoint.Errorf(http.StatusForbidden, "cannot undo change %d: it also affects data that %s has no access to; %s",
+			number, c.Caller.Who, c.AdminContacts())
 	}
-	return submitPlan(c, change.Parts[0].Zone, &plan)
+	if err != nil {
+		return endpoint.Errorf(http.StatusConflict, "%v", endpoint.VisibilityOf(view).Error(err))
+	}
+	return submitPlan(c, apex, &plan)
+}
+
+// changesOtherZones reports whether an undo has ops outside of the zones of some parts of its change.
+func changesOtherZones(undo *record.Change, parts []store.JournalEntry) bool {
+	zones := map[record.Name]bool{}
+	for i := range parts {
+		zones[parts[i].Zone.Lower()] = true
+	}
+	return slices.ContainsFunc(undo.Ops, func(op record.Op) bool { return !op.Kind.Marker() && !zones[cmp.Or(op.Zone, op.Owner).Lower()] })
 }
 
 func postRollback(c *endpoint.Call) error {
@@ -73,6 +100,9 @@ func postRollback(c *endpoint.Call) error {
 		return endpoint.Invalidf("%v", err)
 	}
 	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
+	if c.Admin != nil {
+		restorer = c.Admin.Restorer(endpoint.Unrestricted(view))
+	}
 	plan, err := restorer.Rollback(z, uint32(serial), options.Owner, options.Overrides()&record.OverrideOwners != 0)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)

@@ -38,6 +38,9 @@ type event struct {
 	zone           record.Name    // zone of the change; empty: not a change
 	owner          record.OwnerID // as which the change was made
 	restrictedText []byte         // text for callers of role rules; nil: the same text
+
+	change *history.ChangeEntry // encoded again for each caller of role rules; nil: not a change
+	id     uint64               // of the event in text
 }
 
 // eventHub sends events to all subscribers. It only follows the cluster while there are any.
@@ -203,7 +206,7 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 			id = 0
 		}
 		event := newEvent("change", id, e)
-		event.index, event.owner = e.Index, e.OwnerID
+		event.index, event.owner, event.change, event.id = e.Index, e.OwnerID, e, id
 		event.zone, _ = record.ParseName(e.Zone) // was formatted from a name
 		out = append(out, event)
 	}
@@ -270,19 +273,22 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 // It returns false if the client has disconnected.
 func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 	var b []byte
-	isVisible := func(*event) bool { return true }
+	var sees history.Visibility
 	if c.IsRestricted() {
 		view, err := c.Backend.Now()
 		if err != nil {
 			return false
 		}
 		defer view.Close()
-		restricted := c.Restrict(view)
-		isVisible = func(e *event) bool { return endpoint.IsChangeVisible(restricted, e.zone, e.owner) }
+		sees = endpoint.VisibilityOf(c.Restrict(view))
 	}
 	for _, e := range events {
 		switch {
-		case e.index != 0 && e.index <= after, e.zone != "" && !isVisible(&e):
+		case e.index != 0 && e.index <= after, e.zone != "" && sees != nil && !sees(e.zone, e.owner):
+		case e.change != nil && sees != nil:
+			change := *e.change
+			sees.Entry(&change)
+			b = append(b, newEvent("change", e.id, &change).text...)
 		case e.restrictedText != nil && c.IsRestricted():
 			b = append(b, e.restrictedText...)
 		default:

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -127,35 +127,48 @@ var settingNames = map[record.Setting]string{
 	record.SettingUpgrade: "end of the upgrade",
 	record.SettingGrace:   "grace period for leases",
 	record.SettingMap:     "GeoIP database",
+
+	record.SettingClockGaps: "steps of the agreed time",
 }
 
-// RuleText formats an access rule as the flags that create it.
+// RuleText formats an access rule as the flags that create it, for lists and logs. Names of the DNS
+// appear as in zone files; RuleOptions quotes them for a shell.
 func RuleText(r *access.Rule) string {
+	return ruleFlags(r, func(flag, name string) string { return flag + " " + name })
+}
+
+// RuleOptions returns the options of `eider acl add` that create an access rule.
+func RuleOptions(r *access.Rule) suggest.Options { return suggest.Options(ruleFlags(r, quotedFlag)) }
+
+func quotedFlag(flag, value string) string { return suggest.Command(flag+"=%v", value) }
+
+// ruleFlags formats an access rule. nameFlag formats the flags whose values are names of the DNS.
+func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	var zones []string
 	for _, zone := range r.Apexes() {
 		zones = append(zones, strings.ReplaceAll(zone.String(), ",", `\044`))
 	}
-	flags := []string{"--zone", strings.Join(zones, ",")}
+	flags := []string{nameFlag("--zone", strings.Join(zones, ","))}
 	if r.Zone == access.EveryZone {
-		flags[1] = "'*'" // quoted for a shell
+		flags[0] = quotedFlag("--zone", "*")
 	}
 	if r.Key != "" {
-		flags = append(flags, "--key", r.Key.String())
+		flags = append(flags, nameFlag("--key", r.Key.String()))
 	}
 	if r.Token != "" {
-		flags = append(flags, "--token", operator.QuoteShellWord(r.Token))
+		flags = append(flags, quotedFlag("--token", r.Token))
 	}
 	if r.Person != "" {
-		flags = append(flags, "--user", r.Person)
+		flags = append(flags, quotedFlag("--user", r.Person))
 	}
 	if r.Group != "" {
-		flags = append(flags, "--group", operator.QuoteShellWord(r.Group))
+		flags = append(flags, quotedFlag("--group", r.Group))
 	}
 	if r.Principal != "" {
-		flags = append(flags, "--principal", operator.QuoteShellWord(string(r.Principal)))
+		flags = append(flags, quotedFlag("--principal", string(r.Principal)))
 	}
 	if r.Realm != "" {
-		flags = append(flags, "--realm", operator.QuoteShellWord(r.Realm))
+		flags = append(flags, quotedFlag("--realm", r.Realm))
 	}
 	for _, p := range r.Prefixes {
 		flags = append(flags, "--prefix", p.String())
@@ -164,7 +177,7 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--tls")
 	}
 	if r.View != "" {
-		flags = append(flags, "--view", r.View)
+		flags = append(flags, quotedFlag("--view", r.View))
 	}
 	flags = append(flags, "--allow", strings.Join(r.Allow.Names(), ","))
 	if r.Hidden {
@@ -183,7 +196,7 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--expires", formatLease(r.Expires))
 	}
 	if r.Match != access.MatchAny {
-		flags = append(flags, "--owner", r.OwnerText())
+		flags = append(flags, nameFlag("--owner", r.OwnerText()))
 	}
 	for _, t := range r.Types {
 		flags = append(flags, "--type", zonefile.TypeString(t))

@@ -27,7 +27,10 @@ const (
 	writeTimeout = time.Second
 	// blockedTimeout replaces writeTimeout after a timeout, until a write succeeds.
 	blockedTimeout = time.Millisecond
-	auditMessage   = "audit"
+	// minHang is the duration from which a write counts as hanging.
+	minHang = 5 * time.Second
+
+	auditMessage = "audit"
 )
 
 // Log logs who made which change through this node: a line for each change and membership
@@ -40,6 +43,7 @@ type Log struct {
 	node    string
 	log     *slog.Logger                // node log
 	fileLog atomic.Pointer[slog.Logger] // writes to the file; nil without a file
+	writing atomic.Pointer[time.Time]   // start of the write in progress, or nil
 
 	path      string // guarded by mu, like the fields below
 	mu        sync.Mutex
@@ -134,13 +138,24 @@ func (l *Log) Write(p []byte) (int, error) {
 		wait = blockedTimeout
 	}
 	_ = l.file.SetWriteDeadline(time.Now().Add(wait)) // not supported by regular files
+	l.writing.Store(new(time.Now()))
 	n, err := l.writeLine(p)
+	l.writing.Store(nil)
 	l.blocked = errors.Is(err, os.ErrDeadlineExceeded)
 	if err != nil && !errors.Is(err, os.ErrClosed) && time.Since(l.lastError) > errorLogInterval {
 		l.lastError = time.Now()
 		l.log.Error("audit log not written", slog.Any("err", err))
 	}
 	return n, err
+}
+
+// Hanging reports whether a write to the file does not return, and for how long. The responses to
+// all changes wait for it. The call never waits.
+func (l *Log) Hanging() (d time.Duration, hangs bool) {
+	if start := l.writing.Load(); start != nil {
+		d = time.Since(*start)
+	}
+	return d, d >= minHang
 }
 
 // writeLine writes a line. If only a part is written, because a pipe is full, the rest is written

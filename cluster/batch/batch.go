@@ -53,6 +53,10 @@ type StateMachine interface {
 // propose the next entry before the previous one is committed (pendingEntries). It is safe for
 // concurrent use.
 type Batcher struct {
+	// OnCommit is called with the time from the proposal of an entry to its results. It may be set
+	// before Run.
+	OnCommit func(time.Duration)
+
 	// Now returns the time for the next entry. The default is time.Now. Set it before Run.
 	Now func() time.Time
 

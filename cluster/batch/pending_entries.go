@@ -71,6 +71,9 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 	b.addInFlight(maxRequests(entry))
 	go func() {
 		results, index, err := entry.wait(ctx)
+		if err == nil && b.OnCommit != nil {
+			b.OnCommit(time.Since(entry.sent))
+		}
 		if previous != nil { // deliver results in the order of the log
 			<-previous.done
 		}

@@ -75,7 +75,7 @@ type Checker struct {
 	started time.Time
 	probes  [outcomeCount]atomic.Uint64
 
-	disputed atomic.Int64 // on the leader: number of subjects for which a node disagrees with the decided state
+	disputed atomic.Int64 // on the leader: number of subjects for which the nodes have different results
 	updates  updateTracker
 
 	// The fields below are only used by the goroutine of update.
@@ -120,7 +120,7 @@ func Open(o Options) *Checker {
 	c.local = newLocalProbes(o.ID, o.Eyes, o.Now, func(out Outcome) { c.probes[out].Add(1) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.done.Go(c.runProbes)
-	c.done.Go(func() { c.runEvery(leaderTick, c.update) })
+	c.done.Go(c.runUpdates)
 	return c
 }
 
@@ -155,11 +155,22 @@ func (c *Checker) runProbes() {
 	}
 }
 
-func (c *Checker) runEvery(d time.Duration, fn func()) {
-	t := scheduling.NewTicker(d)
-	defer t.Stop()
-	for t.Wait(c.ctx) {
-		fn()
+// runUpdates calls update at each leaderTick. The common ticker slows down while the store is idle,
+// but a server can fail at any time, so a leader with addresses to probe keeps its own pace.
+func (c *Checker) runUpdates() {
+	common := scheduling.NewTicker(leaderTick)
+	defer common.Stop()
+	for {
+		ticks := common.C
+		if c.local.hasTargets() && c.o.Leading() {
+			ticks = time.After(scheduling.UntilNextTick(leaderTick))
+		}
+		select {
+		case <-ticks:
+			c.update()
+		case <-c.ctx.Done():
+			return
+		}
 	}
 }
 

@@ -301,6 +301,28 @@ func TestRefusedUpdateBlocksNoOther(t *testing.T) {
 	})
 }
 
+func TestOnlyDifferentResultsAreDisputed(t *testing.T) {
+	for _, tt := range []struct {
+		nodes []string
+		want  int
+	}{{[]string{"0"}, 0}, {[]string{"0", "1", "2"}, 1}} { // several nodes notice a failure one after the other
+		synctest.Test(t, func(t *testing.T) {
+			w := newTestCluster(t, twoAddresses)
+			w.start(tt.nodes...)
+			waitForProbes()
+			w.locked(func() { w.down[addr1] = true })
+			most := 0
+			for range 45 {
+				time.Sleep(time.Second)
+				most = max(most, w.checkers["0"].Stats().Disputed)
+			}
+			if got := w.answer(www); most != tt.want || got != two {
+				t.Errorf("%d nodes: up to %d addresses were disputed, want %d; the response contains %q", len(tt.nodes), most, tt.want, got)
+			}
+		})
+	}
+}
+
 func TestIsolatedNodeChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t, twoAddresses)

@@ -173,7 +173,7 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	}
 	tallies, disputed := c.votes.count(probers, reports, down), int64(0)
 	for k, t := range tallies {
-		if t.disagreeing > 0 {
+		if t.isDisputed() {
 			disputed++
 		}
 		s := state.targets[k]

@@ -17,7 +17,7 @@ type Stats struct {
 	Members  map[string]int    // number of addresses by state
 	Pools    map[string]int    // number of names by active group
 	Looks    map[string]uint64 // number of probes of this node since its start: up, down, or blind (inconclusive)
-	Disputed int               // on the leader: number of addresses for which a node disagrees with the decided state
+	Disputed int               // on the leader: number of addresses for which the nodes have different results
 	Outdated int               // on the leader: number of names whose address updates are refused
 	Paused   bool
 }

@@ -51,6 +51,10 @@ type tally struct {
 // isMajority reports whether most nodes disagree with the decided state.
 func (t *tally) isMajority() bool { return 2*t.disagreeing > t.probers }
 
+// isDisputed reports whether the nodes have different results. If all contradict the decided state,
+// they agree, and the state is about to change.
+func (t *tally) isDisputed() bool { return t.disagreeing > 0 && t.disagreeing < t.probers }
+
 // isDecided reports whether the state changes: a majority must disagree, with at least
 // requiredProbes probes. With three alternating nodes, these are the last three probes.
 func (t *tally) isDecided() bool { return t.isMajority() && t.probes >= requiredProbes }

@@ -38,6 +38,9 @@ func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []str
 }
 
 func (a *attempt) exchangeLines(ctx context.Context, lines []string) ([]string, error) {
+	if err := a.checkRelease(ctx, linesRequirement(lines)); err != nil {
+		return nil, err
+	}
 	conn, err := a.node.DialLines(ctx)
 	if err != nil {
 		return nil, err

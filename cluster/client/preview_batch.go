@@ -40,5 +40,5 @@ func (c *Client) PreviewChanges(ctx context.Context, changes []record.Change) ([
 	if n < len(changes) {
 		return nil, errors.New("cannot preview the changes: they are invalid or exceed one request")
 	}
-	return c.proposeBody(ctx, v1Preview, body, n)
+	return c.proposeBody(ctx, v1Preview, body, changes)
 }

@@ -22,7 +22,7 @@ func (c *Client) Propose(ctx context.Context, changes []record.Change) ([]record
 		if err != nil {
 			return results, err
 		}
-		partial, err := c.proposeBody(ctx, v1Propose, body, n)
+		partial, err := c.proposeBody(ctx, v1Propose, body, changes[:n])
 		results = append(results, partial...)
 		if err != nil {
 			return results, err
@@ -59,7 +59,8 @@ func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 	return body, n, nil
 }
 
-func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n int) ([]record.Result, error) {
+// proposeBody sends body, which is the encoding of changes.
+func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, changes []record.Change) ([]record.Result, error) {
 	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}}))
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
@@ -67,12 +68,15 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n
 	var last *attempt
 	err := c.run(ctx, byOwnIDs, true, func(ctx context.Context, a *attempt) error {
 		last = a
+		if err := a.checkRelease(ctx, changesRequirement(changes)); err != nil {
+			return err
+		}
 		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
-		partial, err := readResultFrames(bufio.NewReader(resp.Body), n)
+		partial, err := readResultFrames(bufio.NewReader(resp.Body), len(changes))
 		if len(partial) > len(results) {
 			results = partial
 		}
@@ -80,7 +84,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n
 		a.unavailable = operator.OutcomeOf(err) != operator.Failed
 		return err
 	})
-	if err != nil && !last.sent.Load() && !errors.Is(err, operator.ErrUnknown) {
+	if err != nil && !last.sent.Load() && !last.responded && !errors.Is(err, operator.ErrUnknown) {
 		err = fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, err)
 	}
 	return results, err
@@ -88,11 +92,12 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n
 
 // Preview returns the result of a change without applying it.
 func (c *Client) Preview(ctx context.Context, change record.Change) (record.Result, error) {
-	body, n, err := frameChanges([]record.Change{change})
+	changes := []record.Change{change}
+	body, _, err := frameChanges(changes)
 	if err != nil {
 		return record.Result{}, err
 	}
-	results, err := c.proposeBody(ctx, v1Preview, body, n)
+	results, err := c.proposeBody(ctx, v1Preview, body, changes)
 	if isUnknownRoute(err) {
 		return record.Result{}, errors.New("this node runs an older release that cannot preview changes; nothing was done")
 	}

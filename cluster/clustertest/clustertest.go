@@ -67,6 +67,7 @@ type Cluster struct {
 	ca       *pki.CA
 	cut      map[link]bool
 	held     map[link]bool
+	maxWrite map[link]int
 	conns    map[link]map[*heldConn]struct{}
 }
 
@@ -106,6 +107,7 @@ func Start(tb testing.TB, o Options) *Cluster {
 		keepers:  make([]*pki.Keeper, o.Nodes),
 		cut:      map[link]bool{},
 		held:     map[link]bool{},
+		maxWrite: map[link]int{},
 		conns:    map[link]map[*heldConn]struct{}{},
 	}
 	c.Config.Timeouts = o.Timeouts
@@ -459,6 +461,10 @@ func (c *Cluster) Heal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.cut)
+	for l := range c.maxWrite {
+		c.held[l] = true
+	}
+	clear(c.maxWrite)
 	for l := range c.held {
 		for conn := range c.conns[l] {
 			conn.release()
@@ -484,7 +490,11 @@ func (c *Cluster) dialer(i int) func(network, address string, timeout time.Durat
 		if c.conns[l] == nil {
 			c.conns[l] = map[*heldConn]struct{}{}
 		}
-		tracked := &heldConn{Conn: conn, held: c.held[l]}
+		tracked := &heldConn{Conn: conn, held: c.held[l], maxWrite: func() int {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.maxWrite[l]
+		}}
 		c.conns[l][tracked] = struct{}{}
 		return tracked, nil
 	}

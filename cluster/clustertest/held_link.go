@@ -8,16 +8,19 @@ import (
 // heldConn is a connection whose outgoing data can be held back.
 type heldConn struct {
 	net.Conn
-	mu     sync.Mutex
-	held   bool
-	buffer []byte // data written while the connection is held
+	maxWrite func() int // see LoseLargeMessages; 0: no limit
+	mu       sync.Mutex
+	held     bool
+	buffer   []byte // data written while the connection is held
 }
 
 // Write succeeds even while the connection is held, as if the other process did not read. The data
 // is sent when the link is healed.
 func (l *heldConn) Write(b []byte) (int, error) {
+	limit := l.maxWrite()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.held = l.held || limit > 0 && len(b) > limit
 	if l.held {
 		l.buffer = append(l.buffer, b...)
 		return len(b), nil
@@ -51,4 +54,12 @@ func (c *Cluster) Hold(from, to int) {
 	for conn := range c.conns[l] {
 		conn.hold()
 	}
+}
+
+// LoseLargeMessages holds each connection from one node to another from its first write of more
+// than limit bytes, as a path with a wrong MTU does, until Heal is called.
+func (c *Cluster) LoseLargeMessages(from, to, limit int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.maxWrite[link{from, to}] = limit
 }

@@ -199,7 +199,7 @@ type Limits struct {
 	TrailingEntries int // log entries retained for lagging nodes, which otherwise need a snapshot
 	SnapshotEntries int // maximum number of log entries between compactions
 
-	VerifyEvery time.Duration // interval between full verifications of the store file
+	VerifyEvery time.Duration // interval between verifications of the store file, and between comparisons of data
 
 	DeletedFor    time.Duration // retention of deleted zones; 0 disables it; the leader's value applies
 	DeletedMemory int           // maximum bytes for deleted zones and for versions replaced by loads

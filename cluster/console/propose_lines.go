@@ -147,8 +147,8 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 				retry = append(retry, group[j:j+1])
 			}
 		case i < len(results) && results[i].Status != 0:
-			if first.setsTTL && first.ops[0].Type == record.TypeSOA {
-				results[i].Reason = "" // the note about the incremented SOA serial, which is expected here
+			if first.setsTTL && results[i].HasSerialNote() {
+				results[i].Reason = "" // a new TTL of the SOA record comes without a new serial
 			}
 			c.setResponses(group, &results[i], &created)
 		case err != nil:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // ExplainReadError adds instructions to an error if a file could not be read for a reason that does not
@@ -51,7 +52,7 @@ func ownerAdvice(path string) string {
 		return fmt.Sprintf("%s: run `chown -R %d DIRECTORY` on the host, where DIRECTORY is mounted at %s, and start the node again",
 			problem, self, dir)
 	}
-	return fmt.Sprintf("%s: run `chown -R %s %s` and start the node again", problem, userName(self), dir)
+	return fmt.Sprintf("%s: run `%s` and start the node again", problem, suggest.Command("chown -R %v %v", userName(self), dir))
 }
 
 // ExplainPermission adds instructions to an error if a file of the configuration is not readable by this

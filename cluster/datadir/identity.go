@@ -20,6 +20,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Identity identifies a node and its disk. It is stored in identity.json, which is created with the
@@ -47,6 +48,8 @@ type Identity struct {
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
 	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
 	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
+	// First applied entry that a leader has lost; the node does not run Raft while it is set.
+	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was
 	// restored from a copy.
 	StartMark Token `json:"boot"`
@@ -57,8 +60,8 @@ type Identity struct {
 // removedError returns the error of a start in dir after the node was removed from the cluster.
 func (i *Identity) removedError(dir string) error {
 	return fmt.Errorf("%w: the disk in %s was permanently removed from cluster %q; "+
-		"to let this node join as a new one, move the directory away and run on a member of the cluster: eider cluster join %s",
-		ErrRemoved, dir, i.Name, i.ID)
+		"to let this node join as a new one, move the directory away and run on a member of the cluster: %s",
+		ErrRemoved, dir, i.Name, suggest.Command("eider cluster join %v", i.ID))
 }
 
 // checkOwner returns an error if the identity in dir does not belong to node id of the configured

@@ -29,6 +29,8 @@ type Inspection struct {
 	Cluster [16]byte // the cluster to which the state must belong; zero: unknown, or not admitted yet
 	Aside   []Aside  // files moved to quarantine
 	Discard string   // why the checkpoint must be discarded as well; "" if it can be kept
+	// ReadOnly is the result of ReadOnlyDir. If it is set, only the identity was checked.
+	ReadOnly string
 }
 
 // Inspect checks the files of this package in a data directory before they are used. It moves files
@@ -49,6 +51,9 @@ func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger) (*I
 	in := &inspector{dir: dir, raftDir: dir, id: id, config: c, log: log}
 	if self, err := c.Node(id); err == nil {
 		in.raftDir = self.LogDir(dir)
+		if clean && self.LogEngine() == config.LogWAL { // the file is small, and rot keeps its size and time
+			clean = raftlog.IsFileIntact(in.raftDir)
+		}
 	}
 	if err := in.inspectFiles(clean); err != nil {
 		return nil, err
@@ -80,6 +85,10 @@ func (in *inspector) inspectFiles(clean bool) error {
 	in.hasMetPeers = idErr == nil && len(id.Nodes) > 0
 	if idErr == nil && id.DiscardReason != "" {
 		return in.quarantineSuperseded(id.DiscardReason)
+	}
+	if dir := ReadOnlyDir(in.dir, in.raftDir); idErr == nil && id.Admitted && dir != "" {
+		in.result.Cluster, in.result.ReadOnly = id.Cluster, dir
+		return nil
 	}
 	if err := in.checkRaftDirChange(id); err != nil {
 		return err
@@ -246,9 +255,8 @@ func (in *inspector) quarantine(name string, reason error) error {
 			advice = "if you cannot restore it, move it and " + raftlog.File +
 				" away; the node then continues from its checkpoint and loses later changes"
 		}
-		return fmt.Errorf("open %s: %w: %w; this is the only node of its cluster, so no other node can replace the file; "+
-			"`eider restore` loads a backup, %s",
-			path, ErrDamaged, reason, advice)
+		return fmt.Errorf("open %s: %w: %w; this is the only node of its cluster, so no other node can replace the file; %s; %s",
+			path, ErrDamaged, reason, advice, RestoreAdvice)
 	}
 	list := make([]Aside, 1)
 	var err error
@@ -309,3 +317,8 @@ func (in *inspector) checkRaftDirChange(i Identity) error {
 		"or restore the previous raft_dir; to let the node rejoin with a new log instead, delete the old one",
 		oldDir, in.raftDir, raftlog.File, raftlog.SegmentsDir)
 }
+
+// RestoreAdvice ends the messages about a damaged file of the only node of a cluster. A restore needs
+// a node that runs and accepts changes.
+const RestoreAdvice = "to load a backup instead, start the node with a new data directory and the same secret_file, " +
+	"and run `eider restore FILE`"

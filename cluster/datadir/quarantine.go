@@ -41,6 +41,8 @@ type Aside struct {
 	To   string    `json:"to"`   // current path
 	Why  string    `json:"why"`
 	At   time.Time `json:"at"`
+
+	HadDiverged bool `json:"had_diverged,omitempty"` // the file was intact, but the majority had other data
 }
 
 // Quarantine moves a file of a data directory to quarantine/NAME-TIME and logs it. It needs no disk

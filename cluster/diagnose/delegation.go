@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -29,7 +30,14 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 		view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil || zone.Apex == record.Root {
 		return nil
 	}
+	if problem := EmptyZoneProblem(view, zone); problem != "" {
+		return []string{problem}
+	}
 	apex := strings.TrimSuffix(zone.Apex.String(), ".")
+	if slices.ContainsFunc(rdataOf(view, zone, zone.Apex, record.TypeSOA), record.IsPlaceholderSOA) {
+		return []string{"the zone was never transferred, and denies all names except those added since; load its records: " +
+			suggest.Command("eider zone replace %v FILE", apex)}
+	}
 	servers := rdataOf(view, zone, zone.Apex, record.TypeNS)
 	for _, data := range servers[:min(len(servers), maxServersChecked)] {
 		name := record.Name(data)
@@ -40,16 +48,17 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 		text := strings.TrimSuffix(name.String(), ".")
 		if zonefile.IsReverse(name) {
 			return []string{
-				fmt.Sprintf("the name server %s has no address; "+
-					"a reverse zone needs name servers outside the zone: eider record set %s NS NAME NAME",
-					text, apex),
+				fmt.Sprintf("the name server %s has no address; a reverse zone needs name servers outside the zone: %s",
+					text, suggest.Command("eider record set %v NS NAME NAME", apex)),
 			}
 		}
-		problems = append(problems, fmt.Sprintf("the name server %s has no address: eider record add %s A ADDRESS", text, text))
+		problems = append(problems, fmt.Sprintf("the name server %s has no address: %s",
+			text, suggest.Command("eider record add %v A ADDRESS", text)))
 	}
 	if len(servers) < minServers {
 		problems = append(problems,
-			fmt.Sprintf("the zone has %d name server; at least two are recommended: eider record add %s NS NAME", len(servers), apex))
+			fmt.Sprintf("the zone has %d name server; at least two are recommended: %s",
+				len(servers), suggest.Command("eider record add %v NS NAME", apex)))
 	}
 	parentZone, ok := view.ZoneOf(zone.Apex.Parent())
 	if !ok {
@@ -58,12 +67,13 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 	parent := strings.TrimSuffix(parentZone.Apex.String(), ".")
 	if len(rdataOf(view, parentZone, zone.Apex, record.TypeNS)) == 0 {
 		problems = append(problems,
-			fmt.Sprintf("the parent zone %s has no NS records for it: add them with eider zone edit %s", parentZone.Apex, parent))
+			fmt.Sprintf("the parent zone %s has no NS records for it: add them with %s",
+				parentZone.Apex, suggest.Command("eider zone edit %v", parent)))
 	}
 	if occluded := occludedRRset(view, parentZone, zone.Apex); occluded != "" {
 		problems = append(problems,
-			fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with eider zone edit %s",
-				occluded, parentZone.Apex, parent))
+			fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with %s",
+				occluded, parentZone.Apex, suggest.Command("eider zone edit %v", parent)))
 	}
 	return problems
 }
@@ -95,4 +105,15 @@ func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) st
 
 func isNameServer(servers [][]byte, name record.Name) bool {
 	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
+}
+
+// EmptyZoneProblem describes a zone that became a primary zone before its first transfer. It returns
+// "" for other zones.
+func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {
+	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || !draft.IsPlaceholder(view, zone) {
+		return ""
+	}
+	return fmt.Sprintf("%s was never transferred, and returns SERVFAIL until it has records; "+
+		"load them with `%s`, or make it a secondary zone again with `%s`", zone.Apex,
+		suggest.Command("eider zone replace %v FILE", zone.Apex), suggest.Command("eider zone set %v primaries=ADDR", zone.Apex))
 }

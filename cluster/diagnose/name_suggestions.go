@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -74,7 +75,7 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 			res.Reason += ", for example www.example.org"
 		}
 		if owner.Labels() > 1 {
-			res.Reason += fmt.Sprintf(" If not, create its zone first: eider zone create %s", owner)
+			res.Reason += fmt.Sprintf(" If not, create its zone first: %s", suggest.Command("eider zone create %v", owner))
 		}
 		return res
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // DeletedZone is a deleted zone that can be restored, as shown by `zone list --deleted`.
@@ -58,8 +59,8 @@ func DeletedAncestor(view View, owner record.Name) (store.ZoneVersion, bool) {
 
 // ZoneDeletedError returns the error for a zone that was deleted, with instructions to restore it.
 func ZoneDeletedError(version *store.ZoneVersion) error {
-	return fmt.Errorf("the zone %s was deleted at %s; to restore it, run: eider zone undelete %s",
-		version.Apex, time.Unix(0, version.Time).UTC().Format(time.RFC3339), version.Apex)
+	return fmt.Errorf("the zone %s was deleted at %s; to restore it, run: %s",
+		version.Apex, time.Unix(0, version.Time).UTC().Format(time.RFC3339), suggest.Command("eider zone undelete %v", version.Apex))
 }
 
 // ZoneNotFoundError returns the error for an unknown zone.

@@ -39,6 +39,17 @@ type ChangeEntry struct {
 	Attributes []AttributeLine `json:"attributes,omitempty"` // if requested: the attributes that Changes does not show
 
 	Warnings []string `json:"warnings,omitempty"` // for previews: new warnings of `eider zone check`
+
+	undo *record.Attribution // the source of By and Reason if the change may be an undo, for Visibility
+}
+
+func (e *ChangeEntry) setAttribution(a record.Attribution) {
+	shown := withDetails(a)
+	e.By, e.Reason, e.OwnerID = shown.String(), shown.Reason, a.Owner
+	if a.Undoes != "" || a.FromText && record.CutUndoDetails(a.Reason) != a.Reason {
+		undo := a
+		e.undo = &undo
+	}
 }
 
 // maxRRsetsNamed is the maximum number of RRsets in a ChangeEntry.
@@ -52,8 +63,9 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 	a := &d.Attribution
 	e := ChangeEntry{
 		Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted,
-		Change: d.Change, By: a.String(), Reason: a.Reason, OwnerID: a.Owner,
+		Change: d.Change,
 	}
+	e.setAttribution(*a)
 	if a.Trial != "" {
 		e.Trial = trialPending
 	}

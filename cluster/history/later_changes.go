@@ -32,9 +32,12 @@ func (s *versions) changesAfter(i int) laterChanges {
 		if d == nil {
 			continue
 		}
-		later.addRecords(d)
+		later.addRecords(d, s.zone.Serial)
 		later.addComments(d)
 		for _, set := range slices.Concat(d.Removed, d.Added) {
+			if set.Type == record.TypeSOA && !d.ChangesSOA() {
+				continue
+			}
 			key := rrsetKey(set.Owner, set.Type)
 			later.authors[key] = append(later.authors[key], &d.Attribution)
 		}
@@ -58,12 +61,16 @@ type recordID struct {
 	data string
 }
 
-// recordsOf returns the records of the RRsets in a diff.
-func recordsOf(sets []record.RRset) map[recordID]bool {
+// recordsOf returns the records of the RRsets in a diff. The SOA record gets the given serial, as in
+// every zoneState.
+func recordsOf(sets []record.RRset, serial uint32) map[recordID]bool {
 	records := map[recordID]bool{}
 	for _, set := range sets {
 		for _, data := range set.Data {
 			id := rrsetID{t: set.Type}
+			if set.Type == record.TypeSOA {
+				data = record.WithSerial(data, serial)
+			}
 			if v, ok := record.SplitInView(data); ok && set.Type == record.TypeView {
 				id, data = rrsetID{v.View, v.Type}, v.RData
 			}
@@ -74,12 +81,12 @@ func recordsOf(sets []record.RRset) map[recordID]bool {
 }
 
 // addRecords notes the records that a change has added, unless it is an undo or was undone.
-func (l *laterChanges) addRecords(d *store.Diff) {
+func (l *laterChanges) addRecords(d *store.Diff, serial uint32) {
 	if d.Attribution.Undoes != "" || l.status.undone(d.Change, &d.Attribution) == statusUndone {
 		return
 	}
-	removed := recordsOf(d.Removed) // a new TTL removes and adds all records
-	for id := range recordsOf(d.Added) {
+	removed := recordsOf(d.Removed, serial) // a new TTL removes and adds all records
+	for id := range recordsOf(d.Added, serial) {
 		l.added[id] = l.added[id] || !removed[id]
 	}
 }

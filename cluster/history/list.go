@@ -37,7 +37,7 @@ func (f *Filter) isTooLate(entry *store.JournalEntry) bool {
 // matchesAuthor reports whether the attribution of a change contains f.By.
 func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
-	if f.By == "" || contains(a.String()) || contains(string(a.Owner)) || contains(a.Trial) {
+	if f.By == "" || contains(withDetails(*a).String()) || contains(string(a.Owner)) || contains(a.Trial) {
 		return true
 	}
 	// Authors are stored as escaped ASCII. An owner ID encodes a principal differently, so a filter for
@@ -91,6 +91,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			if !ok || !f.matches(&d) {
 				continue
 			}
+			d.Attribution = entry.Attribution // the view may have filtered it
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
 			e.Again = entry.Again
 			status.setStatus(&e, &entry.Attribution)

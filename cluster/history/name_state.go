@@ -86,6 +86,14 @@ func (s *rrsetState) servesWritten() bool {
 	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.disabled && !r.generated })
 }
 
+// servesOtherThan reports whether the RRset serves a record of a user that another state of it does
+// not serve.
+func (s *rrsetState) servesOtherThan(t record.Type, other *rrsetState) bool {
+	return slices.ContainsFunc(s.records, func(r recordState) bool {
+		return !r.disabled && !r.generated && !other.written(t, r.RData).isServed()
+	})
+}
+
 // hasWritten reports whether the RRset has a record that is not generated.
 func (s *rrsetState) hasWritten() bool {
 	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.generated })
@@ -166,30 +174,6 @@ func (n nameState) hasViews() bool {
 		}
 	}
 	return false
-}
-
-// isInconsistent reports whether the records of a view exclude each other. The state machine does
-// not decide this for an undo, which is lenient so that it can restore whatever a zone contained.
-func (n nameState) isInconsistent(view string) bool {
-	var cnames, dnames, sources, addresses, all int
-	for id, set := range n {
-		if id.view != view || !set.servesWritten() || id.t == record.Nothing || id.t == record.TypeNSEC {
-			continue
-		}
-		count := len(set.served())
-		all += count
-		switch {
-		case id.t == record.TypeCNAME:
-			cnames += count
-		case id.t == record.TypeDNAME:
-			dnames += count
-		case id.t.IsAddressSource():
-			sources += count
-		case id.t.Address():
-			addresses += count
-		}
-	}
-	return cnames > 0 && all > 1 || dnames > 1 || sources > 0 && sources+addresses > 1
 }
 
 // servedRRsets returns the RRsets as the store has them, sorted by type.

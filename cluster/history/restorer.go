@@ -4,10 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -19,6 +20,10 @@ type Restorer struct {
 	Now  time.Time // the agreed time; leases that have ended by then are not restored
 
 	SettingName func(record.ZoneSetting) string // names the settings of a zone that an undo leaves alone
+
+	// Check returns an error if the cluster would refuse a change of a state before it reaches the
+	// state machine. It may be nil.
+	Check func(*store.Preview, record.Change) error
 }
 
 // Plan is an undo or a rollback. It shares memory with the view.
@@ -27,60 +32,13 @@ type Plan struct {
 	Omissions
 }
 
-// Omissions describes what an undo or a rollback does not restore.
-type Omissions struct {
-	NotUndone   []string `json:"not_undone,omitempty"`   // RRsets and settings that stay as they are because of later changes
-	OtherOwners int      `json:"other_owners,omitempty"` // number of records that a rollback leaves alone because of their owners
-	EndedLeases int      `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
-	Incomplete  bool     `json:"incomplete,omitempty"`   // the history lacks changes of attributes that a rollback should revert
-}
-
 // HasEffect reports whether the change has other operations than markers.
 func (p *Plan) HasEffect() bool { return len(p.Change.Ops) > 0 && !p.Change.Ops[0].Kind.Marker() }
 
-// Annotate returns the result of the change with a note about the omissions.
-func (p *Omissions) Annotate(res record.Result) record.Result {
-	if res.Reason == record.NewReason(record.ReasonNoteSerial).Error() { // an earlier serial is never restored
-		res.Reason = ""
-	}
-	if note := p.note(); note != "" && res.Status != record.Refused {
-		res.Reason = strings.TrimSuffix(note+"; "+res.Reason, "; ")
-	}
-	return res
-}
-
-// maxNotUndone is the maximum number of unreverted items that are listed.
-const maxNotUndone = 20
-
-// listNotUndone returns the first items of NotUndone as text.
-func (p *Omissions) listNotUndone() string {
-	if more := len(p.NotUndone) - maxNotUndone; more > 0 {
-		return fmt.Sprintf("%s, %d more", strings.Join(p.NotUndone[:maxNotUndone], ", "), more)
-	}
-	return strings.Join(p.NotUndone, ", ")
-}
-
-func (p *Omissions) note() string {
-	var notes []string
-	if len(p.NotUndone) > 0 {
-		notes = append(notes, "not reverted, since it was changed again: "+p.listNotUndone())
-	}
-	if p.OtherOwners > 0 {
-		notes = append(notes, fmt.Sprintf("records of other owners that were not rolled back: %d; "+
-			"to include them, use --owner NAME or --force", p.OtherOwners))
-	}
-	if p.EndedLeases > 0 {
-		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", p.EndedLeases))
-	}
-	if p.Incomplete {
-		notes = append(notes, "some changes of owners and comments are no longer in the history, and were not reverted")
-	}
-	return strings.Join(notes, "; ")
-}
-
 // Include adds what an earlier step of the same undo has not restored.
 func (p *Plan) Include(earlier *Plan) {
-	p.NotUndone = slices.Concat(earlier.NotUndone, p.NotUndone)
+	p.NotUndone, p.items, p.owner = slices.Concat(earlier.NotUndone, p.NotUndone), slices.Concat(earlier.items, p.items), earlier.owner
+	p.Refused, p.ended = slices.Concat(earlier.Refused, p.Refused), slices.Concat(earlier.ended, p.ended)
 	p.EndedLeases += earlier.EndedLeases
 }
 
@@ -94,11 +52,16 @@ func (p *Plan) checkSize() error {
 	return nil
 }
 
-// hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
-func hasAttributeLevel(view View) bool {
-	level := complete(view).Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.AttributesLevel
+// featureLevel returns the feature level of the cluster, or 0 if it is unknown.
+func featureLevel(view View) uint16 {
+	if level := complete(view).Setting(record.SettingLevel); len(level) == 2 {
+		return binary.BigEndian.Uint16(level)
+	}
+	return 0
 }
+
+// hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
+func hasAttributeLevel(view View) bool { return featureLevel(view) >= record.AttributesLevel }
 
 // finish adds the marker to the change of a plan.
 func (r *Restorer) finish(p *Plan) {
@@ -121,29 +84,42 @@ func (r *Restorer) restoredRecord(past, current recordState) (restored recordSta
 type zoneRestore struct {
 	*Restorer
 	plan    *Plan
+	past    *zoneState
 	current *zoneState
 	start   *zoneState // the state that the operations modify: current, or a retained version
 
 	since uint64 // the log index after that of the restored version; 0 if it is unknown
 
-	attributeLevel               bool
-	pre                          []record.Precondition // on each RRset, below record.AttributesLevel
-	removals, others, attributes []record.Op
+	attributeLevel bool
+	refused        map[rrsetRef]string // the reasons for which RRsets cannot return
+
+	names   []restoredName
+	written restoreOps  // of these names
+	ops     []record.Op // all operations, once the state machine has accepted them
 }
 
-// newZoneRestore returns the restore of the version with the index past.
-func (r *Restorer) newZoneRestore(plan *Plan, s *versions, past int) *zoneRestore {
+// restoreOps contains operations by the order in which they are applied. They are lenient.
+type restoreOps struct{ removals, others, attributes []record.Op }
+
+func (o *restoreOps) list() []record.Op { return slices.Concat(o.removals, o.others, o.attributes) }
+
+// newZoneRestore returns the restore of the version past, which has the index at.
+func (r *Restorer) newZoneRestore(plan *Plan, s *versions, at int, past *zoneState) *zoneRestore {
 	current := s.storedState(len(s.list) - 1)
-	z := &zoneRestore{Restorer: r, plan: plan, current: current, start: current, attributeLevel: hasAttributeLevel(r.View)}
-	if entry := s.list[past].entry; entry != nil {
+	z := &zoneRestore{
+		Restorer: r, plan: plan, past: past, current: current, start: current,
+		attributeLevel: hasAttributeLevel(r.View), refused: map[rrsetRef]string{},
+	}
+	if entry := s.list[at].entry; entry != nil {
 		z.since = entry.Index + 1
 	}
 	return z
 }
 
-// returnTo makes the zone first return to the base of a past state. It adds the names at which that
+// returnTo makes the zone first return to the base of the past state. It adds the names at which that
 // may have ended leases or outdated generated records.
-func (z *zoneRestore) returnTo(past *zoneState, names nameSet) {
+func (z *zoneRestore) returnTo(names nameSet) {
+	past := z.past
 	z.start = past.atBase()
 	names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
 	names.addClaimed(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
@@ -172,33 +148,19 @@ func restoreCommentedPTR(wanted, past, current nameState, comments []record.Comm
 	}
 }
 
-// keepConsistent leaves those views of a name alone in which the wanted records could not exist
-// together, and returns their RRsets that should have changed.
-func (z *zoneRestore) keepConsistent(name record.Name, wanted, past, current nameState) (kept []rrsetID) {
-	ids := rrsetsOf(wanted, current)
-	invalid := map[string]bool{}
-	for _, id := range ids {
-		invalid[id.view] = wanted.isInconsistent(id.view) && !past.isInconsistent(id.view)
-	}
-	for _, id := range ids {
-		want, is := wanted[id], current[id]
-		if !invalid[id.view] && (id != rrsetID{t: record.TypeDS} || !z.addsStaleDS(name, &want, &is)) {
-			continue
-		}
-		wanted[id] = is
-		if !slices.EqualFunc(want.records, is.records, recordState.same) {
-			kept = append(kept, id)
-		}
-	}
-	return kept
-}
-
 // write adds the operations that give a name the wanted state.
 func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
-	from := current
+	z.names = append(z.names, restoredName{name, current, wanted})
 	if z.returnsToVersion() {
-		from = z.start.at(name)
+		return z.compare(&z.written, name, z.start.at(name), wanted, current)
 	}
+	return z.compare(&z.written, name, current, wanted, nil)
+}
+
+// compare adds the operations that lead from one state of a name to the wanted one. If from is that
+// of a retained version, replaced is the current state, whose claims remain.
+func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, replaced nameState) error {
+	wanted = maps.Clone(wanted)
 	for id, set := range wanted {
 		if id.view == "" && !record.SurvivesReplacement(id.t, wanted.has) {
 			set.records = slices.DeleteFunc(slices.Clone(set.records), func(r recordState) bool { return r.generated })
@@ -210,20 +172,19 @@ func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 		record.OpLenient, false).Ops()
 	for _, op := range ops {
 		if op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset {
-			z.removals = append(z.removals, op)
+			out.removals = append(out.removals, op)
 		} else {
-			z.others = append(z.others, op)
+			out.others = append(out.others, op)
 		}
-		z.requireUnchanged(&op)
 	}
 	for _, id := range rrsetsOf(wanted, from) {
 		if id.view != "" {
 			continue
 		}
-		want, was, is := wanted[id], from[id], current[id]
-		staleClaims := z.returnsToVersion() && len(is.attributes().Claims) > 0 && len(want.records) > 0
+		want, was, is := wanted[id], from[id], replaced[id]
+		staleClaims := len(is.attributes().Claims) > 0 && len(want.records) > 0
 		staleTTL := was.servesWritten() && !want.servesWritten() && want.hasWritten() // releases did not update that of disabled records
-		if err := z.writeAttributes(name, id.t, &want, &was, staleClaims || staleTTL); err != nil {
+		if err := z.writeAttributes(out, name, id.t, &want, &was, staleClaims || staleTTL); err != nil {
 			return err
 		}
 	}
@@ -232,7 +193,7 @@ func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 
 // writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
 // machine does so by dropping those of removed records.
-func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
+func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
 	want, left := wanted.attributes(), from.attributes()
 	left.Claims = slices.DeleteFunc(left.Claims, func(c record.Claim) bool {
 		_, stays := wanted.search(t, c.RData)
@@ -243,7 +204,7 @@ func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, f
 	apex := z.current.zone.Apex
 	if z.attributeLevel && (always || !sameClaims || extendsLease || !want.Note.Equal(&left.Note)) {
 		op, err := record.SetAttributes(apex, name, t, &want)
-		z.attributes = append(z.attributes, op)
+		out.attributes = append(out.attributes, op)
 		return err
 	}
 	if want.Note.Equal(&left.Note) {
@@ -251,40 +212,50 @@ func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, f
 	}
 	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
 	if len(enabled) > 0 { // before they are added again
-		z.removals = append(z.removals,
+		out.removals = append(out.removals,
 			record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: apex, Owner: name, Type: t, Data: enabled})
 	}
 	op, err := record.NoteOp(apex, name, t, want.Note.TTL, append([]record.Comment{}, want.Note.Comments...), want.Note.Disabled)
-	z.attributes = append(z.attributes, op)
+	out.attributes = append(out.attributes, op)
 	return err
 }
 
-// requireUnchanged adds the precondition that the RRset of an operation has its current records.
-func (z *zoneRestore) requireUnchanged(op *record.Op) {
-	if z.attributeLevel || op.Type == record.TypeRRSIG {
-		return
+// rrsetPreconditions returns the preconditions that the written RRsets have their current records.
+func (z *zoneRestore) rrsetPreconditions() (list []record.Precondition) {
+	for _, op := range slices.Concat(z.written.removals, z.written.others) {
+		if op.Type == record.TypeRRSIG || op.Flags&record.OpNoted != 0 {
+			continue
+		}
+		pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
+		pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data
+		if len(pre.Data) == 0 {
+			pre.Kind = record.PreRRsetAbsent
+		}
+		list = append(list, pre)
 	}
-	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
-	pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data
-	if len(pre.Data) == 0 {
-		pre.Kind = record.PreRRsetAbsent
+	return list
+}
+
+// returnOps returns the operations that return to the retained version, if there is one.
+func (z *zoneRestore) returnOps() (ops []record.Op) {
+	if !z.returnsToVersion() {
+		return nil
 	}
-	z.pre = append(z.pre, pre)
+	apex, serial := z.current.zone.Apex, z.start.base.Serial
+	if z.start.ownAttributes {
+		ops = append(ops, record.ReturnAttributes(apex, serial))
+	}
+	return append(ops, record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(serial))
 }
 
 // addToPlan adds the operations and their preconditions to the plan. Below record.AttributesLevel,
 // these cover the RRsets if perRRset is set and they fit, and otherwise the whole zone.
 func (z *zoneRestore) addToPlan(perRRset bool) {
-	zone := z.current.zone
-	var ops []record.Op
-	if z.returnsToVersion() && z.start.ownAttributes {
-		ops = append(ops, record.ReturnAttributes(zone.Apex, z.start.base.Serial))
+	zone, ops := z.current.zone, z.ops
+	var pre []record.Precondition
+	if !z.attributeLevel {
+		pre = z.rrsetPreconditions()
 	}
-	if z.returnsToVersion() {
-		ops = append(ops, record.Op{Kind: record.OpZoneReturn, Owner: zone.Apex}.WithSerial(z.start.base.Serial))
-	}
-	ops = slices.Concat(ops, z.removals, z.others, z.attributes)
-	pre := z.pre
 	switch {
 	case len(ops) == 0:
 		return

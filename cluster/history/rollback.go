@@ -22,7 +22,8 @@ func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerI
 		return Plan{}, err
 	}
 	plan, err := r.rollbackTo(s, at, past, owner, force, past.base.ID != zone.ID)
-	if errors.Is(err, errTooLarge) && past.base.ID != zone.ID { // few records may need to be restored
+	var refused *refusedZoneError
+	if (errors.Is(err, errTooLarge) || errors.As(err, &refused)) && past.base.ID != zone.ID { // few records may need to be restored
 		if direct, directErr := r.rollbackTo(s, at, past, owner, force, false); directErr == nil {
 			plan, err = direct, nil
 		}
@@ -41,12 +42,12 @@ func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerI
 // rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
 // first returns to the base of that state.
 func (r *Restorer) rollbackTo(s *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	z := rollback{r.newZoneRestore(&plan, s, at), owner, force}
+	z := rollback{r.newZoneRestore(&plan, s, at, past), owner, force}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
 	case viaBase:
-		z.returnTo(past, names)
+		z.returnTo(names)
 		names.addClaimed(past, z.isForeign)
 		names.addClaimed(z.current, z.isForeign)
 	case past.base.ID != s.zone.ID:
@@ -54,10 +55,8 @@ func (r *Restorer) rollbackTo(s *versions, at int, past *zoneState, owner record
 			return plan, err
 		}
 	}
-	for _, name := range names.sorted() {
-		if err := z.restoreName(name, past.at(name)); err != nil {
-			return plan, err
-		}
+	if err := z.restoreNames(names, z.restoreName); err != nil {
+		return plan, err
 	}
 	z.addToPlan(false)
 	r.finish(&plan)
@@ -79,14 +78,14 @@ type rollback struct {
 
 func (z *rollback) isForeign(c record.Claim) bool { return !z.force && c.Excludes(z.owner) }
 
-func (z *rollback) restoreName(name record.Name, past nameState) error {
-	current, wanted := z.current.at(name), nameState{}
+func (z *rollback) restoreName(name record.Name) error {
+	past, current, wanted := z.past.at(name), z.current.at(name), nameState{}
 	for _, id := range rrsetsOf(past, current) {
 		was, is := past[id], current[id]
 		wanted[id] = z.restoreRRset(id.t, &was, &is)
 	}
-	for _, id := range z.keepConsistent(name, wanted, past, current) {
-		z.plan.NotUndone = append(z.plan.NotUndone, id.describe(name))
+	for _, id := range z.keepRefused(name, wanted, current) {
+		z.plan.add(omission{Zone: z.current.zone.Apex.String(), Subject: id.describe(name), refusal: z.refused[rrsetRef{name, id}]})
 	}
 	for id, set := range wanted {
 		if !id.t.Address() || len(set.records) > 0 || past.hasAddressSource() == wanted.hasAddressSource() {

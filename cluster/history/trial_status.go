@@ -23,14 +23,17 @@ const AutomaticUndo = "not confirmed"
 
 // undoStatus determines the status of changes from the attributions of later ones.
 type undoStatus struct {
-	open   map[string]bool                 // IDs of trials
+	trials map[string]string               // by ID: the status of trials that wait for a user
 	partly map[string]map[record.Name]bool // by Attribution.Undoes and zone: whether the last undo left effects
 }
 
 func newUndoStatus(view View) undoStatus {
-	s := undoStatus{map[string]bool{}, map[string]map[record.Name]bool{}}
+	s := undoStatus{map[string]string{}, map[string]map[record.Name]bool{}}
 	for _, t := range OpenTrials(view) {
-		s.open[t.ID] = true
+		s.trials[t.ID] = trialPending
+	}
+	for _, t := range PartlyUndoneTrials(view) { // a zone that accepts no change has no entry for the undo
+		s.trials[t.ID] = statusPartlyUndone
 	}
 	return s
 }
@@ -71,9 +74,10 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 	e.Undone = s.undone(e.Change, a)
 	switch {
 	case a.Trial == "":
-	case s.open[a.Trial]:
+	case s.trials[a.Trial] == trialPending:
 		e.Trial, e.Undone = trialPending, ""
 	default:
+		e.Undone = cmp.Or(e.Undone, s.trials[a.Trial])
 		e.Trial = cmp.Or(e.Undone, trialConfirmed)
 	}
 }

@@ -72,32 +72,30 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	if t, pending := c.Trial(r.View); pending {
 		return r.UndoTrial(&t)
 	}
-	var plan Plan
-	for _, effects := range c.effects() {
-		u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: c.Attribution.Owner, limited: c.Limited}
-		u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
-		if err := u.run(); err != nil {
-			return Plan{}, fmt.Errorf("cannot undo change %d: %w", c.Number, err)
+	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
+		plan := Plan{Omissions: Omissions{owner: c.Attribution.Owner}}
+		for _, effects := range c.effects() {
+			u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: plan.owner, limited: c.Limited, nameServers: nameServers}
+			u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
+			if err := u.run(); err != nil {
+				return Plan{}, err
+			}
 		}
+		return plan, nil
+	})
+	if err != nil {
+		return Plan{}, fmt.Errorf("cannot undo change %d: %w", c.Number, err)
 	}
 	if len(plan.Change.Ops) == 0 && len(plan.NotUndone) > 0 {
-		return Plan{}, fmt.Errorf("cannot undo change %d, since all that it did was changed again: %s; undo the later changes first",
-			c.Number, plan.listNotUndone())
+		return Plan{}, &conflictError{plan.Omissions, func(left *Omissions) error {
+			return fmt.Errorf("cannot undo change %d, since all that it did %s; undo the later changes first",
+				c.Number, left.explainNotUndone())
+		}}
 	}
-	plan.attribute(record.ChangeRef(c.Number), fmt.Sprintf("change %d", c.Number), c.Attribution.String())
+	r.attribute(&plan, record.ChangeRef(c.Number), c.Attribution.String())
 	r.finish(&plan)
 	if err := plan.checkSize(); err != nil {
 		return Plan{}, fmt.Errorf("cannot undo change %d: %w; use `eider zone rollback --force`, or load a zone file", c.Number, err)
 	}
 	return plan, nil
-}
-
-// attribute marks the change of a plan as the undo of another one. id is the value for
-// record.Change.Undoes, name the one for users, and by the author and reason of that change.
-func (p *Plan) attribute(id, name, by string) {
-	details := "of " + record.Shorten(by, record.MaxBy)
-	if len(p.NotUndone) > 0 {
-		details = "but for " + p.listNotUndone() + ", " + details
-	}
-	p.Change.Undoes, p.Change.Partly, p.Change.Reason = id, len(p.NotUndone) > 0, record.UndoReason(name, details)
 }

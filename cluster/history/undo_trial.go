@@ -61,9 +61,15 @@ var ErrLaterTrial = errors.New("which is unconfirmed as well and must be confirm
 var ErrZoneDeleted = errors.New("the change is undone once the zone is undeleted")
 
 // UndoTrial returns the plan that undoes an unconfirmed change and ends its trial. RRsets and
-// settings in which a later change conflicts with it stay as they are.
+// settings in which a later change conflicts with it stay as they are. If a zone was deleted, the plan
+// only restores the records of the others; once that is done, the error is ErrZoneDeleted.
 func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
 	plan, err := r.undoTrialIn(t, t.Zones)
+	if errors.Is(err, ErrZoneDeleted) {
+		if others := r.undoBeforeUndelete(t); others.HasEffect() {
+			return others, nil
+		}
+	}
 	if err != nil {
 		return Plan{}, err
 	}
@@ -74,6 +80,29 @@ func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
 	}
 	r.finish(&plan)
 	return plan, nil
+}
+
+// undoBeforeUndelete combines the steps of UndoTrialContent that are possible while a zone is deleted.
+func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
+	var zones []record.TrialZone
+	var deleted []omission
+	for _, zone := range t.Zones {
+		zone.Settings = nil
+		switch _, err := r.undoTrialIn(t, []record.TrialZone{zone}); {
+		case errors.Is(err, ErrZoneDeleted):
+			reason := zone.Zone + " was deleted, so the rest of the change remains pending"
+			deleted = append(deleted, omission{Zone: zone.Zone, Subject: "the zone " + zone.Zone, refusal: reason})
+		case err == nil && hasOwnStep(&zone):
+			zones = append(zones, zone)
+		}
+	}
+	plan, err := r.undoTrialIn(t, zones)
+	if err != nil {
+		return Plan{}
+	}
+	r.finish(&plan)
+	plan.add(deleted...) // not for the history, since these zones are undone later
+	return plan
 }
 
 // UndoTrialContent returns the part of UndoTrial that restores the records of a single zone, for
@@ -104,30 +133,38 @@ func (t *OpenTrial) WithoutContent() *OpenTrial {
 
 // undoTrialIn returns the plan that reverts the effect of a trial on the given zones, provided that
 // it is still open.
-func (r *Restorer) undoTrialIn(t *OpenTrial, zones []record.TrialZone) (plan Plan, err error) {
+func (r *Restorer) undoTrialIn(t *OpenTrial, zones []record.TrialZone) (Plan, error) {
 	later := slices.DeleteFunc(OpenTrials(r.View), func(o OpenTrial) bool { return o.Index <= t.Index })
-	for i := range zones {
-		if err := r.undoTrialZone(&plan, t, &zones[i], later); err != nil {
-			return Plan{}, err
+	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
+		plan := Plan{Omissions: Omissions{owner: t.Owner}}
+		for i := range zones {
+			if err := r.undoTrialZone(&plan, t, &zones[i], later, nameServers); err != nil {
+				return Plan{}, err
+			}
 		}
+		return plan, nil
+	})
+	if err != nil {
+		return Plan{}, err
 	}
 	open, _ := t.EndOp()
 	plan.Change.Pre = append(plan.Change.Pre, open)
-	plan.attribute(t.ID, t.ID, t.By)
+	r.attribute(&plan, t.ID, t.By)
 	return plan, nil
 }
 
-func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.TrialZone, later []OpenTrial) error {
+func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.TrialZone, later []OpenTrial, nameServers nameSet) error {
 	apex, err := record.ParseName(effects.Zone)
 	if err != nil {
 		return err
 	}
 	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterTrials: later}
+	u.nameServers = nameServers
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
 	u.contentDone = hasStep || t.contentDone && hasOwnStep(effects)
 	if step.Partly {
-		plan.NotUndone = append(plan.NotUndone, "some records of "+effects.Zone)
+		plan.add(omission{Zone: effects.Zone, Subject: "some records of " + effects.Zone})
 	}
 	ops, left := len(plan.Change.Ops), len(plan.NotUndone)
 	if err := u.run(); err != nil {
@@ -135,8 +172,9 @@ func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.Trial
 	}
 	_, exists := record.ZoneAt(r.View, apex)
 	leavesNoTrace := len(plan.NotUndone) > left || len(effects.Settings) == 0 && !u.contentDone
-	if exists && len(plan.Change.Ops) == ops && leavesNoTrace { // record the outcome in the history
-		plan.Change.Ops = append(plan.Change.Ops, record.Op{Kind: record.OpTouch, Owner: apex})
+	touch := record.Op{Kind: record.OpTouch, Owner: apex} // records the outcome in the history
+	if exists && len(plan.Change.Ops) == ops && leavesNoTrace && r.refusal(touch) == "" {
+		plan.Change.Ops = append(plan.Change.Ops, touch)
 	}
 	return nil
 }

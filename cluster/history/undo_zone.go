@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,25 +23,43 @@ type zoneUndo struct {
 	unconfirmed bool        // the change is a trial
 	contentDone bool        // an earlier step has restored the records
 	laterTrials []OpenTrial // later unconfirmed changes
+	nameServers nameSet     // see planWithNameServers
 }
 
 // skip records a property of the whole zone that is not undone, since it was changed again.
 func (u *zoneUndo) skip(format string, args ...any) error {
-	text := fmt.Sprintf(format, args...)
+	return u.leave(omission{Zone: u.effects.Zone, Subject: fmt.Sprintf(format, args...)})
+}
+
+// leave records an omission that concerns the whole zone, unless an unconfirmed change may be its cause.
+func (u *zoneUndo) leave(o omission) error {
 	if i := slices.IndexFunc(u.laterTrials, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
-		return laterTrialError(text, u.laterTrials[i].ID)
+		return u.laterTrialError(o, u.laterTrials[i].ID)
 	}
-	u.plan.NotUndone = append(u.plan.NotUndone, text)
+	u.plan.add(o)
 	return nil
 }
 
-func laterTrialError(what, id string) error {
-	return fmt.Errorf("%s was changed again by change %s, %w", what, id, ErrLaterTrial)
+func (u *zoneUndo) laterTrialError(o omission, id string) error {
+	conflict := Omissions{owner: u.owner}
+	conflict.add(o)
+	return &conflictError{conflict, func(left *Omissions) error {
+		return fmt.Errorf("%s was changed again by change %s, %w", left.listNotUndone(), id, ErrLaterTrial)
+	}}
 }
 
-func (u *zoneUndo) add(pre record.Precondition, op record.Op) {
+// addZoneOp adds the op that deletes or undeletes the zone, unless it would be refused.
+func (u *zoneUndo) addZoneOp(pre record.Precondition, op record.Op) error {
 	c := &u.plan.Change
+	refusal := u.refusal(op)
+	if refusal != "" && len(c.Ops) > 0 { // it may depend on the other zones
+		refusal = u.refusal(append(slices.Clip(c.Ops), op)...)
+	}
+	if refusal != "" {
+		return u.leave(omission{Zone: u.effects.Zone, Subject: "the zone " + u.effects.Zone, refusal: refusal})
+	}
 	c.Pre, c.Ops = append(c.Pre, pre), append(c.Ops, op)
+	return nil
 }
 
 func (u *zoneUndo) run() error {
@@ -53,9 +72,7 @@ func (u *zoneUndo) run() error {
 	case u.effects.Deleted && exists:
 		return u.skip("the zone %s, which was created again", apex)
 	case u.effects.Deleted:
-		pre := record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}
-		u.add(pre, record.Op{Kind: record.OpZoneUndelete, Owner: apex}.WithSerial(u.effects.From))
-		return nil
+		return u.undoDeletion(apex)
 	case !exists:
 		err := u.skip("the zone %s, which was deleted", apex)
 		if err == nil && u.unconfirmed && len(u.View.KeptOf(apex)) > 0 {
@@ -65,13 +82,16 @@ func (u *zoneUndo) run() error {
 	case u.effects.Made:
 		return u.undoCreation(zone)
 	}
-	if err := u.undoSettings(apex); err != nil || u.contentDone {
-		return err
+	first := len(u.plan.Change.Ops)
+	if !u.contentDone {
+		if err := u.undoContent(zone); err != nil {
+			return err
+		}
 	}
-	return u.undoContent(zone)
+	return u.undoSettings(apex, first)
 }
 
-// undoCreation deletes a zone, unless a user has changed it since.
+// undoCreation deletes a zone, unless a user has changed it since, or resolvers may have its DS.
 func (u *zoneUndo) undoCreation(zone record.Zone) error {
 	s := versionsOf(u.View, zone)
 	_, last := s.span(u.isPart)
@@ -82,15 +102,10 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 		return u.skip("the zone %s", zone.Apex)
 	}
 	pre := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
-	op := record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex}
-	if u.unconfirmed {
-		op.Flags = record.OpLenient
-	}
 	if hasAttributeLevel(u.View) {
 		pre = record.NamesUnchanged(zone, u.View.Index())
 	}
-	u.add(pre, op)
-	return nil
+	return u.addZoneOp(pre, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex})
 }
 
 // isCurrentContent reports whether a version differs from the current one only in generated records.
@@ -113,21 +128,31 @@ func (s *versions) isCurrentContent(i int) bool {
 	return true
 }
 
-// undoSettings restores the settings that have not changed since.
-func (u *zoneUndo) undoSettings(apex record.Name) error {
+// undoSettings restores the settings that have not changed since. Their ops precede those for the
+// content of the zone, which start at the index at.
+func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 	data := func(value []byte) [][]byte {
 		if value == nil {
 			return nil
 		}
 		return [][]byte{value}
 	}
+	c, first := &u.plan.Change, at
 	for _, s := range u.effects.Settings {
-		if string(u.View.ZoneSetting(apex, s.Number)) == string(s.Is) {
-			u.add(record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)},
-				record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
-		} else if err := u.skip("%s= of %s", u.SettingName(s.Number), apex); err != nil {
-			return err
+		left := omission{Zone: u.effects.Zone, Subject: fmt.Sprintf("%s= of %s", u.SettingName(s.Number), apex)}
+		ops := slices.Insert(slices.Clone(c.Ops), at, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
+		isUnchanged := string(u.View.ZoneSetting(apex, s.Number)) == string(s.Is)
+		if isUnchanged {
+			left.refusal = u.refusal(ops[first:]...)
 		}
+		if !isUnchanged || left.refusal != "" {
+			if err := u.leave(left); err != nil {
+				return err
+			}
+			continue
+		}
+		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)})
+		c.Ops, at = ops, at+1
 	}
 	return nil
 }
@@ -138,8 +163,8 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 		return first - 1, last, nil
 	}
 	if u.effects.Attributes {
-		u.plan.NotUndone = append(u.plan.NotUndone,
-			"the owners, leases and comments of "+u.effects.Zone+", which the history no longer has")
+		subject := "the owners, leases and comments of " + u.effects.Zone + ", which the history no longer has"
+		u.plan.add(omission{Zone: u.effects.Zone, Subject: subject})
 	}
 	if u.effects.From == u.effects.To {
 		return len(s.list) - 1, len(s.list) - 1, nil
@@ -151,23 +176,29 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 }
 
 // undoContent restores the records and attributes that the change affected. After a large load, it
-// restores the differences of the load if these are fewer than the later changes.
+// restores the differences of the load if these are fewer than the later changes, or if the version
+// before the load cannot return as a whole.
 func (u *zoneUndo) undoContent(zone record.Zone) error {
-	empty := *u.plan
-	if err := u.planContent(zone); err != nil || u.plan.Change.Size() <= record.MaxChange {
-		return err
-	}
-	if !slices.ContainsFunc(u.plan.Change.Ops[len(empty.Change.Ops):], func(op record.Op) bool { return op.Kind == record.OpZoneReturn }) {
-		return nil
-	}
-	viaBase := *u.plan
+	empty := Plan{u.plan.Change, u.plan.clipped()}
 	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
-	empty.NotUndone = slices.Clip(empty.NotUndone)
-	*u.plan, u.direct = empty, true
-	if u.planContent(zone) != nil || u.plan.Change.Size() > viaBase.Change.Size() {
+	err := u.planContent(zone)
+	var refused *refusedZoneError
+	isRefused := errors.As(err, &refused)
+	added := u.plan.Change.Ops[len(empty.Change.Ops):]
+	returns := slices.ContainsFunc(added, func(op record.Op) bool { return op.Kind == record.OpZoneReturn })
+	if isRefused && refused.viaBase || returns && u.plan.Change.Size() > record.MaxChange {
+		viaBase := *u.plan
+		*u.plan, u.direct = empty, true
+		if u.planContent(zone) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
+			return nil
+		}
 		*u.plan = viaBase
 	}
-	return nil
+	if !isRefused {
+		return err
+	}
+	*u.plan = empty
+	return u.leave(omission{Zone: u.effects.Zone, Subject: "the records of " + u.effects.Zone, refusal: refused.reason})
 }
 
 func (u *zoneUndo) planContent(zone record.Zone) error {
@@ -185,14 +216,14 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 		return err
 	}
 	names := c.addReleasedNotes()
-	c.restore = u.newZoneRestore(u.plan, s, first)
+	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
 	switch previous := s.reachable(first); {
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
 		for _, d := range s.path(previous, last) {
 			names.addDiff(&d)
 		}
 	case c.after.base.ID == zone.ID && !u.direct: // a large load: return to the version before, and keep the later changes
-		c.restore.returnTo(c.before, names)
+		c.restore.returnTo(names)
 		names.addChanged(c.before)
 		names.addChanged(c.after)
 	default:
@@ -200,10 +231,8 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 			return err
 		}
 	}
-	for _, name := range names.sorted() {
-		if err := c.undoName(name); err != nil {
-			return err
-		}
+	if err := c.restore.restoreNames(names, c.undoName); err != nil {
+		return err
 	}
 	c.restore.addToPlan(true)
 	return nil
@@ -263,7 +292,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 		u := c.undoRRset(name, id, before, after, current)
 		u.conflict = u.conflict || c.keepMarked(name, u)
 		wanted[id] = u.wanted
-		c.plan.EndedLeases += u.endedLeases
+		c.plan.addEndedLeases(c.before.zone.Apex, u.endedLeases)
 		if u.changedAgain {
 			if err := c.checkLaterTrials(name, id); err != nil {
 				return err
@@ -274,17 +303,22 @@ func (c *contentUndo) undoName(name record.Name) error {
 			continue
 		}
 		if u.commentConflict {
-			c.plan.NotUndone = append(c.plan.NotUndone, "the comments of "+c.describe(name, id))
+			c.plan.add(c.describe("the comments of ", name, id))
 		}
 		if u.claimConflict {
-			c.plan.NotUndone = append(c.plan.NotUndone, "the owner, lease or disabled state of "+c.describe(name, id))
+			c.plan.add(c.describe("the owner, lease or disabled state of ", name, id))
 		}
+	}
+	for _, id := range c.keepNameServer(name, wanted, current) {
+		o := c.describe("", name, id)
+		o.refusal = fmt.Sprintf("the name server %s stays and needs its addresses", name)
+		c.plan.add(o)
 	}
 	var kept []rrsetID
 	if c.limited {
 		kept = c.confine(name, wanted, after, current)
 	}
-	for _, id := range append(kept, c.restore.keepConsistent(name, wanted, before, current)...) {
+	for _, id := range append(kept, c.restore.keepRefused(name, wanted, current)...) {
 		left = append(left, id)
 		for _, other := range rrsetsOf(current) {
 			if err := c.checkLaterTrials(name, other); err != nil {
@@ -312,7 +346,8 @@ func (c *contentUndo) undoName(name record.Name) error {
 		c.restore.restoreGeneratedDS(name, wanted, before, current)
 	}
 	for _, id := range left {
-		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))
+		c.addNameServers(id.t, before[id], after[id], current[id])
+		c.plan.add(c.describe("", name, id, rrsetsOf(current)...))
 	}
 	return c.restore.write(name, wanted, current)
 }
@@ -333,20 +368,23 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 func (c *contentUndo) checkLaterTrials(name record.Name, id rrsetID) error {
 	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
 		if slices.ContainsFunc(c.laterTrials, func(t OpenTrial) bool { return t.ID == a.Trial }) {
-			return laterTrialError(c.describe(name, id), a.Trial)
+			return c.laterTrialError(c.describe("", name, id), a.Trial)
 		}
 	}
 	return nil
 }
 
-// describe returns an RRset with the author of its last change, or else of that of a neighbor.
-func (c *contentUndo) describe(name record.Name, id rrsetID, neighbors ...rrsetID) string {
+// describe returns the omission of an RRset, or of the part of it that prefix names. It has the
+// author of the last change of the RRset, or else of that of a neighbor.
+func (c *contentUndo) describe(prefix string, name record.Name, id rrsetID, neighbors ...rrsetID) omission {
+	o := omission{Zone: c.effects.Zone, Subject: prefix + id.describe(name), refusal: c.restore.refused[rrsetRef{name, id}]}
 	for _, changed := range append([]rrsetID{id}, neighbors...) {
-		if authors := c.later.authors[rrsetKey(name, changed.storedType())]; len(authors) > 0 && authors[len(authors)-1].String() != "" {
-			return id.describe(name) + " (" + record.Shorten(authors[len(authors)-1].String(), record.MaxBy) + ")"
+		if authors := c.later.authors[rrsetKey(name, changed.storedType())]; len(authors) > 0 && o.By == "" {
+			last := authors[len(authors)-1]
+			o.By, o.Owner = briefText(last.String()), last.Owner
 		}
 	}
-	return id.describe(name)
+	return o
 }
 
 func rrsetKey(name record.Name, t record.Type) string {

@@ -227,6 +227,24 @@ func (names nameSet) addClaimed(z *zoneState, match func(record.Claim) bool) {
 	}
 }
 
+// addAbove adds the ancestors of a name in a zone.
+func (names nameSet) addAbove(name, apex record.Name) {
+	for name.Labels() > apex.Labels() {
+		name = name.Parent()
+		names[name] = true
+	}
+}
+
+// addBelow adds the names at and below a name in the base of a version.
+func (names nameSet) addBelow(name record.Name, z *zoneState) {
+	for set := range z.view.RRsets(z.base.ID, name) {
+		if !set.Owner.In(name) {
+			return
+		}
+		names[set.Owner.Lower()] = true
+	}
+}
+
 // sorted returns the names in canonical order.
 func (names nameSet) sorted() []record.Name {
 	keys := make(map[record.Name][]byte, len(names))

@@ -20,6 +20,8 @@ const (
 	compareRetryDelay = 200 * time.Millisecond
 	// maxAgreedWait limits the wait of Agreed. It is below the default timeout of a change.
 	maxAgreedWait = 3 * time.Second
+	// minStep is the change of the agreed time, beyond its uncertainty, that counts as a step.
+	minStep = 10 * time.Second
 )
 
 // ErrTimeUnknown is returned if no other node has reported its time.
@@ -99,19 +101,38 @@ func (r *reading) isCurrent() bool {
 	return r.isValid() && (!r.disputed || time.Since(r.local) < disputedLifetime)
 }
 
+// stepFrom returns the distance of r from the time that previous predicts, or 0 if they overlap.
+func (r *reading) stepFrom(previous *reading) time.Duration {
+	elapsed := r.local.Sub(previous.local)
+	forward := r.likely.Earliest.Sub(previous.likely.Latest.Add(elapsed))
+	back := r.likely.Latest.Sub(previous.likely.Earliest.Add(elapsed))
+	return max(forward, 0) + min(back, 0)
+}
+
+// expectsStep reports whether the comparison should be repeated because the local clock differs from
+// its result. That clock may only be the first one that was set.
+func (r *reading) expectsStep() bool {
+	return time.Since(r.local) >= disputedLifetime && time.Until(r.time()).Abs() > minStep
+}
+
 // Clock tracks the agreed time of the cluster. It is safe for concurrent use.
 type Clock struct {
 	compare   func(context.Context)
 	comparing chan struct{} // holds a value while compare runs
 	last      atomic.Pointer[reading]
 	timedOut  atomic.Bool // Agreed has waited in vain since the last reading
+	steps     chan time.Duration
 }
 
 // NewClock returns a Clock. The node passes its regular comparisons to Observe. The Clock calls
 // compare when it needs another one at once.
 func NewClock(compare func(context.Context)) *Clock {
-	return &Clock{compare: compare, comparing: make(chan struct{}, 1)}
+	return &Clock{compare: compare, comparing: make(chan struct{}, 1), steps: make(chan time.Duration, 1)}
 }
+
+// Steps delivers the size of each step of the agreed time to one receiver. While a step has not been
+// received, further ones are omitted.
+func (c *Clock) Steps() <-chan time.Duration { return c.steps }
 
 // Observe sets the bounds to the clocks in the middle. It ignores a comparison without other nodes,
 // unless changes need none either.
@@ -128,8 +149,17 @@ func (c *Clock) Observe(cmp Comparison) {
 		likely := c.choose(low, high, cmp.LastEntry)
 		r.likely, r.disputed = Bounds{likely, likely.Add(took)}, true
 	}
-	c.last.Store(r)
+	previous := c.last.Swap(r)
 	c.timedOut.Store(false)
+	if previous == nil {
+		return
+	}
+	if step := r.stepFrom(previous); step.Abs() > minStep {
+		select {
+		case c.steps <- step:
+		default:
+		}
+	}
 }
 
 // choose decides between two clocks that differ. It returns the one that is nearer to the latest
@@ -146,13 +176,13 @@ func (c *Clock) choose(low, high time.Time, lastEntry func() time.Time) time.Tim
 	return low
 }
 
-// Run repeats comparisons that are missing, disputed or older than a jump of the wall clock, until
-// ctx ends.
+// Run repeats comparisons that are missing, disputed, older than a jump of the wall clock or far
+// from that clock, until ctx ends.
 func (c *Clock) Run(ctx context.Context) {
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
 	for tick.Wait(ctx) {
-		if !c.last.Load().isCurrent() {
+		if r := c.last.Load(); !r.isCurrent() || r.expectsStep() {
 			c.compare(ctx)
 		}
 	}

@@ -25,6 +25,7 @@ type Conditions struct {
 	KerberosFailures     []gss.RefusedClient `json:"kerberos_failures,omitempty"`
 
 	ExpiredZones     int `json:"expired_zones,omitempty"`       // secondary zones that return SERVFAIL
+	EmptyPrimaries   int `json:"empty_primaries,omitempty"`     // those that became primary without records
 	BlockedCatalogs  int `json:"blocked_catalogs,omitempty"`    // invalid catalogs, held removals and ignored members
 	PoolsInLastGroup int `json:"pools_in_last_group,omitempty"` // pools whose other groups have no healthy address
 	DisputedChecks   int `json:"disputed_checks,omitempty"`     // addresses on whose health the nodes disagree

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -56,8 +57,12 @@ func describeConflict(c *record.Conflict) Conflict {
 	if c.Type != 0 {
 		out.Type = typeName
 	}
-	transfer := fmt.Sprintf("run `eider owner set --force %s %v`, which lets it overwrite them",
-		operator.QuoteShellWord(string(c.Writer)), cmp.Or(c.OtherName, c.Name))
+	var rrtype []string // the other RRsets of the name are no obstacle to a single record
+	if c.Detail == record.DetailRecord && c.Type != 0 {
+		rrtype = []string{typeName}
+	}
+	transfer := fmt.Sprintf("run `%s`, which lets it overwrite them",
+		suggest.Command("eider owner set --force %v %v %v", c.Writer, cmp.Or(c.OtherName, c.Name), rrtype))
 	switch {
 	case c.Kind == record.ConflictDenied:
 		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
@@ -89,8 +94,8 @@ func (l *problemList) addConflicts(n *NodeStatus) {
 		l.add(codeWriterConflict, Problem{
 			Zone:  c.Zone,
 			Cause: fmt.Sprintf("%s cannot change %s (last attempt %s) because %s", c.Writer, rrset, formatTime(c.Last), c.Why),
-			Next: fmt.Sprintf("the refusal may be right, and this entry ends %.0f hours after the last attempt; "+
-				"`eider record show %s` shows the records; %s", record.ConflictRetention.Hours(), c.Name, c.Remedy),
+			Next: fmt.Sprintf("the refusal may be right, and this entry ends %.0f hours after the last attempt; `%s` shows the records; %s",
+				record.ConflictRetention.Hours(), suggest.Command("eider record show %v", c.Name), c.Remedy),
 		})
 		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
 		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -19,9 +20,9 @@ const (
 )
 
 func nextRenewNode(id string) string {
-	return fmt.Sprintf("in the directory with the CA key, run `eider certificate node %s --force`, "+
-		"then unpack the tar archive from `eider cluster files %s` on its host, which also replaces its configuration and secret; "+
-		"the commands are in problems.md#certificate_expired", id, id)
+	return fmt.Sprintf("in the directory with the CA key, run `%s`, then unpack the tar archive from `%s` on its host, "+
+		"which also replaces its configuration and secret; the commands are in problems.md#certificate_expired",
+		suggest.Command("eider certificate node %v --force", id), suggest.Command("eider cluster files %v", id))
 }
 
 // addCertificates adds the certificates of a node that expire soon by its own clock.
@@ -66,7 +67,7 @@ func ExpiringTokens(all []tokens.Token, now time.Time) []tokens.Token {
 
 func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 	for _, t := range expiring {
-		options := "--role " + string(t.Role)
+		options := suggest.Options("--role " + t.Role)
 		if t.WaitAll {
 			options += " --wait all"
 		}
@@ -76,9 +77,9 @@ func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 		}
 		l.add(c, Problem{
 			Cause: fmt.Sprintf("token %s %s %s", t.Name, verb, formatTime(t.Expires)),
-			Next: fmt.Sprintf("when you can give its program a new token, run `eider token remove %s`%s and `eider token add %s %s`, "+
-				"and keep its access rules; if no program needs it, only remove it",
-				t.Name, effect, t.Name, options),
+			Next: fmt.Sprintf("when you can give its program a new token, run `%s`%s and `%s`, and keep its access rules; "+
+				"if no program needs it, only remove it",
+				suggest.Command("eider token remove %v", t.Name), effect, suggest.Command("eider token add %v %v", t.Name, options)),
 		})
 	}
 }
@@ -98,9 +99,8 @@ func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 		if left := newest[name].Sub(now); left > 0 && left <= credentialWarnBefore {
 			l.add(codeOperatorExpiring, Problem{
 				Cause: fmt.Sprintf("the certificate of operator %s expires %s", name, formatTime(newest[name])),
-				Next: fmt.Sprintf("in the directory with the CA key, "+
-					"run `eider certificate operator %s --force`, and connect with it once",
-					name),
+				Next: fmt.Sprintf("in the directory with the CA key, run `%s`, and connect with it once",
+					suggest.Command("eider certificate operator %v --force", name)),
 			})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -39,7 +40,7 @@ func (f FormerServer) String() string {
 func (f FormerServer) describe() (cause, command string) {
 	zone, server := strings.TrimSuffix(f.Zone, "."), strings.TrimSuffix(f.Server, ".")
 	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster", zone, server, f.Node),
-		fmt.Sprintf("eider record remove %s NS %s", zone, server)
+		suggest.Command("eider record remove %v NS %v", zone, server)
 }
 
 // FormerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -144,10 +145,17 @@ func (s *compatibilityScanner) scanZone(view *store.View, zone record.Zone) {
 	delete(s.byZone, zone.Apex.Lower())
 }
 
+// placeholderSOAReason describes a zone that became primary before its first transfer, and is served
+// because it got single records.
+const placeholderSOAReason = "its EXPIRE is 0, since the zone was never transferred; it denies all names except those added since"
+
 // findIncompatible returns the first incompatible RRset of a zone, or nil.
 func findIncompatible(view *store.View, z record.Zone) *IncompatibleRRset {
 	for set := range view.RRsets(z.ID, "") {
 		for _, data := range set.Data {
+			if set.Type == record.TypeSOA && record.IsPlaceholderSOA(data) && !draft.IsPlaceholder(view, z) {
+				return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: "SOA", Why: placeholderSOAReason}
+			}
 			if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
 				return &IncompatibleRRset{
 					Zone:      z.Apex.String(),

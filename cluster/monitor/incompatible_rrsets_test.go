@@ -61,3 +61,18 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	scan(1, "one zone was deleted and one changed")
 	expect(3, apex(7))
 }
+
+func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
+	s, apex := storetest.Open(t), record.MustName("a.test.")
+	for i, op := range []record.Op{
+		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
+		{Kind: record.OpAdd, Owner: apex.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}},
+	} {
+		s.Must(op)
+		var scanner compatibilityScanner
+		scanner.scan(s.View(), func() bool { return false })
+		if list, zones := scanner.results(); zones != i {
+			t.Errorf("with %d records, the scanner reports %v", i, list)
+		}
+	}
+}

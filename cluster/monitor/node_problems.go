@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -20,14 +21,18 @@ const (
 func (l *problemList) addDisk(n *NodeStatus) {
 	for _, d := range n.Conditions.FullDisks {
 		l.addAtNode(codeDiskFull, n, fmt.Sprintf("the disk of %s is full (%d KiB free)", d.Dir, d.Free>>10),
-			fmt.Sprintf("on its host, find large files with `sudo du -ax %s`, and free space without deleting the node's own files", d.Dir))
+			fmt.Sprintf("on its host, find large files with `sudo du -ax %s`, and free space without deleting the node's own files",
+				suggest.Word(d.Dir)))
 	}
 	for _, diskError := range n.Troubles {
 		l.addAtNode(codeDiskError, n, diskError, "on its host, check `df -h` and `sudo dmesg`; the node continues once writes succeed")
 	}
 	for _, a := range n.SetAside {
-		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why),
-			"on its host, check `sudo dmesg` for disk errors")
+		next := "on its host, check `sudo dmesg` for disk errors"
+		if a.HadDiverged {
+			next = "test the memory of its host; if that is faultless, please report a bug and keep the file"
+		}
+		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why), next)
 	}
 }
 
@@ -40,7 +45,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 	for _, a := range n.Asking {
 		l.add(codeJoinRequest, Problem{
 			Cause: fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),
-			Next:  fmt.Sprintf("if it is yours, run `eider cluster join %s`; otherwise stop it", a.ID),
+			Next:  fmt.Sprintf("if it is yours, run `%s`; otherwise stop it", suggest.Command("eider cluster join %v", a.ID)),
 		})
 	}
 	if n.ConfigDiffers != "" {
@@ -54,7 +59,7 @@ func (l *problemList) addNode(n *NodeStatus) {
 	if n.DroppedPerSecond > maxDroppedPerSecond {
 		l.addAtNode(codeQueriesDropped, n,
 			fmt.Sprintf("it is overloaded, and lost %.0f queries per second in the last minute", n.DroppedPerSecond),
-			fmt.Sprintf("`eider tail --top --for 10s -n %s` shows the busiest clients", n.ID))
+			fmt.Sprintf("`%s` shows the busiest clients", suggest.Command("eider tail --top --for 10s -n=%v", n.ID)))
 	}
 	if n.Conditions.DnstapDisconnected {
 		l.addAtNode(codeDnstapDisconnected, n, "it is not connected to its dnstap receiver", "start the receiver; "+nextReadLog)
@@ -71,23 +76,22 @@ func (l *problemList) addNode(n *NodeStatus) {
 func (l *problemList) addReplication(n *NodeStatus) {
 	switch {
 	case n.Error == "":
+	case n.HoldsLostChanges:
+		l.addAtNode(codeChangesLost, n, n.Error,
+			"do not empty its data directory before you have saved the changes: on its host, run `sudo eider backup lost.backup`; "+
+				"on the host of the leader, `sudo eider restore --dry-run lost.backup` shows the differences")
 	case n.LeftBehind > 0:
 		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
 	case n.Role == "joining":
-		l.addAtNode(codeNodeJoining, n, n.Error, "`eider cluster members` on a member shows whether the node is expected")
+		l.addAtNode(codeNodeJoining, n, n.Error,
+			"on the host of a member, `sudo eider cluster members` shows whether the node is expected")
 	default:
 		l.addAtNode(codeReplicationStopped, n, n.Error, nextReadLog)
 	}
-	if n.Diverged > 0 {
-		l.addAtNode(codeNodeDiverged, n, fmt.Sprintf("its data differs from that of other nodes, first detected at index %d", n.Diverged),
-			"on its host, run `sudo systemctl stop eider`, move the data directory away for analysis, and start the node")
-	}
+	l.addContent(n)
+	l.addDelays(n)
 	if n.Stale {
 		l.addAtNode(codeNodeStale, n, "its data, or that of a zone, is older than stale_limit",
-			"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
-	}
-	if n.Lag > maxLag {
-		l.addAtNode(codeNodeBehind, n, fmt.Sprintf("it has not applied the last %d log entries", n.Lag),
-			"`eider cluster status --watch` shows whether it catches up; if not, check the disk and the load of its host")
+			"on its host, `sudo eider cluster health` shows why it receives no changes")
 	}
 }

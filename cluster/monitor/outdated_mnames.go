@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -152,17 +153,17 @@ func mnameCommand(view operator.Reader, zone, home record.Zone, mname record.Nam
 	text := func(name record.Name) string { return strings.TrimSuffix(name.String(), ".") }
 	hasOtherPurpose := isNameServer(view, home, mname) || mname.Equal(home.Apex) || mname.Wildcard()
 	if !hasOtherPurpose && mnameOf(view, home).Equal(mname) && view.ZoneSetting(home.Apex, record.ZoneSecondary) == nil {
-		return "eider zone mname " + text(home.Apex) + " " + text(mname)
+		return suggest.Command("eider zone mname %v %v", text(home.Apex), text(mname))
 	}
 	if !zonefile.IsReverse(zone.Apex) { // a reverse zone needs a name in a forward zone
 		for _, label := range [...]string{"update", "update2", "update3"} {
 			name, err := record.ParseName(label + "." + text(zone.Apex))
 			if err == nil && isUnused(view, zone, name) {
-				return "eider zone mname " + text(zone.Apex) + " " + text(name)
+				return suggest.Command("eider zone mname %v %v", text(zone.Apex), text(name))
 			}
 		}
 	}
-	return "eider zone mname " + text(zone.Apex) + " NAME"
+	return suggest.Command("eider zone mname %v NAME", text(zone.Apex))
 }
 
 func isNameServer(view operator.Reader, zone record.Zone, name record.Name) bool {

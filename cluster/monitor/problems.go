@@ -36,7 +36,7 @@ const nextOmitted = "solve those above, and `eider cluster health` lists the nex
 func Problems(st ClusterStatus, now time.Time) []Problem {
 	now, isAgreed := st.clusterTime(now)
 	l := problemList{}
-	// Within a severity, causes precede their effects.
+	// Within a rank, causes precede their effects.
 	l.addClocks(st, now, isAgreed)
 	for i := range st.Nodes {
 		l.addCertificates(&st.Nodes[i])
@@ -57,8 +57,17 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	l.addOperatorCertificates(st, now)
 	l.addUpgrade(st)
 	l.addEvenVoters(st.Nodes)
-	slices.SortStableFunc(l, func(a, b Problem) int { return cmp.Compare(b.Severity.ExitStatus(), a.Severity.ExitStatus()) })
+	slices.SortStableFunc(l, func(a, b Problem) int { return cmp.Compare(b.rank(), a.rank()) })
 	return l
+}
+
+// rank is higher for worse problems. The worst is a cluster without a leader, since monitoring systems
+// often show only the first problem.
+func (p *Problem) rank() int {
+	if p.Code == codeNoQuorum.name || p.Code == codeNoLeader.name && p.Node == "" {
+		return Critical.ExitStatus() + 1
+	}
+	return p.Severity.ExitStatus()
 }
 
 // NoConnection returns the problem of a client that cannot get the status from any node.

@@ -147,18 +147,23 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{"a healthy cluster has none", func(_, _, _ *NodeStatus) {}, "", ""},
 		{"a stopped node", func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) }, "node_unreachable", "systemctl start"},
 		{"a node that an older release cannot reach", func(_, b, _ *NodeStatus) { fail(b, "") }, "node_unreachable", "does not respond"},
-		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "node_unreachable node_unreachable no_quorum", "only if"},
-		{"recovery has a price", isolate(cluster.FailureNoResponse), "node_unreachable node_unreachable no_quorum", "can lose"},
+		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "only if"},
+		{"recovery has a price", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "can lose"},
 		{
 			"nodes with new disks need a recovery", isolate(cluster.FailureHandshake),
-			"node_unreachable node_unreachable no_quorum", "only if",
+			"no_quorum node_unreachable node_unreachable", "only if",
 		},
-		{"running nodes rule out a recovery", isolate(cluster.FailureNotYetValid), "clock_wrong no_quorum", "do not recover"},
+		{"running nodes rule out a recovery", isolate(cluster.FailureNotYetValid), "no_quorum clock_wrong", "do not recover"},
 		{
 			"expiration depends on the clock", isolate(cluster.FailureExpired),
-			"certificate_expired certificate_expired no_quorum", "clock of node a, which shows 2027-01-02T03:04:05Z",
+			"no_quorum certificate_expired certificate_expired", "clock of node a, which shows 2027-01-02T03:04:05Z",
 		},
 		{"an election is no loss of the quorum", func(a, b, c *NodeStatus) { a.Leader, b.Leader, c.Leader = "", "", "" }, "no_leader", ""},
+		{
+			"a missing leader is worse than a stopped node",
+			func(a, b, c *NodeStatus) { a.Leader, c.Leader = "", ""; fail(b, cluster.FailureNotListening) },
+			"no_leader node_unreachable", "",
+		},
 		{"one node lacks the leader", func(_, b, _ *NodeStatus) { b.Leader = "" }, "no_leader", "node b"},
 		{"a peer rejects valid certificates", func(_, b, _ *NodeStatus) { fail(b, cluster.FailurePeerClock) }, "clock_wrong", "node b"},
 		{

@@ -54,14 +54,18 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 
 // addQuorum adds the lack of a leader, in the cluster or at single nodes.
 func (l *problemList) addQuorum(st ClusterStatus) {
-	voters, responding, areOthersRunning := 0, 0, false
-	leader := st.Leader()
+	voters, nonVoters, responding, stopped, areOthersRunning := 0, 0, 0, 0, false
+	leader, isLeaderUnreachable := st.Leader(), false
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		voters = max(voters, n.Voters)
+		voters, nonVoters = max(voters, n.Voters), max(nonVoters, n.NonVoters)
+		isLeaderUnreachable = isLeaderUnreachable || n.ID == leader && n.Role == RoleUnreachable
 		areOthersRunning = areOthersRunning || n.Failure.ConcernsValidity() // others may run with an empty disk
 		if n.Voter {
 			responding++
+		}
+		if n.Failure == cluster.FailureNotListening {
+			stopped++
 		}
 		if leader != "" && n.Leader == "" && n.Voters > 0 {
 			l.addAtNode(codeNoLeader, n,
@@ -69,9 +73,12 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 				"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
 		}
 	}
+	hasMajority := voters == 0 || 2*responding > voters
+	// Nodes name their leader until a timeout ends. A leader that merely gets no status may be fine.
+	isLeaderLost := isLeaderUnreachable || leader == st.Asked && 2*(stopped-nonVoters) >= voters
 	switch {
-	case leader != "":
-	case voters == 0 || 2*responding > voters:
+	case leader != "" && (hasMajority || !isLeaderLost):
+	case hasMajority:
 		l.add(codeNoLeader, Problem{
 			Cause: "no leader has been elected, so changes are refused",
 			Next:  "run `eider cluster wait --leader`; if it times out, solve the other problems, or read `sudo journalctl -u eider`",
@@ -81,7 +88,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			"only if their disks are lost for good, run `eider cluster recover`, which can lose the last changes"
 		if areOthersRunning {
 			next = "other nodes are running, so do not recover the cluster; " +
-				"solve the problems above, then run `eider cluster wait --leader`"
+				"solve the other problems, then run `eider cluster wait --leader`"
 		}
 		l.add(codeNoQuorum, Problem{
 			Cause: fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused; queries are still answered",

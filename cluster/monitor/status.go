@@ -50,12 +50,17 @@ type NodeStatus struct {
 	Level        uint16           `json:"level,omitempty"`
 	ClusterLevel uint16           `json:"cluster_level,omitempty"` // feature level of the cluster
 	Upgrade      *cluster.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
-	// Time since the last contact with a leader; 0 on the leader, -1 if never.
+	// Time since the node last had all committed changes; -1 if never.
 	Staleness        float64 `json:"staleness_seconds"`
 	Stale            bool    `json:"stale"` // longer than stale_limit
 	QueriesPerSecond float64 `json:"queries_per_second"`
 	Queries          uint64  `json:"queries"` // since start
 	Zones            int     `json:"zones"`
+
+	HoldsLostChanges bool `json:"holds_lost_changes,omitempty"` // it has diverged since it keeps changes that the leader has lost
+
+	Delays  cluster.Delays        `json:"delays,omitzero"`
+	Content cluster.ContentStatus `json:"content,omitzero"` // zero: not compared since the start
 
 	Rcodes     map[string]float64 `json:"rcodes,omitempty"`              // responses per second, by rcode
 	LatencyP50 float64            `json:"latency_p50_seconds,omitempty"` // processing time of a sample of the queries of the last minute
@@ -174,7 +179,9 @@ func (c ClusterStatus) Leader() string {
 // entries that are not passed to the state machine, and other nodes may never reach that index.
 func (c ClusterStatus) Applied() (index uint64) {
 	for _, n := range c.Nodes {
-		index = max(index, n.Applied)
+		if !n.HoldsLostChanges { // its indexes belong to another history
+			index = max(index, n.Applied)
+		}
 	}
 	return index
 }
@@ -209,6 +216,8 @@ func StatusOf(st cluster.Status) NodeStatus {
 		LogLast:      st.LastIndex,
 		LogStore:     st.LogStore,
 		Staleness:    -1,
+		Delays:       st.Delays,
+		Content:      st.Content,
 		SetAside:     st.Aside,
 		Level:        st.Level,
 		ClusterLevel: st.ClusterLevel,
@@ -218,6 +227,7 @@ func StatusOf(st cluster.Status) NodeStatus {
 		Left:         st.Left,
 		Asking:       st.Asking,
 	}
+	out.HoldsLostChanges = st.HoldsLostChanges
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()
 	}

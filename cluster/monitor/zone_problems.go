@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -34,7 +35,7 @@ func (l *problemList) addZones(n *NodeStatus) {
 			Zone: f.Zone,
 			Cause: fmt.Sprintf("zone %s has %s since %s, because updates by reverse=auto fail: %s",
 				f.Zone, operator.Count(f.Addresses, "outdated PTR record"), formatTime(f.Since), f.Error),
-			Next: fmt.Sprintf("remove the cause; `eider zone show %s` shows the settings of the zone", f.Zone),
+			Next: fmt.Sprintf("remove the cause; `%s` shows the settings of the zone", suggest.Command("eider zone show %v", f.Zone)),
 		})
 	}
 	l.addOmitted(codePTROutdated, n.ReverseFailed-len(n.ReverseErrors), "%d more zones have outdated PTR records")
@@ -77,7 +78,8 @@ func (l *problemList) addPools(n *NodeStatus) {
 		}
 		l.add(codeAliasUnresolved, Problem{
 			Cause: fmt.Sprintf("ALIAS target %s cannot be resolved since %s: %s; %s", a.Target, formatTime(a.Since), a.Error, effect),
-			Next:  fmt.Sprintf("run `dig %s` on the host of node %s, and correct the target or the ALIAS record", a.Target, n.ID),
+			Next: fmt.Sprintf("run `dig -q %s` on the host of node %s, and correct the target or the ALIAS record",
+				suggest.Word(a.Target), n.ID),
 		})
 	}
 	l.addOmitted(codeAliasUnresolved, n.AliasesFailed-len(n.AliasErrors), "%d more ALIAS targets cannot be resolved")
@@ -85,7 +87,8 @@ func (l *problemList) addPools(n *NodeStatus) {
 		l.add(codeAddressesOutdated, Problem{
 			Cause: fmt.Sprintf("%s keeps its previous addresses since %s, because updates from its POOL or ALIAS are refused: %s",
 				o.Name, formatTime(o.Since), o.Reason),
-			Next: fmt.Sprintf("correct this, and the leader updates them within seconds; `eider record show %s` shows the records", o.Name),
+			Next: fmt.Sprintf("correct this, and the leader updates them within seconds; `%s` shows the records",
+				suggest.Command("eider record show %v", o.Name)),
 		})
 	}
 	l.addOmitted(codeAddressesOutdated, n.OutdatedNames-len(n.Outdated), "%d more names keep their previous addresses")
@@ -97,7 +100,8 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		l.add(codeTransferFailed, Problem{
 			Kind: kindTransfer, Zone: f.Zone,
 			Cause: fmt.Sprintf("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error),
-			Next:  fmt.Sprintf("check the primaries that `eider zone show %s` lists, then run `eider zone refresh %s`", f.Zone, f.Zone),
+			Next: fmt.Sprintf("check the primaries that `%s` lists, then run `%s`",
+				suggest.Command("eider zone show %v", f.Zone), suggest.Command("eider zone refresh %v", f.Zone)),
 		})
 	}
 	l.addOmitted(codeTransferFailed, n.NotPulled-len(n.PullErrors), "transfers of %d more secondary zones failed")
@@ -107,7 +111,8 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 			cause = fmt.Sprintf("zone %s: %s", u.Zone, u.Why)
 		}
 		l.add(codeZoneIncompatible, Problem{
-			Zone: u.Zone, Cause: cause, Next: fmt.Sprintf("correct or remove the record; `eider record show %s` shows it", u.Owner),
+			Zone: u.Zone, Cause: cause,
+			Next: fmt.Sprintf("correct or remove the record; `%s` shows it", suggest.Command("eider record show %v", u.Owner)),
 		})
 	}
 	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
@@ -129,8 +134,8 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 		l.add(codeSecondaryBehind, Problem{
 			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
-			Next: fmt.Sprintf("`eider zone propagation %s` queries it now and shows details, such as a closed port; "+
-				"then check that server and its log", example),
+			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log",
+				suggest.Command("eider zone propagation %v", example)),
 		})
 	}
 	l.addOmitted(codeSecondaryBehind, len(lagging)-maxListedSecondaries, "%d more secondaries are behind")
@@ -138,10 +143,10 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 
 func (l *problemList) addDNSSECFindings(n *NodeStatus) {
 	for _, f := range n.ZoneFaults {
-		c, next := codeDNSSECInvalid, fmt.Sprintf("`eider dnssec check %s -n %s` lists all errors", f.Zone, n.ID)
+		c, next := codeDNSSECInvalid, fmt.Sprintf("`%s` lists all errors", suggest.Command("eider dnssec check %v -n=%v", f.Zone, n.ID))
 		switch {
 		case f.Refused:
-			c, next = codeDNSSECRefused, fmt.Sprintf("`eider zone show %s` shows the served version", f.Zone)
+			c, next = codeDNSSECRefused, fmt.Sprintf("`%s` shows the served version", suggest.Command("eider zone show %v", f.Zone))
 		case f.Unverified:
 			c = codeDNSSECUnverified
 		}
@@ -153,14 +158,15 @@ func (l *problemList) addUnconfirmedChanges(n *NodeStatus) {
 	for _, id := range n.NotUndone {
 		l.add(codeChangeNotUndone, Problem{
 			Cause: fmt.Sprintf("change %s was not confirmed and cannot be reverted", id),
-			Next:  fmt.Sprintf("`eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id),
+			Next: fmt.Sprintf("`%s` shows the reason, `%s` keeps the change",
+				suggest.Command("eider confirm --undo %v", id), suggest.Command("eider confirm %v", id)),
 		})
 	}
 	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
 		l.add(codeChangePartlyUndone, Problem{
 			Kind: kindPartlyUndone, Change: id,
-			Cause: fmt.Sprintf("change %s was not confirmed and only partly undone, since others have changed %s", id, n.PartlyUndone[id]),
-			Next:  fmt.Sprintf("check these, then run `eider confirm %s`", id),
+			Cause: fmt.Sprintf("change %s was not confirmed and only partly undone; not reverted: %s", id, n.PartlyUndone[id]),
+			Next:  fmt.Sprintf("check these, then run `%s`", suggest.Command("eider confirm %v", id)),
 		})
 	}
 }
@@ -177,6 +183,8 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		addCount(codeZoneExpired, c.ExpiredZones, "secondary zones that have expired or were never transferred, and return SERVFAIL",
 			"restore their transfers; `eider zone list` shows the secondary zones")
 	}
+	addCount(codeZoneExpired, c.EmptyPrimaries, "zones that became primary before their first transfer, and return SERVFAIL",
+		"load their records, or delete them; `eider zone list` shows them as expired")
 	addCount(codeCatalogBlocked, c.BlockedCatalogs, "catalogs, or changes of their members, that are not applied",
 		"`eider zone show CATALOG` shows the reason")
 	addCount(codePoolLastGroup, c.PoolsInLastGroup, "pools with healthy addresses only in their last group", "`eider check` shows why")

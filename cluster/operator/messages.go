@@ -70,9 +70,12 @@ func Truncate(s string) string {
 // change.
 var obsoleteCommand = regexp.MustCompile("eider dnssec enable ([^`]+)")
 
-// CorrectedReason replaces nonexistent commands in the reason of a result. Below feature level 6,
-// nodes of all releases store the released text as part of the result, so it cannot be corrected.
+// CorrectedReason replaces wrong commands in the reason of a result. Below feature level 6, nodes of
+// all releases store the released text as part of the result, so it cannot be corrected there.
 func CorrectedReason(reason string) string {
+	if start, ok := strings.CutSuffix(reason, "`eider confirm` lists yours"); ok { // it would confirm them
+		return start + "`eider confirm --list` lists them"
+	}
 	if !strings.Contains(reason, "dnssec enable") {
 		return reason
 	}

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -227,8 +229,8 @@ func (k *Keeper) load() (*certificates, error) {
 	}
 	if s.pair, err = loadPair(f.Cert, f.Key); err != nil {
 		return nil, withHint(err,
-			fmt.Sprintf("run `eider certificate node %s` on the host with the CA key, then copy the certificate and key to this node",
-				k.o.Self.ID))
+			fmt.Sprintf("run `%s` on the host with the CA key, then copy the certificate and key to this node",
+				suggest.Command("eider certificate node %v", k.o.Self.ID)))
 	}
 	chain, err := parseChain(s.pair.Certificate)
 	if err != nil {
@@ -243,8 +245,8 @@ func (k *Keeper) load() (*certificates, error) {
 			return nil, fmt.Errorf("%s: %w", f.Cert, err)
 		}
 		if name != k.o.Self {
-			return nil, fmt.Errorf("%s is the certificate of %s, but this is %s; change cert_file, or run `eider certificate node %s`",
-				f.Cert, name, k.o.Self, k.o.Self.ID)
+			return nil, fmt.Errorf("%s is the certificate of %s, but this is %s; change cert_file, or run `%s`",
+				f.Cert, name, k.o.Self, suggest.Command("eider certificate node %v", k.o.Self.ID))
 		}
 	}
 	return s, nil

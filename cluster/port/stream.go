@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,6 +17,7 @@ type Stream struct {
 	accept chan net.Conn
 	ctx    context.Context
 	cancel context.CancelFunc
+	bulk   atomic.Uint64 // see BulkBytes
 
 	mu    sync.Mutex
 	conns map[*trackedConn]struct{}
@@ -65,7 +67,7 @@ func (s *Stream) deliver(c *trackedConn) bool {
 func (s *Stream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accept:
-		return c, nil
+		return &countingConn{Conn: c, bulk: &s.bulk}, nil
 	case <-s.ctx.Done():
 		return nil, net.ErrClosed
 	}
@@ -120,4 +122,31 @@ type trackedConn struct {
 func (c *trackedConn) Close() error {
 	c.once.Do(func() { c.onClose(c.Conn) })
 	return nil
+}
+
+// smallMessage exceeds the size of a heartbeat and of a packet, in bytes.
+const smallMessage = 10 << 10
+
+// BulkBytes returns a counter that grows while a large message or a snapshot arrives. Heartbeats do
+// not change it, nor do repeated attempts of which only the first packet arrives.
+func (s *Stream) BulkBytes() uint64 { return s.bulk.Load() }
+
+// countingConn counts the bytes of large requests.
+type countingConn struct {
+	net.Conn
+	bulk       *atomic.Uint64
+	unanswered atomic.Int64 // bytes read since the last response
+}
+
+func (c *countingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.unanswered.Add(int64(n)) > smallMessage {
+		c.bulk.Add(uint64(n))
+	}
+	return n, err
+}
+
+func (c *countingConn) Write(b []byte) (int, error) {
+	c.unanswered.Store(0)
+	return c.Conn.Write(b)
 }

@@ -38,14 +38,22 @@ func (c *cachedLog) IsMonotonic() bool {
 }
 
 func (c *cachedLog) GetLog(index uint64, log *raft.Log) error {
-	c.mu.RLock()
-	e := c.ring[index%cacheEntries]
-	c.mu.RUnlock()
-	if e != nil && e.Index == index {
-		*log = *e
+	if c.get(index, log) {
 		return nil
 	}
 	return c.LogStore.GetLog(index, log)
+}
+
+// get reads an entry from memory, and reports whether it is there.
+func (c *cachedLog) get(index uint64, log *raft.Log) bool {
+	c.mu.RLock()
+	e := c.ring[index%cacheEntries]
+	c.mu.RUnlock()
+	if e == nil || e.Index != index {
+		return false
+	}
+	*log = *e
+	return true
 }
 
 func (c *cachedLog) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Log{log}) }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/eider-dns/eider/store/disk"
 )
 
 // The commit hint contains the index up to which this node has applied its log. It is written
@@ -81,6 +83,8 @@ func readHintFile(dir string) (index uint64, log [16]byte) {
 
 // Read returns the index in the hint, or 0 if the hint does not belong to this log.
 func (h *Hint) Read() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	index, log := readHint(h.file)
 	if log != h.log {
 		return 0
@@ -141,6 +145,23 @@ func (h *Hint) Again() {
 	}
 }
 
+// Repair writes the file again if it was deleted or replaced. If that fails, the next call retries.
+func (h *Hint) Repair() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if disk.CheckPath(h.file, h.file.Name()) == nil {
+		return
+	}
+	f, err := os.OpenFile(h.file.Name(), os.O_CREATE|os.O_RDWR|os.O_TRUNC, 0o600)
+	if err != nil {
+		h.lastErr.Store(&err)
+		return
+	}
+	_ = h.file.Close() // nothing reads it anymore
+	h.file, h.written = f, 0
+	_ = h.write(h.wanted) // Trouble reports it
+}
+
 // Trouble returns the error of the last write if the hint is outdated, otherwise nil. It does not
 // wait for the disk.
 func (h *Hint) Trouble() error {
@@ -169,4 +190,10 @@ func (h *Hint) write(index uint64) error {
 	return nil
 }
 
-func (h *Hint) Close() error { return h.file.Close() }
+// Close closes the file. The zero Hint has none.
+func (h *Hint) Close() error {
+	if h.file == nil {
+		return nil
+	}
+	return h.file.Close()
+}

@@ -82,3 +82,26 @@ func TestHintOfReplacedLog(t *testing.T) {
 		t.Errorf("index %d, want 7", at)
 	}
 }
+
+func TestLostHintIsWrittenAgain(t *testing.T) {
+	for name, lose := range map[string]func(path string) error{
+		"deleted": os.Remove,
+		"replaced": func(path string) error {
+			must(t, os.Remove(path))
+			return os.WriteFile(path, make([]byte, 2*hintSize), 0o600)
+		},
+	} {
+		dir, logID := t.TempDir(), newID()
+		h, err := OpenHint(dir, logID)
+		must(t, err)
+		must(t, h.Write(7))
+		must(t, lose(filepath.Join(dir, HintFile)))
+		h.Repair()
+		repaired := CommittedBefore(dir, logID)
+		must(t, h.Write(8))
+		if next := CommittedBefore(dir, logID); repaired != 7 || next != 8 {
+			t.Errorf("%s: indexes %d and %d, want 7 and 8", name, repaired, next)
+		}
+		must(t, h.Close())
+	}
+}

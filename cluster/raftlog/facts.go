@@ -54,6 +54,20 @@ func (f *Facts) Short(dir string, durable uint64) error {
 // vote. It returns an error if an entry between the first and the last is missing. The content of
 // the entries is verified by Gap.
 func ReadFacts(dir string) (f Facts, err error) {
+	if f, err = readFileFacts(dir); err != nil || !f.InSegments {
+		return f, err
+	}
+	return f, f.readSegments(dir)
+}
+
+// IsFileIntact reports whether File in dir is undamaged, including both of its meta pages.
+func IsFileIntact(dir string) bool {
+	f, err := readFileFacts(dir)
+	return err == nil && !f.OneMeta
+}
+
+// readFileFacts is ReadFacts without the segments.
+func readFileFacts(dir string) (f Facts, err error) {
 	path := filepath.Join(dir, File)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0 {
@@ -71,10 +85,7 @@ func ReadFacts(dir string) (f Facts, err error) {
 		}
 		<-time.After(lockTimeout / 20) // another process may be shutting down
 	}
-	if err != nil || !f.InSegments {
-		return f, err
-	}
-	return f, f.readSegments(dir)
+	return f, err
 }
 
 // readSegments reads the entries that are stored in segments.

@@ -7,17 +7,16 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
-	bberrors "go.etcd.io/bbolt/errors"
 
 	"github.com/eider-dns/eider/cluster/raftlog/segments"
+	"github.com/eider-dns/eider/store/boltfile"
 )
 
 // ReadOnly is a log that is only read.
 type ReadOnly struct {
 	raft.LogStore
-	bolt     *raftboltdb.BoltStore
+	bolt     *boltStore
 	segments *segments.Log
 }
 
@@ -27,12 +26,8 @@ func OpenReadOnly(dir string) (*ReadOnly, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path:                    path,
-		BoltOptions:             &bbolt.Options{Timeout: lockTimeout, ReadOnly: true, NoFreelistSync: true},
-		MsgpackUseNewTimeFormat: true,
-	})
-	if errors.Is(err, bberrors.ErrTimeout) {
+	bolt, err := openBolt(dir, bbolt.Options{ReadOnly: true})
+	if errors.Is(err, boltfile.ErrLocked) {
 		return nil,
 			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
-
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // writeRetryDelay is the pause before a failed write of a term or vote is retried.
@@ -25,7 +23,7 @@ func (l *Store) Get(key []byte) ([]byte, error) { return get(l.bolt, key) }
 
 func (l *Store) GetUint64(key []byte) (uint64, error) { return getUint64(l.bolt, key) }
 
-func get(bolt *raftboltdb.BoltStore, key []byte) ([]byte, error) {
+func get(bolt *boltStore, key []byte) ([]byte, error) {
 	b, err := bolt.Get(key)
 	if err != nil {
 		return nil, err
@@ -33,7 +31,7 @@ func get(bolt *raftboltdb.BoltStore, key []byte) ([]byte, error) {
 	return verifyChecksum(key, b)
 }
 
-func getUint64(bolt *raftboltdb.BoltStore, key []byte) (uint64, error) {
+func getUint64(bolt *boltStore, key []byte) (uint64, error) {
 	b, err := get(bolt, key)
 	if err != nil {
 		return 0, err

@@ -59,7 +59,7 @@ func TestTermAndVoteChecksums(t *testing.T) {
 	if b, err := l.Get([]byte("LastVoteCand")); string(b) != "127.0.0.1:1" || err != nil {
 		t.Errorf("vote %q, %v", b, err)
 	}
-	if n, err := l.bolt.GetUint64([]byte(KeyCurrentTerm)); n != 7 || err != nil {
+	if n, err := l.bolt.store.GetUint64([]byte(KeyCurrentTerm)); n != 7 || err != nil {
 		t.Errorf("an older release reads term %d, %v", n, err)
 	}
 	raw, err := l.bolt.Get([]byte(KeyCurrentTerm))
@@ -72,7 +72,7 @@ func TestTermAndVoteChecksums(t *testing.T) {
 			t.Errorf("byte %d damaged: term %d", i, n)
 		}
 	}
-	must(t, l.bolt.SetUint64([]byte(KeyCurrentTerm), 6))
+	must(t, l.bolt.store.SetUint64([]byte(KeyCurrentTerm), 6))
 	if n, err := l.GetUint64([]byte(KeyCurrentTerm)); n != 6 || err != nil {
 		t.Errorf("value of an older release: %d, %v", n, err)
 	}

@@ -67,7 +67,7 @@ func decodeTag(b []byte) (t storageTag, found bool, err error) {
 		true, nil
 }
 
-func readTag(bolt *raftboltdb.BoltStore) (storageTag, bool, error) {
+func readTag(bolt *boltStore) (storageTag, bool, error) {
 	b, err := bolt.Get(keyLogID)
 	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() {
 		return storageTag{}, false, fmt.Errorf("read the ID of the log: %w", err)

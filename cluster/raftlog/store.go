@@ -20,12 +20,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
-	bberrors "go.etcd.io/bbolt/errors"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog/segments"
+	"github.com/eider-dns/eider/store/boltfile"
 )
 
 const (
@@ -71,7 +70,7 @@ type Store struct {
 	raft.LogStore // cache in front of entries
 	options       Options
 	entries       raft.LogStore
-	bolt          *raftboltdb.BoltStore
+	bolt          *boltStore
 	meta          interface{ Set(key, val []byte) error } // bolt, for everything except entries
 	segments      *segments.Log                           // nil: the entries are in bolt
 	ctx           context.Context                         // ends retries when the Raft instance is closed
@@ -101,6 +100,9 @@ type Store struct {
 	end     atomic.Pointer[End]
 	toApply atomic.Uint64
 
+	terms    termList
+	deleteMu sync.Mutex // held from the deletion of a suffix until first and end reflect it
+
 	tagMu sync.Mutex // protects tag while Raft is running
 	tag   storageTag // as stored in bolt
 }
@@ -108,29 +110,25 @@ type Store struct {
 // Open opens or creates the log in a directory. ctx ends when the Raft instance is closed.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	path := filepath.Join(o.Dir, File)
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: path,
-		BoltOptions: &bbolt.Options{
-			Timeout:         lockTimeout,
-			NoFreelistSync:  true,                  // the free list would be written with each append
-			FreelistType:    bbolt.FreelistMapType, // the array type is ten times slower after truncation
-			InitialMmapSize: initialMmapSize,
-		},
-		MsgpackUseNewTimeFormat: true,
+	bolt, err := openBolt(o.Dir, bbolt.Options{
+		FreelistType:    bbolt.FreelistMapType, // the array type is ten times slower after truncation
+		InitialMmapSize: boltfile.MapSize(initialMmapSize),
 	})
-	if errors.Is(err, bberrors.ErrTimeout) {
+	if errors.Is(err, boltfile.ErrLocked) {
 		return nil, fmt.Errorf("open the log %s: in use by another process; is this node already running?", path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open the log %s: %w", path, err)
 	}
 	l := &Store{options: o, bolt: bolt, meta: bolt, ctx: ctx, Failed: make(chan error, 1)}
+	bolt.onDamage = l.reportFailure
 	if err := l.openEntries(); err != nil {
 		if l.segments != nil {
 			err = errors.Join(err, l.segments.Close())
 		}
 		return nil, errors.Join(fmt.Errorf("open the log %s: %w", path, err), bolt.Close())
 	}
+	l.loadTerms()
 	return l, nil
 }
 
@@ -165,8 +163,11 @@ func (l *Store) Mark(boot, prior [16]byte) error {
 }
 
 // Close stores the extent of the segments, so that the next start detects missing ones, and closes
-// the files.
+// the files. l may be nil.
 func (l *Store) Close() error {
+	if l == nil {
+		return nil
+	}
 	if l.segments == nil {
 		return l.bolt.Close()
 	}
@@ -212,6 +213,7 @@ func (l *Store) StoreLogs(entries []*raft.Log) error {
 		l.reportFailure(fmt.Errorf("append to the log: %w", err))
 		return err
 	}
+	l.addTerms(entries)
 	n := 0
 	for _, e := range entries {
 		n += len(e.Data)

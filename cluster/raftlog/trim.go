@@ -25,6 +25,13 @@ func (l *Store) DeleteRange(low, high uint64) error {
 		return err
 	}
 	if high >= last {
+		l.deleteMu.Lock()
+		defer l.deleteMu.Unlock()
+		if low > first {
+			l.terms.keepUpTo(low - 1)
+		} else {
+			l.terms.keepUpTo(0)
+		}
 		err := l.timeWrite(func() error { return l.deleteEntries(low, high) })
 		if err == nil {
 			err = l.LookAtEnds()
@@ -45,15 +52,18 @@ func (l *Store) DropPrefix(high uint64) error {
 	}
 	entries := last - low + 1
 	high = min(high, last-1)
+	if low <= high {
+		l.KeepTerms(l.Terms(high))
+	}
 	for low <= high {
 		batchEnd := min(low+deleteBatch-1, high) // in segments, this removes files with a sync for each; appends only wait for one batch
+		l.first.Store(batchEnd + 1)              // first, so that ReadEntry does not miss these entries
 		if err := l.LogStore.DeleteRange(low, batchEnd); err != nil {
 			return fmt.Errorf("delete the beginning of the log: %w", err)
 		}
 		size := l.size.Load()
 		l.size.Add(-size * int64(batchEnd-low+1) / int64(entries))
 		low = batchEnd + 1
-		l.first.Store(low)
 		if l.ctx.Err() != nil {
 			return nil // the next snapshot deletes the rest
 		}

@@ -14,13 +14,30 @@ import (
 
 // VerifyEntry verifies the checksum of an entry that was read from disk, so that damaged entries are
 // neither sent to other nodes nor passed to Raft.
-func VerifyEntry(e *raft.Log) error {
-	if e.Type != raft.LogCommand {
-		return nil
+func VerifyEntry(e *raft.Log) (err error) {
+	switch e.Type {
+	case raft.LogCommand:
+		_, err = record.DecodeEntry(e.Data)
+	case raft.LogConfiguration:
+		err = checkConfiguration(e.Data)
+	case raft.LogNoop, raft.LogBarrier:
+	default: // Raft would panic
+		err = fmt.Errorf("unknown type %d", e.Type)
 	}
-	if _, err := record.DecodeEntry(e.Data); err != nil {
+	if err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
+	return nil
+}
+
+// checkConfiguration returns an error if Raft panics when it decodes a configuration.
+func checkConfiguration(encoded []byte) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("invalid Raft configuration: %v", p)
+		}
+	}()
+	raft.DecodeConfiguration(encoded)
 	return nil
 }
 
@@ -69,7 +86,7 @@ func (l *Store) snapshotTerm(index uint64) uint64 {
 // findGap implements Gap. term is that of the entry at after, or 0 if it is unknown. If an entry is
 // damaged, missing is its index. size is the size of the entries read. Terms must not decrease or
 // exceed the node's own term (Raft section 5.1); the file has no other protection for them.
-func findGap(logs raft.LogStore, bolt *raftboltdb.BoltStore, after, term uint64) (missing uint64, size int64, err error) {
+func findGap(logs raft.LogStore, bolt *boltStore, after, term uint64) (missing uint64, size int64, err error) {
 	last, err := logs.LastIndex()
 	if err != nil {
 		return 0, 0, err
@@ -123,6 +140,7 @@ func (l *Store) DropDamaged(durable uint64) error {
 		return nil
 	}
 	l.options.Log.Error("removed the log up to a damaged entry that the checkpoint includes", slog.Uint64("index", bad))
+	defer l.loadTerms()
 	return l.deleteEntries(first, bad)
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The state machine does not see the entries of linearizable reads, so OnCommit does not report
-// them. Followers learn of their commit from the next message, but never beyond its last entry.
-func TestPipelineAnnouncesCommitsOfReads(t *testing.T) {
+// The state machine does not see barriers, so OnCommit does not report them. Followers learn of
+// their commit from the next message, but never beyond its last entry.
+func TestPipelineAnnouncesCommitsOfBarriers(t *testing.T) {
 	f := &follower{
 		term: 2, match: 50, sent: 50, pipeline: &appendPipeline{connected: true}, resp: raft.AppendEntriesResponse{Success: true},
 	}

@@ -80,6 +80,9 @@ func (t *Transport) sendHeartbeat(
 	sent := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, &args, &resp)
 	t.recordExchange(id, sent, err)
+	if err == nil {
+		t.confirmations.record(id, args.Term, sent, &resp)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	state.inFlight--

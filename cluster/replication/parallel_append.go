@@ -120,8 +120,8 @@ func (n *CommitNotifier) setCommitIndex(f *follower, m *raft.AppendEntriesReques
 	if n.term == m.Term { // the library announces commits of earlier terms
 		m.LeaderCommitIndex = max(m.LeaderCommitIndex, n.index)
 	}
-	// n.index omits the entries of linearizable reads. A follower that does not learn of their commit
-	// takes no snapshot, and no node can trim its log.
+	// n.index omits entries that the state machine does not see. A follower that does not learn of
+	// their commit takes no snapshot of them.
 	m.LeaderCommitIndex = min(max(m.LeaderCommitIndex, f.leaderCommit), endIndex(m))
 	if len(m.Entries) == 0 && f.notifiedCommit >= m.LeaderCommitIndex {
 		return false
@@ -140,6 +140,7 @@ func (n *CommitNotifier) recordResponse(id raft.ServerID, f *follower, future ra
 	if err != nil {
 		return false
 	}
+	n.trans.confirmations.record(id, m.Term, future.Start(), resp)
 	if !resp.Success || resp.Term > m.Term {
 		n.recordRejected(id, m.Term)
 		return false

@@ -90,9 +90,15 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 			return nil, ctx.Err()
 		}
 	}
-	var args raft.InstallSnapshotRequest
-	if err := json.Unmarshal(message, &args); err != nil {
+	var offer snapshotOffer
+	if err := json.Unmarshal(message, &offer); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidPiece, err)
+	}
+	args := offer.InstallSnapshotRequest
+	if t.CheckSnapshot != nil {
+		if err := t.CheckSnapshot(offer.Terms.WithSnapshot(args.LastLogIndex, args.LastLogTerm)); err != nil {
+			return nil, err
+		}
 	}
 	receiver := newSnapshotReceiver(t.ctx, snapshotID, args.Size)
 	t.receiver = receiver

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
@@ -37,10 +38,16 @@ const (
 
 // Operations of Options.CallSnapshot. The payload is op[1] id[16], followed by:
 const (
-	opBegin byte = iota // Raft's message as JSON; the response is the number of bytes received so far[8]
+	opBegin byte = iota // snapshotOffer as JSON; the response is the number of bytes received so far[8]
 	opPiece             // offset[8] data; the response is empty
 	opEnd               // nothing; the response, after the snapshot is installed, is that of Raft as JSON
 )
+
+// snapshotOffer describes a snapshot. Older releases neither send nor read Terms.
+type snapshotOffer struct {
+	raft.InstallSnapshotRequest
+	Terms progress.Terms `json:",omitempty"`
+}
 
 // snapshotPiece is a piece that is in flight or must be sent again.
 type snapshotPiece struct {
@@ -54,6 +61,7 @@ type snapshotPiece struct {
 type snapshotSender struct {
 	call   func(ctx context.Context, op byte, payload []byte) ([]byte, error)
 	args   *raft.InstallSnapshotRequest
+	terms  progress.Terms
 	data   io.Reader
 	read   int64           // number of bytes read from data
 	pieces []snapshotPiece // pieces read from data, starting with the first unacknowledged one; the data of acknowledged pieces is nil
@@ -102,6 +110,9 @@ func (t *Transport) sendSnapshot(
 			return t.CallSnapshot(ctx, target, append(request, payload...))
 		},
 	}
+	if t.Terms != nil {
+		s.terms = t.Terms(args.LastLogIndex)
+	}
 	var remote port.RemoteError
 	for lastProgress := time.Now(); ; {
 		readBefore := s.read
@@ -134,7 +145,7 @@ func (t *Transport) sendSnapshot(
 func (s *snapshotSender) sendOnce(ctx context.Context, resp *raft.InstallSnapshotResponse) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	message, err := json.Marshal(s.args)
+	message, err := json.Marshal(snapshotOffer{*s.args, s.terms})
 	if err != nil {
 		return err
 	}

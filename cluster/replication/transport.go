@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
@@ -52,6 +54,11 @@ type Options struct {
 	Followers     func() []raft.Server                     // returns the other nodes if this one is the leader; may be nil
 	Applied       func() uint64                            // returns the index that Raft has applied
 
+	// Terms returns the terms of the entries up to an index, which are sent with a snapshot.
+	// CheckSnapshot gets them, and may refuse the snapshot. Both may be nil.
+	Terms         func(index uint64) progress.Terms
+	CheckSnapshot func(progress.Terms) error
+
 	// CallSnapshot passes a payload to Transport.ReceiveSnapshot of another node. If it is nil, the
 	// library sends each snapshot as a single message.
 	CallSnapshot func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error)
@@ -75,6 +82,7 @@ type Transport struct {
 	receiver   *snapshotReceiver // latest snapshot received in pieces
 
 	heartbeatInterval time.Duration // interval of heartbeats to distant nodes
+	confirmations     termConfirmations
 
 	mu           sync.Mutex
 	lastExchange map[raft.ServerID]exchange
@@ -168,6 +176,9 @@ func (t *Transport) AppendEntries(
 		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
 	t.recordExchange(id, sent, err)
+	if err == nil {
+		t.confirmations.record(id, args.Term, sent, resp)
+	}
 	switch {
 	case err == nil && resp.Success:
 		t.Notifier.recordAppended(id, target, args, sent)
@@ -308,21 +319,44 @@ func (t *Transport) HasLease(c raft.Configuration) bool {
 	})
 }
 
+// QuorumContact returns the latest time since which a majority of the voters, including this node,
+// has responded.
+func (t *Transport) QuorumContact(servers []raft.Server) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	heard := []time.Time{time.Now()}
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter && s.ID != t.config.LocalID {
+			heard = append(heard, t.lastExchange[s.ID].heard)
+		}
+	}
+	slices.SortFunc(heard, time.Time.Compare)
+	return heard[(len(heard)-1)/2]
+}
+
 // hasQuorum reports whether a majority of the voters, including self, responded to the latest
 // message within the time that inTime checks. An idle leader sends a message to each voter every
 // tenth to fifth of the heartbeat timeout, so that failed nodes are detected quickly.
 func (t *Transport) hasQuorum(c raft.Configuration, self raft.ServerID, inTime func(raft.ServerID, exchange) bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	voters, answered := 0, 0
+	return isMajority(c, func(id raft.ServerID) bool {
+		exchange := t.lastExchange[id]
+		return id == self || exchange.ok && inTime(id, exchange)
+	})
+}
+
+// isMajority reports whether more than half of the voters count.
+func isMajority(c raft.Configuration, counts func(raft.ServerID) bool) bool {
+	voters, counted := 0, 0
 	for _, s := range c.Servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		if exchange := t.lastExchange[s.ID]; s.ID == self || exchange.ok && inTime(s.ID, exchange) {
-			answered++
+		if counts(s.ID) {
+			counted++
 		}
 	}
-	return answered > voters/2
+	return counted > voters/2
 }

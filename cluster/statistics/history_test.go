@@ -73,3 +73,15 @@ func TestStatisticsSurviveARestartAndADamagedFile(t *testing.T) {
 		}
 	}
 }
+
+func TestQuietNodesSaveRarely(t *testing.T) {
+	for _, tt := range []struct {
+		elapsed   time.Duration
+		responses uint64
+		want      bool
+	}{{time.Minute, 1e6, false}, {5 * time.Minute, 1e6, true}, {59 * time.Minute, 100, false}, {time.Hour, 0, true}} {
+		if got := isSaveDue(tt.elapsed, tt.responses); got != tt.want {
+			t.Errorf("%d responses in %v: %v", tt.responses, tt.elapsed, got)
+		}
+	}
+}

@@ -22,7 +22,16 @@ const (
 	sampleInterval = 10 * time.Second
 	// saveInterval is the time between writes of the file, and thus the most that a crash loses.
 	saveInterval = 5 * time.Minute
+	// With fewer than quietResponses to save, quietSaveInterval applies instead. The file grows for a
+	// month and is written as a whole, which wears out flash memory.
+	quietResponses    = 10_000
+	quietSaveInterval = time.Hour
 )
+
+// isSaveDue reports whether to write the file, given the time and the responses since the last write.
+func isSaveDue(elapsed time.Duration, responses uint64) bool {
+	return elapsed >= quietSaveInterval || elapsed >= saveInterval && responses >= quietResponses
+}
 
 // Recorder samples the counters of a node. Its methods are safe for concurrent use.
 type Recorder struct {
@@ -78,31 +87,33 @@ func (r *Recorder) run() {
 	defer close(r.stopped)
 	tick := scheduling.NewTicker(sampleInterval)
 	defer tick.Stop()
-	lastSave, hasFailed := time.Now(), false
+	lastSave, savedTotal, hasFailed := time.Now(), uint64(0), false
 	for isRunning := true; isRunning; {
 		select {
 		case <-r.stop:
 			isRunning = false
 		case <-tick.C:
 		}
-		r.sample()
-		if isRunning && time.Since(lastSave) < saveInterval {
+		total := r.sample()
+		if isRunning && !isSaveDue(time.Since(lastSave), total-savedTotal) {
 			continue
 		}
 		err := r.save()
 		if err != nil && !hasFailed {
 			r.log.Warn("failed to write the query statistics", slog.String("file", r.path), slog.Any("err", err))
 		}
-		lastSave, hasFailed = time.Now(), err != nil
+		lastSave, savedTotal, hasFailed = time.Now(), total, err != nil
 	}
 }
 
-func (r *Recorder) sample() {
+// sample reads the counters, and returns the number of responses since the start.
+func (r *Recorder) sample() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now, counts := time.Now(), r.counters()
 	r.history.add(now, now.Sub(r.lastTime), &r.last, &counts)
 	r.last, r.lastTime = counts, now
+	return counts.Total()
 }
 
 func (r *Recorder) save() error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // invitationLifetime is the validity of an invitation link.
@@ -195,7 +196,8 @@ func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 	secret := created.renewInvitation(now)
 	res, err := userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
 		if _, _, ok := userList.Lookup(&s.index, e, name); ok {
-			return fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
+			return fmt.Errorf("the user %q already exists; `%s` lets them set a new password",
+				name, suggest.Command("eider user reset %v", name))
 		}
 		userList.Add(e, created)
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 var viewList = slots.Declare(slots.List[record.ClientView]{
@@ -216,8 +217,8 @@ func RemoveClientView(view operator.Reader, name string) (record.Change, error) 
 		return record.Change{}, err
 	}
 	if len(ListViewRecords(view, name, 2)) > 0 {
-		return record.Change{}, fmt.Errorf("view %s still has records; `eider view list %[1]s` lists them, "+
-			"`eider record remove` removes them", name)
+		return record.Change{}, fmt.Errorf("view %s still has records; `%s` lists them, `eider record remove` removes them",
+			name, suggest.Command("eider view list %v", name))
 	}
 	return edit.Change()
 }

@@ -303,13 +303,8 @@ func IsCopied(n record.ZoneSetting) bool { return settingOf(n).restore == copied
 // not support. It leaves levels up to 6 to record.Change.AtLevel, which derives them from the ops.
 func CheckLevel(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
-		op := &c.Ops[i]
-		if op.Kind != record.OpZoneSetting || len(op.Data) == 0 {
-			continue
-		}
-		s := settingOf(op.Type)
-		required := max(s.level, s.valueLevels[string(op.Data[0])])
-		if required < record.FirstStatedLevel {
+		key, required := RequiredLevel(&c.Ops[i])
+		if required == 0 {
 			continue
 		}
 		v := view()
@@ -317,8 +312,22 @@ func CheckLevel(view func() *store.View, c *record.Change) error {
 		v.Close()
 		if level < required {
 			return fmt.Errorf("cannot set %s: this value needs feature level %d; upgrade all nodes, and run `eider cluster upgrade finish`",
-				s.key, required)
+				key, required)
 		}
 	}
 	return nil
+}
+
+// RequiredLevel returns the key of the setting that op sets, and the feature level that its value
+// requires. The level is 0 for other ops, and if the encoding of the op implies it.
+func RequiredLevel(op *record.Op) (key string, level uint16) {
+	if op.Kind != record.OpZoneSetting || len(op.Data) == 0 {
+		return "", 0
+	}
+	s := settingOf(op.Type)
+	level = max(s.level, s.valueLevels[string(op.Data[0])])
+	if level < record.FirstStatedLevel {
+		return s.key, 0
+	}
+	return s.key, level
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
 )
@@ -66,8 +67,8 @@ func (r *loadRun) checkSOA(src Source, sum zonefile.Summary) error {
 // NoSOA returns the error for a file that would replace a zone, but contains only some of its
 // records.
 func NoSOA(path string, apex record.Name) error {
-	return fmt.Errorf("%s: no SOA record: the file would replace the whole zone %s; to add its records, use: eider record add -f %s",
-		path, apex, path)
+	return fmt.Errorf("%s: no SOA record: the file would replace the whole zone %s; to add its records, use: %s",
+		path, apex, suggest.Command("eider record add -f=%v", path))
 }
 
 // nameChecker warns about names that other servers reject: a CNAME next to other data, which a

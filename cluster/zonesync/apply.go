@@ -243,7 +243,7 @@ func (u *update) outcome() Result {
 		out.Reason = "refused: " + res.Reason
 	default:
 		out.Status, out.Index, out.Serial = res.Status.String(), res.Index, u.zone.Serial
-		if res.Reason != record.NewReason(record.ReasonNoteSerial).Error() { // the serial of the file is never used
+		if !res.HasSerialNote() { // the serial of the file is never used
 			out.Reason = res.Reason
 		}
 		for _, z := range res.Zones {

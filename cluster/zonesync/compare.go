@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -21,6 +22,7 @@ type comparison struct {
 	heldByOthers map[string]int  // number of wanted records that exist but are not managed, by describeClaim
 	skipped      draft.RecordSet // records whose lines are skipped
 	skippedSets  nameIndex       // RRsets that are skipped as a whole
+	hasSkipped   bool            // a note names a line or a TTL of the file that is not applied
 	notes        []string
 	unowned      int // number of records without an owner that stay in RRsets of the file
 }
@@ -47,8 +49,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 	plan := c.plan
 	if c.zone.Secondary {
 		plan.Conflicts = []string{
-			fmt.Sprintf("the zone is a secondary zone; remove its file, or make it a primary zone: eider zone set %s primaries=",
-				plan.Apex),
+			fmt.Sprintf("the zone is a secondary zone; remove its file, or make it a primary zone: %s",
+				suggest.Command("eider zone set %v primaries=", plan.Apex)),
 		}
 		return
 	}
@@ -104,7 +106,7 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 		if len(change.Others) > 0 {
 			holder = describeClaim(change.Others[0])
 		}
-		c.notef("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
+		c.skipf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
 			change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, holder)
 	}
 	for _, other := range change.Others {

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // checkUndoable returns an error if the updates need confirmation, and the cluster could not undo
@@ -84,8 +84,8 @@ func (t *trialTracker) Propose(ctx context.Context, changes []record.Change) ([]
 // withTrials returns the outcome of u with the IDs of all its pending changes.
 func (t *trialTracker) withTrials(u *update, out Result) Result {
 	ids := t.ids[u.plan.Apex.Lower()]
-	note := fmt.Sprintf("%s will be undone after %s without a confirmation: eider confirm %s",
-		operator.Count(len(ids), "change"), u.options.Confirm, strings.Join(ids, " "))
+	note := fmt.Sprintf("%s will be undone after %s without a confirmation: %s",
+		operator.Count(len(ids), "change"), u.options.Confirm, suggest.Command("eider confirm %v", ids))
 	switch {
 	case len(ids) == 0:
 	case out.Status == StatusError:

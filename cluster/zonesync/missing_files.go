@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // addZonesWithoutFile adds a note for each zone that has permanent records of the plan's owner, but
@@ -22,9 +23,9 @@ func (s *Syncer) addZonesWithoutFile(ctx context.Context, plan *Plan, paths map[
 			if _, hasFile := paths[apex.Lower()]; hasFile || count.Owner != plan.Owner || permanent == 0 {
 				continue
 			}
-			note := fmt.Sprintf("the zone has %s of the owner %q; "+
-				"restore its file, delete the zone, or run: eider owner release --zone %s --from %s",
-				operator.Count(permanent, "record"), plan.Owner, apex, plan.Owner)
+			note := fmt.Sprintf("the zone has %s of the owner %q; restore its file, delete the zone, or run: %s",
+				operator.Count(permanent, "record"), plan.Owner,
+				suggest.Command("eider owner release --zone=%v --from=%v", apex, plan.Owner))
 			plan.Zones = append(plan.Zones, &ZonePlan{Apex: apex, Notes: []string{note}})
 			plan.Unresolved++
 		}

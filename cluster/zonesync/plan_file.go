@@ -31,7 +31,8 @@ type planJSON struct {
 
 type summaryJSON struct {
 	Counts
-	InSync int `json:"in_sync"`
+	InSync  int `json:"in_sync"`
+	Skipped int `json:"skipped,omitempty"`
 }
 
 type zoneJSON struct {
@@ -65,7 +66,8 @@ type otherJSON struct {
 
 // WriteJSON writes the plan as one line of JSON, with the results of applying it, if any.
 func (p *Plan) WriteJSON(w io.Writer, results []Result) error {
-	out := planJSON{Version: planVersion, Owner: p.Owner, Summary: summaryJSON{p.Count(), p.InSync}, Zones: []zoneJSON{}, Results: results}
+	summary := summaryJSON{p.Count(), p.InSync, p.Skipped}
+	out := planJSON{Version: planVersion, Owner: p.Owner, Summary: summary, Zones: []zoneJSON{}, Results: results}
 	for _, z := range p.Zones {
 		zone := zoneJSON{
 			Zone:      z.Apex.String(),
@@ -146,7 +148,7 @@ func ReadPlan(r io.Reader) (*Plan, error) {
 	case in.Version != planVersion || dec.More():
 		return nil, errors.New("invalid plan; create one with --out")
 	}
-	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync}
+	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync, Skipped: in.Summary.Skipped}
 	if id, err := operator.ParseOwner(string(in.Owner)); in.Owner != "" && (err != nil || id != in.Owner || id == operator.OwnerSelf) {
 		return nil, fmt.Errorf("invalid plan: invalid owner %.80q", in.Owner)
 	}

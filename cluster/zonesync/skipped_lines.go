@@ -23,7 +23,8 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 		rr := &marked[i]
 		claim := record.Claim{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
 		isOwn := claim.Owner == c.owner && claim.Expires == 0
-		if isOwn || !record.Claimable(rr.Type, rr.Owner.Equal(c.plan.Apex)) {
+		isComment := rr.Mark.WholeRRset && c.replacesManaged(rr.Owner, rr.Type) // a user may have written "; owner=alice"
+		if isOwn || isComment || !record.Claimable(rr.Type, rr.Owner.Equal(c.plan.Apex)) {
 			continue
 		}
 		c.skipped.Add(rr.Owner, rr.Type, rr.Data)
@@ -33,9 +34,37 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 		byHolder[describeClaim(claim)] = append(byHolder[describeClaim(claim)], rr)
 	}
 	for holder, list := range byHolder { // compareFile sorts the notes
-		c.notef("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
+		c.skipf("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
 			operator.Count(len(list), "line"), holder, list[0].Line, list[0].Owner, zonefile.TypeString(list[0].Type))
 	}
+}
+
+// replacesManaged reports whether an RRset of the file takes the place of existing records, and the
+// sync manages all of them: those of the same type, and those that cannot exist next to it.
+func (c *comparison) replacesManaged(name record.Name, t record.Type) (replaces bool) {
+	sets := c.zone.names[name.Lower()]
+	for _, set := range sets {
+		isReplaced := set.Type == t || !sets.has(t) && excludeEachOther(t, set.Type)
+		if !isReplaced {
+			continue
+		}
+		for _, data := range set.Data {
+			if set.isGenerated(data) && set.Type != t {
+				continue
+			}
+			if !c.manages(&set, data) {
+				return false
+			}
+			replaces = true
+		}
+	}
+	return replaces
+}
+
+// skipf adds a note about a part of the file that the sync does not apply.
+func (c *comparison) skipf(format string, args ...any) {
+	c.notef(format, args...)
+	c.hasSkipped = true
 }
 
 // isSealed reports whether the zone gets the signatures or the digest of a file, which are only
@@ -87,7 +116,7 @@ func (c *comparison) withoutDisabled(want *record.RRset) [][]byte {
 	return slices.DeleteFunc(slices.Clone(want.Data), func(data []byte) bool {
 		isDisabled := record.HasRData(want.Type, disabled, data)
 		if isDisabled {
-			c.notef("%s is disabled, and stays so", describeRecord(want.Owner, want.Type, data))
+			c.skipf("%s is disabled, and stays so", describeRecord(want.Owner, want.Type, data))
 		}
 		return isDisabled
 	})

@@ -91,7 +91,9 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 		c.skipMarked(f.Content, f.Marked())
 		c.compareFile(f.Content)
 		plan.Unresolved += c.unowned
-		if len(z.Changes)+len(z.Conflicts) == 0 {
+		if c.hasSkipped {
+			plan.Skipped++
+		} else if len(z.Changes)+len(z.Conflicts) == 0 {
 			plan.InSync++
 		}
 		if len(z.Changes)+len(z.Conflicts)+len(z.Notes) > 0 {

@@ -13,7 +13,7 @@ var (
 		"answer")
 	checksDesc        = desc("checks_total", "Health checks by this node: up, down, or blind if the check could not run.", "outcome")
 	checksDisputeDesc = desc("checks_disputed",
-		"Addresses whose state on some node differs from the agreed one, as seen by the leader; 0 on other nodes.")
+		"Addresses that some nodes reach and others do not, as seen by the leader; 0 on other nodes.")
 	checksPausedDesc = desc("checks_paused", "1 while health checks cannot update pools because there is no leader.")
 	poolOutdatedDesc = desc("pool_names_outdated",
 		"Names that keep their previous addresses because updates from their POOL or ALIAS are refused, as seen by the leader; "+

@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/nameserver/httppanic"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -156,7 +157,8 @@ func Handler(sources Sources, ready Ready) http.Handler {
 	})
 	mux.HandleFunc(admin.ProfilePath, func(w http.ResponseWriter, _ *http.Request) {
 		writeText(w, http.StatusNotFound,
-			"profiles are served at the admin socket and at operator_loc: eider api "+admin.ProfilePath+"heap > heap.pprof")
+			"profiles are served at the admin socket and at operator_loc: "+
+				suggest.Command("eider api %v > heap.pprof", admin.ProfilePath+"heap"))
 	})
 	return mux
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/eider-dns/eider/checkpoint"
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -52,11 +53,13 @@ type Sources struct {
 	Leases     func() leases.Stats
 	Aliases    func() []alias.Target
 	Reverse    func() reverse.Stats
+	LogDropped func() uint64 // number of log lines
 
 	State   func() (checkpoint.Stats, bool)
 	Taps    func() (dnstap.Stats, bool)                 // of dnstap, if enabled
 	Backups func() (last int64, failed uint64, ok bool) // of scheduled backups: Unix time of the newest one and number of failures
 	Port    func() (PortStats, bool)                    // of the cluster port, once it is open
+	Writes  func() cluster.Latencies
 	Version string
 	Commit  string
 	Go      string
@@ -102,6 +105,8 @@ var (
 	tcpOpenDesc = desc("dns_tcp_connections", "Open TCP connections.")
 	tcpDesc     = desc("dns_tcp_connections_total", "TCP connections by event.", "event")
 
+	logDroppedDesc = desc("log_dropped_lines_total", "Log lines that were dropped because standard error was not read.")
+
 	tlsOpenDesc = desc("dns_tls_connections", "Open TLS connections, including unfinished handshakes.")
 	tlsDesc     = desc("dns_tls_connections_total", "TLS connections by event; failed: the handshake failed.", "event")
 
@@ -135,7 +140,7 @@ var (
 	checkpointedDesc      = desc("checkpointed_index", "Index of the last log entry that is durable in the store.")
 	logFirstDesc          = desc("raft_log_first_index", "Index of the oldest entry in the log.")
 	logLastDesc           = desc("raft_log_last_index", "Index of the newest entry in the log.")
-	stalenessDesc         = desc("staleness_seconds", "Time since the last contact with a leader; 0 on the leader, -1 if never.")
+	stalenessDesc         = desc("staleness_seconds", "Time since the node last had all committed changes; -1 if never.")
 	staleDesc             = desc("stale", "1 while the data of the node or of a zone is older than stale_limit.")
 	zonesDesc             = desc("zones", "Zones served by this node.")
 	incompatibleZonesDesc = desc("zones_unfit",
@@ -143,6 +148,9 @@ var (
 	deletedDesc       = desc("deleted_zones", "Deleted zones that can be restored (limits.deleted_for).")
 	retainedBytesDesc = desc("kept_bytes", "Memory used by deleted zones and replaced content (limits.deleted_memory).")
 	answeringDesc     = desc("answering_since_seconds", "Unix time at which this node started to answer queries; 0 before that.")
+
+	syncTimeDesc   = desc("raft_sync_duration_seconds", "Time to append entries to the log of this node and sync them.")
+	commitTimeDesc = desc("raft_commit_duration_seconds", "Time from proposing a log entry to applying it; measured by the leader.")
 
 	entriesDesc     = desc("apply_entries_total", "Log entries applied.")
 	changesDesc     = desc("apply_changes_total", "Changes applied, including refused ones.")
@@ -168,13 +176,14 @@ var (
 	buildDesc     = desc("build_info", "Always 1; the labels contain the version.", "version", "commit", "go")
 	allDescs      = []*prometheus.Desc{
 		repliesDesc, droppedDesc, truncatedDesc, rateLimitedDesc, cookiesDesc, kernelDesc, blockedPrefixesDesc, xdpQueuesDesc, xdpDesc,
-		workersDesc, updatesDesc, panicsDesc, latencyDesc, tcpOpenDesc, tcpDesc, tlsOpenDesc, tlsDesc, quicOpenDesc,
+		workersDesc, updatesDesc, panicsDesc, latencyDesc, tcpOpenDesc, tcpDesc, tlsOpenDesc, tlsDesc, quicOpenDesc, logDroppedDesc,
 		quicDesc, httpsOpenDesc, httpsDesc, leaderDesc, leaderKnownDesc, roleDesc, voterDesc, membersDesc, epochDesc,
 		upgradeDesc, delayedFeaturesDesc, termDesc, commitDesc, divergedDesc, excludedDesc, diskErrorsDesc, configDesc,
 		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, zonesDesc,
 		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
 		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
 		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc, problemsDesc,
+		syncTimeDesc, commitTimeDesc,
 	}
 	raftRoles = []string{"leader", "follower", "candidate", "starting"}
 )
@@ -243,6 +252,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if c.sources.Status != nil {
 		metrics.status(c.sources.Status())
 	}
+	if c.sources.Writes != nil {
+		l := c.sources.Writes()
+		ch <- prometheus.MustNewConstHistogram(syncTimeDesc, l.Sync.Count, l.Sync.Sum.Seconds(), l.Sync.Buckets())
+		ch <- prometheus.MustNewConstHistogram(commitTimeDesc, l.Commit.Count, l.Commit.Sum.Seconds(), l.Commit.Buckets())
+	}
 	if c.sources.Problems != nil {
 		metrics.problems(c.sources.Problems())
 	}
@@ -256,6 +270,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			metrics.gauge(dnstapUpDesc, boolValue(st.Connected))
 			metrics.counter(dnstapSentDesc, float64(st.Sent))
 		}
+	}
+	if c.sources.LogDropped != nil {
+		metrics.counter(logDroppedDesc, float64(c.sources.LogDropped()))
 	}
 	if c.sources.Backups != nil {
 		if last, failed, ok := c.sources.Backups(); ok {

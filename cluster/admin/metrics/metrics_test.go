@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/checkpoint"
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver"
 )
@@ -56,6 +57,11 @@ func sources() Sources {
 			return checkpoint.Stats{
 				Entries: 11, Changes: 12, Refused: 1, Folds: 6, FoldTime: 1500 * time.Millisecond, Unfolded: 4, SnapshotsIn: 1,
 			}, true
+		},
+		Writes: func() (l cluster.Latencies) {
+			l.Sync.Add(3 * time.Millisecond)
+			l.Commit.Add(time.Minute)
+			return l
 		},
 		Version: "1.2.3", Commit: "abc", Go: "go1.26",
 	}
@@ -104,6 +110,9 @@ func TestMetrics(t *testing.T) {
 		`eider_raft_role{role="follower"} 1`,
 		`eider_raft_role{role="leader"} 0`,
 		`eider_raft_term 4`,
+		`eider_raft_sync_duration_seconds_bucket{le="0.0025"} 0`,
+		`eider_raft_sync_duration_seconds_bucket{le="0.01"} 1`,
+		`eider_raft_commit_duration_seconds_sum 60`,
 		`eider_cluster_nodes{vote="yes"} 3`,
 		`eider_cluster_nodes{vote="no"} 2`,
 		`eider_cluster_epoch 1`,

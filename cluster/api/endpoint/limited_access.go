@@ -188,6 +188,7 @@ func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerI
 // ZoneLine returns the list entry of a zone. It counts only the visible RRsets.
 func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Backend.ZoneLine(Unrestricted(view), z)
+	line.By = VisibilityOf(view).Text(line.By)
 	if IsLimited(view, z.Apex) {
 		line.By, line.RRsets = "", 2 // SOA and NS
 		for range operator.Claims(view, z.Apex, "") {

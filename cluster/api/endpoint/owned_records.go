@@ -5,6 +5,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // WarnOwnedRecords adds a warning if a key, token or user that was removed still owns records.
@@ -21,7 +22,7 @@ func (c *Call) WarnOwnedRecords(removed access.Client) {
 		}
 	}
 	if records > 0 {
-		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: eider owner release --from %[1]s",
-			id, operator.Count(records, "record")))
+		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: %s",
+			id, operator.Count(records, "record"), suggest.Command("eider owner release --from=%v", id)))
 	}
 }

@@ -41,7 +41,12 @@ type zoneSerial struct {
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
 	remark := trimCommands(res.Reason)
-	res = c.Omissions.Annotate(res)
+	var view operator.Reader
+	if c.IsRestricted() {
+		view = c.Backend.Here()
+	}
+	omissions := c.visibleOmissions(view)
+	res = omissions.Annotate(res)
 	out := ChangeResult{
 		Status:      res.Status.String(),
 		Index:       res.Index,
@@ -54,8 +59,8 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 		Behind:      c.laggingNodes,
 		Secondaries: c.secondaries,
 	}
-	out.Omissions = c.Omissions
-	if view := c.Backend.Here(); view != nil && c.IsRestricted() {
+	out.Omissions = omissions
+	if view != nil {
 		defer view.Close()
 		restricted := c.Restrict(view)
 		out.Diff = visibleEntries(restricted, diff)

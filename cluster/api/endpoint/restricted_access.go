@@ -90,6 +90,7 @@ func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[reco
 func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
+			k.By = VisibilityOf(v).Text(k.By)
 			if v.isVisible(k.Apex) && !yield(k) {
 				return
 			}
@@ -101,14 +102,23 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) {
 		return nil
 	}
-	return v.all.KeptOf(apex)
+	versions := v.all.KeptOf(apex)
+	for i := range versions {
+		versions[i].By = VisibilityOf(v).Text(versions[i].By)
+	}
+	return versions
 }
 
 // Recent returns the last changes of a zone, or of all zones.
 func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 	return func(yield func(store.JournalEntry) bool) {
 		for k := range v.all.Recent(apex) {
-			if IsChangeVisible(v, k.Zone, k.Attribution.Owner) && !yield(k) {
+			if !IsChangeVisible(v, k.Zone, k.Attribution.Owner) {
+				continue
+			}
+			k.Attribution = VisibilityOf(v).Attribution(k.Zone, k.Attribution)
+			k.By = k.Attribution.String()
+			if !yield(k) {
 				return
 			}
 		}
@@ -132,6 +142,7 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 	})
 	for i := range entries {
 		HideOthersAttributes(view, &entries[i])
+		VisibilityOf(view).Entry(&entries[i])
 		HideClosedNames(view, &entries[i], false)
 	}
 	return entries

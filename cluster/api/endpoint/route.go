@@ -70,6 +70,9 @@ func (r *Route) AllowRepeated(name string) *Route {
 	return r
 }
 
+// cacheBusterParam is the parameter with which jQuery and other clients bypass caches.
+const cacheBusterParam = "_"
+
 // Check rejects a request that the backend does not support, and parameters that would be ignored,
 // such as a misspelled filter or dry_run. PowerDNS clients may send other unknown parameters.
 func (r *Route) Check(env *Env, req *http.Request) error {
@@ -87,6 +90,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	for name, values := range query {
 		isDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
+		case name == cacheBusterParam && r.Method == http.MethodGet:
 		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
 			return Invalidf("the parameter %.40q has several values, expected one; nothing was changed", name)
 		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
@@ -103,7 +107,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	if r.HasParameter("wait") && wait != "" && wait != "all" && wait != "secondaries" {
 		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
-	if isStrict && r.HasParameter("wait") && query.Get("within") != "" && wait != "secondaries" {
+	if isStrict && r.HasParameter("wait") && query.Get("within") != "" && wait == "" {
 		return Invalidf("within: only possible with wait=secondaries; nothing was changed")
 	}
 	if r.HasParameter("within") {

@@ -76,7 +76,7 @@ func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bo
 	reverse := plan.Change
 	if err != nil {
 		if isUndo {
-			return nil, ChangeError(err)
+			return nil, ChangeError(c.VisibleUndoError(err))
 		}
 		reverse = record.Change{} // a change that cannot be undone yet can still be confirmed
 	}

@@ -136,5 +136,5 @@ func OnZone(h func(*Call, operator.Reader, record.Zone) error) func(*Call) error
 	}
 }
 
-// staleness returns the number of seconds since the last contact with a leader, as text.
+// staleness returns the number of seconds since the node was last current, as text.
 func staleness(st monitor.NodeStatus) string { return strconv.Itoa(max(int(st.Staleness), 0)) }

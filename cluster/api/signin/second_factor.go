@@ -1,9 +1,11 @@
 package signin
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/boombuler/barcode/qr"
 
@@ -11,6 +13,10 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
+
+// factorTimeout limits a change of a second factor. It includes the check of the password, which takes seconds on a
+// slow or busy host.
+const factorTimeout = 30 * time.Second
 
 // factorEnrollment contains the secret of a new second factor.
 type factorEnrollment struct {
@@ -69,7 +75,7 @@ func postFactor(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	ctx, cancel := c.WriteContext()
+	ctx, cancel := context.WithTimeout(c.R.Context(), factorTimeout)
 	defer cancel()
 	codes, session, err := c.Admin.SetFactor(ctx, c.Caller, in)
 	if err != nil {
@@ -87,7 +93,7 @@ func removeFactor(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	ctx, cancel := c.WriteContext()
+	ctx, cancel := context.WithTimeout(c.R.Context(), factorTimeout)
 	defer cancel()
 	session, err := c.Admin.DisableFactor(ctx, c.Caller, in)
 	if err != nil {

@@ -55,6 +55,7 @@ export function askToDiscard(hasInput, discard, kept) {
     ),
   );
   question = { dialog: state.dialog, form };
+  redrawNow(); // an earlier question looks the same, but its button would discard something else
 }
 
 /** The `oncancel` handler of a dialog with a form. @param {() => boolean} hasInput */

@@ -7,7 +7,8 @@ import { sentence, t } from './text.js';
 /**
  * The response to an undo or a rollback, or to its dry run.
  * @typedef {{status?: string, note?: string, remark?: string, conflict?: boolean, not_undone?: string[], other_owners?: number,
- *   ended_leases?: number, incomplete?: boolean}} Outcome
+ *   ended_leases?: number, incomplete?: boolean, refused?: Refused[]}} Outcome
+ * @typedef {{item: string, reason: string}} Refused an item of not_undone that the cluster would refuse to restore
  */
 
 const maxNamed = 20; // RRsets
@@ -15,19 +16,31 @@ const maxNamed = 20; // RRsets
 /** @param {Outcome} got */
 const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.ended_leases || got.incomplete);
 
+/** @param {string[]} items */
+const itemList = (items) => [
+  h('span.mono', null, items.slice(0, maxNamed).join(', ')),
+  items.length > maxNamed && ` ${t.andMore(items.length - maxNamed)}`,
+];
+
+/** Lists what the cluster refuses to restore, with one line for each reason. @param {Refused[]} refused */
+function refusalLines(refused) {
+  const reasons = [...new Set(refused.map((r) => r.reason))].slice(0, maxNamed);
+  const more = refused.filter((r) => !reasons.includes(r.reason)).length;
+  const lines = reasons.map((reason) => {
+    const items = refused.filter((r) => r.reason === reason).map((r) => r.item);
+    return h('p', { key: `refused ${reason}` }, t.cannotBeRestored, ' ', itemList(items), `. ${sentence(reason)}`);
+  });
+  return more > 0 ? [...lines, h('p', { key: 'more refused' }, t.andMore(more))] : lines;
+}
+
 /** Lists the omissions, and any other remark of the server. @param {Outcome} got */
 function omissionLines(got) {
-  const kept = got.not_undone ?? [];
+  const refused = got.refused ?? [];
+  const refusedItems = new Set(refused.map((r) => r.item));
+  const kept = (got.not_undone ?? []).filter((item) => !refusedItems.has(item));
   return [
-    kept.length > 0 &&
-      h(
-        'p',
-        { key: 'kept' },
-        t.changedAgain,
-        ' ',
-        h('span.mono', null, kept.slice(0, maxNamed).join(', ')),
-        kept.length > maxNamed && ` ${t.andMore(kept.length - maxNamed)}`,
-      ),
+    kept.length > 0 && h('p', { key: 'kept' }, t.changedAgain, ' ', itemList(kept)),
+    ...refusalLines(refused),
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),

@@ -386,6 +386,7 @@ export const t = {
   undoText: 'The change is reversed, and later changes are kept. These records will change:',
   leftAlone: 'Left unchanged',
   changedAgain: 'Changed again later:',
+  cannotBeRestored: 'Cannot be restored:',
   otherOwners: (/** @type {number} */ n) => `${countOf(n, 'record')} of other owners`,
   endedLeases: (/** @type {number} */ n) => `${countOf(n, 'removed record')} whose lease has ended`,
   incompleteHistory: 'Some owners and comments, whose changes are no longer in the history',

@@ -1,0 +1,108 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Nodes of older releases ignore unknown parameters, take any value of force for all overrides and
+// any value of reverse for auto, or apply the lines after a BEGIN that they have refused. A request
+// with such an option is therefore only sent to a node that knows it.
+
+// The feature levels of the first releases that know these options.
+const (
+	confirmLevel         = 5 // also any other option of BEGIN
+	partialOverrideLevel = 7
+)
+
+// requirement is the newest option of a request. The zero value stands for none.
+type requirement struct {
+	option string // for messages
+	level  uint16 // of the first release that knows it
+}
+
+func optionsRequirement(o operator.ChangeOptions) requirement {
+	switch {
+	case o.ForceOnly != 0:
+		return requirement{"force=" + operator.OverrideName(o.ForceOnly), partialOverrideLevel}
+	case o.Owner != "":
+		return requirement{"owners", record.OwnerLevel}
+	case o.Expires != 0:
+		return requirement{"leases", record.OwnerLevel}
+	case o.Confirm != 0:
+		return requirement{"changes that need confirmation", confirmLevel}
+	}
+	return requirement{}
+}
+
+// requestRequirement returns the requirement of an HTTP request. path may include a query string.
+func requestRequirement(method, path string) requirement {
+	_, rawQuery, _ := strings.Cut(path, "?")
+	q, _ := url.ParseQuery(rawQuery) // the node reports invalid parameters
+	switch {
+	case !isRead(method):
+		options, _ := operator.ParseChangeOptions(q)
+		return optionsRequirement(options)
+	case q.Get("owned_by") != "":
+		return requirement{"owners", record.OwnerLevel}
+	}
+	return requirement{}
+}
+
+// linesRequirement returns the requirement of the lines of one change.
+func linesRequirement(lines []string) requirement {
+	if len(lines) == 0 {
+		return requirement{}
+	}
+	words, hasOptions := strings.CutPrefix(lines[0], "BEGIN ")
+	if !hasOptions {
+		return requirement{}
+	}
+	options, _ := operator.ParseOptionWords(words)
+	if r := optionsRequirement(options); r.level > 0 {
+		return r
+	}
+	return requirement{fmt.Sprintf("the option %q", words), confirmLevel}
+}
+
+// changesRequirement returns the requirement of changes that their encoding does not state, or that
+// an older node would report as an invalid encoding.
+func changesRequirement(changes []record.Change) (r requirement) {
+	for i := range changes {
+		if only := changes[i].Overrides(); operator.OverrideName(only) != "" && r.level < partialOverrideLevel {
+			r = optionsRequirement(operator.ChangeOptions{ForceOnly: only})
+		}
+		for j := range changes[i].Ops {
+			if key, level := zoneconfig.RequiredLevel(&changes[i].Ops[j]); level > r.level {
+				r = requirement{"this value of " + key, level}
+			}
+		}
+	}
+	return r
+}
+
+// checkRelease returns an error if the node of an attempt is too old for a request.
+func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
+	if r.level == 0 || a.node.sandbox != "" { // a sandbox changes nothing
+		return nil
+	}
+	status, err := a.node.Status(ctx)
+	switch {
+	case errors.As(err, new(*RequestError)): // the caller may not read the status; the node decides about the request
+		return nil
+	case err != nil:
+		return err
+	case status.Level == 0 || status.Level >= r.level:
+		return nil
+	}
+	a.responded = true
+	return fmt.Errorf("node %s runs an older release that does not support %s; connect to an upgraded node. Nothing was changed",
+		status.ID, r.option)
+}

@@ -1,0 +1,98 @@
+package history_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// Below record.UndoLevel, an undo is stored as earlier releases have stored it.
+func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
+	for _, level := range []uint16{record.AttributionLevel - 1, record.AttributionLevel, record.UndoLevel} {
+		z := newSharedZoneAt(t, level)
+		z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
+		submit := func(c record.Change) {
+			c, _ = c.AtLevel(level)
+			if res := z.Apply(c)[0]; res.Status != record.OK {
+				t.Fatal(level, res.Reason)
+			}
+		}
+		set := func(by, reason, address string, names ...string) {
+			c := record.Change{By: by, Reason: reason}
+			for _, name := range names {
+				c.Ops = append(c.Ops, storetest.Op(t, record.OpReplaceRRset, name+" 60 A "+address))
+			}
+			submit(c)
+		}
+		undo := func(number uint64) history.Plan {
+			v := z.View()
+			defer v.Close()
+			c, _ := history.FindChange(v, number)
+			plan, err := (&history.Restorer{View: v}).UndoChange(&c)
+			if err != nil {
+				t.Fatal(level, err)
+			}
+			plan.Change.By, plan.Change.Reason = "dan", record.JoinReasons(plan.Change.Reason, "oops")
+			submit(plan.Change)
+			return plan
+		}
+		set("ann", "", "192.0.2.9", "a.z.test.", "b.z.test.", "www.hidden.test.")
+		set("ann", "move", "192.0.2.1", "a.z.test.", "b.z.test.", "www.hidden.test.")
+		change := z.history()[0].Change
+		set("bob", "merger", "192.0.2.2", "www.hidden.test.")
+		set("carol", "repair", "192.0.2.2", "b.z.test.")
+		plan := undo(change)
+		undo(z.history()[0].Change)
+
+		check := func(what, got string, texts ...string) {
+			t.Helper()
+			for _, text := range texts {
+				if text, absent := strings.CutPrefix(text, "!"); strings.Contains(got, text) == absent {
+					t.Errorf("level %d, %s: want present=%t: %q in %s", level, what, !absent, text, got)
+				}
+			}
+		}
+		shown := func(sees history.Visibility) (text string) {
+			for _, e := range z.history()[:2] {
+				sees.Entry(&e)
+				text += e.By + " " + e.Reason + "\n"
+			}
+			return text
+		}
+		oneZone := history.Visibility(func(zone record.Name, _ record.OwnerID) bool { return zone == z.apex })
+		ownChanges := history.Visibility(func(_ record.Name, owner record.OwnerID) bool { return owner == "token:k8s" })
+		check("one zone", shown(oneZone), fmt.Sprint("dan: undo change ", change), "!hidden", "!bob", "!merger")
+		check("own changes", shown(ownChanges), "!hidden", "!z.test", "!ann", "!bob", "!carol")
+		if level >= record.AttributionLevel { // before, each zone has a change of its own
+			check("all zones", shown(nil), "but for b.z.test A (carol: repair), www.hidden.test A (bob: merger), of ann: move: oops")
+			check("the response", fmt.Sprint(oneZone.Omissions(plan.Omissions).NotUndone), "A (carol: repair)", "no access", "!hidden")
+		}
+		if level >= record.UndoLevel {
+			check("one zone", shown(oneZone), "b.z.test A (carol: repair)", "of ann: move: oops")
+			check("the stored reason", plan.Change.Reason, "!hidden", "!ann")
+		}
+	}
+}
+
+func TestEndedLeasesOfHiddenZonesAreNotCounted(t *testing.T) {
+	z := newSharedZoneAt(t, record.UndoLevel)
+	z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
+	leased, removal := z.change("lease=5"), z.change("force")
+	for _, name := range []string{"a.z.test.", "a.hidden.test.", "b.hidden.test."} {
+		leased.Ops = slices.Insert(leased.Ops, 0, storetest.Op(t, record.OpAdd, name+" 60 A 192.0.2.1"))
+		removal.Ops = slices.Insert(removal.Ops, 0, storetest.Op(t, record.OpRemove, name+" 60 A 192.0.2.1"))
+	}
+	z.mustApply(leased.Ops...)
+	z.mustApply(removal.Ops...)
+	z.run("wait")
+	plan, err := z.undo(z.history()[0].Change, "force")
+	oneZone := history.Visibility(func(zone record.Name, _ record.OwnerID) bool { return zone == z.apex })
+	if visible := oneZone.Omissions(plan.Omissions).EndedLeases; err != nil || plan.EndedLeases != 3 || visible != 1 {
+		t.Errorf("%v; %d ended leases, %d of them visible; want 3 and 1", err, plan.EndedLeases, visible)
+	}
+}

@@ -1,0 +1,124 @@
+package comparison
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// parse returns the members 0, 1, ... of a text with a word for each. A word is a letter for the
+// sum, or "-" for none, and marks: n non-voter, ! damaged, d diverged before, c another chain,
+// o another release, ? no response, r repairing, x an obstacle of its own.
+func parse(text string) (members []Member) {
+	for i, word := range strings.Fields(text) {
+		has := func(mark string) bool { return strings.Contains(word[1:], mark) }
+		m := Member{
+			ID: fmt.Sprint(i), IsVoter: !has("n"), Release: "1", IsRepairing: has("r"), WasDiverged: has("d"),
+			HasSum: word[0] != '-', Sum: uint64(word[0]), IsDamaged: has("!"), ChainAgrees: !has("c"),
+		}
+		switch {
+		case has("o"):
+			m.Release = "2"
+		case has("?"):
+			m.Release = ""
+		case has("x"):
+			m.Obstacle = "it was repaired"
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+func TestOnlyAMajorityOfAllVotersDecides(t *testing.T) {
+	for _, tt := range []struct{ rule, members, want string }{
+		{"all equal", "A A A", "equal,equal,equal"},
+		{"one differs", "A B A", "equal,differs,equal"},
+		{"a missing sum is no difference", "A - A", "equal,,equal"},
+		{"a single sum proves nothing", "A - -", ",,"},
+		{"missing voters count", "A A B - -", "undecided,undecided,undecided,,"},
+		{"non-voters do not count", "A Bn Bn", "equal,differs,differs"},
+		{"two voters", "A B", "undecided,undecided"},
+		{"all differ", "A B C", "undecided,undecided,undecided"},
+		{"a single node", "A", "equal"},
+		{"a damaged single node", "A!", "damaged"},
+		{"a damaged index differs", "A A! A", "equal,differs,equal"},
+		{"damaged nodes form no majority", "A! A! B", "damaged,damaged,"},
+		{"a damaged node casts no doubt on others", "A B! -", ",damaged,"},
+		{"neither does a diverged one", "A Bd -", ",,"},
+		{"a diverged node can return", "A Ad -", "equal,equal,"},
+	} {
+		r := Judge(parse(tt.members))
+		var got []string
+		for _, m := range r.Members {
+			got = append(got, string(r.Outcomes[m.ID]))
+		}
+		if strings.Join(got, ",") != tt.want {
+			t.Errorf("%s: %q gives %q, want %s", tt.rule, tt.members, got, tt.want)
+		}
+	}
+}
+
+func TestRepairIsCareful(t *testing.T) {
+	for _, tt := range []struct{ rule, previous, current, repaired, obstacle string }{
+		{"confirmed", "A B A", "C D C", "1", ""},
+		{"first comparison", "", "A B A", "", ""},
+		{"first difference", "A A A", "A B A", "", ""},
+		{"another majority", "A B A A -", "A B A - A", "", ""},
+		{"the same majority and one more", "A B A A -", "A B A A A", "1", ""},
+		{"one at a time", "A B A B A", "A B A B A", "1", ""},
+		{"another repair is running", "A B A A B", "A B A A -r", "", ""},
+		{"the leader differs", "B B A A A", "B B A A A", "", ""},
+		{"its chain differs", "A Bc A", "A Bc A", "", "other entries"},
+		{"a chain of the majority differs", "A B Ac", "A B Ac", "", "other entries"},
+		{"another release", "A B Ao", "A B Ao", "", "node 2 runs another release"},
+		{"an unknown release", "A B A -n?", "A B A -n?", "", "node 3 does not respond"},
+		{"its own obstacle", "A Bx A", "A Bx A", "", "it was repaired"},
+	} {
+		r := Judge(parse(tt.current))
+		if got := r.NextRepair(Judge(parse(tt.previous)), "0"); got != tt.repaired {
+			t.Errorf("%s: repairs %q, want %q", tt.rule, got, tt.repaired)
+		}
+		if got := r.Obstacle(r.Members[1]); !strings.Contains(got, tt.obstacle) || tt.obstacle == "" && got != "" {
+			t.Errorf("%s: obstacle %q, want %q", tt.rule, got, tt.obstacle)
+		}
+	}
+}
+
+// While fewer than half of the voters have other data, a node with the right data never differs or
+// is repaired, whichever nodes take part.
+func TestHealthyNodeIsNeverRepaired(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		voters := rapid.IntRange(1, 7).Draw(t, "voters")
+		wrongVoters := rapid.IntRange(0, voters/2).Draw(t, "wrong voters")
+		sums := make([]uint64, voters+rapid.IntRange(0, 3).Draw(t, "non-voters"))
+		for i := range sums {
+			if i < wrongVoters || i >= voters {
+				sums[i] = rapid.Uint64Range(0, 2).Draw(t, "sum") // 0 is right
+			}
+		}
+		var previous Result
+		for range 4 {
+			members := make([]Member, len(sums))
+			for i, sum := range sums {
+				members[i] = Member{
+					ID: fmt.Sprint(i), IsVoter: i < voters, Release: "1", ChainAgrees: true, Sum: sum,
+					HasSum: rapid.Bool().Draw(t, "takes part"), IsDamaged: sum != 0 && rapid.Bool().Draw(t, "damaged"),
+				}
+			}
+			r := Judge(members)
+			leader := rapid.SampledFrom(members).Draw(t, "leader")
+			repaired := r.NextRepair(previous, leader.ID)
+			for _, m := range members {
+				if m.Sum == 0 && (r.Outcomes[m.ID] == Differs || repaired == m.ID) {
+					t.Fatalf("node %s is right, but %s; repaired: %q", m.ID, r.Outcomes[m.ID], repaired)
+				}
+			}
+			if repaired != "" && leader.Sum != 0 {
+				t.Fatalf("node %s gets the wrong data of node %s", repaired, leader.ID)
+			}
+			previous = r
+		}
+	})
+}

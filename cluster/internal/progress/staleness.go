@@ -1,0 +1,133 @@
+// Package progress decides whether replication makes progress: how old the data of a node is, when
+// a leader yields, and when a disk or a connection is reported.
+//
+// It does no I/O and reads no clock. Zero values are ready for use, and not safe for concurrent use.
+package progress
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// pollValidity is the time after a poll for which contact with the leader keeps a node current.
+	// Polls are too rare for the shortest stale_limit, and a membership change delays them.
+	pollValidity = 10 * time.Second
+	// maxTargets limits the memory of a node that is behind.
+	maxTargets = 256
+)
+
+// Position is the position of a node in the log.
+type Position struct {
+	Applied  uint64 // last entry that the state machine has applied
+	ToApply  uint64 // last entry of the log that is meant for the state machine
+	Commit   uint64 // last entry of any type that is known to be committed
+	Last     uint64 // last entry of the log
+	Received uint64 // bytes of large messages and snapshots received, including incomplete ones
+}
+
+// Target returns the index that a leader at this position expects all nodes to apply. It includes
+// every acknowledged change.
+func (p Position) Target() uint64 {
+	if p.ToApply <= p.Commit {
+		return max(p.Applied, p.ToApply)
+	}
+	return p.Applied
+}
+
+// hasApplied reports whether no entry up to index remains to be applied.
+func (p Position) hasApplied(index uint64) bool {
+	return index <= p.Applied || index <= p.Commit && p.ToApply <= p.Applied
+}
+
+// target is an index that a leader with a quorum had committed at a local time.
+type target struct {
+	index   uint64
+	at      time.Time
+	renewed time.Time // later than at if the target combines several polls
+}
+
+// Staleness tracks the time as of which a node is current: it has applied everything that a leader
+// with a quorum had committed then.
+type Staleness struct {
+	// AsOf is that time, or zero if there is none. It may be set before the first use.
+	AsOf time.Time
+
+	pending  []target  // not applied yet, oldest first
+	reached  time.Time // time of the newest applied target
+	position Position
+	advanced time.Time // last progress towards the oldest pending target
+}
+
+// Expect records the Target of a leader with a quorum. A leader of an older release has the target
+// 0, so that only contact counts.
+func (s *Staleness) Expect(now time.Time, index uint64) {
+	if len(s.pending) == maxTargets { // the node then appears staler while it catches up
+		s.pending[maxTargets-1].index, s.pending[maxTargets-1].renewed = index, now
+		return
+	}
+	s.pending = append(s.pending, target{index, now, now})
+}
+
+// Observe updates AsOf. contact is the last contact of a follower with a leader, or of a leader
+// with a quorum. If isSound is false, the node has diverged or halted, and does not become current.
+func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
+	if s.AsOf.IsZero() { // the staleness of a new node starts at its first contact
+		s.AsOf, s.reached = contact, contact
+	}
+	if !isSound {
+		s.pending = nil
+		return
+	}
+	for i, t := range slices.Backward(s.pending) {
+		if p.hasApplied(t.index) {
+			s.reached, s.pending = t.renewed, slices.Delete(s.pending, 0, i+1)
+			break
+		}
+	}
+	asOf := earlier(contact, s.reached.Add(pollValidity))
+	if len(s.pending) > 0 {
+		next := s.pending[0]
+		asOf = earlier(asOf, next.at)
+		isReceiving := s.position.Last < next.index && (p.Last != s.position.Last || p.Received != s.position.Received)
+		if isReceiving || p.Applied != s.position.Applied {
+			s.advanced = now
+		}
+	}
+	s.position = p
+	if !s.reached.IsZero() && asOf.After(s.AsOf) {
+		s.AsOf = asOf
+	}
+}
+
+// Behind returns the time for which the node has known that it lacks committed entries, and the
+// part of that time since its last progress.
+func (s *Staleness) Behind(now time.Time) (behind, stuck time.Duration) {
+	if len(s.pending) == 0 {
+		return 0, 0
+	}
+	behind = now.Sub(s.pending[0].at)
+	return behind, min(behind, now.Sub(s.advanced))
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+const minSaveInterval, maxSaveInterval = 5 * time.Second, 5 * time.Minute
+
+// SaveInterval returns the interval at which a node stores Staleness.AsOf. After a crash, it may
+// appear staler by this time. An idle node writes rarely, since flash memory wears out. A staleLimit
+// of 0 means none.
+func SaveInterval(staleLimit time.Duration, isIdle bool) time.Duration {
+	switch {
+	case !isIdle:
+		return minSaveInterval
+	case staleLimit == 0:
+		return maxSaveInterval
+	}
+	return min(max(staleLimit/10, minSaveInterval), maxSaveInterval)
+}

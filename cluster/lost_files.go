@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/boltfile"
+)
+
+// fileCheckInterval is the longest interval between checks for deleted or replaced files.
+const fileCheckInterval = 5 * time.Second
+
+var errLogReplaced = errors.New("a file of the log was deleted or replaced while the node was running")
+
+// watchFiles repairs the identity and the commit hint, and stops Raft if a file of the log was
+// deleted or replaced. Writes to such a file succeed, but are lost at the next start.
+func (r *raftInstance) watchFiles() {
+	n := r.node
+	for range scheduling.Ticks(r.ctx, min(cmp.Or(n.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
+		if n.running.Load() != r {
+			continue
+		}
+		for _, a := range n.identity.Repair(n.log) {
+			n.NoteAside(a)
+		}
+		if n.missingDirectory() == "" {
+			n.fsm.hint.Repair()
+		}
+		lost := r.logs.CheckPaths()
+		if lost == nil {
+			continue
+		}
+		if dir := n.missingDirectory(); dir != "" {
+			r.failLog(fmt.Errorf("the directory %s was moved or deleted while the node was running; "+
+				"keep the node running, and move the directory back or create it again with the same owner", dir))
+			r.waitForDirectories()
+			return
+		}
+		if n.disownLog() == nil { // otherwise diskErrors reports it
+			r.failLog(lost)
+			return
+		}
+	}
+}
+
+// failLog makes the supervisor stop Raft and open the log again.
+func (r *raftInstance) failLog(reason error) {
+	select {
+	case r.logs.Failed <- reason:
+	default:
+	}
+}
+
+// disownLog stores a start mark that no log has, so that the next start discards the log, too. Its
+// files may be older copies, which lack votes.
+func (n *Node) disownLog() error {
+	return n.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
+}
+
+// missingDirectory returns the data directory or that of the log if it does not exist.
+func (n *Node) missingDirectory() string {
+	for _, dir := range []string{n.dir, n.raftDir} {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// waitForDirectories waits until both directories exist, and disowns the log unless its own files have
+// returned. In the meantime, r.close has stopped Raft, but keeps the files open for that comparison.
+// The node creates no directory: mv would move the original into it.
+func (r *raftInstance) waitForDirectories() {
+	n := r.node
+	for range scheduling.Ticks(n.ctx, retryInterval) {
+		if n.missingDirectory() == "" && (r.logs.CheckPaths() == nil || n.disownLog() == nil) {
+			return
+		}
+	}
+}
+
+// discardLostLog moves the rest of a closed log to quarantine if it is damaged, incomplete or not
+// that of this node. The only node of a cluster first saves its state from memory.
+func (n *Node) discardLostLog() error {
+	facts, reason := raftlog.ReadFacts(n.raftDir)
+	isDamaged := errors.Is(reason, boltfile.ErrDamaged)
+	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(n.identity.Get().StartMark)
+	switch {
+	case isDisowned || !facts.There:
+		reason = errLogReplaced
+	case !isDamaged:
+		return nil
+	case n.Alone():
+		return fmt.Errorf("the log in %s: %w; this is the only node of its cluster: move %s away to continue with the data that it serves",
+			n.raftDir, reason, raftlog.File)
+	}
+	if sm, ok := n.fsm.sm.(interface{ Checkpoint() error }); ok && n.Alone() {
+		if err := sm.Checkpoint(); err != nil {
+			return fmt.Errorf("%w, and its changes are only in memory: %w", reason, err)
+		}
+	}
+	return n.quarantineLog(datadir.Quarantine, reason)
+}

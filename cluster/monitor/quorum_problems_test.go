@@ -1,0 +1,31 @@
+package monitor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+)
+
+func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
+	t.Parallel()
+	up := func(id string) NodeStatus { return NodeStatus{ID: id, Leader: "0", Term: 2, Voter: true, Voters: 3} }
+	silent := func(id string) NodeStatus { return NodeStatus{ID: id, Role: RoleUnreachable} }
+	stopped := func(id string) NodeStatus {
+		return NodeStatus{ID: id, Role: RoleUnreachable, Failure: cluster.FailureNotListening}
+	}
+	for _, tt := range []struct {
+		rule, asked string
+		nodes       []NodeStatus
+		want        code
+	}{
+		{"a follower is left", "2", []NodeStatus{silent("0"), stopped("1"), up("2")}, codeNoQuorum},
+		{"the leader is left", "0", []NodeStatus{up("0"), stopped("1"), stopped("2")}, codeNoQuorum},
+		{"only the leader has stopped", "2", []NodeStatus{stopped("0"), up("1"), up("2")}, codeNodeUnreachable},
+		{"the leader gets a status too late", "0", []NodeStatus{up("0"), silent("1"), stopped("2")}, codeNodeUnreachable},
+	} {
+		if got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now()); got[0].Code != tt.want.name {
+			t.Errorf("%s: %q", tt.rule, Texts(got))
+		}
+	}
+}

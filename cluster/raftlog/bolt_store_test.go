@@ -1,0 +1,64 @@
+package raftlog
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/store/boltfile"
+)
+
+// Each page is overwritten in turn, while the log is closed and while it is open.
+func TestDamagedPageCausesNoPanic(t *testing.T) {
+	t.Parallel()
+	o := Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
+	path, size := filepath.Join(o.Dir, File), os.Getpagesize()
+	l, err := Open(t.Context(), o)
+	must(t, err)
+	var entries []*raft.Log
+	for i := range uint64(100) {
+		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop})
+	}
+	must(t, errors.Join(l.SetID([16]byte{1}), l.StoreLogs(entries), l.Close()))
+	info, err := boltfile.Walk(path, func(_, _, _ []byte) error { return nil })
+	must(t, err)
+	intact, err := os.ReadFile(path)
+	must(t, err)
+	intact = intact[:int(info.Pages)*size]
+	versions := [][]byte{intact[:1], intact[:2*size], make([]byte, len(intact))}
+	for at := 0; at < len(intact); at += size {
+		versions = append(versions, bytes.Clone(intact))
+		clear(versions[len(versions)-1][at : at+size])
+	}
+	for i, damaged := range versions {
+		must(t, os.WriteFile(path, damaged, 0o600))
+		l, openErr := Open(t.Context(), o)
+		if openErr == nil {
+			must(t, l.Close())
+			continue // an unused page
+		}
+		must(t, os.WriteFile(path, intact, 0o600))
+		l, err = Open(t.Context(), o)
+		must(t, err)
+		must(t, os.WriteFile(path, damaged, 0o600))
+		_, readErr := l.Gap(0)
+		if !errors.Is(openErr, boltfile.ErrDamaged) || !errors.Is(readErr, boltfile.ErrDamaged) || len(l.Failed) == 0 {
+			t.Errorf("version %d: Open: %v; Gap: %v; reported failures: %d", i, openErr, readErr, len(l.Failed))
+		}
+		must(t, l.Close())
+	}
+}
+
+func TestEntriesOnWhichRaftPanicsAreDamaged(t *testing.T) {
+	t.Parallel()
+	for _, e := range []raft.Log{{Type: 64}, {Type: raft.LogAddPeerDeprecated}, {Type: raft.LogConfiguration, Data: []byte{0xc1}}} {
+		if VerifyEntry(&e) == nil {
+			t.Errorf("%+v is accepted", e)
+		}
+	}
+}

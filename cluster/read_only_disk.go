@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+)
+
+// prepareReadOnly is prepare for a node whose disk is read-only. It loads the checkpoint, and returns
+// an instance without a log, which is never started. The node still reports its status to the others.
+func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
+	if o.Load != nil {
+		if err := o.Load(o); err != nil {
+			return nil, err
+		}
+	}
+	n.snaps = o.Snapshots
+	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, onHalt: n.setHalted}
+	n.fsm.waiters.publish(o.StateMachine.Applied())
+	n.setState(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
+		"and neither votes nor accepts changes; check the disk, and mount it writable", o.Found.ReadOnly))
+	n.retrying.Go(n.restartWhenWritable)
+	return &raftInstance{node: n, ctx: n.ctx, cancel: func() {}}, nil
+}
+
+// restartWhenWritable requests a restart of the process once the disk is writable, since the files
+// have not been inspected.
+func (n *Node) restartWhenWritable() {
+	for range scheduling.Ticks(n.ctx, retryInterval) {
+		if datadir.ReadOnlyDir(n.dir, n.raftDir) == "" {
+			n.log.Info("disk became writable; restarting")
+			close(n.restartRequired)
+			return
+		}
+	}
+}

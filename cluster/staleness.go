@@ -1,0 +1,118 @@
+package cluster
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/internal/progress"
+)
+
+// Delays describes what a node waits for. It is zero if the node keeps up.
+type Delays struct {
+	BehindSeconds int `json:"behind_seconds,omitempty"` // time for which it has lacked committed entries
+	StuckSeconds  int `json:"stuck_seconds,omitempty"`  // the part of that time since its last progress
+	CommitSeconds int `json:"commit_seconds,omitempty"` // on the leader: time for which entries have waited without a commit
+
+	SlowSyncMS    int64 `json:"slow_sync_ms,omitempty"`   // duration of the last append to its log, if all recent ones were slow
+	CannotForward bool  `json:"cannot_forward,omitempty"` // its calls to the leader keep failing
+}
+
+// progressTracker passes the state of a node to package progress. It outlives Raft instances, is
+// safe for concurrent use, and never waits for a disk.
+type progressTracker struct {
+	node       *Node
+	staleLimit atomic.Int64 // a time.Duration
+
+	mu           sync.Mutex
+	staleness    progress.Staleness
+	leader       progress.Leader
+	calledLeader string // the leader that failedCalls refers to
+	failedCalls  progress.Streak
+}
+
+// Staleness is equivalent to Status().Staleness() but much cheaper.
+func (n *Node) Staleness() (d time.Duration, ok bool) {
+	return Status{StalenessMS: n.progress.observe().stalenessMS}.Staleness()
+}
+
+// observation is the result of progressTracker.observe.
+type observation struct {
+	asOf        time.Time     // as of which the node is current; zero: it never was
+	stalenessMS int64         // as in Status
+	waiting     time.Duration // see progress.Leader.Waiting
+	delays      Delays
+}
+
+// observe evaluates the current state of the node.
+func (t *progressTracker) observe() observation {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now, r := time.Now(), t.node.running.Load()
+	o := observation{stalenessMS: -1}
+	if r != nil {
+		t.update(now, r)
+		behind, stuck := t.staleness.Behind(now)
+		_, leader := r.raft.LeaderWithID()
+		o.waiting = t.leader.Waiting(now)
+		o.delays = Delays{
+			BehindSeconds: int(behind.Seconds()), StuckSeconds: int(stuck.Seconds()), CommitSeconds: int(o.waiting.Seconds()),
+			SlowSyncMS:    t.node.latencies.slowSync(now).Milliseconds(),
+			CannotForward: t.calledLeader == string(leader) && t.failedCalls.IsLasting(now),
+		}
+	}
+	o.asOf = t.staleness.AsOf
+	if !o.asOf.IsZero() {
+		o.stalenessMS = max(now.Sub(o.asOf).Milliseconds(), 0)
+	}
+	return o
+}
+
+// update records the position of the node. The caller holds t.mu.
+func (t *progressTracker) update(now time.Time, r *raftInstance) {
+	position, contact, term := r.position(), r.raft.LastContact(), uint64(0)
+	if r.leadsQuorum() {
+		contact = now
+		t.staleness.Expect(now, position.Target())
+	} else if r.raft.State() == raft.Leader {
+		contact = r.trans.QuorumContact(r.servers())
+	}
+	if r.raft.State() == raft.Leader {
+		term = r.raft.CurrentTerm()
+	}
+	t.staleness.Observe(now, contact, position, t.node.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
+	t.leader.Observe(now, term, position)
+}
+
+// expect records the target in a poll of the leader.
+func (t *progressTracker) expect(index uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.staleness.Expect(time.Now(), index)
+}
+
+// recordLeaderCall records whether the leader responded on the connection that forwards changes.
+func (t *progressTracker) recordLeaderCall(leader string, responded bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if leader != t.calledLeader {
+		t.calledLeader, t.failedCalls = leader, progress.Streak{}
+	}
+	t.failedCalls.Record(time.Now(), !responded)
+}
+
+// position reads the commit index first, so that the other fields include the committed entries.
+func (r *raftInstance) position() progress.Position {
+	return progress.Position{
+		Commit: r.raft.CommitIndex(), ToApply: r.logs.ToApply(), Applied: r.node.Applied(), Last: r.raft.LastIndex(),
+		Received: r.stream.BulkBytes(),
+	}
+}
+
+// leadsQuorum reports whether this node is the leader and a majority responds to it. The state of
+// Raft is not sufficient, since it does not change while a write hangs.
+func (r *raftInstance) leadsQuorum() bool {
+	return r.raft.State() == raft.Leader && r.trans.HasLease(r.raft.GetConfiguration().Configuration())
+}
