@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -57,11 +58,12 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 	switch {
 	case len(missing) == 0:
 	case len(rule.Zones) == 0:
-		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d",
-			rule.Zone, done.Rule)
+		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: %s",
+			rule.Zone, suggest.Command("eider acl remove %v", done.Rule))
 	default:
-		printWarning(c, "the rule applies to these zones once they exist; `eider acl remove %d --zone ZONE` removes one: %s",
-			done.Rule, joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)))
+		printWarning(c, "the rule applies to these zones once they exist; `%s` removes one: %s",
+			suggest.Command("eider acl remove %v --zone ZONE", done.Rule),
+			joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)))
 	}
 	return nil
 }

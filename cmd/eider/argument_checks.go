@@ -3,50 +3,54 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 )
 
-// mayBeEmpty lists the flags that accept an empty value: the systemd unit passes --node even if it
-// has no ID, and a loop over pages of zones starts with an empty --after.
-var mayBeEmpty = []string{flagNode, "after"}
+// givenFlag is a flag as it occurs in a command line.
+type givenFlag struct {
+	flag     cli.Flag // nil: unknown
+	words    []string // the flag, and its value if that is a word of its own
+	word     string   // the flag without its value
+	value    string
+	hasValue bool
+}
 
-// checkFlags reports whether the flags from splitFlags request help. Otherwise it returns an error
-// if the value of one is empty or another flag. The cause is probably an unset shell variable, and
-// the command could select another node, identity or zone, or lose its --dry-run. It warns of values
-// that a later one replaces.
-func checkFlags(stderr io.Writer, known []cli.Flag, flags []string) (help bool, err error) {
-	values := map[string]string{}
-	for i := 0; i < len(flags); i++ {
-		if isHelpFlag(flags[i]) {
-			return true, nil
+// parseFlags groups the flags from splitFlags with their values.
+func parseFlags(known []cli.Flag, flags []string) (given []givenFlag) {
+	for len(flags) > 0 {
+		word, value, inline := strings.Cut(flags[0], "=")
+		g := givenFlag{flag: findFlag(known, word), words: flags[:1], word: word, value: value}
+		g.hasValue = needsValue(g.flag) && (inline || len(flags) > 1)
+		if g.hasValue && !inline {
+			g.words, g.value = flags[:2], flags[1]
 		}
-		word, value, inline := strings.Cut(flags[i], "=")
-		f := findFlag(known, word)
-		if !needsValue(f) || !inline && i+1 == len(flags) {
+		given, flags = append(given, g), flags[len(g.words):]
+	}
+	return given
+}
+
+// checkFlags returns an error if the value of a flag is another flag. The cause is probably an unset
+// shell variable, and the command could lose its --dry-run. It warns of values that a later one
+// replaces.
+func checkFlags(stderr io.Writer, known []cli.Flag, given []givenFlag) error {
+	values := map[string]string{}
+	for _, g := range given {
+		if !g.hasValue {
 			continue
 		}
-		if !inline {
-			i++
-			value = flags[i]
-		}
-		name := f.Names()[0]
+		name := g.flag.Names()[0]
 		previous, isRepeated := values[name]
-		values[name] = value
+		values[name] = g.value
 		switch {
-		case !inline && isHelpFlag(value):
-			return true, nil
-		case value == "" && !slices.Contains(mayBeEmpty, name):
-			err = fmt.Errorf("%s is empty; specify a value, or omit the option", word)
-		case !inline && findFlag(known, value) != nil:
-			err = fmt.Errorf("%s needs a value, but %s is an option; if it is the value, write %s=%s", word, value, word, value)
-		case isRepeated && previous != value && !isRepeatable(f) && !hasFlag(requestFlags(), name): // those override shell aliases
-			fmt.Fprintf(stderr, "eider: warning: %s takes one value; %q replaces %q\n", word, value, previous)
+		case len(g.words) > 1 && findFlag(known, g.value) != nil:
+			return fmt.Errorf("%s needs a value, but %s is an option; if it is the value, write %[1]s=%[2]s", g.word, g.value)
+		case isRepeated && previous != g.value && !isRepeatable(g.flag) && !hasFlag(requestFlags(), name): // those override shell aliases
+			fmt.Fprintf(stderr, "eider: warning: %s takes one value; %q replaces %q\n", g.word, g.value, previous)
 		}
 	}
-	return false, err
+	return nil
 }
 
 func isRepeatable(f cli.Flag) bool {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,15 +25,19 @@ func normalizeArgs(app *cli.App, args []string) ([]string, error) {
 		}
 		return slices.Concat(command, words[i:]), nil
 	}
-	flags, rest := splitFlags(found.Flags, words)
-	help, err := checkFlags(app.ErrWriter, found.Flags, flags)
-	if help || slices.Equal(rest, []string{"help"}) { // cli would take an argument for a help topic
+	flags, rest, isPlainData := splitSoleData(app, found, words)
+	if !isPlainData {
+		flags, rest = splitFlags(found.Flags, words)
+	}
+	if slices.ContainsFunc(flags, isHelpFlag) || slices.Equal(rest, []string{"help"}) { // cli would take an argument for a help topic
 		return append(command, "--help"), nil
 	}
+	given := parseFlags(found.Flags, flags)
+	flags, err := withoutEmptyValues(fullName(app, names), given)
 	if err == nil {
-		err = checkDashes(found.Flags, words)
+		err = cmp.Or(checkFlags(app.ErrWriter, found.Flags, given), checkDashes(found.Flags, words))
 	}
-	if err == nil && takesRecordData(found) {
+	if err == nil && takesRecordData(found) && !isPlainData {
 		rest, err = checkRecordData(app.ErrWriter, found, words, rest)
 	}
 	if err != nil {
@@ -74,6 +79,17 @@ func findCommand(app *cli.App, words []string) (found *cli.Command, names, rest 
 		}
 	}
 	return found, names, words
+}
+
+// fullName returns the name of a command without synonyms, for names from findCommand.
+func fullName(app *cli.App, names []string) string {
+	var full []string
+	cmd := &cli.Command{Subcommands: app.Commands}
+	for _, name := range names {
+		cmd = cmd.Command(name)
+		full = append(full, cmd.Name)
+	}
+	return strings.Join(full, " ")
 }
 
 // isGroup reports whether a command only has subcommands, and no action of its own.
@@ -139,6 +155,11 @@ var longFlag = regexp.MustCompile(`^--[a-zA-Z][^\s=]*(=|$)`)
 // splitFlags separates the flags of a command from its arguments. An unknown --word counts as a
 // flag, so that cli reports it. If there is a "--", rest starts with it.
 func splitFlags(known []cli.Flag, args []string) (flags, rest []string) {
+	return splitWords(known, args, longFlag.MatchString)
+}
+
+// splitWords is splitFlags with a function that reports whether an unknown word is a flag.
+func splitWords(known []cli.Flag, args []string, isFlag func(string) bool) (flags, rest []string) {
 	takesValue := flagsTakingValues(known)
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
@@ -148,7 +169,7 @@ func splitFlags(known []cli.Flag, args []string) (flags, rest []string) {
 		name, _, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		value, ok := takesValue[name]
 		switch {
-		case !strings.HasPrefix(arg, "-") || !ok && !longFlag.MatchString(arg):
+		case !strings.HasPrefix(arg, "-") || !ok && !isFlag(arg):
 			rest = append(rest, arg)
 		case value && !inline && i+1 == len(args):
 			return append(flags, arg), nil // it would take the first argument as its value

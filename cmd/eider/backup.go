@@ -4,11 +4,15 @@ import (
 	"context"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/newfile"
@@ -78,32 +82,70 @@ func createBackup(c *cli.Context) error {
 	if err := checkArgs(c, 1, 1, "FILE, or - for standard output"); err != nil {
 		return err
 	}
-	return withNode(c, func(ctx context.Context, node *client.Client) error {
-		path := c.Args().First()
-		if path == "-" {
-			return node.Backup(ctx, unescaped(c.App.Writer))
-		}
-		var made backupSummary
-		err := newfile.Replace(path, 0o600, func(w io.Writer) error {
-			if err := node.Backup(ctx, w); err != nil {
-				return err
-			}
-			file, ok := w.(*os.File)
-			if !ok {
-				return nil // pipes, devices and standard output cannot be read back
-			}
-			f, err := backup.Open(file.Name(), "")
-			if err != nil {
-				return err
-			}
-			made = summarizeBackup(f)
-			return f.Close()
-		})
-		if err == nil && made.Cluster != "" {
-			printBackup(c, made)
+	isConnected := false
+	err := withNode(c, func(ctx context.Context, node *client.Client) error {
+		isConnected = true
+		return saveBackup(c, func(w io.Writer) error { return node.Backup(ctx, w) })
+	})
+	if isConnected {
+		return err
+	}
+	dir := readOnlyDataDir(c)
+	if dir == "" {
+		return err
+	}
+	printNotice(c, "%s is read-only, and no node responds; reading its checkpoint", dir)
+	return saveBackup(c, func(w io.Writer) error {
+		isComplete, err := node.BackUpReadOnlyDir(dir, currentBuild().Version, w)
+		if err == nil && !isComplete {
+			printWarning(c, "the backup lacks the last changes, which are only in the log; "+
+				"to get them, copy the directory to a writable disk, and start the node there")
 		}
 		return err
 	})
+}
+
+// readOnlyDataDir returns the first data directory on a read-only file system in which the command
+// expects an admin socket, or "".
+func readOnlyDataDir(c *cli.Context) string {
+	t, err := parseTarget(c)
+	if err != nil || t.nodeID != "" {
+		return ""
+	}
+	for _, p := range t.places {
+		if dir := filepath.Dir(p.addr); config.IsSocketPath(p.addr) && datadir.ReadOnlyDir(dir, dir) != "" {
+			return dir
+		}
+	}
+	return ""
+}
+
+// saveBackup saves what write produces to the file in the argument.
+func saveBackup(c *cli.Context, write func(io.Writer) error) error {
+	path := c.Args().First()
+	if path == "-" {
+		return write(unescaped(c.App.Writer))
+	}
+	var made backupSummary
+	err := newfile.Replace(path, 0o600, func(w io.Writer) error {
+		if err := write(w); err != nil {
+			return err
+		}
+		file, ok := w.(*os.File)
+		if !ok {
+			return nil // pipes, devices and standard output cannot be read back
+		}
+		f, err := backup.Open(file.Name(), "")
+		if err != nil {
+			return err
+		}
+		made = summarizeBackup(f)
+		return f.Close()
+	})
+	if err == nil && made.Cluster != "" {
+		printBackup(c, made)
+	}
+	return err
 }
 
 func verifyBackup(c *cli.Context) error {

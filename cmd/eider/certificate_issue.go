@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func initCA(c *cli.Context, s *certificateStore, validity time.Duration) error {
@@ -162,7 +163,7 @@ func (f *certificateStore) checkReissued(ca *pki.CA) error {
 	for _, name := range config.Operators(dir) {
 		file, _ := config.OperatorFiles(dir, name)
 		if until, old := outdated(file); old && time.Now().Before(until) { // an expired certificate probably belongs to a former operator
-			who, then = append(who, "operator "+name), append(then, "eider certificate operator "+name+" --force")
+			who, then = append(who, "operator "+name), append(then, suggest.Command("eider certificate operator %v --force", name))
 		}
 	}
 	if len(who) == 0 {

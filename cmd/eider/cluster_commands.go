@@ -53,7 +53,7 @@ func clusterCommands() *cli.Command {
 			exportNodeFiles),
 		localCommand("status", "show the state of every node", "",
 			helpText("The connected node queries the others; unreachable nodes are marked. CHECKPOINT is the index stored durably,\n"+
-				"STALE the time since the node last heard from a leader. "+
+				"STALE the time since the node last had all changes. "+
 				"The problems below the table are those of `eider cluster health`.\n"+
 				"Status 1: a node has diverged, so its content differs from that of the others at the same index.",
 				"eider cluster status",

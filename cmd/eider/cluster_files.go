@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // maxNodeFile is the maximum size of a certificate or configuration file, in bytes.
@@ -48,8 +49,8 @@ func exportNodeFiles(c *cli.Context) error {
 		return writeNodeFiles(dir, files)
 	}
 	if isTerminal(unescaped(c.App.Writer)) {
-		return usageErrorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: eider cluster files %s | tar -tf -",
-			node.ID)
+		return usageErrorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: %s",
+			suggest.Command("eider cluster files %v | tar -tf -", node.ID))
 	}
 	return writeArchive(unescaped(c.App.Writer), files)
 }
@@ -96,7 +97,7 @@ func readNodeFiles(dir string, conf *config.Config, node config.Node) ([]nodeFil
 		case errors.Is(err, fs.ErrNotExist) && !f.needed:
 			continue
 		case errors.Is(err, fs.ErrNotExist) && f.path == node.CertFile:
-			return nil, fmt.Errorf("%w; issue it there: eider certificate node %s", err, node.ID)
+			return nil, fmt.Errorf("%w; issue it there: %s", err, suggest.Command("eider certificate node %v --force", node.ID))
 		case err != nil:
 			return nil, err
 		}

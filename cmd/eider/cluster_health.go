@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,20 +57,44 @@ func checkClusterHealth(c *cli.Context) error {
 	if status != exitOK {
 		report.Status = string(report.Problems[0].Severity)
 	}
-	switch {
-	case c.Bool("json"):
-		if err := writeJSON(c, report); err != nil {
-			return err
-		}
-	case len(report.Problems) == 0:
-		printLine(c, "OK: no problems")
-	default:
+	if len(report.Problems) > 0 && !c.Bool("json") {
 		printProblems(c, report.Problems)
+	} else if err := report.print(c.App.Writer, c.Bool("json")); err != nil {
+		return err
 	}
 	if status != exitOK {
 		return statusError(status)
 	}
 	return nil
+}
+
+func (r healthReport) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return encodeJSON(unescaped(w), r)
+	}
+	if len(r.Problems) == 0 {
+		fmt.Fprintln(w, "OK: no problems")
+	}
+	for _, p := range r.Problems {
+		fmt.Fprintln(w, formatProblem(p))
+	}
+	return nil
+}
+
+// reportHealthMisuse prints a usage error of `cluster health` as a problem, since monitoring systems
+// read only standard output. It does nothing if words are the command line of another command.
+func reportHealthMisuse(app *cli.App, words []string, misuse error) {
+	found, names, _ := findCommand(app, words)
+	if isGroup(found) { // an unknown option before the name hides the command
+		names = words
+	}
+	if !slices.Contains(names, "cluster") || !slices.Contains(names, "health") {
+		return
+	}
+	problem := monitor.NoConnection(oneLine(misuse.Error()), "correct the command; see `eider cluster health --help`")
+	report := healthReport{Status: string(problem.Severity), Problems: []monitor.Problem{problem}}
+	asJSON := slices.ContainsFunc(words, func(word string) bool { return word == "--json" || word == "-json" || word == "--json=true" })
+	_ = report.print(app.Writer, asJSON) // the caller reports the misuse on standard error, too
 }
 
 // fetchClusterStatus connects and requests the status. Unlike for other commands, --timeout includes
@@ -98,11 +125,17 @@ func connectionProblem(err error) monitor.Problem {
 	case errors.Is(err, context.DeadlineExceeded):
 		cause = "the node did not respond in time"
 	}
-	return monitor.NoConnection(strings.Join(strings.Fields(cause), " "), next) // one line
+	return monitor.NoConnection(oneLine(cause), next)
 }
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func printProblems(c *cli.Context, problems []monitor.Problem) {
 	for _, p := range problems {
-		printLine(c, "%s %s: %s\n  next: %s", strings.ToUpper(string(p.Severity)), p.Code, p.Cause, p.Next)
+		printMessage(c, "%s", formatProblem(p))
 	}
+}
+
+func formatProblem(p monitor.Problem) string {
+	return fmt.Sprintf("%s %s: %s\n  next: %s", strings.ToUpper(string(p.Severity)), p.Code, p.Cause, p.Next)
 }

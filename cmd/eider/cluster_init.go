@@ -21,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // initialOperator is the default of --operator.
@@ -210,12 +211,12 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 func (n *newCluster) printNextSteps(c *cli.Context) {
 	var next bytes.Buffer
 	if n.dir != "." {
-		fmt.Fprintf(&next, "  cd %s\n", shellQuote(n.dir))
+		fmt.Fprintf(&next, "  %s\n", suggest.Command("cd %v", n.dir))
 	}
 	first := n.conf.Nodes[slices.IndexFunc(n.conf.Nodes, func(node config.Node) bool { return !node.Witness })]
 	for _, node := range n.conf.Nodes {
 		host, _, _ := net.SplitHostPort(node.RaftLoc)
-		start := fmt.Sprintf("eider node -n %s -c %s", node.ID, config.FileName)
+		start := suggest.Command("eider node -n=%v -c=%v", node.ID, config.FileName)
 		if isLoopback(host) {
 			fmt.Fprintf(&next, "  %s &\n", start)
 			continue
@@ -223,7 +224,8 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 		cert, key := config.NodeFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), node.ID)
 		fmt.Fprintf(&next,
 			"  tar -cf - %s %s %s %s %s | ssh %s 'sudo tar -C %s -xpf - && sudo chown -R eider: %s && sudo systemctl enable --now eider'\n",
-			config.FileName, config.SecretFileName, config.InitialCAFile, cert, key, host, serviceConfigDir, serviceConfigDir)
+			config.FileName, config.SecretFileName, config.InitialCAFile, suggest.Word(cert), suggest.Word(key), suggest.Word(host),
+			serviceConfigDir, serviceConfigDir)
 	}
 	n.printContextSteps(&next)
 	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
@@ -233,8 +235,8 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 			"only if all nodes have lost their data and the list is empty, continue with `eider restore FILE`", next.String())
 		return
 	}
-	fmt.Fprintf(&next, "  eider zone create example.org%s\n  eider record add www.example.org A 192.0.2.10\n",
-		nameServerFlags(n.conf.Nodes))
+	fmt.Fprintf(&next, "  %s\n  eider record add www.example.org A 192.0.2.10\n",
+		suggest.Command("eider zone create example.org %v", nameServerFlags(n.conf.Nodes)))
 	host, port, _ := net.SplitHostPort(first.QueryLoc[0])
 	if host == "" {
 		host, _, _ = net.SplitHostPort(first.RaftLoc)
@@ -247,14 +249,13 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if len(n.conf.Nodes) == 2 {
 		printLine(c, "the third voter can be a witness on a small host: --witness ID=HOST")
 	}
-	keyFlag := ""
+	var keyFlag suggest.Options
 	if !n.hasNewCA {
-		keyFlag = " --ca-key " + shellQuote(n.caKey)
+		keyFlag = suggest.Options(suggest.Command("--ca-key=%v", n.caKey))
 	}
-	printLine(c, "\n"+
-		"to add a node later: add it to %s here, run `eider certificate node ID%s`, copy its files to it (eider cluster files ID), "+
+	printLine(c, "\nto add a node later: add it to %s here, run `%s`, copy its files to it (eider cluster files ID), "+
 		"start it with --join %s or, as a service, with \"join\": [\"%s\"] in the configuration, and run `eider cluster join ID`",
-		config.FileName, keyFlag, first.RaftLoc, first.RaftLoc)
+		config.FileName, suggest.Command("eider certificate node ID %v", keyFlag), suggest.Word(first.RaftLoc), first.RaftLoc)
 }
 
 // printContextSteps prints the commands that create and select a context for the cluster. They replace
@@ -264,13 +265,13 @@ func (n *newCluster) printContextSteps(w io.Writer) {
 	for _, node := range n.conf.Nodes {
 		addresses = append(addresses, node.OperatorLoc)
 	}
-	name, force := n.conf.Cluster, ""
+	name, force := n.conf.Cluster, suggest.Options("")
 	if f, err := loadContexts(); err == nil {
 		for i := 2; f.Contexts[name].Addresses != nil && !slices.Equal(f.Contexts[name].Addresses, addresses); i++ {
 			name = fmt.Sprintf("%s-%d", n.conf.Cluster, i)
 		}
 		if _, exists := f.Contexts[name]; exists {
-			force = " --force"
+			force = "--force"
 		}
 	}
 	for _, variable := range []string{contextVariable, socketVariable, caVariable, certVariable, tokenFileVariable, tokenVariable} {
@@ -281,36 +282,25 @@ func (n *newCluster) printContextSteps(w io.Writer) {
 	if len(variables) > 0 { // they would take precedence
 		fmt.Fprintf(w, "  unset %s\n", strings.Join(variables, " "))
 	}
-	for i := range addresses {
-		addresses[i] = shellQuote(addresses[i])
-	}
 	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
-	fmt.Fprintf(w, "  eider context add %s %s --ca %s --cert %s%s\n", name, strings.Join(addresses, " "), config.InitialCAFile, cert, force)
-	fmt.Fprintf(w, "  eider context use %s\n", name)
+	fmt.Fprintf(w, "  %s\n",
+		suggest.Command("eider context add %v %v --ca=%v --cert=%v %v", name, addresses, config.InitialCAFile, cert, force))
+	fmt.Fprintf(w, "  %s\n", suggest.Command("eider context use %v", name))
 }
 
 // nameServerFlags returns --ns flags for the nodes that answer on a non-local address and port 53.
-func nameServerFlags(nodes []config.Node) (flags string) {
+func nameServerFlags(nodes []config.Node) suggest.Options {
+	var flags []string
 	for i, node := range slices.DeleteFunc(slices.Clone(nodes), func(n config.Node) bool { return len(n.QueryLoc) == 0 }) {
 		host, port, _ := net.SplitHostPort(node.QueryLoc[0])
 		if _, err := netip.ParseAddr(host); err == nil && !isLoopback(host) && port == "53" {
-			flags += fmt.Sprintf(" --ns ns%d.example.org=%s", i+1, host)
+			flags = append(flags, suggest.Command("--ns=ns%v.example.org=%v", i+1, host))
 		}
 	}
-	return flags
+	return suggest.Options(strings.Join(flags, " "))
 }
 
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
-}
-
-// shellQuote quotes s if a shell would interpret it.
-func shellQuote(s string) string {
-	if strings.ContainsFunc(s, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+=:@", r))
-	}) {
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	return s
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
@@ -38,8 +39,8 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 		return err
 	}
 	for _, a := range m.Asking {
-		printLine(c, "node %s at %s requests to join (%v ago); to admit it: eider cluster join %s",
-			a.ID, a.Address, time.Since(a.At).Round(time.Second), a.ID)
+		printMessage(c, "node %s at %s requests to join (%v ago); to admit it: %s",
+			a.ID, a.Address, time.Since(a.At).Round(time.Second), suggest.Command("eider cluster join %v", a.ID))
 	}
 	if m.Fenced > 0 {
 		printLine(c, "%s can never join again", operator.Count(m.Fenced, "removed data directory"))
@@ -164,18 +165,17 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 	if i := slices.IndexFunc(m.Nodes, func(n cluster.Member) bool { return n.In }); i >= 0 {
 		address = m.Nodes[i].Address
 	}
-	printNotice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: eider cluster remove %s",
-		id, address, id)
+	printNotice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: %s",
+		id, address, suggest.Command("eider cluster remove %v", id))
 	for _, a := range m.Asking {
-		printNotice(c, "node %s at %s requests to join; to admit it: eider cluster join %s", a.ID, a.Address, a.ID)
+		printNotice(c, "node %s at %s requests to join; to admit it: %s", a.ID, a.Address, suggest.Command("eider cluster join %v", a.ID))
 	}
 }
 
 func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	if !c.Bool("force") && isHealthy(ctx, node, id) {
-		return fmt.Errorf("node %s is healthy; "+
-			"let it leave with `eider cluster leave -n %s`, or remove it anyway: eider cluster remove --force %s",
-			id, id, id)
+		return fmt.Errorf("node %s is healthy; let it leave with `%s`, or remove it anyway: %s",
+			id, suggest.Command("eider cluster leave -n=%v", id), suggest.Command("eider cluster remove --force %v", id))
 	}
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
 }

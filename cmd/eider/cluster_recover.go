@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func recoverCluster(c *cli.Context) error {
@@ -51,10 +53,20 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 		printLine(c, "node %s is the leader: the cluster has a majority and needs no recovery", leader)
 	case leader != "":
 		printLine(c, "node %s was the leader until recently and may still be; try again in a few seconds", leader)
+	case best >= 0 && !isKnownBest(disks, best):
+		printLine(c, "nothing was changed; node %s has no log in use, so the nodes that it cannot inspect may be more recent: "+
+			"run this command on their hosts, or stop all nodes and name their data directories", disks[best].ID)
 	case best >= 0:
-		printLine(c, "nothing was changed; to recover from node %s, connect to it and run: eider cluster recover --yes", disks[best].ID)
+		printMessage(c, "nothing was changed; to recover from node %s, connect to it and run: %s",
+			disks[best].ID, suggest.Command("eider cluster recover --yes -n=%v", disks[best].ID))
 	}
 	return nil
+}
+
+// isKnownBest reports whether the result of cluster.BestDisk can be recommended. A node that has lost its
+// log is rejected by those that still have one, and so only sees itself.
+func isKnownBest(disks []cluster.Disk, best int) bool {
+	return disks[best].LastIndex > 0 || !slices.ContainsFunc(disks, func(d cluster.Disk) bool { return d.Error != "" })
 }
 
 // reportedLeader returns the node that others consider the leader, and whether it confirms that.
@@ -94,7 +106,8 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		return errors.New("none of these directories can be used for a recovery")
 	case !c.Bool("yes"):
 		if !c.Bool("json") {
-			printLine(c, "nothing was changed; to recover from node %s: eider cluster recover --yes %s", disks[best].ID, disks[best].Where)
+			printLine(c, "nothing was changed; to recover from node %s: %s",
+				disks[best].ID, suggest.Command("eider cluster recover --yes %v", disks[best].Where))
 		}
 		return nil
 	}
@@ -118,7 +131,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
 	for i, d := range disks {
 		note := ""
-		if i == best {
+		if i == best && isKnownBest(disks, best) {
 			note = "most recent"
 		}
 		if d.Error != "" {

@@ -118,10 +118,12 @@ func formatRole(n monitor.NodeStatus) string {
 // checkDiverged returns an error if the content of a node differs from that of the others.
 func checkDiverged(nodes []monitor.NodeStatus) error {
 	for _, n := range nodes {
+		if n.HoldsLostChanges {
+			return fmt.Errorf("node %s has changes that the leader has lost; `eider cluster health` shows how to save them", n.ID)
+		}
 		if n.Diverged > 0 {
 			return fmt.Errorf("node %s has diverged: its content differs from that of other nodes at the same index, "+
-				"first detected at %d; stop it, keep its data directory for analysis, and restart it with an empty one",
-				n.ID, n.Diverged)
+				"first detected at %d; `eider cluster health` shows what to do", n.ID, n.Diverged)
 		}
 	}
 	return nil

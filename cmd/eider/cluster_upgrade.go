@@ -31,7 +31,7 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 		}
 		steps := monitor.UpgradeWarnings(st)
 		state := upgradeState{InProgress: len(steps) > 0, Upgrade: st.Upgrade(), Notes: steps}
-		return printOutcome(c, state, "%s", cmp.Or(strings.Join(steps, "\n"), noUpgrade))
+		return printOutcome(c, state, "%s", withTarget(c, cmp.Or(strings.Join(steps, "\n"), noUpgrade)))
 	}
 	done, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
 	var answer *client.RequestError

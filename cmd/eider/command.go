@@ -20,7 +20,7 @@ import (
 func localCommand(name, usage, args, help string, flags []cli.Flag, run cli.ActionFunc) *cli.Command {
 	return &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: args, Description: help, Flags: flags,
-		Action: func(c *cli.Context) error { return commandError(c, run(c)) },
+		Action: func(c *cli.Context) error { return withTargetInError(c, commandError(c, run(c))) },
 	}
 }
 

@@ -47,7 +47,7 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 		"zone delete a --dryrun":    "did you mean --dry-run?",
 		"--sockt s zone list":       "unknown option --sockt; did you mean --socket?",
 		"--socket s version":        "does not connect",
-		"record add x TXT --qqqq":   "write -- before it",
+		"record add x TXT a --qqqq": "write -- before it",
 		"zone list --socket":        "--socket needs a value",
 		"-n 0 zone list --node 1":   "are the same option",
 		"query a.test +short":       "did you mean --short?",

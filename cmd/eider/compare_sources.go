@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -82,7 +83,7 @@ func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare
 		}
 		f, err := os.Open(path)
 		if _, bad := zonefile.ParseName(path); errors.Is(err, fs.ErrNotExist) && bad == nil {
-			return fmt.Errorf("%w; to generate queries from a zone: --zone %s", err, shellQuote(path))
+			return fmt.Errorf("%w; to generate queries from a zone: %s", err, suggest.Command("--zone=%v", path))
 		}
 		if err != nil {
 			return err

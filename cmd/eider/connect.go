@@ -280,8 +280,8 @@ func rejection(p nodeAddress, err error, hasCredentials bool) error {
 		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w", p.addr, p.source, foreign)
 	case isTLSAlert(err):
 		return fmt.Errorf("%s (%s) rejects the client certificate: %s; "+
-			"to issue one: eider certificate operator NAME. To inspect it: eider certificate show FILE. "+
-			"If it is valid, check the clock of the node",
+			"to issue one: eider certificate operator NAME; to inspect it: eider certificate show FILE; "+
+			"if it is valid, check the clock of the node",
 			p.addr, p.source, describeDialError(err))
 	case errors.Is(err, io.EOF) && network == "tcp" && !hasCredentials:
 		return fmt.Errorf("%s (%s) closes unencrypted connections; "+

@@ -17,6 +17,8 @@ import (
 
 const prompt = "eider> "
 
+var errMissingAnswers = errors.New("the node closed the connection before it answered all lines; check the result before you repeat them")
+
 func consoleCommand() *cli.Command {
 	return localCommand("console", "send ADD, SET and REMOVE lines to a running node", "",
 		helpText("It reads lines from standard input and prints one answer to each. "+
@@ -66,7 +68,7 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 	case !good:
 		return quietError{}
 	case asked && bye == "":
-		return errors.New("the node closed the connection before it answered all lines; check the result before you repeat them")
+		return errMissingAnswers
 	case asked && bye != "OK bye":
 		return fmt.Errorf("BEGIN without COMMIT: the transaction was discarded (%s)", strings.TrimPrefix(bye, "OK bye, "))
 	case bye != "": // the node closed the connection after the user typed QUIT
@@ -78,6 +80,9 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 			return fmt.Errorf("not all lines were sent: %w", err)
 		}
 	default:
+	}
+	if !typed { // the input has not ended yet, or the answer to its QUIT is missing
+		return errMissingAnswers
 	}
 	return nil
 }
@@ -118,7 +123,7 @@ type consoleAnswer struct {
 
 func printConsoleAnswer(c *cli.Context, text string) {
 	if !c.Bool("json") {
-		fmt.Fprint(c.App.Writer, markLine(c, text))
+		printResultLine(c, "%s", strings.TrimSuffix(text, "\n"))
 		return
 	}
 	text = strings.TrimSpace(text)

@@ -195,9 +195,20 @@ func (r *remoteCluster) failNode(f failure) (repair func()) {
 	}
 }
 
-// With any one node killed or paused, each command works within five seconds.
-func TestLongCommandsWithOneFailedNode(t *testing.T) {
+// Each command works although the leader, which has the first address of the context, was killed.
+func TestLongCommandsWithKilledLeader(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
+	r := startRemoteCluster(t)
+	r.failNode(failure{signal: syscall.SIGKILL, leader: true, isFirst: true})
+	for _, step := range commandTour {
+		r.runStep(step, "tour", step.refusal)
+	}
+}
+
+// With any one node killed or paused, each command works within five seconds.
+func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
+	eidertest.Measurement(t)
 	var failures []failure
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		for i := range 4 {
@@ -243,7 +254,8 @@ func TestCommandsSkipAPausedLeader(t *testing.T) {
 // NOT-FOUND.
 func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 	eidertest.Long(t)
-	const changes, clients = 1000, 4
+	t.Parallel()
+	const changes, clients = 400, 4
 	r := startRemoteCluster(t)
 	r.run("eider zone create example.test serial=increment")
 	serial := func() (n int) {

@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // contextsFileVariable is the environment variable for the path of the file with the contexts.
@@ -76,16 +78,16 @@ func loadContexts() (*contextFile, error) {
 		return f, nil
 	}
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("other users have access to %s, which may contain tokens; run: chmod 600 %s", f.path, shellQuote(f.path))
+		return nil, fmt.Errorf("other users have access to %s, which may contain tokens; run: chmod 600 %s", f.path, suggest.Word(f.path))
 	}
-	text, err := os.ReadFile(f.path)
+	content, err := os.ReadFile(f.path)
 	if errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("%w; set $%s to a file of your own", err, contextsFileVariable)
 	}
 	if err != nil {
 		return nil, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder := json.NewDecoder(text.NewReader(bytes.NewReader(content)))
 	decoder.DisallowUnknownFields() // saving the file would drop them
 	if err := decoder.Decode(f); err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("invalid contexts in %s: %w; repair or remove the file", f.path, err)

@@ -134,6 +134,17 @@ func TestLostResponses(t *testing.T) {
 		failing.armed.Store(true)
 		r.runStep(step, "lost", cmp.Or(step.refusal, step.lost))
 	}
+
+	// The same holds while the input of the console is still open.
+	failing.armed.Store(true)
+	console := r.command("eider console")
+	input, err := console.StdinPipe()
+	check(t, err)
+	_, err = io.WriteString(input, "ADD: open.example.test A 192.0.2.1\n")
+	check(t, err)
+	if out, err := console.CombinedOutput(); err == nil || !strings.Contains(string(out), "check the result") {
+		t.Errorf("console with an open input: %v, want an error about missing answers:\n%s", err, out)
+	}
 }
 
 // A change that a node receives only after the command has repeated it elsewhere has no effect.

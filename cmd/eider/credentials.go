@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // credentials authenticate the client to a node on another host.
@@ -78,13 +79,14 @@ func parseCredentials(c *cli.Context) (credentials, error) {
 	case cert != "" && key == "":
 		p.key = strings.TrimSuffix(cert, ".pem") + ".key"
 	case cert == "" && hasTokenVariable(c):
-		p.token, p.isTokenOfVariable = strings.TrimSpace(os.Getenv(tokenVariable)), true
+		token := text.TrimBOM([]byte(os.Getenv(tokenVariable))) // the shell may have read it from a file
+		p.token, p.isTokenOfVariable = strings.TrimSpace(string(token)), true
 	case file != "":
-		text, err := readToken(c, file)
+		token, err := readToken(c, file)
 		if err != nil {
 			return p, fmt.Errorf("--token-file: %w", err)
 		}
-		p.token = text
+		p.token = token
 	}
 	return p, nil
 }
@@ -115,15 +117,15 @@ func readToken(c *cli.Context, file string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	b, err := io.ReadAll(io.LimitReader(in, maxTokenFile))
-	if err != nil {
-		return "", err
+	b, err := io.ReadAll(text.NewReader(io.LimitReader(in, maxTokenFile)))
+	token := strings.TrimSpace(string(b))
+	if err == nil {
+		_, err = tokens.Parse(token)
 	}
-	text := strings.TrimSpace(string(b))
-	if _, err := tokens.Parse(text); err != nil {
+	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	return text, nil
+	return token, nil
 }
 
 // isRemote reports whether to connect to nodes over the network.

@@ -2,10 +2,14 @@ package main
 
 import (
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -58,5 +62,52 @@ func TestTokenFlagIsRefusedAtTheAdminSocket(t *testing.T) {
 	status := runApp(t.Context(), app, []string{"eider", "zone", "list", "-d", t.TempDir(), "--token-file", "-"})
 	if status != exitUsage || !strings.Contains(stderr.String(), "ignores tokens") {
 		t.Errorf("status %d: %s", status, &stderr)
+	}
+}
+
+// In the directory of `eider cluster init`, a token selects the operator_loc of the nodes.
+func TestTokenFlagSelectsTheConfiguredNodes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv(contextsFileVariable, "contexts.json")
+	var stderr strings.Builder
+	runLine := func(line string) int {
+		return runApp(t.Context(), newApp(strings.NewReader(tokens.New().Text()), io.Discard, &stderr), strings.Fields(line))
+	}
+	if status := runLine("eider cluster init --node ns1=127.0.0.1:2:3:1"); status != exitOK {
+		t.Fatalf("status %d: %s", status, &stderr)
+	}
+	status := runLine("eider zone list --token-file -")
+	if status != exitFailed || !strings.Contains(stderr.String(), "127.0.0.1:1 (operator_loc of node ns1") {
+		t.Errorf("status %d: %s", status, &stderr)
+	}
+}
+
+// Notepad and PowerShell write byte order marks and UTF-16.
+func TestTokensAndContextsInOtherEncodings(t *testing.T) {
+	for name, enc := range map[string]encoding.Encoding{
+		"UTF-8 with a BOM":     unicode.UTF8BOM,
+		"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16BE":             unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		"UTF-16 without a BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+	} {
+		write := func(content string) string {
+			path := filepath.Join(t.TempDir(), "file")
+			encoded, err := enc.NewEncoder().Bytes([]byte(content + "\r\n"))
+			if err == nil {
+				err = os.WriteFile(path, encoded, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			return path
+		}
+		token := tokens.New().Text()
+		if got, err := readToken(&cli.Context{App: &cli.App{}}, write(token)); err != nil || got != token {
+			t.Errorf("%s: token %q, %v", name, got, err)
+		}
+		t.Setenv(contextsFileVariable, write(`{"current":"prod","contexts":{"prod":{"ca":"/b\u00fcro.pem"}}}`))
+		if got, err := loadContexts(); err != nil || got.Contexts[got.Current].CA != "/b\u00fcro.pem" {
+			t.Errorf("%s: contexts %+v, %v", name, got, err)
+		}
 	}
 }

@@ -65,6 +65,9 @@ func dnssecCommands() *cli.Command {
 			parseKeyExportDir, exportZoneKeys))
 }
 
+// repairShownFor is the time for which the status mentions a repair of the zone.
+const repairShownFor = 7 * 24 * time.Hour
+
 // printSigningStatus prints the signing state of each zone, followed by its next steps.
 func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 	switch {
@@ -73,7 +76,7 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 	case c.Bool("json"):
 		return writeJSON(c, list)
 	case len(list) == 0:
-		printLine(c, "no signed zones; to sign one: eider zone set ZONE dnssec=on")
+		printMessage(c, "no signed zones; to sign one: eider zone set ZONE dnssec=on")
 	}
 	for i := range list {
 		z := &list[i]
@@ -97,8 +100,11 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 			text += until + formatTime(z.Expires)
 		}
 		printLine(c, "%s", text)
+		if time.Since(z.Repaired) < repairShownFor {
+			printLine(c, "   repaired at %s: signatures were missing, or the NSEC chain was wrong", formatTime(z.Repaired))
+		}
 		for _, step := range z.Steps(time.Now()) {
-			printLine(c, "   %-8s %s", step.Who, step.Text)
+			printMessage(c, "   %-8s %s", step.Who, step.Text)
 		}
 	}
 	return nil

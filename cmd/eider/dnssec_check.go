@@ -23,8 +23,10 @@ import (
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/store/zonemd"
 	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 func dnssecCheckCommand() *cli.Command {
@@ -106,7 +108,7 @@ func checkDNSSEC(c *cli.Context) error {
 	if !fromFile && !fromPrimary {
 		err := withNode(c, func(ctx context.Context, node *client.Client) error { return checkServedZone(ctx, c, node, apex) })
 		if path := c.Args().First(); err != nil && !errors.Is(err, errDNSSEC) && (path == "-" || isFile(path)) {
-			return fmt.Errorf("%w; to check a file: eider dnssec check --file %s", err, shellQuote(path))
+			return fmt.Errorf("%w; to check a file: %s", err, suggest.Command("eider dnssec check --file=%v", path))
 		}
 		return err
 	}
@@ -318,11 +320,14 @@ func transferSignedZone(c *cli.Context, apex record.Name) (content *draft.Conten
 // readTSIGKeyFile reads a key in the format of `kdig -k`. Errors do not quote the file, which
 // contains a secret.
 func readTSIGKeyFile(path string) (*tsig.Key, error) {
-	text, err := os.ReadFile(path)
+	content, err := os.ReadFile(path)
+	if err == nil {
+		content, err = text.Decode(content)
+	}
 	if err != nil {
 		return nil, err
 	}
-	fields := strings.Split(strings.TrimSpace(string(text)), ":")
+	fields := strings.Split(strings.TrimSpace(string(content)), ":")
 	if len(fields) == 2 {
 		fields = append([]string{"hmac-sha256"}, fields...)
 	}

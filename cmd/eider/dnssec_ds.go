@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -23,12 +24,12 @@ func printDS(c *cli.Context, z *signer.Status) error {
 	if z.Elsewhere != nil && !c.Bool("json") {
 		printKeysForOtherSigners(c, z)
 	}
-	until := "that unsigned records have expired from caches"
+	until := "unsigned records have expired from caches"
 	if early && !c.Bool("json") {
 		if !z.Until.IsZero() {
 			until = formatTime(z.Until)
 		}
-		printLine(c, "; do not publish before %s: `eider dnssec status %s` shows when it is safe", until, z.Zone)
+		printMessage(c, "; do not publish before %s: `%s` shows when it is safe", until, suggest.Command("eider dnssec status %v", z.Zone))
 	}
 	if c.Bool("json") {
 		return writeJSON(c, keys)
@@ -52,9 +53,8 @@ func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex recor
 	case signer.StateFailed:
 		return errors.New(z.Error)
 	case signer.StateSigning:
-		return fmt.Errorf("%s is still being signed; with a DS record, resolvers would reject it. "+
-			"`eider dnssec status %s` shows the progress",
-			z.Zone, z.Zone)
+		return fmt.Errorf("%s is still being signed; with a DS record, resolvers would reject it. `%s` shows the progress",
+			z.Zone, suggest.Command("eider dnssec status %v", z.Zone))
 	default:
 		return fmt.Errorf("%s will no longer be signed; its parent zone should have no DS record", z.Zone)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const flagDryRun = "dry-run"
@@ -178,7 +178,7 @@ func printDifferences(c *cli.Context, effect *client.Effect) {
 	for _, s := range effect.Settings {
 		for _, side := range [][2]string{{"-", s.From}, {"+", s.To}} {
 			if side[1] != "" {
-				printLine(c, "%s setting %s %s", side[0], s.Zone, shellQuote(fmt.Sprintf("%s=%s", s.Key, side[1])))
+				printLine(c, "%s setting %s %s", side[0], s.Zone, suggest.Word(s.Key+"="+side[1]))
 			}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -55,7 +56,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	if c.Bool("no-compare") {
 		return
 	}
-	say := func(format string, a ...any) { fmt.Fprintf(c.App.ErrWriter, "eider: import: "+format+"\n", a...) }
+	say := func(format string, a ...any) { printNotice(c, "import: "+format, a...) }
 	zones, err := importedZones(ctx, node, p)
 	if err != nil || len(zones) == 0 {
 		return // nothing to compare, or the connection was lost and that was reported
@@ -65,7 +66,9 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 		say("no comparison with the old server: %v", err)
 		return
 	}
-	later := func(old string) string { return fmt.Sprintf("to compare later: eider compare @%s @%s", old, to) }
+	later := func(old string) string {
+		return fmt.Sprintf("to compare later: %s", suggest.Command("eider compare @%v @%v", old, to))
+	}
 	var old []string
 	if c.IsSet("compare") {
 		old = []string{serverAddress(strings.TrimPrefix(c.String("compare"), "@"))}
@@ -88,7 +91,8 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	if len(p.Views) > 0 {
 		conn = commonSourceAddress(from, to)
 		if conn.IsValid() {
-			who = fmt.Sprintf(", as a client at %v; to test other views: `eider compare @%s @%s --from ADDR`", conn, from, to)
+			who = fmt.Sprintf(", as a client at %v; to test other views: `%s`",
+				conn, suggest.Command("eider compare @%v @%v --from ADDR", from, to))
 		}
 	}
 	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, who))

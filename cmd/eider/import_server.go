@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/servers"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/zonefile/text"
 )
 
 func importCommand() *cli.Command {
@@ -74,6 +75,9 @@ func importServer(c *cli.Context) error {
 	}
 	if path := c.String("api-key-file"); path != "" {
 		key, err := os.ReadFile(path)
+		if err == nil {
+			key, err = text.Decode(key)
+		}
 		if err != nil {
 			return err
 		}
@@ -131,7 +135,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			return err
 		}
 	} else {
-		t.Show(c.App.Writer)
+		var shown strings.Builder
+		t.Show(&shown)
+		fmt.Fprint(c.App.Writer, withTarget(c, shown.String()))
 	}
 	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster
 	switch {
@@ -195,7 +201,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 // printText prints a line, unless --json is set.
 func printText(c *cli.Context, text string) {
 	if !c.Bool("json") {
-		printLine(c, "%s", text)
+		printMessage(c, "%s", text)
 	}
 }
 

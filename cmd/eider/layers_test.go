@@ -13,7 +13,7 @@ import (
 const module = "github.com/eider-dns/eider/"
 
 // allowedImports lists the packages of Eider and the modules that each package may import, in
-// addition to the standard library. "*" matches every package of Eider.
+// addition to the standard library. "*" matches every package of Eider. All may import store/suggest.
 var allowedImports = map[string][]string{
 	"store": {
 		"store/apply", "store/codec", "store/disk", "store/file", "store/journal", "store/layout", "store/names", "store/record",
@@ -45,6 +45,7 @@ var allowedImports = map[string][]string{
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/slots":     {"store/record"},
 	"store/storetest": {"store", "store/dnssec", "store/record", "zonefile"},
+	"store/suggest":   {},
 	"store/tree":      {}, // knows only bytes
 	"store/view": {
 		"store/addresses", "store/apply", "store/codec", "store/dnssec", "store/file", "store/journal", "store/layout", "store/names",
@@ -123,8 +124,11 @@ var allowedImports = map[string][]string{
 	"cluster": {
 		"cluster/batch", "cluster/config", "cluster/datadir", "cluster/pki", "cluster/port", "cluster/raftlog", "cluster/raftlog/segments",
 		"cluster/replication", "nameserver/scheduling", "store/boltfile", "store/newfile", "store/record", "github.com/hashicorp/go-hclog",
-		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb",
+		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "cluster/internal/comparison", "cluster/internal/progress",
 	},
+	"cluster/internal/comparison": {},
+	"cluster/internal/progress":   {},
+
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
 		"nameserver/gss",
@@ -136,7 +140,7 @@ var allowedImports = map[string][]string{
 		"store/draft", "store/record", "zonefile",
 	},
 	"cluster/admin/metrics": {
-		"checkpoint", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver",
+		"checkpoint", "cluster", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver",
 		"nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary",
 		"nameserver/signer", "nameserver/transfer", "nameserver/update",
@@ -214,6 +218,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
+		"cluster/internal/comparison",
 		"nameserver/gss",
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
@@ -224,11 +229,11 @@ var allowedImports = map[string][]string{
 	"cluster/pki":      {"store/newfile"},
 	"cluster/port":     {"cluster/config", "cluster/pki", "github.com/hashicorp/raft"},
 	"cluster/raftlog": {
-		"cluster/config", "cluster/raftlog/segments", "store/boltfile", "store/newfile", "store/record", "github.com/hashicorp/raft",
-		"github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt",
+		"cluster/config", "cluster/raftlog/segments", "store/boltfile", "store/disk", "store/newfile", "store/record",
+		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt", "cluster/internal/progress",
 	},
 	"cluster/raftlog/segments": {"store/disk", "github.com/hashicorp/raft"},
-	"cluster/replication":      {"cluster/port", "cluster/raftlog", "github.com/hashicorp/raft"},
+	"cluster/replication":      {"cluster/internal/progress", "cluster/port", "cluster/raftlog", "github.com/hashicorp/raft"},
 	"cluster/route":            {"cluster/tokens", "zonefile/text"},
 	"cluster/secrets":          {"nameserver/scheduling", "store/record"},
 	"cluster/segments":         {"cluster/raftlog/segments"},
@@ -298,8 +303,8 @@ var allowedImports = map[string][]string{
 		"golang.org/x/sys",
 	},
 	"cmd/eider-chaos": {
-		"cluster/client", "cluster/history", "cluster/monitor", "cluster/operator", "cmd/eidertest", "cmd/eidertest/mesh",
-		"cmd/eidertest/others", "store/record", "github.com/anishathalye/porcupine", "github.com/miekg/dns",
+		"cluster", "cluster/client", "cluster/datadir", "cluster/history", "cluster/monitor", "cluster/operator", "cmd/eidertest",
+		"cmd/eidertest/mesh", "cmd/eidertest/others", "store/record", "github.com/anishathalye/porcupine", "github.com/miekg/dns",
 	},
 	"cmd/eider-conformance": {
 		"cmd/eider-conformance/diff", "cmd/eider-conformance/gen", "cmd/eider-conformance/peer", "cmd/eidertest",
@@ -315,6 +320,7 @@ var allowedImports = map[string][]string{
 	"cmd/eidertest/browser":      {},
 	"cmd/eidertest/mapfile":      {"github.com/maxmind/mmdbwriter"},
 	"cmd/eidertest/mesh":         {"cmd/eidertest"},
+	"cmd/internal/testlog":       {},
 	"cmd/internal/model":         {}, // shares no code with Eider
 	"cmd/internal/modeltest":     {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
 	"cmd/eidertest/odd":          {"store/record"},
@@ -361,7 +367,7 @@ func TestLayers(t *testing.T) {
 // importError returns the reason why an import is not allowed, or "".
 func importError(allowed []string, path string) string {
 	if own, ok := strings.CutPrefix(path, module); ok {
-		if !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
+		if own != "store/suggest" && !slices.Contains(allowed, own) && !slices.Contains(allowed, "*") {
 			return "the package is not listed in allowedImports"
 		}
 		return ""

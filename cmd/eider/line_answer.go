@@ -94,7 +94,7 @@ func printChangeDone(c *cli.Context, done client.ChangeResult, start string) err
 	if c.Bool("json") {
 		return writeJSON(c, done)
 	}
-	printLine(c, "%s", formatResult(start, zoneSerials(done.Zones), done.Note))
+	printResultLine(c, "%s", formatResult(start, zoneSerials(done.Zones), done.Note))
 	return nil
 }
 

@@ -48,9 +48,12 @@ func runApp(ctx context.Context, app *cli.App, args []string) int {
 		}
 		return exitOK
 	}
-	args, err := normalizeArgs(app, args)
+	normalized, err := normalizeArgs(app, args)
 	if err == nil {
-		err = app.RunContext(ctx, args)
+		err = app.RunContext(ctx, normalized)
+	}
+	if errors.As(err, new(*usageError)) {
+		reportHealthMisuse(app, args[1:], err)
 	}
 	return exitStatus(err, app.ErrWriter)
 }

@@ -114,6 +114,15 @@ func TestNormalizeArgs(t *testing.T) {
 		{"an unknown word with one hyphen remains an argument", "eider record add x TXT -all", "eider record add x TXT -all"},
 		{"nothing is moved after --", "eider record add x TXT -- --json", "eider record add -- x TXT --json"},
 		{"an unknown --word is a flag", "eider record add x TXT a --expirse=1h", "eider record add --expirse=1h x TXT a"},
+		{"the only data may start with --", "eider record add x TXT --x9Qm3F-_q --ttl 5", "eider record add --ttl 5 x TXT --x9Qm3F-_q"},
+		{"also in a removal", "eider record rm x 60 IN TXT --x9Qm3F", "eider record rm x 60 IN TXT --x9Qm3F"},
+		{"but not next to other data", "eider record add x TXT a --x9Qm3F", "eider record add --x9Qm3F x TXT a"},
+		{"nor before the type", "eider record add x --x9Qm3F TXT --x9Qm3F", "eider record add --x9Qm3F --x9Qm3F x TXT"},
+		{"nor if it resembles an option", "eider record remove x TXT --dryrun", "eider record remove --dryrun x TXT"},
+		{"nor if another command has that option", "eider record comment x A --yes", "eider record comment --yes x A"},
+		{"an empty value means the default", "eider record add x A 192.0.2.1 --ttl= --json", "eider record add --json x A 192.0.2.1"},
+		{"it replaces an earlier value", "eider changes --by a --by= --name= --name b", "eider changes --name b"},
+		{"but no earlier item of a list", "eider acl add --type A --type=", "eider acl add --type A"},
 		{"a line of hyphens is an argument", "eider record add x TXT -----BEGIN", "eider record add x TXT -----BEGIN"},
 		{"a flag without its value takes no argument", "eider record add x TXT a --ttl", "eider record add --ttl"},
 		{"a command with subcommands and flags", "eider backup FILE -c f.json", "eider backup -c f.json FILE"},
@@ -131,7 +140,7 @@ func TestNormalizeArgs(t *testing.T) {
 		{"no arguments", "eider", "eider"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			app := newApp(nil, nil, nil)
+			app := newApp(nil, nil, new(strings.Builder))
 			args, err := normalizeArgs(app, strings.Fields(tt.line))
 			if got := strings.Join(args, " "); err != nil || got != tt.want {
 				t.Errorf("got %q, %v; want %q", got, err, tt.want)
@@ -149,6 +158,20 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 		"--socket '' zone list":                      "zone list: --socket is empty",
 		"record list -c ''":                          "-c is empty",
 		"record add x A 192.0.2.1 --owner --dry-run": "--owner needs a value, but --dry-run is an option",
+		"acl create --key k --prefix ''":             "--prefix is empty",
+		"acl add --type , --type ''":                 "--type is empty",
+		"acl add --key k --name a --name ''":         "--name is empty",
+		"acl add --key k --owner ''":                 "--owner is empty",
+		"acl remove 1 --zone ''":                     "--zone is empty",
+		"owner release --zone a.test --type ''":      "--type is empty",
+		"certificate revoke ann --file ''":           "--file is empty",
+		"restore f --zone a.test --as ''":            "--as is empty",
+		"zone sync zones --out ''":                   "--out is empty",
+		"record remove x A --confirm ''":             "--confirm is empty",
+		"record list --type ''":                      "",
+		"zone create a.test --template ''":           "",
+		"record add x TXT -x9Qm3FqOn1W":              "",
+		"record add x TXT -dryrun":                   `warning: "-dryrun" is not an option`,
 		"changes --by=--json":                        "",
 		"zone dump a.test -o -":                      "",
 		"record add x TXT a \u2014dry-run":           "did you mean --dry-run?",

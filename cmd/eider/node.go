@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -64,8 +65,22 @@ Examples:
 		runNode)
 }
 
-// runNode runs a node until a signal arrives, and stops it.
+// runNode runs a node, and writes the rest of its log before the process exits or restarts.
 func runNode(c *cli.Context) error {
+	queue := &logQueue{out: unescaped(c.App.ErrWriter)}
+	err := serveNode(c, queue)
+	isFlushed := queue.flush(logFlushTimeout)
+	if errors.Is(err, node.ErrAnew) {
+		err = restartProcess()
+	}
+	if err != nil && !isFlushed { // printing the error would block the exit
+		return statusError(exitStatus(err, io.Discard))
+	}
+	return err
+}
+
+// serveNode runs a node until a signal arrives or it has to restart (node.ErrAnew), and stops it.
+func serveNode(c *cli.Context, queue *logQueue) error {
 	if c.Args().Present() {
 		return newUsageError("node", fmt.Errorf("unexpected arguments %q; the command takes only flags", c.Args().Slice()))
 	}
@@ -73,7 +88,7 @@ func runNode(c *cli.Context) error {
 	hangUp := make(chan os.Signal, 1) // a signal during the start is handled afterwards
 	signal.Notify(hangUp, syscall.SIGHUP)
 	defer signal.Stop(hangUp)
-	settings, err := settingsFromFlags(c)
+	settings, err := settingsFromFlags(c, queue)
 	if err != nil {
 		return err
 	}
@@ -107,7 +122,7 @@ func runNode(c *cli.Context) error {
 		return errors.Join(prefixError("node", err), prefixError("stop", stopping))
 	}
 	if restart {
-		return restartProcess()
+		return node.ErrAnew
 	}
 	return prefixError("node", err)
 }
@@ -162,18 +177,22 @@ func localNodeID(conf *config.Config) string {
 }
 
 // settingsFromFlags returns the settings of the node from flags and configuration.
-func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
+func settingsFromFlags(c *cli.Context, queue *logQueue) (s node.Settings, err error) {
 	if wantsWelcome(c) && !c.IsSet(flagLogLevel) {
 		_ = c.Set(flagLogLevel, "warn") // the start would push the first steps off the screen
 	}
-	log, err := newLogger(c, c.App.ErrWriter)
+	log, err := newLogger(c, &escapingWriter{out: queue})
 	if err != nil {
 		return s, newUsageError("node", err)
+	}
+	queue.resumed = func(dropped uint64) {
+		log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
 	}
 	b := currentBuild()
 	s = node.Settings{
 		Config: config.Default(), Zones: c.StringSlice(flagZone), Include: c.StringSlice(flagInclude), Silent: c.Bool(flagSilent),
 		Strict: c.Bool(flagStrict), Lenient: c.Bool(flagLenient), Version: b.Version, Commit: b.Commit, Log: log,
+		DroppedLogLines: queue.droppedLines,
 	}
 	if path := c.String(flagConfig); path != "" {
 		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {

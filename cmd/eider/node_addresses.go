@@ -63,6 +63,9 @@ func nodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 		if err != nil && !exists(places[0].addr) {
 			return nil, err
 		}
+		if err == nil && c.IsSet("token-file") { // an admin socket would ignore the token
+			return more, nil
+		}
 		for _, p := range more {
 			if p.addr != places[0].addr {
 				places = append(places, p)

@@ -110,7 +110,7 @@ func printEach[T any](c *cli.Context, items []T, format func(*T) string) error {
 
 // printNotice prints a message for the user to standard error.
 func printNotice(c *cli.Context, format string, a ...any) {
-	fmt.Fprintf(c.App.ErrWriter, "eider: "+format+"\n", a...)
+	fmt.Fprintf(c.App.ErrWriter, "eider: %s\n", withTarget(c, fmt.Sprintf(format, a...)))
 }
 
 func printWarning(c *cli.Context, format string, a ...any) { printNotice(c, "warning: "+format, a...) }

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -172,9 +173,9 @@ func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, 
 	records := ownedRecords(counts, id)
 	kind, _, _ := strings.Cut(string(id), ":")
 	if records > 0 {
-		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; "+
-			"`eider owner list --owner %[4]s` shows them; "+
-			"unless you are replacing the %[3]s, release them with `eider owner release --from %[4]s`",
-			id, operator.Count(records, "record"), kind, shellQuote(string(id)))
+		printWarning(c, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
+			"unless you are replacing the %s, release them with `%s`",
+			id, operator.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
+			suggest.Command("eider owner release --from=%v", id))
 	}
 }

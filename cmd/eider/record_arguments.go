@@ -26,6 +26,25 @@ var (
 	spfMechanism = regexp.MustCompile(`(?i)^-(all|a|mx|ptr)$`)
 )
 
+// splitSoleData is splitFlags for a command line whose record data is one word that starts with a hyphen
+// and resembles no option of any command, such as the value of an ACME challenge. Otherwise ok is false.
+func splitSoleData(app *cli.App, cmd *cli.Command, words []string) (flags, args []string, ok bool) {
+	if !takesRecordData(cmd) || slices.Contains(words, "--") {
+		return nil, nil, false
+	}
+	flags, args = splitWords(cmd.Flags, words, func(string) bool { return false })
+	data := recordData(args)
+	if len(data) != 1 || !strings.HasPrefix(data[0], "-") || slices.ContainsFunc(args[:len(args)-1], longFlag.MatchString) {
+		return nil, nil, false
+	}
+	names := cli.HelpFlag.Names()
+	for _, f := range allFlags(&cli.Command{Subcommands: app.Commands}) {
+		names = append(names, f.Names()...)
+	}
+	name, _, _ := strings.Cut(strings.TrimLeft(data[0], "-"), "=")
+	return flags, args, len(name) > 1 && len(nearest(name, names)) == 0
+}
+
 // checkRecordData returns the arguments of a command with record data. words are its flags and
 // arguments as typed, and args the arguments from splitFlags. A "--" within the data remains part of
 // it, unless it protects the next word. Words that may be mistyped options cause a warning.

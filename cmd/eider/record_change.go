@@ -137,10 +137,11 @@ func parseTTLChange(c *cli.Context) ([]string, error) {
 	if _, err := parseTypeArg(c, c.Args().Get(1)); err != nil {
 		return nil, err
 	}
-	if rr, err := zonefile.ParseRR(c.Args().First()+" "+c.Args().Get(2)+" TXT x", zonefile.LineOptions{}); err != nil {
+	words := append(zonefile.QuoteArgs([]string{c.Args().First()}), c.Args().Tail()...)
+	if rr, err := zonefile.ParseRR(words[0]+" "+c.Args().Get(2)+" TXT x", zonefile.LineOptions{}); err != nil {
 		return nil, usageErrorf(c, "%w", err)
 	} else if !rr.HasTTL {
 		return nil, usageErrorf(c, "invalid TTL %q; for example 300 or 1h", c.Args().Get(2))
 	}
-	return []string{"TTL: " + strings.Join(c.Args().Slice(), " ")}, nil
+	return []string{"TTL: " + strings.Join(words, " ")}, nil
 }

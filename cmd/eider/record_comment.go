@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -142,8 +143,9 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 	case !exists:
 		return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
 	case hasOthers && replaces:
-		return fmt.Errorf("the views and types of %s share their comments, and this would remove one; repeat the existing "+
-			"comments, which `eider record show` lists, or replace them all: eider record comment %[1]s VIEW TEXT", a.name)
+		return fmt.Errorf("the views and types of %s share their comments, and this would remove one; "+
+			"repeat the existing comments, which `eider record show` lists, or replace them all: %s",
+			a.name, suggest.Command("eider record comment %v VIEW TEXT", a.name))
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func printResult(c *cli.Context, a lineAnswer, text string) error {
 			return err
 		}
 	} else if a.succeeded() {
-		printLine(c, "%s", text)
+		printResultLine(c, "%s", text)
 	}
 	switch {
 	case a.succeeded():

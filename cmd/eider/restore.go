@@ -18,12 +18,12 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // maxSettingsData is the maximum size of the settings in one change, in bytes. It is far below
@@ -195,7 +195,7 @@ func (r *restorer) inspectCluster(ctx context.Context) error {
 		}
 		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
 			return fmt.Errorf("--as: zone %s already exists; nothing was changed. If it is the copy from an interrupted restore, "+
-				"delete it with `eider zone delete %[1]s` and repeat the command", apex)
+				"delete it with `%s` and repeat the command", apex, suggest.Command("eider zone delete %v", apex))
 		}
 		var now client.ZoneDetail
 		now, err = r.node.Zone(ctx, apex)
@@ -350,13 +350,14 @@ func (r *restorer) loadZones(ctx context.Context, early bool) error {
 		case r.earlyZones[zone.Apex.Lower()] != early:
 			continue
 		case here == nil && r.neverTransferred(zone): // loading it would make it answer queries before it is a secondary
-			err := r.propose(ctx, "zone "+zone.Apex.String(), secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary)))
-			if err != nil {
+			if err := r.createSecondary(ctx, zone); err != nil {
 				return err
 			}
-			r.currentZones[zone.Apex.Lower()] = &currentZone{keepsContent: true} // it may be transferred immediately
 			continue
 		case here != nil && here.keepsContent:
+			if here.isSecondary && !r.isTest {
+				r.printKeptSecondary(zone, here)
+			}
 			continue
 		}
 		isLoaded, err := r.hasSavedVersion(ctx, zone)

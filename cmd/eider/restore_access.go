@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // accessOptions returns the options for restoring keys and access rules before the zones.
@@ -57,8 +58,8 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 		}
 		for i := range plan.Removed { // before the change, so that an interruption cannot suppress it
 			printNotice(r.c,
-				"restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s",
-				audit.RuleText(&plan.Removed[i]))
+				"restore: warning: an access rule that is not in the backup will be removed; to add it again: %s",
+				suggest.Command("eider acl add %v", audit.RuleOptions(&plan.Removed[i])))
 		}
 		return plan.Changes, nil
 	})
@@ -95,7 +96,7 @@ func (r *restorer) inspectRestrictions(ctx context.Context) error {
 		}
 		if restrictsQueries(saved, zone.originalName) && !restrictsQueries(rules, zone.Apex) {
 			printNotice(r.c, "restore: warning: all clients may query zone %s, although the backup restricts its queries; "+
-				"to restrict them: eider acl add --zone %[1]s --allow query --prefix PREFIX", zone.Apex)
+				"to restrict them: %s", zone.Apex, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -34,7 +35,8 @@ func (r *restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
 func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
 	if r.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
 		printNotice(r.c, "restore: warning: zones with reverse=auto will use the addresses of %s; "+
-			"to prevent this, finish the upgrade and run: eider zone set %[1]s reverse=%s", zone.Apex, reverse.Exclude)
+			"to prevent this, finish the upgrade and run: %s",
+			zone.Apex, suggest.Command("eider zone set %v reverse=%v", zone.Apex, reverse.Exclude))
 	}
 	original := *zone
 	original.Apex = zone.originalName
@@ -63,8 +65,8 @@ func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access
 	}
 	if len(r.copyRules) == 0 {
 		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; "+
-			"nothing was changed. "+
-			"Add one first: eider acl add --zone %s --allow query --prefix PREFIX", zone.originalName, zone.Apex)
+			"nothing was changed. Add one first: %s",
+			zone.originalName, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
 	}
 	return nil
 }

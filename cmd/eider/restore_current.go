@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // maxPlanAttempts is the number of times that settings are planned if others change them
@@ -80,7 +81,8 @@ func (r *restorer) warnPendingChanges(ctx context.Context) error {
 		})
 		if len(zones) > 0 {
 			printNotice(r.c, "restore: warning: the pending change %s will be undone at %s, which can revert restored data in %s; "+
-				"to prevent this: eider confirm %[1]s", change.ID, change.Until.Format(time.RFC3339), strings.Join(zones, ", "))
+				"to prevent this: %s",
+				change.ID, change.Until.Format(time.RFC3339), strings.Join(zones, ", "), suggest.Command("eider confirm %v", change.ID))
 		}
 	}
 	return err

@@ -173,7 +173,8 @@ func runListings(n testNode) map[string]string {
 	outputs := map[string]string{}
 	for _, l := range listings {
 		for _, line := range l.commandLines() {
-			outputs[line], _ = n.Run(append(strings.Fields(line), "-c", n.config)...)
+			out, _ := n.Run(append(strings.Fields(line), "-c", n.config)...)
+			outputs[line] = strings.ReplaceAll(out, " -c "+n.config, "") // of suggested commands
 		}
 	}
 	return outputs

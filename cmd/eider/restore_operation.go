@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Drained addresses and `cluster cleanup` concern the present operation of a cluster. A restore
@@ -54,7 +55,7 @@ func (r *restorer) restoreCleanup(ctx context.Context) error {
 	})
 	if err != nil {
 		r.failures++
-		printNotice(r.c, "restore: %v; to set it later: eider cluster cleanup %v", err, delay)
+		printNotice(r.c, "restore: %v; to set it later: %s", err, suggest.Command("eider cluster cleanup %v", delay))
 	} else if !r.isTest {
 		printNotice(r.c, "restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
 			"to turn it off: eider cluster cleanup off", delay)

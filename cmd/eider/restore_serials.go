@@ -7,6 +7,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Secondaries may have newer copies of a zone than the backup, and they ignore earlier serials.
@@ -120,8 +121,9 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 		if n := r.missingMembers(zone.originalName); n > 0 {
 			r.failures++
 			printNotice(r.c, "restore: catalog %s lacks %s, which consumers would delete; "+
-				"the catalog keeps a serial that consumers ignore. To complete it: eider restore %s",
-				zone.Apex, operator.Count(n, "member zone"), r.c.Args().First())
+				"the catalog keeps a serial that consumers ignore. "+
+				"To complete it, restore its members too; for all zones of the backup: %s",
+				zone.Apex, operator.Count(n, "member zone"), r.wholeRestoreCommand())
 			r.printCatalog(ctx, zone)
 			continue
 		}
@@ -166,6 +168,15 @@ func (r *restorer) printCatalog(ctx context.Context, zone *savedZone) {
 	printLoaded(r.c, loaded)
 }
 
+// wholeRestoreCommand returns the command that restores all zones under the same conditions.
+func (r *restorer) wholeRestoreCommand() string {
+	var options suggest.Options
+	if r.c.Bool(withoutKeys) {
+		options = "--" + withoutKeys
+	}
+	return suggest.Command("eider restore %v %v", options, r.c.Args().First())
+}
+
 // missingMembers returns the number of zones in the backup that are members of a catalog and were
 // not restored.
 func (r *restorer) missingMembers(catalog record.Name) (n int) {
@@ -188,6 +199,8 @@ func (r *restorer) remainingSteps(zone *savedZone) string {
 	case r.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +
 			"Before they expire, remove the DS record from the parent zone; see docs/recovery.md"
+	case r.neverTransferred(zone):
+		return "it was never transferred, and returns SERVFAIL until a primary responds"
 	case r.isSameCluster || r.setting(zone, record.ZoneSecondary) != nil || r.hasOwnSerials(zone):
 		return ""
 	}

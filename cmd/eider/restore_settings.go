@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state
@@ -65,8 +66,8 @@ func (r *restorer) reportGuards(context.Context) error {
 		}
 		if want != r.currentGuard(zone) {
 			r.failures++
-			printNotice(r.c, "restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: "+
-				"eider zone set %[1]s guard='%[3]s'", zone.Apex, operator.ErrUserRequired, want)
+			printNotice(r.c, "restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: %s",
+				zone.Apex, operator.ErrUserRequired, suggest.Command("eider zone set %v guard=%v", zone.Apex, want))
 		}
 	}
 	return nil

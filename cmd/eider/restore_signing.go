@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // signingOps returns the operations that restore the keys of a signed zone. They belong to the
@@ -65,8 +66,8 @@ func (r *restorer) warnOtherZoneKeys(ctx context.Context) error {
 		if len(missing) > 0 {
 			printNotice(r.c, "restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
 				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+
-				"resolvers reject the zone: replace the DS records, or run `eider zone delete %[1]s` and repeat the restore",
-				zone.Apex, formatKeyTags(kept), formatKeyTags(missing))
+				"resolvers reject the zone: replace the DS records, or run `%s` and repeat the restore",
+				zone.Apex, formatKeyTags(kept), formatKeyTags(missing), suggest.Command("eider zone delete --force %v", zone.Apex))
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func webCommand() *cli.Command {
@@ -88,9 +88,9 @@ func tunnelCommand(link, host string, isPod bool) string {
 		return ""
 	}
 	if isPod {
-		return fmt.Sprintf("kubectl port-forward %s %s", host, u.Port())
+		return suggest.Command("kubectl port-forward %v %v", host, u.Port())
 	}
-	return fmt.Sprintf("ssh -N -L %s:%s %s", u.Port(), u.Host, host)
+	return suggest.Command("ssh -N -L %v:%v %v", u.Port(), u.Host, host)
 }
 
 // nodeHost returns the host name of a node that other computers can probably resolve.

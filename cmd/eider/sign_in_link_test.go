@@ -10,7 +10,7 @@ func TestTunnelCommand(t *testing.T) {
 		want       string
 	}{
 		{"an IPv4 loopback address", "http://127.0.0.1:10083/ui/#link=a", false, "ssh -N -L 10083:127.0.0.1:10083 ns1"},
-		{"an IPv6 loopback address", "http://[::1]:8080/ui/#link=a", false, "ssh -N -L 8080:[::1]:8080 ns1"},
+		{"an IPv6 loopback address", "http://[::1]:8080/ui/#link=a", false, "ssh -N -L '8080:[::1]:8080' ns1"},
 		{"localhost", "http://localhost:8080/ui/#invite=a", false, "ssh -N -L 8080:localhost:8080 ns1"},
 		{"in a pod", "http://localhost:9153/ui/#link=a", true, "kubectl port-forward ns1 9153"},
 		{"an external URL", "https://dns.example.org/ui/#link=a", false, ""},

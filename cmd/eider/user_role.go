@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func setRoleCommand() *cli.Command {
@@ -47,8 +48,8 @@ func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user 
 	if user.Role != tokens.Rules {
 		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), "", isForUser)
 	} else if rules, err := node.Rules(ctx); err == nil && !slices.ContainsFunc(rules, func(r access.Rule) bool { return isForUser(&r) }) {
-		printWarning(c, "%s has no access rules and sees no zones; add one: eider acl add --user %s --zone ZONE --allow update",
-			user.Name, user.Name)
+		printWarning(c, "%s has no access rules and sees no zones; add one: %s",
+			user.Name, suggest.Command("eider acl add --user=%v --zone ZONE --allow update", user.Name))
 	}
 	return nil
 }

@@ -39,9 +39,11 @@ func zoneCommands() *cli.Command {
 				"If the zone changes concurrently, the command is refused. "+
 				"The serial of the file is used if it is later than that of the zone.",
 				"eider zone replace example.com example.com.zone",
-				"eider zone replace --dry-run example.com example.com.zone"),
+				"eider zone replace --dry-run example.com example.com.zone",
+				"eider zone replace --from-transfer example.com example.com.axfr"),
 			connectionFlags(recordFlags(
 				boolFlag("dry-run", "show the difference and check it like a real change, without changing the zone"),
+				boolFlag(flagFromTransfer, "the file is a zone transfer: keep pools, ALIAS records, views, owners and leases"),
 				lenientFlag(), jsonFlag())...),
 			parseZoneReplacement, replaceZone),
 		zoneSyncCommand(),

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // warnNotRestorable prints a warning if the deleted zone cannot be restored, because the cluster is
@@ -52,7 +53,7 @@ func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex r
 			return nil //nolint:nilerr // the zone was deleted
 		}
 		if !until.IsZero() {
-			printNotice(c, "to restore the zone until %s: eider zone undelete %s", until.Format(time.DateOnly), apex)
+			printNotice(c, "to restore the zone until %s: %s", until.Format(time.DateOnly), suggest.Command("eider zone undelete %v", apex))
 			return nil
 		}
 	}

@@ -13,9 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -178,9 +180,9 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 		return false, true, err
 	case res.Status == record.Refused && res.Cause == record.CauseSerial:
 		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
-			"nothing was committed. To see the changes: `eider zone diff %s %d`. "+
-			"Merge them into your text, then run `eider zone replace --dry-run %s FILE`, and again without --dry-run",
-			res.Reason, e.apex, e.current.Serial(), e.apex)
+			"nothing was committed. To see the changes: `%s`. Merge them into your text, then run `%s`, and again without --dry-run",
+			res.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
+			suggest.Command("eider zone replace --dry-run %v %v %v", replaceOptions(e.c), e.apex, e.path))
 	case res.Status == record.Refused:
 		printNotice(e.c, "refused: %s", res.Reason)
 		if promptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
@@ -214,6 +216,25 @@ func (b *editBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// replaceOptions returns the options with which `zone replace` makes the same change as this edit.
+func replaceOptions(c *cli.Context) suggest.Options {
+	var words []string
+	o := changeOptions(c)
+	if o.Owner != "" {
+		words = append(words, suggest.Command("--owner=%v", c.String("owner")))
+	}
+	if o.Confirm != 0 {
+		words = append(words, suggest.Command("--confirm=%v", o.Confirm))
+	}
+	if o.Force {
+		words = append(words, strings.TrimSuffix("--force="+operator.OverrideName(o.ForceOnly), "="))
+	}
+	if c.Bool("lenient") {
+		words = append(words, "--lenient")
+	}
+	return suggest.Options(strings.Join(words, " "))
+}
+
 func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	e, err := newZoneEditor(ctx, c, node, apex)
 	if err != nil {
@@ -223,12 +244,13 @@ func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	if !keep {
 		return errors.Join(err, os.RemoveAll(filepath.Dir(e.path)))
 	}
+	commit := suggest.Command("eider zone replace %v %v %v", replaceOptions(c), apex, e.path)
 	if err == nil && c.Bool(flagDryRun) {
-		printNotice(c, "your text is in %s; to commit it: `eider zone replace %s FILE`", e.path, apex)
+		printNotice(c, "your text is in %s; to commit it: `%s`", e.path, commit)
 		return nil
 	}
 	if err == nil {
-		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `eider zone replace %s FILE`", e.path, apex)
+		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `%s`", e.path, commit)
 	}
 	return fmt.Errorf("%w; your text is in %s", err, e.path)
 }

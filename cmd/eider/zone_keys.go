@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -65,7 +66,8 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		return err
 	}
 	err = printOutcome(c, map[string]any{"status": "OK", "zone": apex.String(), "keys": len(keys)},
-		"OK zone=%s keys=%d; to sign the zone with them: `eider zone set %s dnssec=on`", apex, len(keys), apex)
+		"OK zone=%s keys=%d; to sign the zone with them: `%s`", apex, len(keys),
+		withTarget(c, suggest.Command("eider zone set %v dnssec=on", apex)))
 	for _, dnskey := range missing {
 		printWarning(c, "the files do not contain key %d of %s; import it before you set dnssec=on", dnssec.KeyTag(dnskey), apex)
 	}

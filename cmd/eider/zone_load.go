@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -43,8 +44,8 @@ func loadZones(c *cli.Context) error {
 	}
 	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && !exists(zone) && isFile(path) {
 		if _, err := zonefile.ParseName(zone); err == nil && !strings.Contains(zone, "=") {
-			return usageErrorf(c, "no such file: %s; write the zone and its file as one argument: eider zone load %s",
-				zone, shellQuote(zone+"="+path))
+			return usageErrorf(c, "no such file: %s; write the zone and its file as one argument: %s",
+				zone, suggest.Command("eider zone load %v", zone+"="+path))
 		}
 	}
 	sources, err := zoneSources(c)
@@ -52,7 +53,8 @@ func loadZones(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("with-owners") && !c.Bool("quiet") {
-		printNotice(c, "zone load: note: comments and disabled records are not loaded; to restore them, use a backup: eider restore --zone")
+		printNotice(c, "zone load: note: comments and disabled records are not loaded; "+
+			"to restore them, use a backup: eider restore --zone ZONE FILE")
 	}
 	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		defer reportNoLeader(ctx, c, node)()
@@ -199,7 +201,7 @@ func printLoaded(c *cli.Context, o zoneload.Loaded) {
 	case o.Unchanged:
 		printLine(c, "UNCHANGED zone=%s already exists", r.Zone)
 	default:
-		printLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s",
+		printResultLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s",
 			r.Index, r.Zone, r.Serial, r.Records, r.Seconds, formatNote(r.Reason))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // refreshOutcome is the output of --json. The numbers are those of --confirm-removals.
@@ -32,7 +33,8 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 	case err != nil:
 		return err
 	case z.Catalog == nil:
-		return fmt.Errorf("%v is not a catalog consumer; to make it one: `eider zone set %v catalog=consumer`", apex, apex)
+		return fmt.Errorf("%v is not a catalog consumer; to make it one: `%s`",
+			apex, suggest.Command("eider zone set %v catalog=consumer", apex))
 	case !z.Catalog.Held:
 		return printOutcome(c, refreshOutcome{Status: "UNCHANGED", Zone: apex.String()}, "UNCHANGED zone=%s no pending removals", apex)
 	}
@@ -50,13 +52,13 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 // printCatalogStatus prints the state of a catalog consumer.
 func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	if s.Problem != "" {
-		printLine(c, "NOT APPLIED, %s unchanged: %s", operator.Count(s.Zones, "zone"), s.Problem)
+		printMessage(c, "NOT APPLIED, %s unchanged: %s", operator.Count(s.Zones, "zone"), s.Problem)
 		return
 	}
 	printLine(c, "catalog consumer: %s, %s created from it; pending: create %d, change %d, reset %d, remove %d",
 		operator.Count(s.Members, "member"), operator.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
 	if s.Held {
-		printLine(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`",
+		printMessage(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`",
 			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"))
 	}
 	if len(s.Going) > 0 {
@@ -99,14 +101,14 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 	}
 	switch {
 	case !s.Leading:
-		printLine(c, "transferred by the leader; `eider cluster status` shows errors")
+		printMessage(c, "transferred by the leader; `eider cluster status` shows errors")
 	case s.Pulling:
 		printLine(c, "transfer in progress")
 	default:
 		printLine(c, "next refresh at %s", at(s.Next))
 	}
 	if s.Error != "" {
-		printLine(c, "failed %s: %s", operator.Count(s.Failures, "time"), s.Error)
+		printMessage(c, "failed %s: %s", operator.Count(s.Failures, "time"), s.Error)
 	}
 }
 

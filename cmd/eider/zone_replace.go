@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -125,10 +126,21 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	if err != nil {
 		return err
 	}
+	if c.Bool(flagFromTransfer) {
+		if next, err = completeTransfer(c, held, next, generated); err != nil {
+			return err
+		}
+	}
+	warnRemovedLocalRRsets(c, held, next)
 	records := next.Records()
 	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
 	if next.Records() < records {
 		printWarning(c, "%s", zonefile.AutomaticSkipped)
+	}
+	if c.Bool(flagFromTransfer) {
+		if d.More, err = inheritClaims(ctx, node, d.Diff); err != nil {
+			return err
+		}
 	}
 	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
 	out.Removed, out.Added = d.Diff.Count()
@@ -203,7 +215,7 @@ func printReplaced(c *cli.Context, out replaceResult) error {
 		if out.Whole {
 			how = " loaded whole"
 		}
-		printLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s",
+		printResultLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s",
 			out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, formatNote(out.Note))
 	}
 	return nil
@@ -234,7 +246,7 @@ func printDiff(c *cli.Context, d *draft.Diff, out replaceResult) error {
 
 func parseZoneReplacement(c *cli.Context) (*draft.Content, error) {
 	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && isFile(zone) && !exists(path) {
-		return nil, usageErrorf(c, "wrong order of arguments; did you mean: eider zone replace %s %s", shellQuote(path), shellQuote(zone))
+		return nil, usageErrorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", path, zone))
 	}
 	apex, err := firstNameArg(c, "ZONE", 2, 2, "ZONE FILE")
 	if err != nil {

@@ -111,8 +111,11 @@ func writeUnbound(w io.Writer, zones []string, nodes []netip.AddrPort) error {
 	return nil
 }
 
-// writeDnsmasq writes servers for domains, which dnsmasq does not validate.
+// writeDnsmasq writes servers for domains, which dnsmasq does not validate. dnsmasq expects them to
+// be resolvers: from a CNAME record without the address of its target, it concludes that the target has
+// none. Only no-negcache keeps it from caching that, and it applies to all domains.
 func writeDnsmasq(w io.Writer, zones []string, nodes []netip.AddrPort) error {
+	fmt.Fprintln(w, "# Without no-negcache, a CNAME record in these zones makes its public target unresolvable.\nno-negcache")
 	for _, zone := range zones {
 		if strings.Contains(zone, `\`) {
 			return fmt.Errorf("dnsmasq cannot express the zone %s: its names consist of letters, digits, - and _; use another resolver",
@@ -160,10 +163,12 @@ func writeKnotResolver(w io.Writer, zones []string, nodes []netip.AddrPort) erro
 }
 
 // writeRecursor writes a forward-zones-file. That file cannot contain negative trust anchors, so
-// its comment has Lua code that derives them from it.
+// its comment has Lua code that derives them from it. The nodes are exempt from dont-query, but the
+// servers of delegations are not.
 func writeRecursor(w io.Writer, zones []string, nodes []netip.AddrPort) error {
 	fmt.Fprint(w, "# Name this file in forward-zones-file, and add this line to the lua-config-file, with its path as FILE:\n",
-		`# for line in io.lines("FILE") do local zone = line:match("^([^#=]+)=") if zone then addNTA(zone) end end`, "\n")
+		`# for line in io.lines("FILE") do local zone = line:match("^([^#=]+)=") if zone then addNTA(zone) end end`, "\n",
+		"# For each delegation to a name server with a private ADDRESS, add this line to recursor.conf:\n# dont-query+=!ADDRESS\n")
 	var servers []string
 	for _, at := range nodes {
 		servers = append(servers, at.String())

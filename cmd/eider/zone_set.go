@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // warnMissingKeys prints a warning for each TSIG key that settings name and the cluster lacks.
@@ -23,8 +24,8 @@ func warnMissingKeys(c *cli.Context, node *client.Client, named []record.Name) {
 	}
 	for _, name := range named {
 		if !slices.ContainsFunc(keys, func(k access.KeyInfo) bool { return strings.EqualFold(k.Name, name.String()) }) {
-			printWarning(c, "key %s does not exist, and transfers and notifications that use it will fail; to add it: eider key add %s",
-				name, name)
+			printWarning(c, "key %s does not exist, and transfers and notifications that use it will fail; to add it: %s",
+				name, suggest.Command("eider key add %v", name))
 		}
 	}
 }
@@ -75,7 +76,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		}
 	}
 	for _, problem := range z.Lacks {
-		printLine(c, "not ready yet: %s", problem)
+		printMessage(c, "not ready yet: %s", problem)
 	}
 	if z.Secondary != nil {
 		printTransferStatus(c, z.Secondary)

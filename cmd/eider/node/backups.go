@@ -35,7 +35,13 @@ func (n *Node) writeBackup(w io.Writer) error {
 	if fsm == nil {
 		return errors.New("this node is still starting and has no data to back up yet")
 	}
-	if err := fsm.Checkpoint(); err != nil {
+	if fsm.Checkpoint() != nil { // the status reports it
+		file, err := n.store.SnapshotOfMemory()
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		_, err = backup.WriteCopy(file, n.backupHeader(), w)
 		return err
 	}
 	_, err := backup.Write(n.store, n.backupHeader(), w)
@@ -64,7 +70,16 @@ type backupSchedule struct {
 	lastError  atomic.Pointer[string] // of the last attempt; nil after a success
 	warned     bool                   // a warning about backups with a future time was logged
 	stopped    chan struct{}          // closed after this schedule and all previous ones have finished writing
+	wake       chan struct{}          // see replan
 	cancel     context.CancelFunc
+}
+
+// replan makes the schedule determine the time of the next backup again. It does not block.
+func (b *backupSchedule) replan() {
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
 }
 
 // scheduleBackups replaces the current backup schedule.
@@ -76,7 +91,7 @@ func (n *Node) scheduleBackups(to config.Backup) {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	b := &backupSchedule{n: n, config: to, stopped: make(chan struct{}), cancel: cancel}
+	b := &backupSchedule{n: n, config: to, stopped: make(chan struct{}), wake: make(chan struct{}, 1), cancel: cancel}
 	if before != nil {
 		b.failed.Store(before.failed.Load())
 	}
@@ -170,6 +185,8 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
+		case <-b.wake:
+			timer.Stop()
 		case <-ctx.Done():
 			timer.Stop()
 			return

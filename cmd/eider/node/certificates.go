@@ -80,13 +80,15 @@ func (n *Node) metricsGuard() *metrics.Guard {
 	if n.settings.Config.HTTPAuth {
 		guard = &metrics.Guard{TLS: n.keys.AdminServer(), Allow: n.admin.AuthorizeMetrics}
 	}
-	if n.httpCert == nil {
-		return guard
+	if n.httpCert != nil {
+		if guard == nil {
+			guard = &metrics.Guard{TLS: &tls.Config{NextProtos: []string{"http/1.1"}}}
+		}
+		guard.TLS.MinVersion, guard.TLS.GetCertificate = tls.VersionTLS12, n.httpCert.Get // for browsers and HTTP libraries
 	}
-	if guard == nil {
-		guard = &metrics.Guard{TLS: &tls.Config{NextProtos: []string{"http/1.1"}}}
+	if guard != nil {
+		guard.TLS.NextProtos = append(guard.TLS.NextProtos, "http/1.0") // the handshake fails if a client offers only unknown protocols
 	}
-	guard.TLS.MinVersion, guard.TLS.GetCertificate = tls.VersionTLS12, n.httpCert.Get // for browsers and HTTP libraries
 	return guard
 }
 

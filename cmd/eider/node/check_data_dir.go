@@ -84,7 +84,7 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 	case err != nil:
 		f.Says = err.Error()
 		f.Then = "the next start moves it to quarantine and refuses queries until other nodes have restored the data. " +
-			"A single-node cluster does not start; restore a backup with `eider restore`"
+			"A single-node cluster does not start until you move the file away; " + datadir.RestoreAdvice
 	default:
 		f.OK = true
 		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",

@@ -22,6 +22,7 @@ func (n *Node) startLeaderJobs() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { n.clock.Run(ctx) })
+	running.Go(func() { n.followClockSteps(ctx) })
 	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.keepDeletedZones) })
 	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.undoExpiredTrials) })
 	return func() {

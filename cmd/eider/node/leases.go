@@ -12,9 +12,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// leaderContactAge is the age up to which a contact shows that the cluster has a leader.
-const leaderContactAge = 2 * time.Second
-
 // newExpirer returns the component that ends leases while this node is the leader.
 func (n *Node) newExpirer() *leases.Expirer {
 	return leases.Open(leases.Options{
@@ -28,11 +25,7 @@ func (n *Node) newExpirer() *leases.Expirer {
 // hasLeader reports whether this node is in contact with a leader.
 func (n *Node) hasLeader() bool {
 	c := n.proposer.get()
-	if c == nil {
-		return false
-	}
-	age, ok := c.Staleness()
-	return ok && age < leaderContactAge
+	return c != nil && c.HasLeader()
 }
 
 // startLeases sets the start of the leases in changes to the agreed time.

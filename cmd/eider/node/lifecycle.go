@@ -143,7 +143,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	var err error
-	if n.audit, err = audit.Open(s.Node.ID, s.Node.AuditFile, n.log); err != nil {
+	if n.audit, err = n.openAudit(); err != nil {
 		return err
 	}
 	n.proposer.audit = n.audit
@@ -242,6 +242,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 		Log:        s.Log,
 		Keys:       n.keys,
 		Found:      n.inspection,
+		Release:    s.Version + " " + s.Commit,
 		MayLead:    n.canSignAsWell,
 		AgreedTime: n.clock.Agreed,
 	})

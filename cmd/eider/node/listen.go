@@ -73,6 +73,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Transfer:        n.transfers.Handle,
 		Update:          n.updates.Handle,
 		Negotiator:      n.kerberos,
+		FindContext:     n.kerberos.QueryContext,
 		Notify: func(packet []byte, from netip.AddrPort, t nameserver.Transport) []byte {
 			return n.puller.Notify(packet, from, t)
 		},
@@ -165,7 +166,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	if err = n.listenDynDNS(more); err != nil {
 		return err
 	}
-	if _, err = n.admin.Listen(s.Node.AdminLoc); err != nil || s.Node.HTTPLoc == "" {
+	if err = n.listenAdmin(); err != nil || s.Node.HTTPLoc == "" {
 		return err
 	}
 	problems := &monitor.Sampler[[]monitor.Problem]{Compute: n.problems, MaxAge: problemsMaxAge, MaxWait: problemsMaxWait}
@@ -188,8 +189,10 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Problems:   problems.Get,
 		State:      n.checkpointStats,
 		Port:       n.connectionStats,
+		Writes:     n.writeLatencies,
 		Backups:    n.backupStats,
 		Taps:       n.dnstapStats,
+		LogDropped: s.DroppedLogLines,
 		Version:    n.settings.Version,
 		Commit:     n.settings.Commit,
 		Go:         runtime.Version(),

@@ -33,6 +33,8 @@ type Settings struct {
 	Commit  string
 	Log     *slog.Logger // repeated warnings are logged once a minute
 
+	DroppedLogLines func() uint64 // returns the number of lines that Log has dropped; may be nil
+
 	CreateSecret bool // create Config.SecretFile if this is a single node without keys
 
 	offline bool // see StartTemporary
@@ -119,6 +121,8 @@ func (n *Node) Stop() error {
 		return err
 	}
 	s := n.settings
-	writeCleanStop(s.Node.DataDir, s.Node.LogDir(s.Node.DataDir))
+	if !n.isReadOnly() { // otherwise the log has not been inspected
+		writeCleanStop(s.Node.DataDir, s.Node.LogDir(s.Node.DataDir))
+	}
 	return nil
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/boltfile"
+	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -41,15 +43,9 @@ func (n *Node) openFiles() (err error) {
 			return err
 		}
 	}
-	if !clean {
-		start := time.Now()
-		_, err := store.Verify(path)
-		if errors.Is(err, store.ErrDamaged) {
-			if err := n.quarantineStore(err); err != nil {
-				return err
-			}
-		} else if err == nil {
-			n.log.Info("store verified after an unclean stop", slog.Duration("took", time.Since(start)))
+	if damage := n.findStoreDamage(path, clean); damage != nil {
+		if err := n.quarantineStore(damage); err != nil {
+			return err
 		}
 	}
 	n.store, err = store.Open(path, n.storeOptions())
@@ -74,9 +70,32 @@ func (n *Node) openFiles() (err error) {
 	return err
 }
 
+// findStoreDamage verifies the store before bbolt opens it. After a clean stop it checks only the
+// pages whose damage would crash the process. Errors other than damage are left to store.Open.
+func (n *Node) findStoreDamage(path string, clean bool) error {
+	if clean && !errors.Is(boltfile.CheckBranches(path), boltfile.ErrDamaged) {
+		return nil
+	}
+	start := time.Now()
+	_, err := store.Verify(path)
+	if errors.Is(err, store.ErrDamaged) {
+		return err
+	}
+	if err == nil {
+		n.log.Info("store verified after an unclean stop", slog.Duration("took", time.Since(start)))
+	}
+	return nil
+}
+
 // quarantineDamaged keeps a copy of a damaged file for analysis before it is rewritten.
 func (n *Node) quarantineDamaged(path string, why error) {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return
+	}
 	a, err := datadir.QuarantineLink(filepath.Dir(path), filepath.Base(path), why, n.log)
+	if err != nil && errors.Is(why, disk.ErrReplaced) { // a foreign file must not be overwritten
+		a, err = datadir.Quarantine(filepath.Dir(path), filepath.Base(path), why, n.log)
+	}
 	if err != nil {
 		n.log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
 		return
@@ -107,7 +126,7 @@ func (n *Node) storeOptions() store.Options {
 	var lastRules *access.Snapshot
 	var lastCatalogs uint64
 	var lastViewsVersion []byte
-	return store.Options{LowMemory: n.settings.Node.Witness, Panicked: n.reportPanic, Attach: func(v *store.View) any {
+	attach := func(v *store.View) any {
 		mu.Lock()
 		defer mu.Unlock()
 		next := viewAttachment{}
@@ -132,7 +151,8 @@ func (n *Node) storeOptions() store.Options {
 		}
 		last = &next
 		return last
-	}}
+	}
+	return store.Options{LowMemory: n.settings.Node.Witness, ReadOnly: n.isReadOnly(), Panicked: n.reportPanic, Attach: attach}
 }
 
 // reportPanic logs that a change was refused because of a bug.
@@ -183,17 +203,24 @@ func accessGuards(v nameserver.View) *access.Guards { return attachmentOf(v).gua
 
 func clientViews(v nameserver.View) *views.Table { return attachmentOf(v).views }
 
+// isReadOnly reports whether the node has started on a read-only disk.
+func (n *Node) isReadOnly() bool { return n.inspection.ReadOnly != "" }
+
 // isOnlyNode reports whether this is a single-node cluster according to the configuration.
 func (n *Node) isOnlyNode() bool {
 	return len(n.settings.Config.Nodes) == 1 && len(n.settings.Config.Join) == 0
 }
 
+var errOnlyStore = errors.New("this is the only node of its cluster, so no other node can restore the data")
+
 // quarantineStore quarantines the store if other nodes can restore its content.
 func (n *Node) quarantineStore(why error) error {
-	if n.isOnlyNode() {
-		return fmt.Errorf("%w; this is the only node of its cluster, so no other node can restore the data: "+
-			"move %s away to rebuild it from the log, if that is complete, or restore the latest backup with `eider restore`",
-			why, storeFile)
+	switch {
+	case errors.Is(why, errOnlyStore):
+		return why
+	case n.isOnlyNode():
+		return fmt.Errorf("%w; %w: move %s away to rebuild it from the log, if that is complete; %s",
+			why, errOnlyStore, storeFile, datadir.RestoreAdvice)
 	}
 	a, err := datadir.Quarantine(n.settings.Node.DataDir, storeFile, why, n.log)
 	if err != nil {

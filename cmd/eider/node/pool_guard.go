@@ -152,17 +152,20 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 	return nil
 }
 
-// noteRestoredPools adds a note to the result of each change that restored a version of a zone with
-// a pool that is not allowed. A refusal would lose the zone, whose pools cannot be edited before.
-func (n *Node) noteRestoredPools(state func() *store.View, changes []record.Change, results []record.Result) []record.Result {
+// noteRestoredZones adds a note to the result of each change that restored a version of a zone with
+// a pool that is not allowed, or with records of a removed view. A refusal would lose the zone, whose
+// records cannot be edited before.
+func (n *Node) noteRestoredZones(state func() *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
 				continue
 			}
-			if err := n.checkZonePools(state(), op.Owner); err != nil {
-				results = slices.Clone(results) // other goroutines may use the results
-				results[i].Reason = strings.TrimPrefix(results[i].Reason+"; "+err.Error(), "; ")
+			for _, err := range []error{n.checkZonePools(state(), op.Owner), checkZoneViews(state(), op.Owner)} {
+				if err != nil {
+					results = slices.Clone(results) // other goroutines may use the results
+					results[i].Reason = strings.TrimPrefix(results[i].Reason+"; "+err.Error(), "; ")
+				}
 			}
 		}
 	}

@@ -27,9 +27,9 @@ func (n *Node) readiness() (but []string, err error) {
 	case st.LeftBehind > 0:
 		return nil, errors.New(st.Error)
 	case st.Stale && refuses:
-		return nil, fmt.Errorf("stale: no contact with a leader for %v, which exceeds stale_limit; queries return SERVFAIL", since)
+		return nil, fmt.Errorf("stale: not known to be up to date for %v, which exceeds stale_limit; queries return SERVFAIL", since)
 	case st.Stale:
-		but = append(but, fmt.Sprintf("stale: no contact with a leader for %v, which exceeds stale_limit", since))
+		but = append(but, fmt.Sprintf("stale: not known to be up to date for %v, which exceeds stale_limit", since))
 	}
 	if st.Witness {
 		but = append(but, "this node is a witness and answers no queries")

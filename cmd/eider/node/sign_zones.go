@@ -12,6 +12,9 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
+// earliestTime precedes this release. Hosts without a battery clock can start with an earlier time.
+var earliestTime = time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // newSigner returns the component that signs zones while this node is the leader.
 func (n *Node) newSigner() *signer.Signer {
 	return signer.Open(signer.Options{
@@ -25,18 +28,12 @@ func (n *Node) newSigner() *signer.Signer {
 		Applied:   n.appliedEverywhere,
 		HandOver:  n.transferToSigner,
 		Ahead:     n.clockOffset,
-		Alone:     n.isSingleNode,
 		QueryLoad: queryLoad,
 		Resolvers: n.resolvers,
 		Log:       n.log,
 		Offline:   n.settings.offline,
+		NotBefore: earliestTime,
 	})
-}
-
-// isSingleNode reports whether the cluster has only this node.
-func (n *Node) isSingleNode() bool {
-	c := n.proposer.get()
-	return c != nil && c.Alone()
 }
 
 // appliedEverywhere reports whether all nodes except witnesses have applied index. It returns false
@@ -60,13 +57,19 @@ func (n *Node) clockOffset(ctx context.Context) (time.Duration, bool) {
 	begin := time.Now()
 	nodes := n.nodes(ctx)
 	n.observeClocks(nodes, begin)
-	return medianClockOffset(nodes, n.settings.Node.ID, begin.Add(time.Since(begin)/2))
+	ahead, ok := medianClockOffset(nodes, n.settings.Node.ID, begin.Add(time.Since(begin)/2))
+	if ok && len(nodes) == 2 { // a step of one clock must not replace all signatures
+		ahead = n.clock.Time().Sub(begin) - time.Since(begin)
+	}
+	return ahead, ok
 }
 
+// clockTolerance is the difference up to which two clocks agree for signatures.
+const clockTolerance = 10 * time.Second
+
 // medianClockOffset returns how far the clocks of most nodes are ahead of that of node own, which
-// queried them at the local time asked. With fewer than three known clocks there is no majority. If
-// nodes are unreachable, a restarted node uses the estimate of another one, and others keep their
-// own.
+// queried them at the local time asked. Two of three clocks are a majority only if they agree.
+// Otherwise, a restarted node uses the estimate of another one, and others keep their own.
 func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) (ahead time.Duration, ok bool) {
 	var all []time.Duration
 	compared := false
@@ -86,6 +89,8 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) 
 		slices.Sort(all)
 		return all[(len(all)-1)/2], true
 	case len(all) == len(nodes):
+		return 0, true
+	case len(all) == 2 && len(nodes) == 3 && (all[0]-all[1]).Abs() < clockTolerance:
 		return 0, true
 	}
 	return ahead, ok && !compared

@@ -26,7 +26,7 @@ func TestClockOfMost(t *testing.T) {
 		},
 		{"one wrong clock of three is ignored", []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", 0, 0)}, 0, true},
 		{"a single node trusts its clock", []monitor.NodeStatus{fresh}, 0, true},
-		{"with two nodes, each trusts its own clock", []monitor.NodeStatus{fresh, node("b", time.Hour, time.Hour)}, 0, true},
+		{"two clocks that differ have no median", []monitor.NodeStatus{fresh, node("b", time.Hour, time.Hour)}, 0, true},
 		{
 			"a restarted node uses the estimate of another one while the third is unreachable",
 			[]monitor.NodeStatus{fresh, node("b", time.Hour, time.Minute), away},
@@ -34,9 +34,10 @@ func TestClockOfMost(t *testing.T) {
 		},
 		{
 			"a node with an estimate keeps it while the third is unreachable",
-			[]monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, 0), away},
+			[]monitor.NodeStatus{node("a", 0, time.Hour), node("b", time.Hour, time.Hour), away},
 			0, false,
 		},
+		{"two of three clocks were set", []monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, time.Hour), away}, 0, true},
 		{
 			"two restarted nodes have no estimate",
 			[]monitor.NodeStatus{fresh, {ID: "b", Role: "follower", Clock: now.Add(time.Hour)}, away},

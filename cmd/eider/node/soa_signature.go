@@ -29,44 +29,98 @@ type soaSignatureCheck struct {
 
 // addNotes adds a note to the results of such changes. The state of this node must include them.
 func (w *soaSignatureCheck) addNotes(results []record.Result) []record.Result {
+	return addZoneNotes(results, func(z record.ZoneSerial) string {
+		soa, keys, isSigned := w.readApex(z.Zone)
+		if !isSigned || zonefile.SOASignatureValid(soa, keys) {
+			return ""
+		}
+		w.logUnsigned(z)
+		return fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, "+
+			"so validating resolvers reject it: sign the zone again where its keys are, with a later serial, and load it",
+			z.Zone, z.Serial)
+	})
+}
+
+// watchKeys is called before changes are applied. The function that it returns adds a note to the
+// results of those that have left a zone of another signer unsigned.
+func (w *soaSignatureCheck) watchKeys(changes []record.Change) func([]record.Result) []record.Result {
+	var signed []record.Name
+	for i := range changes {
+		for _, op := range changes[i].Ops {
+			replacesZone := op.Kind == record.OpLoadCommit || op.Kind == record.OpZoneReturn
+			if !replacesZone && (!op.Kind.ChangesRecords() || op.Type != record.TypeDNSKEY) {
+				continue
+			}
+			if _, _, isSigned := w.readApex(op.Owner); isSigned {
+				signed = append(signed, op.Owner)
+			}
+		}
+	}
+	return func(results []record.Result) []record.Result {
+		return addZoneNotes(results, func(z record.ZoneSerial) string {
+			if !slices.ContainsFunc(signed, z.Zone.Equal) || !w.lacksKeys(z.Zone) {
+				return ""
+			}
+			return fmt.Sprintf("%s was signed and has no DNSKEY records now: "+
+				"if its parent zone has a DS record, validating resolvers reject it until you load a signed version", z.Zone)
+		})
+	}
+}
+
+// addZoneNotes adds to each result the first note that noteFor returns for one of its zones.
+func addZoneNotes(results []record.Result, noteFor func(record.ZoneSerial) string) []record.Result {
 	shared := true
 	for i, res := range results {
-		if res.Status == record.Refused || res.Reason != "" {
+		if res.Status == record.Refused {
 			continue
 		}
 		for _, z := range res.Zones {
-			if w.isSignatureCurrent(z.Zone) {
+			note := noteFor(z)
+			if note == "" {
 				continue
 			}
 			if shared { // other goroutines may use the results
 				results, shared = slices.Clone(results), false
 			}
-			results[i].Reason = fmt.Sprintf("the SOA record of %s with serial %d has no valid signature, "+
-				"so validating resolvers reject it: sign the zone again where its keys are, with a later serial, and load it",
-				z.Zone, z.Serial)
-			w.logUnsigned(z)
+			// The note about the serial is replaced, since clients that expect it hide it.
+			if res.Reason != "" && !res.HasSerialNote() {
+				note = res.Reason + "; " + note
+			}
+			results[i].Reason = note
 			break
 		}
 	}
 	return results
 }
 
-func (w *soaSignatureCheck) isSignatureCurrent(apex record.Name) bool {
+// readApex returns the SOA and DNSKEY RRsets of a zone if another server has signed it.
+func (w *soaSignatureCheck) readApex(apex record.Name) (soa, keys record.RRset, isSigned bool) {
 	view := w.view()
 	defer view.Close()
 	key := apex.AppendKey(nil)
 	zone, ok := view.Zone(key)
-	if !ok || zone.KeyLen != len(key) {
-		return true // deleted
+	if !ok || zone.KeyLen != len(key) || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
+		return soa, keys, false // deleted, or signed by the cluster with each change
 	}
-	if view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
-		return true // signed by the cluster with each change
+	get := func(t record.Type) record.Set { return view.Get(zone.ID, key, t) }
+	keySet, soaSet := get(record.TypeDNSKEY), get(record.TypeSOA)
+	if keySet == nil || soaSet == nil {
+		return soa, keys, false
 	}
-	keys, soa := view.Get(zone.ID, key, record.TypeDNSKEY), view.Get(zone.ID, key, record.TypeSOA)
-	if keys == nil || soa == nil || soa.SigCount() == 0 {
-		return true // unsigned, or not signed yet: keys are published first
-	}
-	return zonefile.SOASignatureValid(soa.RRset(apex.Lower(), record.TypeSOA), keys.RRset(apex.Lower(), record.TypeDNSKEY))
+	// Keys are published before a zone is signed. A replaced SOA record has no signature either, so
+	// the rest of the apex has to show the difference.
+	hasChain := get(record.TypeNSEC) != nil || get(record.TypeNSEC3PARAM) != nil
+	isSigned = hasChain || soaSet.SigCount()+keySet.SigCount() > 0
+	soaSet, keySet = slices.Clone(soaSet), slices.Clone(keySet) // they outlive the view
+	return soaSet.RRset(apex.Lower(), record.TypeSOA), keySet.RRset(apex.Lower(), record.TypeDNSKEY), isSigned
+}
+
+// lacksKeys reports whether a zone exists and has no DNSKEY records, nor a policy that adds them.
+func (w *soaSignatureCheck) lacksKeys(apex record.Name) bool {
+	view := w.view()
+	defer view.Close()
+	zone, ok := record.ZoneAt(view, apex)
+	return ok && view.Get(zone.ID, apex.Key(), record.TypeDNSKEY) == nil && view.ZoneSetting(apex, record.ZoneDNSSEC) == nil
 }
 
 func (w *soaSignatureCheck) logUnsigned(z record.ZoneSerial) {

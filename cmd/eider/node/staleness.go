@@ -63,6 +63,9 @@ func (w *stalenessMonitor) update() {
 	age := w.age()
 	w.n.dns.SetStale(age)
 	s := w.n.activeConfig().node.Stale
+	if c := w.n.proposer.get(); c != nil {
+		c.SetStaleLimit(s.Limit)
+	}
 	w.exceeded.Store(s.Limit > 0 && age >= s.Limit || s.Expire && w.hasExpiredZone(age))
 }
 

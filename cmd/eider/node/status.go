@@ -59,6 +59,11 @@ func (n *Node) status() monitor.NodeStatus {
 	if n.queryCert != nil {
 		st.QueryCertExpires, st.QueryCertDue = n.queryCert.Expiry(), n.queryCert.RenewalDue()
 	}
+	if d, hangs := n.audit.Hanging(); hangs {
+		st.Troubles = append(st.Troubles,
+			fmt.Sprintf("a write to audit_file has been blocked for %v; until it completes, changes through this node time out",
+				d.Round(time.Second)))
+	}
 	if fsm := n.fsm.Load(); fsm != nil {
 		f := fsm.Stats()
 		if f.Halted != "" {

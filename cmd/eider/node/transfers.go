@@ -28,7 +28,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		View:         func() transfer.View { return n.store.View() },
 		Access:       n.access,
 		CatchUp:      n.catchUpForQuery,
-		Down:         func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
+		Down:         n.withholdsZone,
 		Left:         n.remainingValidity,
 		Now:          n.clock.Time,
 		Max:          n.settings.Config.Limits.Transfers,
@@ -132,4 +132,11 @@ func queryAddresses(nodes []config.Node) (out []netip.AddrPort) {
 		}
 	}
 	return out
+}
+
+// withholdsZone reports whether a zone must not be transferred. A secondary would keep wrong data
+// after the repair of this node, since the serial stays the same.
+func (n *Node) withholdsZone(zone uint32) bool {
+	c := n.proposer.get()
+	return n.dns.IsZoneExpired(zone) || c != nil && c.DiffersFromMajority()
 }

@@ -37,6 +37,7 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 		return to.validator.Propose(ctx, changes, to.apply)
 	}
 
+	noteLostKeys := to.signatures.watchKeys(changes)
 	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
 	if err == nil {
 		changes, err = n.startLeases(ctx, changes)
@@ -44,8 +45,9 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 	if err == nil {
 		results, err = proposeChecked(check, changes, validateAndApply)
 	}
-	results = operator.CorrectedReasons(to.signatures.addNotes(results))
-	results = n.noteRestoredPools(to.view, changes, results)
+	results = operator.CorrectedReasons(noteLostKeys(to.signatures.addNotes(results)))
+	results = n.noteRestoredZones(to.view, changes, results)
+	results = noteEmptyPrimaries(to.view, changes, results)
 	if !to.isDryRun {
 		n.audit.LogChanges(ctx, changes, results, err)
 		n.notifyNewSecondaries(ctx, changes, results)

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
+	t.Parallel()
+	n := startAdviceNode(t)
+	backup := n.file("")
+	for zone, lines := range map[string][]string{
+		"signed.test":    {"zone set $Z primaries= dnssec=on,nsec3"},
+		"digest.test":    {"zone set $Z primaries= zonemd=sha384"},
+		"undeleted.test": {"zone set $Z primaries=", "zone delete $Z", "zone undelete $Z"},
+		"restored.test":  {"zone set $Z primaries=", "backup " + backup + ".new", "restore --zone $Z " + backup + ".new"},
+	} {
+		n.must("eider zone create " + zone + " primaries=" + n.primary)
+		for _, line := range lines {
+			n.must("eider " + strings.ReplaceAll(line, "$Z", zone))
+		}
+		if r, err := n.node.Ask("tcp", "www."+zone+".", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
+			t.Errorf("want SERVFAIL in %s, got %v, %v", zone, r, err)
+		}
+	}
+	check(t, eidertest.Until("cluster health reports the zones", func() bool {
+		out, _ := n.paste("eider cluster health")
+		return strings.Contains(out, "before their first transfer, and return SERVFAIL: 4")
+	}))
+	n.must("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
+	if len(n.node.Data("www.signed.test.", dns.TypeA)) == 0 {
+		t.Error("the zone is not served although it has records")
+	}
+}

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"sync"
+	"time"
+)
+
+const (
+	// logQueueSize is the number of queued bytes from which on lines are dropped.
+	logQueueSize = 1 << 20
+	// logChunkSize limits the lines that are written together. Up to this size, a write to a pipe
+	// is atomic, so nodes can share one.
+	logChunkSize = 4096
+	// logWaitBudget is the time per second that all callers together may wait for their lines.
+	logWaitBudget = 10 * time.Millisecond
+	// logFlushTimeout is the time that a node waits for its log before it exits.
+	logFlushTimeout = time.Second
+)
+
+// logQueue decouples a node from the reader of its log, who could otherwise stop Raft by not
+// reading. Each Write is one line. It is safe for concurrent use.
+type logQueue struct {
+	out io.Writer
+	// resumed is called when out has caught up after lines were dropped. It may call Write.
+	resumed func(dropped uint64)
+
+	mu       sync.Mutex
+	chunks   [][]byte      // whole lines
+	size     int           // of chunks, in bytes
+	drained  chan struct{} // closed when drain returns; nil while it is not running
+	dropped  uint64
+	reported uint64        // the part of dropped that was passed to resumed
+	period   time.Time     // start of the current second of logWaitBudget
+	waited   time.Duration // since period
+}
+
+// Write queues or drops a line. If out is idle, Write waits for it within logWaitBudget, so that a
+// crash does not lose the lines that explain it.
+func (q *logQueue) Write(line []byte) (int, error) {
+	if budget := q.enqueue(line); budget > 0 {
+		start := time.Now()
+		q.flush(budget)
+		q.mu.Lock()
+		q.waited += time.Since(start)
+		q.mu.Unlock()
+	}
+	return len(line), nil
+}
+
+// enqueue returns the time that the caller may wait for the line.
+func (q *logQueue) enqueue(line []byte) time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.size >= logQueueSize {
+		q.dropped++
+		return 0
+	}
+	q.size += len(line)
+	if last := len(q.chunks) - 1; last >= 0 && len(q.chunks[last])+len(line) <= logChunkSize {
+		q.chunks[last] = append(q.chunks[last], line...)
+	} else {
+		q.chunks = append(q.chunks, bytes.Clone(line))
+	}
+	if q.drained != nil {
+		return 0
+	}
+	q.drained = make(chan struct{})
+	go q.drain()
+	if time.Since(q.period) > time.Second {
+		q.period, q.waited = time.Now(), 0
+	}
+	return logWaitBudget - q.waited
+}
+
+// drain writes until the queue is empty.
+func (q *logQueue) drain() {
+	for {
+		switch chunk, dropped := q.dequeue(); {
+		case chunk != nil:
+			_, _ = q.out.Write(chunk) // there is no other place to report it
+		case dropped > 0:
+			q.resumed(dropped)
+		default:
+			return
+		}
+	}
+}
+
+// dequeue returns the oldest lines or, without any, the number of newly dropped ones. If there are
+// neither, drain must return.
+func (q *logQueue) dequeue() (chunk []byte, dropped uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case len(q.chunks) > 0:
+		chunk, q.chunks = q.chunks[0], q.chunks[1:]
+		q.size -= len(chunk)
+	case q.dropped > q.reported:
+		dropped, q.reported = q.dropped-q.reported, q.dropped
+	default:
+		close(q.drained)
+		q.chunks, q.drained = nil, nil
+	}
+	return chunk, dropped
+}
+
+// flush reports whether all lines were written within the timeout.
+func (q *logQueue) flush(timeout time.Duration) bool {
+	q.mu.Lock()
+	drained := q.drained
+	q.mu.Unlock()
+	if drained == nil {
+		return true
+	}
+	select {
+	case <-drained:
+		return true
+	case <-time.After(timeout):
+		return false
+	}
+}
+
+// droppedLines returns the number of lines that did not fit into the queue.
+func (q *logQueue) droppedLines() uint64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.dropped
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// followClockSteps plans jobs again after each step of the agreed time, until ctx ends. These jobs
+// are due at a time of day, but wait by the monotonic clock. Jobs that poll the agreed time, such as
+// the ends of leases and of deleted zones, need no notice.
+func (n *Node) followClockSteps(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case step := <-n.clock.Steps():
+			n.log.Warn("agreed time stepped; scheduled jobs are planned again", slog.Duration("by", step.Round(time.Second)))
+			n.signer.Replan()
+			n.puller.Replan()
+			if b := n.backups.Load(); b != nil {
+				b.replan()
+			}
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/backup"
+)
+
+// isOnReadOnlyDisk reports whether err is due to a read-only disk that also holds the node's data.
+// Such a node accepts no changes, and should answer queries even without its other files.
+func (n *Node) isOnReadOnlyDisk(err error) bool {
+	own := &n.settings.Node
+	return errors.Is(err, syscall.EROFS) && datadir.ReadOnlyDir(own.DataDir, own.LogDir(own.DataDir)) != ""
+}
+
+// openAudit opens audit_file. On a read-only disk, it uses the log of the node instead.
+func (n *Node) openAudit() (*audit.Log, error) {
+	log, err := audit.Open(n.settings.Node.ID, n.settings.Node.AuditFile, n.log)
+	if n.isOnReadOnlyDisk(err) {
+		return audit.Open(n.settings.Node.ID, "", n.log)
+	}
+	return log, err
+}
+
+// listenAdmin opens the admin socket, unless it is on a read-only disk.
+func (n *Node) listenAdmin() error {
+	_, err := n.admin.Listen(n.settings.Node.AdminLoc)
+	if n.isOnReadOnlyDisk(err) {
+		n.log.Warn("admin socket not created", slog.Any("err", err))
+		return nil
+	}
+	return err
+}
+
+// BackUpReadOnlyDir writes a backup of the checkpoint in a read-only data directory, whose node has
+// no admin socket. isComplete is false if the node had applied later entries of its log.
+func BackUpReadOnlyDir(dir, version string, w io.Writer) (isComplete bool, err error) {
+	id, err := datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile))
+	if err != nil {
+		return false, err
+	}
+	st, err := store.Open(filepath.Join(dir, storeFile), store.Options{ReadOnly: true})
+	if err != nil {
+		return false, err
+	}
+	header := backup.Header{Cluster: id.Name, ClusterID: id.Cluster.String(), Node: id.ID, Version: version, Made: time.Now().UTC()}
+	header, err = backup.Write(st, header, w)
+	return header.Index >= raftlog.CommittedBefore(dir, id.LogID), errors.Join(err, st.Close())
+}

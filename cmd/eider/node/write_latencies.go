@@ -1,0 +1,11 @@
+package node
+
+import "github.com/eider-dns/eider/cluster"
+
+// writeLatencies returns the durations of syncs and commits. They are zero until the cluster is open.
+func (n *Node) writeLatencies() cluster.Latencies {
+	if c := n.proposer.get(); c != nil {
+		return c.Latencies()
+	}
+	return cluster.Latencies{}
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+)
+
+// inCommand returns the result of do with the context of a command line, without running the command.
+func inCommand(t *testing.T, line string, stdout io.Writer, do func(*cli.Context) string) (result string) {
+	t.Helper()
+	app, words := newApp(nil, stdout, io.Discard), strings.Fields(line)
+	command, _, _ := findCommand(app, words)
+	command.Action = func(c *cli.Context) error {
+		result = do(c)
+		return nil
+	}
+	if status := runApp(t.Context(), app, append([]string{"eider"}, words...)); status != exitOK {
+		t.Fatalf("%s: status %d", line, status)
+	}
+	return result
+}
+
+func TestSuggestedCommandsSelectTheSameCluster(t *testing.T) {
+	for _, tt := range []struct{ rule, line, suggested, added string }{
+		{"no option, no change", "zone list --json", "zone undelete a.", ""},
+		{"a context", "--context prod zone list", "zone undelete a.", " --context prod"},
+		{"values are quoted", "zone list --socket a&b", "confirm 1", " --socket 'a&b'"},
+		{"a node of a configuration", "zone list -c f -n 1 -d dir", "changes", " -n 1 -c f -d dir"},
+		{"credentials", "zone list --ca a --cert b --cert-key c", "changes", " --ca a --cert b --cert-key c"},
+		{"a token", "zone list --token-file t", "changes", " --token-file t"},
+		{"the suggested node stays", "zone list --context prod -n 1", "cluster leave -n 2", " --context prod"},
+		{"a socket would select another node", "zone list --socket s", "cluster leave -n 2", " --socket SOCKET-OF-THAT-NODE"},
+		{"a local command gets the configuration", "zone list -c f -n 1 --ca a", "key init-secret", " -c f"},
+		{"but no option with another meaning", "zone list --ca a --cert b", "context add", ""},
+		{"nor does it pass one on", "context add --ca a --cert b", "zone list", ""},
+		{"no option becomes a value", "zone list --context prod", "acl add --principal", ""},
+		{"help needs no cluster", "zone list --context prod", "zone list --help", ""},
+		{"nor does a group", "zone list --context prod", "cluster", ""},
+	} {
+		message := "run `eider " + tt.suggested
+		got := inCommand(t, tt.line, io.Discard, func(c *cli.Context) string { return withTarget(c, message+"`") })
+		if want := message + tt.added + "`"; got != want {
+			t.Errorf("%s: got %s, want %s", tt.rule, got, want)
+		}
+	}
+}
+
+func TestNotesOfResultsChangeOnlyOnATerminal(t *testing.T) {
+	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // counts as a terminal
+	check(t, err)
+	defer device.Close()
+	const result = `OK index=7 note="to keep it: eider confirm 7f3a9c21`
+	for stdout, want := range map[io.Writer]string{io.Discard: result + `"`, device: result + ` --context prod"`} {
+		got := inCommand(t, "zone list --context prod", stdout, func(c *cli.Context) string { return withTargetInResult(c, result+`"`) })
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
