@@ -45,6 +45,7 @@ func ansibleEnv(home string) []string {
 // reaches no host.
 func TestLongManualAnsible(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	nodes := []string{"ns1", "ns2", "ns3"}
 	requireTools(t, "ansible-playbook", "dpkg", "dig", "setpriv", "nsenter")
 	if exec.Command("/usr/bin/python3", "-c", "import apt").Run() != nil {

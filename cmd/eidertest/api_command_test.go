@@ -41,7 +41,7 @@ func TestAPICommand(t *testing.T) {
 		{"an unknown parameter", []string{"POST", "/eider/v1/changes?dryrun=1", change}, false, "use dry_run"},
 	} {
 		out, err := c.Run(append(append([]string{"api"}, tt.args...), "-c", c.Config)...)
-		if !strings.Contains(out, tt.want) || (err == nil) != tt.ok {
+		if !strings.Contains(withoutTarget(out), tt.want) || (err == nil) != tt.ok {
 			t.Errorf("%s: %v %s, want %s", tt.rule, err, out, tt.want)
 		}
 	}

@@ -333,7 +333,7 @@ func TestAPIConditionalWrites(t *testing.T) {
 func TestLegoForPowerDNS(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	lego := requireProgram(t, "lego", "make clients")
+	lego := requireProgram(t, "lego", "Debian: lego")
 	requireProgram(t, "pebble", "make clients")
 	c, token := apiCluster(t)
 	withAndWithoutFailover(t, c, func(t *testing.T, _ int, node *eidertest.Node) {
@@ -344,7 +344,7 @@ func TestLegoForPowerDNS(t *testing.T) {
 		}
 		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "pdns", "--dns.resolvers", node.Query,
-			"--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
+			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
 		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
 			t.Errorf("lego: %v\n%s", err, out)
 		}

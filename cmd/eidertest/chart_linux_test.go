@@ -18,12 +18,7 @@ const chartDir = "../../examples/kubernetes/eider"
 // chartTool returns the path of a program that `make chart-tools` builds, or skips the test.
 func chartTool(t *testing.T, name string) string {
 	t.Helper()
-	path, err := filepath.Abs("../../bin/" + name)
-	must(t, err)
-	if _, err := os.Stat(path); err != nil {
-		t.Skipf("bin/%s is missing: run make chart-tools", name)
-	}
-	return path
+	return requireProgram(t, name, "make bin/"+name)
 }
 
 // renderChart renders the chart with values. It returns either the objects or helm's error output.
@@ -126,9 +121,11 @@ fullnameOverride: "no"
 			if helmError != "" {
 				t.Fatal(helmError)
 			}
-			if problems := kubecheckErrors(t, objects); problems != "" {
-				t.Errorf("%s\n%s", problems, objects)
-			}
+			t.Run("kubecheck", func(t *testing.T) {
+				if problems := kubecheckErrors(t, objects); problems != "" {
+					t.Errorf("%s\n%s", problems, objects)
+				}
+			})
 			for _, want := range tt.wants {
 				if !strings.Contains(objects, want) {
 					t.Errorf("no %q in\n%s", want, objects)
@@ -235,6 +232,7 @@ func TestManualKubernetes(t *testing.T) {
 // A real API server accepts the chart, and an upgrade that enables encrypted DNS keeps all ports.
 func TestLongAPIServer(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin := filepath.Dir(chartTool(t, "kube-apiserver"))
 	chartTool(t, "helm")
 	requireTools(t, "etcd", "kubectl", "openssl", "ip", "unshare")

@@ -59,6 +59,7 @@ await --for delete pod/eider-0 pod/eider-1 pod/eider-2
 // The StatefulSet controller replaces pods although another one is down. The chart keeps the quorum.
 func TestLongAPIServerUpgradeKeepsQuorum(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin := filepath.Dir(chartTool(t, "kube-apiserver"))
 	chartTool(t, "helm")
 	controller := requireProgram(t, "kube-controller-manager", "conda-forge: kubernetes-server")

@@ -267,7 +267,7 @@ func TestCertbot(t *testing.T) {
 func TestLego(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	lego := requireProgram(t, "lego", "make clients")
+	lego := requireProgram(t, "lego", "Debian: lego")
 	requireProgram(t, "pebble", "make clients")
 	c, secret := acmeCluster(t)
 	withAndWithoutFailover(t, c, func(t *testing.T, _ int, node *eidertest.Node) {
@@ -279,7 +279,7 @@ func TestLego(t *testing.T) {
 		}
 		out, err := runProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "rfc2136", "--dns.resolvers", node.Query,
-			"--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
+			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
 		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
 			t.Errorf("lego: %v\n%s", err, out)
 		}

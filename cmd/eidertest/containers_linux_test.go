@@ -14,6 +14,7 @@ import (
 // remove a node, with podman and with examples/compose.yaml.
 func TestLongManualContainers(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	requireTools(t, "podman", "podman-compose", "dig")
 	requireNamespaces(t)
 	blocks := manualBlocks(t, "containers:")

@@ -51,6 +51,24 @@ func TestAddressSourcesInViewsNeedTheirRule(t *testing.T) {
 	}))
 }
 
+func TestOnlyItsAuthorIsReferredToTheUndoOfAPendingChange(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	robot := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "rules")}
+	other := apiClient{t, c.Nodes[0], apiToken(t, c, "other", "admin")}
+	allowUpdates(t, c, "--type", "A")
+	for _, tt := range []struct {
+		author     apiClient
+		name, want string
+	}{{robot, "own", "/trials/"}, {other, "foreign", "only its author"}} {
+		step := recordStep("replace", tt.name, "A", "192.0.2.9")
+		tt.author.checkOwnerRequests(ownerRequest{tt.name, "POST", "/eider/v1/changes?confirm=1h", step, 200, ""})
+		_, rest, _ := strings.Cut(run(t, c, "changes", "--limit", "1", "-n", "0"), " change=")
+		number, _, _ := strings.Cut(rest, " ")
+		robot.checkOwnerRequests(ownerRequest{tt.name, "POST", "/eider/v1/changes/" + number + "/undo", "", 409, tt.want})
+	}
+}
+
 // Confirming or undoing a pending change needs the access rules for the reverse change.
 func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 	t.Parallel()

@@ -74,6 +74,7 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 	}{
 		{"a segment of a node of three", segment, 3, []byte{0xff}},
 		{"the file with terms and votes", "raft.db", 3, make([]byte, 16<<10)},
+		{"one of its meta pages", "raft.db", 3, []byte{0xff}},
 		{"a segment of the only node", segment, 1, []byte{0xff}},
 		{"the store of the only node", "store.db", 1, nil},
 	} {
@@ -170,6 +171,9 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 				}
 				if log := node.Log(); !strings.Contains(log, tt.wantLog) || strings.Contains(log, "goroutine ") {
 					t.Errorf("log:\n%s\nwant %q and no stack trace", tail(log, 1500), tt.wantLog)
+				}
+				if log := node.Log(); strings.Count(log, "with a new data directory and the same secret_file") != 1 {
+					t.Errorf("log:\n%s\nwant the steps of a restore once", tail(log, 1500))
 				}
 				must(t, os.Remove(path))
 			}

@@ -43,13 +43,15 @@ func damageCandidates(dir string) []string {
 	return names
 }
 
-// A node recovers automatically from any damage to its files while it is stopped. It does not exit,
-// never returns a wrong answer (stale data, REFUSED and SERVFAIL are allowed), and accepts changes
-// and votes again. `make damage` runs a thousand rounds.
+// A node recovers automatically from any damage to its files while it is stopped, from a reverted
+// disk, and from the deletion of files while it runs. It does not exit, never returns a wrong answer
+// (stale data, REFUSED and SERVFAIL are allowed), and accepts changes and votes again. `make damage`
+// runs a thousand rounds.
 //
 // One cluster stores its log in bbolt; all do with EIDER_LOG_STORE=bolt.
 func TestLongDamagedDataDirs(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	// Data directories of another cluster with the same node IDs and zone name.
 	foreign := startCluster(t, 3, nil)
 	wantLine(t, foreign.Nodes[0], "REMOVE: www.zone.test A 192.0.2.80", "OK")
@@ -71,7 +73,7 @@ func TestLongDamagedDataDirs(t *testing.T) {
 	for shard := range *damageClusters {
 		t.Run(fmt.Sprintf("cluster=%d", shard), func(t *testing.T) {
 			t.Parallel()
-			config := map[string]any{"limits": map[string]any{"trailing_entries": 40, "snapshot_entries": 40}}
+			config := map[string]any{"limits": map[string]any{"trailing_entries": 40, "snapshot_entries": 40, "verify_every": "2s"}}
 			if shard == *damageClusters-1 {
 				config["log_store"] = "bolt"
 			}
@@ -115,6 +117,10 @@ func (b *damageFixture) round(n int) bool {
 			return false
 		}
 	}
+	description, kind := "", b.rand.IntN(8)
+	if kind == 0 {
+		description = b.deleteWhileRunning(victim)
+	}
 	if b.rand.IntN(4) == 0 {
 		victim.Kill()
 	} else if _, err := victim.Stop(); err != nil {
@@ -122,7 +128,15 @@ func (b *damageFixture) round(n int) bool {
 	}
 	snapshot := filepath.Join(t.TempDir(), fmt.Sprint(n))
 	must(t, copyDataDir(snapshot, victim.DataDir))
-	description := b.damage(victim)
+	switch earlier := b.earlierDirs[victim.ID]; {
+	case kind == 0:
+	case kind == 1 && earlier != "":
+		must(t, os.RemoveAll(victim.DataDir))
+		must(t, copyDataDir(victim.DataDir, earlier))
+		description = "reverted to an earlier round"
+	default:
+		description = b.damage(victim)
+	}
 	b.earlierDirs[victim.ID] = snapshot
 
 	stop := make(chan struct{})
@@ -177,6 +191,28 @@ func (b *damageFixture) change(node *eidertest.Node, lines string) bool {
 	return err == nil
 }
 
+// deleteWhileRunning deletes one to three files of a running node and describes them. Half of the
+// time, it waits until the node has written them again.
+func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
+	names := damageCandidates(node.DataDir)
+	b.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	names = names[:1+b.rand.IntN(3)]
+	for _, name := range names {
+		must(b.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+	}
+	description := fmt.Sprintf("%v deleted while it ran", names)
+	if b.rand.IntN(2) == 0 {
+		return description
+	}
+	must(b.t, eidertest.Until(description+": the files exist again", func() bool {
+		return !slices.ContainsFunc(dataDirFiles, func(name string) bool {
+			_, err := os.Stat(filepath.Join(node.DataDir, name))
+			return err != nil
+		})
+	}))
+	return description + ", and written again"
+}
+
 // damage applies one to three kinds of damage to a node's files and describes them.
 func (b *damageFixture) damage(node *eidertest.Node) string {
 	var actions []string
@@ -189,6 +225,8 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 		if err != nil || len(data) == 0 {
 			continue // removed or emptied by an earlier step
 		}
+		info, err := os.Stat(path)
+		must(b.t, err)
 		description := ""
 		switch kind := b.rand.IntN(9); kind {
 		case 0:
@@ -236,6 +274,10 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			}
 			must(b.t, os.WriteFile(path, other, 0o600))
 			foreign[name], description = origin, "replaced with the file from "+origin
+		}
+		// Like rot. A start after a clean stop does not verify such a file in advance.
+		if b.rand.IntN(2) == 0 && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
+			description += ", with the same modification time"
 		}
 		actions = append(actions, name+": "+description)
 	}

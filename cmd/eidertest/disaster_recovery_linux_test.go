@@ -32,6 +32,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 	run(
 		// Secondaries refresh every second.
 		"eider record set example.org --ttl 60 SOA 'ns1.example.org. admin.example.org. 1 1 1 1209600 60'",
+		"eider record set app.example.org 60 POOL 192.0.2.10 192.0.2.11",
 		"eider zone set example.org dnssec=on", "eider key add xfr-key", "eider acl add --zone example.org --key xfr-key --allow transfer")
 	secret := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(run("eider key export xfr-key"))
 	if secret == nil {
@@ -82,6 +83,9 @@ func TestManualDisasterRecovery(t *testing.T) {
 		out := run(save, install[0], start, restore, newer, verify)
 		if !strings.Contains(out, "OK zone=example.org.") {
 			t.Errorf("the commands of the manual printed\n%s", out)
+		}
+		if out := run("eider record list app.example.org"); !strings.Contains(out, "POOL") {
+			t.Errorf("the pool is lost:\n%s", out)
 		}
 		waitSecondaries("restored", name)
 		if i == 1 && firstAnswer("192.0.2.3:53", "newer0.example.org", dns.TypeA) == "" {

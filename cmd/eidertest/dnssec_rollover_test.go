@@ -80,6 +80,7 @@ type dnssecStatus struct {
 // validity period and are renewed as soon as the quorum is back.
 func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	const validity = 2 * time.Minute
 	c := startSigningCluster(t, 3, "on,validity=2m")
 	delv := requireProgram(t, "delv", "Debian: bind9-dnsutils")

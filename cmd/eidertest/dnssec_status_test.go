@@ -74,7 +74,8 @@ func TestStatusOfBogusZone(t *testing.T) {
 
 	run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
 	must(t, eidertest.Until("dnssec status reports the DS record of the unsigned zone", func() bool {
-		return strings.Contains(run(t, c, "dnssec", "status", "top.test"), "remove the DS of sub.top.test.")
+		out := withoutTarget(run(t, c, "dnssec", "status", "top.test"))
+		return strings.Contains(out, "(eider record remove sub.top.test. DS): that zone is unsigned")
 	}))
 }
 

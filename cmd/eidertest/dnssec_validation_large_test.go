@@ -75,8 +75,8 @@ func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVers
 
 // A change of 1000 names in a zone with a million is validated within a second, and served sooner
 // than by Knot DNS. The test logs times and memory.
-func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureIncrementalValidation(t *testing.T) {
+	eidertest.Measurement(t)
 	skipIfSigned(t, "another server signs the zone")
 	s := newExternalSigner("large.test.")
 	whole, change := millionNames(s)

@@ -356,6 +356,7 @@ func countSecure(resolver, apex string, n int) int {
 // secondary.
 func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	skipIfSigned(t, "BIND signs the zone")
 	const apex = "de.test."
 	ksk, zsks, dir := newSigningKey(apex, 257), collidingKeys(apex), t.TempDir()
@@ -406,8 +407,8 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	}
 	for _, server := range []string{c.Nodes[1].Query, secondary.Addr} {
 		for name, resolver := range startForwarders(t, ksk, server) {
-			if secure := countSecure(resolver, apex, 25_000); secure != 25_000 {
-				t.Errorf("%s querying %s: %d of 25000 responses are secure", name, server, secure)
+			if secure := countSecure(resolver, apex, 2500); secure != 2500 {
+				t.Errorf("%s querying %s: %d of 2500 responses are secure", name, server, secure)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ import (
 func TestDowngrade(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
-	for _, commit := range []string{"f154247", "f4d0e8bb", "ff0ed9c0"} {
+	for _, commit := range []string{"f154247", "f4d0e8bb", "ff0ed9c0", "d73e73e3"} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old, err := eidertest.Released(commit)

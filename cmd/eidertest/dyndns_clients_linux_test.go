@@ -64,8 +64,8 @@ func TestDynDNSClients(t *testing.T) {
 	token, err := os.ReadFile(filepath.Join(c.Dir, "token"))
 	must(t, err)
 	clients := map[string]string{
-		"inadyn":   `inadyn --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
-		"ddclient": `rm -f ddclient.cache; ddclient -daemon 0 -file ddclient.conf -cache "$PWD/ddclient.cache"`,
+		"inadyn":   `inadyn --loglevel debug --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
+		"ddclient": `rm -f ddclient.cache; ddclient -verbose -daemon 0 -file ddclient.conf -cache "$PWD/ddclient.cache"`,
 	}
 	for name := range clients {
 		text := strings.Replace(manualBlock(t, "routers "+name+":"), "TOKEN", strings.TrimSpace(string(token)), 1)
@@ -76,7 +76,7 @@ func TestDynDNSClients(t *testing.T) {
 		var out string
 		must(t, eidertest.Until("a leader", func() bool {
 			out, err = shell(command)
-			return !strings.Contains(out, "911")
+			return strings.TrimSpace(out) != "911" && !strings.Contains(out, "503 Service Unavailable")
 		}))
 		t.Logf("%s", out)
 		must(t, err)
@@ -92,9 +92,12 @@ func TestDynDNSClients(t *testing.T) {
 		}
 	}
 
+	curl := strings.TrimSpace(manualBlock(t, "routers curl:"))
+	update(curl+" --http1.0", "198.51.100.7")
+
 	c.Nodes[0].Kill()
 	c.Nodes[1].Kill()
-	if out, err := shell(clients["ddclient"]); err == nil || !strings.Contains(out, "911") {
+	if out, err := shell(curl + " -i"); err != nil || !strings.HasPrefix(out, "HTTP/1.1 503") || !strings.HasSuffix(out, "\n911\n") {
 		t.Errorf("an unchanged address without a quorum: %v: %s", err, out)
 	}
 	c.StopAll()

@@ -1,15 +1,18 @@
 package eidertest_test
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -37,6 +40,22 @@ func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...s
 		t.Logf("%s: %s", query, warning)
 	}
 	return fmt.Sprint(res.StatusCode, " ", strings.ReplaceAll(strings.TrimSpace(string(body)), "\n", "; "))
+}
+
+// dynDNSWithoutHost sends an HTTP/1.0 request without a Host header, and returns the body of the response.
+func dynDNSWithoutHost(t *testing.T, addr, token, query string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", addr)
+	must(t, err)
+	defer conn.Close()
+	must(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
+	_, err = fmt.Fprintf(conn, "GET /nic/update?%s HTTP/1.0\r\nAuthorization: Basic %s\r\n\r\n",
+		query, base64.StdEncoding.EncodeToString([]byte(":"+token)))
+	must(t, err)
+	response, err := io.ReadAll(conn)
+	must(t, err)
+	_, body, _ := strings.Cut(string(response), "\r\n\r\n")
+	return strings.TrimSpace(body)
 }
 
 func TestDynDNS(t *testing.T) {
@@ -74,6 +93,12 @@ func TestDynDNS(t *testing.T) {
 	want(home, "hostname=home.zone.test", "200 good 127.0.0.1")
 	want(home, "hostname=HOME.zone.test.&myip=2001:db8::1,192.0.2.1", "200 good 192.0.2.1,2001:db8::1")
 	want(home, "hostname=home.zone.test&myip=192.0.2.2&owner=x&expires=1s&confirm=1s", "200 good 192.0.2.2")
+
+	want(home, "hostname=home.zone.test&myipv4=192.0.2.2&myip6=::&ipv6=2001:db8::2", "200 nochg 192.0.2.2")
+	waitOutput(t, "ignored an address of a DynDNS update", node.Log)
+	if got := dynDNSWithoutHost(t, addr, tokens[home], "hostname=home.zone.test&myip=192.0.2.2"); got != "nochg 192.0.2.2" {
+		t.Errorf("HTTP/1.0 without Host: %s", got)
+	}
 
 	soa, listed := node.Data("zone.test.", dns.TypeSOA), run(t, c, "record", "list", home)
 	if !strings.Contains(listed, "token:home.zone.test") {

@@ -30,8 +30,8 @@ const logStoreEnv = "EIDER_LOG_STORE"
 const namespaceBinaryEnv = "EIDER_TEST_INSIDE"
 
 // Tests mostly wait for timeouts, elections and refreshes, so they call t.Parallel and more of them
-// run at once than there are CPUs. Tests that measure, flood or run long are named TestLong... (see
-// eidertest.Long).
+// run at once than there are CPUs. Slow tests and measurements run only on request (eidertest.Long,
+// eidertest.Measurement).
 func TestMain(m *testing.M) {
 	eidertest.Alone()
 	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
@@ -137,8 +137,8 @@ func newCluster(t *testing.T, n int, extra map[string]any) *eidertest.Cluster {
 	return c
 }
 
-// skipIfShort skips a test under -short, which the race detector run uses. Call it in tests that
-// are slow or run other programs and cover no additional code in the node.
+// skipIfShort skips a test under -short. Call it in tests that are slow or run other programs and
+// cover no additional code in the node.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -403,6 +403,7 @@ func TestQueriesWithIdleConnections(t *testing.T) {
 // Other clients are also served with 3,000 idle connections per transport.
 func TestLongQueriesWithIdleConnections(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	testIdleConnections(t, 3000, nil)
 	testIdleConnections(t, 3000, map[string]any{"limits": map[string]any{"tcp_connections": 4000, "tcp_per_client": 4000}})
 }

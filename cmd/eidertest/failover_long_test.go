@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	failoverDeaths   = flag.Int("deaths", 9, "number of web server failures in TestLongFailover; every third also kills the leader")
-	siteFailurePools = flag.Int("pools", 10_000, "number of pools that lose a site in TestLongSiteFailure")
+	failoverDeaths   = flag.Int("deaths", 9, "number of web server failures in TestMeasureFailover; every third also kills the leader")
+	siteFailurePools = flag.Int("pools", 10_000, "number of pools that lose a site in TestMeasureSiteFailure")
 )
 
 // probeInterval is the health check interval in these tests. All nodes must stop returning a failed
@@ -38,10 +38,22 @@ const (
 )
 
 // Web servers of a pool in a signed zone fail, sometimes together with the leader. All nodes, NSD,
-// Knot, BIND and PowerDNS remove them in time. A validating resolver that queries throughout never
-// gets a bogus or empty answer.
+// Knot, BIND and PowerDNS remove them. A validating resolver that queries throughout never gets a
+// bogus or empty answer.
 func TestLongFailover(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
+	runFailovers(t, 3, t.Logf)
+}
+
+// Failed web servers are removed within the times that the manual promises.
+func TestMeasureFailover(t *testing.T) {
+	eidertest.Measurement(t)
+	runFailovers(t, *failoverDeaths, t.Errorf)
+}
+
+// runFailovers stops web servers one after the other, and calls late for each missed limit.
+func runFailovers(t *testing.T, deaths int, late func(format string, args ...any)) {
 	skipIfSigned(t, "it signs its own zone")
 	requireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
 	unbound := requireProgram(t, "unbound", "Debian: unbound")
@@ -49,7 +61,7 @@ func TestLongFailover(t *testing.T) {
 	run(t, c, "key", "init-secret")
 	run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	secondaries := startFourSecondaries(t, c)
-	web, port := startWebServers(t, 1+*failoverDeaths)
+	web, port := startWebServers(t, 1+deaths)
 	const name = "pool.zone.test."
 	setPool := func(addresses ...string) {
 		t.Helper()
@@ -83,7 +95,7 @@ func TestLongFailover(t *testing.T) {
 		took := time.Since(start)
 		*longest = max(*longest, took)
 		if took > limit {
-			t.Errorf("failure %d: the last node removed %s after %v, want at most %v", i, failing, took, limit)
+			late("failure %d: the last node removed %s after %v, want at most %v", i, failing, took, limit)
 		}
 		for _, s := range secondaries {
 			at := eidertest.Node{Query: s.query}
@@ -92,7 +104,7 @@ func TestLongFailover(t *testing.T) {
 		delay := time.Since(start) - took
 		*latest = max(*latest, delay)
 		if delay > secondaryDelayLimit && killed < 0 { // otherwise the secondaries try the dead node first
-			t.Errorf("failure %d: the last secondary followed %v later, want at most %v", i, delay, secondaryDelayLimit)
+			late("failure %d: the last secondary followed %v later, want at most %v", i, delay, secondaryDelayLimit)
 		}
 		if killed >= 0 {
 			c.Nodes[killed].Wait(eidertest.Patience)
@@ -101,7 +113,7 @@ func TestLongFailover(t *testing.T) {
 	}
 	responses, wrong := stop()
 	t.Logf("%d failures: nodes took at most %v, secondaries %v more; with a leader failure %v and %v; %d validated responses",
-		*failoverDeaths,
+		deaths,
 		slowest.Round(time.Millisecond), secondary.Round(time.Millisecond),
 		slowestWithElection.Round(time.Millisecond), secondaryWithElection.Round(time.Millisecond), responses)
 	if responses == 0 || len(wrong) > 0 {
@@ -155,8 +167,8 @@ func startValidatingClient(t *testing.T, unbound string, c *eidertest.Cluster, n
 // 10,000 pools, each with its own health check, lose their first site at once. The second site has
 // a documentation address, which counts as healthy. All nodes fail over within seconds of the third
 // probe, and other changes are barely delayed.
-func TestLongSiteFailure(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureSiteFailure(t *testing.T) {
+	eidertest.Measurement(t)
 	skipIfSigned(t, "it measures write latency")
 	const zones, interval = 10, 10 * time.Second
 	const failoverDeadline, maxWriteLatency = 5 * time.Second, 100 * time.Millisecond

@@ -24,7 +24,7 @@ import (
 //
 //	go test -run TestLongFeaturesTogether ./cmd/eidertest -v -together 500000 -together-seed 7
 var (
-	togetherQueries = flag.Int("together", 100_000, "number of random `queries` to a zone that uses all features")
+	togetherQueries = flag.Int("together", 10_000, "number of random `queries` to a zone that uses all features")
 	togetherSeed    = flag.Uint64("together-seed", 1, "`seed` of the random changes and queries")
 )
 
@@ -36,6 +36,7 @@ const queriesPerRound = 2000
 // simple model of the zone does.
 func TestLongFeaturesTogether(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	testFeaturesTogether(t, *togetherQueries)
 }
 

@@ -14,8 +14,8 @@ import (
 
 // Without a configuration, a node on a terminal prints a sign-in link and commands that work. If
 // another program has the default port of the web interface, the node uses a free one.
+// The test is not parallel, since it needs the default ports.
 func TestFirstStartShowsNextSteps(t *testing.T) {
-	t.Parallel()
 	skipIfShort(t)
 	for _, addr := range []string{"127.0.0.1:4321", "127.0.0.1:10053"} {
 		l, err := net.Listen("tcp", addr)

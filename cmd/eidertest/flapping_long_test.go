@@ -17,6 +17,7 @@ var flappingDuration = flag.Duration("flapping", time.Minute, "duration of TestL
 // serial changes rarely.
 func TestLongFlapping(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	const period, maxSerials = 15 * time.Second, 20 // per hour
 	c := startCluster(t, 3, map[string]any{"check_allow": []string{"127.0.0.0/8"}})
 	web, port := startWebServers(t, 2)

@@ -243,8 +243,8 @@ const floodAttempts = 3
 
 // After the first second of a flood from one prefix, at least 95% of the queries from another
 // prefix are answered.
-func TestLongFloodFromOnePrefix(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureFloodFromOnePrefix(t *testing.T) {
+	eidertest.Measurement(t)
 	c := startCluster(t, 1, map[string]any{"limits": map[string]any{"rrl_exempt": []string{}}})
 	node := c.Nodes[0]
 	const queries, rate = 600, 200 // three seconds
@@ -342,8 +342,8 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 // 95% of the UDP and TCP queries from another prefix are answered, memory and file descriptors stay
 // bounded and do not leak, and the leader stays in office. This holds both when connections are
 // evicted and reopened and when all of them fit. `make overload` runs both cases for a minute.
-func TestLongClusterOverload(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureClusterOverload(t *testing.T) {
+	eidertest.Measurement(t)
 	for name, maxConns := range map[string]int{"default": 1024, "high limit": 6144} {
 		t.Run(name, func(t *testing.T) { overloadCluster(t, maxConns) })
 	}

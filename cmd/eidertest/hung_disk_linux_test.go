@@ -3,6 +3,7 @@ package eidertest_test
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -92,18 +93,60 @@ func readiness(node *eidertest.Node) (code int, text string) {
 	return r.StatusCode, strings.TrimSpace(string(b))
 }
 
-const (
-	// stepDownLimit is the time within which a leader with a hung disk must be replaced.
-	stepDownLimit = 3 * time.Second
-	// stepDownAttempts is the number of attempts. An overloaded host is sometimes late (about every
-	// second time at load 30). Without the disk watchdog, no attempt would ever finish.
-	stepDownAttempts = 8
-)
-
-// A leader whose disk hangs without an error steps down within three seconds. It keeps answering
-// queries, reports the problem and recovers with its disk.
+// A leader whose disk hangs without an error steps down. It keeps answering queries, reports the
+// problem and recovers with its disk.
 func TestLongHungDisk(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
+	c := startClusterOnDiskImages(t)
+	hangLeaderDisk(t, c)
+	requireSameStores(t, c)
+}
+
+// A leader whose disk hangs is replaced within three seconds.
+func TestMeasureHungDisk(t *testing.T) {
+	eidertest.Measurement(t)
+	const limit = 3 * time.Second
+	took := hangLeaderDisk(t, startClusterOnDiskImages(t))
+	t.Logf("a new leader was elected after %v", took)
+	if took > limit {
+		t.Errorf("a new leader was elected %v after the disk hung, want at most %v", took, limit)
+	}
+}
+
+func TestHungAuditFileIsReported(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c, err := eidertest.New(eider, t.TempDir(), 1, nil)
+	must(t, err)
+	node, dir := c.Nodes[0], filepath.Join(t.TempDir(), "audit")
+	mountDiskImage(t, dir)
+	t.Cleanup(c.StopAll)
+	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
+	must(t, node.Own(map[string]any{"audit_file": filepath.Join(dir, "audit.log")}))
+	must(t, c.StartAll("-z", zoneFile(c)))
+	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	wantLine(t, node, "ADD: a.zone.test A 192.0.2.1", "OK")
+	waitReport := func(what string, want bool) {
+		must(t, eidertest.Until(what, func() bool {
+			status, err := node.Fetch("/eider/v1/cluster", eidertest.Patience)
+			return err == nil && strings.Contains(string(status), "node 0: a write to audit_file has been blocked") == want
+		}))
+	}
+
+	thaw := freezeDisk(t, dir)
+	conn, err := net.Dial("unix", node.Socket)
+	must(t, err)
+	defer conn.Close()
+	_, err = io.WriteString(conn, "ADD: b.zone.test A 192.0.2.2\n")
+	must(t, err)
+	waitReport("the hung file is reported", true)
+	thaw()
+	waitReport("the report ends", false)
+}
+
+func startClusterOnDiskImages(t *testing.T) *eidertest.Cluster {
+	t.Helper()
 	c, err := eidertest.New(eider, t.TempDir(), 3, nil)
 	must(t, err)
 	mountDiskImages(t, c)
@@ -122,25 +165,14 @@ func TestLongHungDisk(t *testing.T) {
 	for _, node := range c.Nodes {
 		waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
-	for try := 1; ; try++ {
-		took := hangLeaderDisk(t, c, try)
-		t.Logf("a new leader was elected after %v", took)
-		if took <= stepDownLimit {
-			break
-		}
-		if try == stepDownAttempts {
-			t.Errorf("a new leader was elected %v after the disk hung, want at most %v", took, stepDownLimit)
-			break
-		}
-	}
-	requireSameStores(t, c)
+	return c
 }
 
 // hungDiskWarning matches a node's warning about any blocked write.
 var hungDiskWarning = regexp.MustCompile(`a write to (raft\.db|raft\.wal|commit-hint) has been blocked for`)
 
 // hangLeaderDisk freezes the leader's disk and returns the time until another node was elected.
-func hangLeaderDisk(t *testing.T, c *eidertest.Cluster, try int) time.Duration {
+func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	t.Helper()
 	index := leaderIndex(t, c)
 	leader, other := c.Nodes[index], c.Nodes[(index+1)%3]
@@ -159,7 +191,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster, try int) time.Duration {
 			case <-stop:
 				return
 			default:
-				_, _ = other.Line(fmt.Sprintf("ADD: t%d-%d.zone.test A 192.0.2.9", try, i))
+				_, _ = other.Line(fmt.Sprintf("ADD: t%d.zone.test A 192.0.2.9", i))
 			}
 		}
 	}()
@@ -167,7 +199,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster, try int) time.Duration {
 	start := time.Now()
 	change := make(chan bool, 1)
 	go func() { // without a change nothing is written, and nothing hangs
-		got, err := other.Line(fmt.Sprintf("ADD: hung%d.zone.test A 192.0.2.9", try))
+		got, err := other.Line("ADD: hung.zone.test A 192.0.2.9")
 		change <- err == nil && strings.HasPrefix(got, "OK")
 	}()
 	must(t, eidertest.Until("another leader", func() bool {
@@ -179,7 +211,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster, try int) time.Duration {
 	<-stopped
 	acknowledged := <-change
 	must(t, eidertest.Until("a change while the disk hangs", func() bool {
-		got, err := other.Line(fmt.Sprintf("ADD: meanwhile%d.zone.test A 192.0.2.9", try))
+		got, err := other.Line("ADD: meanwhile.zone.test A 192.0.2.9")
 		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 	}))
 	var code int
@@ -199,15 +231,15 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster, try int) time.Duration {
 	}
 
 	thaw()
-	waitData(t, leader, fmt.Sprintf("meanwhile%d.zone.test.", try), dns.TypeA, "192.0.2.9")
+	waitData(t, leader, "meanwhile.zone.test.", dns.TypeA, "192.0.2.9")
 	must(t, eidertest.Until("the node is ready", func() bool {
 		code, text := readiness(leader)
 		return code == http.StatusOK && text == "ready"
 	}))
-	wantLine(t, leader, fmt.Sprintf("ADD: after%d.zone.test A 192.0.2.9", try), "OK")
+	wantLine(t, leader, "ADD: after.zone.test A 192.0.2.9", "OK")
 	must(t, probe.Stop())
 	if acknowledged {
-		waitData(t, leader, fmt.Sprintf("hung%d.zone.test.", try), dns.TypeA, "192.0.2.9")
+		waitData(t, leader, "hung.zone.test.", dns.TypeA, "192.0.2.9")
 	}
 	if leader.Pid() != pid {
 		t.Errorf("the process exited:\n%s", tail(leader.Log(), 2000))

@@ -39,7 +39,7 @@ zone ad.test { type primary; file "z"; update-policy {
 }; };
 zone 2.0.192.in-addr.arpa { type primary; file "z"; update-policy { grant AD.TEST ms-subdomain-self-rhs . PTR; }; };
 `, dir))
-	wantTexts(t, runImport(t, c, true, "--yes", conf), "Keytab entries to add: 2", "run `eider key init-secret`")
+	wantTexts(t, runImport(t, c, true, "--yes", conf), "Keytab entries to add: 2", "run `eider key init-secret -c "+c.Config+"`")
 
 	run(t, c, "key", "init-secret")
 	clusterKeytab := writeImportKeytab(t, dir+"/cluster.keytab", "of the cluster", 1)

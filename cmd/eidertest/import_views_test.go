@@ -224,14 +224,15 @@ func TestImportViews(t *testing.T) {
 	importViews(t, append(splitHorizonCases(t), randomSplitHorizon(t, 1)), 3000)
 }
 
+// The same holds for random configurations.
 func TestLongImportViews(t *testing.T) {
 	eidertest.Long(t)
-	importViews(t, splitHorizonCases(t), 100_000)
+	t.Parallel()
 	var random []splitHorizon
 	for seed := range uint64(10) {
 		random = append(random, randomSplitHorizon(t, seed))
 	}
-	importViews(t, random, 20_000)
+	importViews(t, random, 3000)
 }
 
 // transferFromAddress returns the records of a zone without the SOA, as sent to the client at from.

@@ -16,13 +16,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var leasedRecords = flag.Int("leased-records", 5000, "number of records that TestLongLeaseRenewals renews")
+var leasedRecords = flag.Int("leased-records", 5000, "number of records that TestMeasureLeaseRenewals renews")
 
 // One client renews every lease once, each with its own signed UPDATE to a follower. It waits for
 // each response, so every renewal has a log entry of its own, as if they were spread over an hour.
 // The test reports the cost, and requires that the serial stays.
-func TestLongLeaseRenewals(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureLeaseRenewals(t *testing.T) {
+	eidertest.Measurement(t)
 	const day = 86400
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key", "log_store": "wal"})
 	for _, args := range []string{

@@ -79,6 +79,7 @@ func TestLeasesEndAfterOutage(t *testing.T) {
 // After an outage, clients have time to renew the leases that ended during it.
 func TestLongLeasesGetGracePeriod(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	const lease, outage = 5 * time.Second, 20 * time.Second
 	for name, stopped := range map[string]int{"no quorum": 2, "all nodes stopped": 3} {
 		t.Run(name, func(t *testing.T) {

@@ -5,18 +5,25 @@ import (
 	"strings"
 )
 
-// test is the subset of testing.TB that Long and Matrix use.
+// test is the subset of testing.TB that Long, Measurement and Matrix use.
 type test interface {
 	Helper()
 	Name() string
 	Skipf(format string, args ...any)
 }
 
-// Long skips a test unless -run names it. Floods, measurements and soak tests are named TestLong...
-// and need an idle host, so `make test-long` runs them one at a time.
+// Long skips a test unless -run names it. Tests named TestLong... are slow, but pass on a busy host.
+// `make test-long` and CI run them.
 func Long(t test) {
 	t.Helper()
 	onlyIfNamed(t, "Long", "make test-long")
+}
+
+// Measurement skips a test unless -run names it. Tests named TestMeasure... check a time or a size,
+// and need an idle host. `make measure` runs them one at a time; CI does not.
+func Measurement(t test) {
+	t.Helper()
+	onlyIfNamed(t, "Measure", "make measure")
 }
 
 // Matrix skips a test unless -run names it. `make test-all` runs the tests named TestMatrix..., which

@@ -14,12 +14,18 @@ var (
 	// alwaysVaries matches times, dates, durations, log indexes, serials and the numbers of changes.
 	alwaysVaries = regexp.MustCompile(`\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d)?Z?)?|\b(\d+(\.\d+)?(µs|ms|s|m|h|d))+\b|` +
 		`\b(index|serial|change)[= ]\d+(->\d+)?`)
+	// targetOptions matches the options of a test, which suggested commands repeat.
+	targetOptions = regexp.MustCompile(`( -n \w+)? (-c|--socket) /[\w./-]+`)
 )
+
+// withoutTarget removes the options that select the cluster from the suggested commands in out.
+func withoutTarget(out string) string { return targetOptions.ReplaceAllString(out, "") }
 
 // checkShownOutput fails the test unless out contains each block that the manual marks as the output
 // of name. docs/development.md describes the comparison.
 func checkShownOutput(t *testing.T, name, out string) {
 	t.Helper()
+	out = withoutTarget(out) // the manual's commands do not select a node
 	blocks := markedBlocks(t, "output of "+name+":")
 	if len(blocks) == 0 {
 		t.Fatalf("the manual shows no output of %q", name)

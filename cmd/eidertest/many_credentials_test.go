@@ -86,8 +86,8 @@ func (n *credentialNode) request(path, want string) {
 
 // With full lists, requests, updates and queries cost what they cost with ten entries of each kind,
 // and adding an entry stays cheap. The test reports the CPU time of the nodes.
-func TestLongManyCredentials(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureManyCredentials(t *testing.T) {
+	eidertest.Measurement(t)
 	const rounds, lastEntries = 10, 50
 	var nodes [2]*credentialNode
 	for i, count := range []int{10, record.MaxCredentials} {

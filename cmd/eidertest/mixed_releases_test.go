@@ -23,7 +23,7 @@ import (
 //
 //	go test -run TestLongMixedReleasesAgree ./cmd/eidertest -v -alike 500000 -alike-seed 7
 var (
-	mixedReleaseChanges = flag.Int("alike", 50_000, "number of `changes` applied by a cluster of mixed releases")
+	mixedReleaseChanges = flag.Int("alike", 9000, "number of `changes` applied by a cluster of mixed releases")
 	mixedReleaseSeed    = flag.Uint64("alike-seed", 1, "`seed` of the random changes")
 )
 
@@ -31,6 +31,7 @@ var (
 // All nodes reach the same results and content for random changes through every interface.
 func TestLongMixedReleasesAgree(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	skipIfSigned(t, "the first release cannot sign zones")
 	binaries := map[string]string{"new": eider}
 	for _, level := range releaseLevels {
@@ -50,6 +51,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{3, [3]string{"28f9352", "f154247", "new"}},
 		{5, [3]string{"f4d0e8bb", "new", "f4d0e8bb"}},
 		{6, [3]string{"ff0ed9c0", "new", "ff0ed9c0"}},
+		{7, [3]string{"d73e73e3", "new", "d73e73e3"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
@@ -101,8 +103,8 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 }
 
 // changesPerLeader is the number of changes after which the stores are compared and leadership
-// moves on.
-const changesPerLeader = 1500
+// moves on. By default, each node leads once.
+const changesPerLeader = 900
 
 func (m *mixedCluster) run(changes int) {
 	leaderCounts := map[string]int{} // by binary

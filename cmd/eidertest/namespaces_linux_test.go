@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"testing"
@@ -45,6 +46,9 @@ func runInNamespaces(t *testing.T, env ...string) bool {
 	must(t, readErr)
 	if err != nil {
 		t.Fatalf("in separate namespaces: %v\n%s", err, text)
+	}
+	if bytes.Contains(text, []byte("\n--- SKIP: "+t.Name()+" ")) {
+		t.Skipf("in separate namespaces:\n%s", text)
 	}
 	t.Logf("%s", text)
 	return false

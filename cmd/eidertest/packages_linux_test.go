@@ -78,6 +78,7 @@ func requireStaticBinary(t *testing.T) {
 // lintian and rpm report only the expected findings for the packages.
 func TestLongPackagesPassLinters(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	requireTools(t, "lintian", "rpm")
 	requireStaticBinary(t)
 	dist := makePackages(t)

@@ -153,7 +153,7 @@ func TestPowerDNSViews(t *testing.T) {
 		{"GET", "/eider/v1/zones/zone.test./rrsets?name=www.zone.test.&type=VIEW", "", 200, `"records":["office 300 A 10.0.0.11"]`},
 		{
 			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "CNAME", "ns1.zone.test.")),
-			422, "cannot add a CNAME record to www.zone.test. in view office",
+			422, "www.zone.test. in view office: it would have a CNAME",
 		},
 		{
 			"PATCH", "/zones/zone.test..office",

@@ -154,6 +154,13 @@ func (n *Node) Log() string {
 	return n.out.stderr.String()
 }
 
+// SuspendLog stops reading the standard error of a running node. Its exit is not noticed before
+// resume is called.
+func (n *Node) SuspendLog() (resume func()) {
+	n.out.stderr.writing.Lock()
+	return n.out.stderr.writing.Unlock
+}
+
 // crashSigns are log texts that indicate a bug.
 var crashSigns = []string{"panic: ", "DATA RACE", "fatal error: ", "change refused because of a bug"}
 
@@ -200,11 +207,14 @@ type output struct {
 func newOutput() *output { return &output{} }
 
 type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
+	writing sync.Mutex // blocks Write, but not String
+	mu      sync.Mutex
+	b       bytes.Buffer
 }
 
 func (b *buffer) Write(p []byte) (int, error) {
+	b.writing.Lock()
+	defer b.writing.Unlock()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.b.Write(p)

@@ -16,6 +16,7 @@ import (
 // for this platform; `make release-check` covers all.
 func TestLongReleaseIsReproducible(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	requireTools(t, "git", "buildah")
 	requireNamespaces(t)
 	nfpm := releaseTool(t, "nfpm")

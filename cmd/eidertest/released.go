@@ -32,7 +32,8 @@ func Released(commit string) (string, error) {
 	for _, args := range [][]string{
 		{"git", "clone", "--quiet", "--shared", "--no-checkout", root, "source"},
 		{"git", "-C", "source", "checkout", "--quiet", commit},
-		{"go", "build", "-C", "source", "-buildvcs=false", "-o", built, "./cmd/eider"},
+		// Without -trimpath, a build in a new directory misses the build cache.
+		{"go", "build", "-C", "source", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", built, "./cmd/eider"},
 	} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = dir

@@ -15,7 +15,7 @@ import (
 )
 
 // releaseLevels are the feature levels that have a release.
-var releaseLevels = []uint16{3, 4, 5, 6}
+var releaseLevels = []uint16{3, 4, 5, 6, 7}
 
 // versionKeywords are the texts from which releases derive the version of a change, and the marks
 // that they read in its author.
@@ -39,9 +39,17 @@ func TestReleasedCodecs(t *testing.T) {
 		_, required := c.AtLevel(6)
 		proposed, err := c.AppendBinary(nil)
 		must(t, err)
-		proposedFrom[len(encodings)+int(proposed[0])-1] = required
+		if required <= 6 {
+			proposedFrom[len(encodings)+int(proposed[0])-1] = required
+		}
 		for version := byte(1); version <= 6; version++ {
 			encodings = append(encodings, withVersion(proposed, version))
+		}
+		if stated, required := c.AtLevel(7); required == 7 { // from this level on, the proposer states the version
+			proposed, err = stated.AppendBinary(nil)
+			must(t, err)
+			proposedFrom[len(encodings)] = required
+			encodings = append(encodings, proposed)
 		}
 	}
 	decodes := map[uint16][]byte{} // by feature level
@@ -55,7 +63,7 @@ func TestReleasedCodecs(t *testing.T) {
 		if want := decodes[max(version, 5)][i] == '1'; want != (err == nil) {
 			t.Fatalf("%q: the release decodes it: %t; this one returns %v", encoded, want, err)
 		}
-		if err == nil && record.IsDisputed(encoded) != (decodes[6][i] == '0') {
+		if err == nil && version <= 6 && record.IsDisputed(encoded) != (decodes[6][i] == '0') {
 			t.Fatalf("%q: IsDisputed returns %t", encoded, record.IsDisputed(encoded))
 		}
 		if err == nil && record.IsDisputed(encoded) {

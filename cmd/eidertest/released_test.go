@@ -268,7 +268,7 @@ func TestReleasedDataDir(t *testing.T) {
 		commit := record.Release(level)
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			checkReleasedDataDir(t, commit)
+			checkReleasedDataDir(t, level)
 			checkReleasedDeletedZone(t, commit)
 		})
 	}
@@ -295,8 +295,6 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	}
 }
 
-// checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
-// days after the archive was written.
 // newReleasedCluster returns a stopped node with the data directory of a release. Its resolver is an
 // unused port, so that its ALIAS records cause no traffic outside the host.
 func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
@@ -308,8 +306,10 @@ func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 	return c
 }
 
-func checkReleasedDataDir(t *testing.T, commit string) {
-	c := newReleasedCluster(t, commit)
+// checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
+// days after the archive was written.
+func checkReleasedDataDir(t *testing.T, level uint16) {
+	c := newReleasedCluster(t, record.Release(level))
 	node := c.Nodes[0]
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
@@ -325,13 +325,13 @@ func checkReleasedDataDir(t *testing.T, commit string) {
 			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 		}
 	}
-	if commit == "f4d0e8bb" || commit == "ff0ed9c0" {
+	if level >= 5 {
 		verifyLaterFeatures(t, c)
 	}
-	if commit == "ff0ed9c0" {
+	if level >= 6 {
 		mustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
-	if commit == "ff0ed9c0" {
+	if level == slices.Max(releaseLevels) {
 		checkShownOutput(t, "upgrade", runEider(t, c, "cluster", "upgrade", "-c", c.Config))
 	}
 	runEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)

@@ -47,7 +47,7 @@ func TestConfigReload(t *testing.T) {
 		t.Helper()
 		must(t, eidertest.Until("the metric and the status report whether the file differs", func() bool {
 			n, err := node.Figure("eider_config_differs")
-			return err == nil && int(n) == want && strings.Contains(run(t, c, "cluster", "status"), status)
+			return err == nil && int(n) == want && strings.Contains(withoutTarget(run(t, c, "cluster", "status")), status)
 		}))
 	}
 	rcode := func(address string) string {

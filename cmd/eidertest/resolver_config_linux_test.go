@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,9 @@ func resolves(resolver, name string, qtype uint16, want string) bool {
 	}
 	return err == nil && len(r.Answer) > 0 && strings.HasSuffix(r.Answer[len(r.Answer)-1].String(), "\t"+want)
 }
+
+// childServer is the private address of a name server to which the cluster delegates a zone.
+const childServer = "192.168.2.20"
 
 // resolverSetup describes a validating resolver at 127.0.0.1:{port} that uses the file eider.conf as
 // docs/resolvers.md says. Its root server is 198.18.0.1, with the key {tag} and {digest}.
@@ -83,6 +87,7 @@ hint-file={dir}/hints
 dnssec=validate
 lua-config-file={dir}/lua
 forward-zones-file={dir}/eider.conf
+{exemption}
 `, "lua": "clearTA()\naddTA('.', '{tag} 13 2 {digest}')\n{lua}\n"}, true},
 }
 
@@ -94,8 +99,9 @@ func (s resolverSetup) start(t *testing.T, generated string, anchor *dns.DS) str
 	dir := t.TempDir()
 	_, lua, _ := strings.Cut(generated, "\n# ")
 	lua, _, _ = strings.Cut(strings.Replace(lua, "FILE", dir+"/eider.conf", 1), "\n")
+	exemption := regexp.MustCompile(`dont-query.*`).FindString(generated)
 	fill := strings.NewReplacer("{dir}", dir, "{port}", fmt.Sprint(ports[0]), "{tag}", fmt.Sprint(anchor.KeyTag),
-		"{digest}", anchor.Digest, "{lua}", lua)
+		"{digest}", anchor.Digest, "{lua}", lua, "{exemption}", strings.Replace(exemption, "ADDRESS", childServer, 1))
 	files := map[string]string{"eider.conf": generated, "hints": ". 3600 NS ns.root.\nns.root. 3600 A 198.18.0.1\n"}
 	for name, text := range s.files {
 		files[name] = fill.Replace(text)
@@ -162,8 +168,10 @@ func TestResolverConfigurations(t *testing.T) {
 	if !runInNamespaces(t) {
 		return
 	}
-	addLoopbackAddresses(t, "198.18.0.1 192.168.2.11 192.168.2.12 fd00::12")
+	addLoopbackAddresses(t, "198.18.0.1 192.168.2.11 192.168.2.12 fd00::12 "+childServer)
 	anchor := startSignedRoot(t)
+	runLines(t, startWithListeners(t, childServer+":53"),
+		"zone create lab.office.lan --ns ns.lab.office.lan="+childServer, "record add pc.lab.office.lan A 10.0.0.7")
 	// The last zone has a name that dnsmasq cannot express. It sorts last, so that --limit omits it.
 	zones := []string{
 		"home.arpa", "10.in-addr.arpa", "2.168.192.in-addr.arpa", "1.0.d.f.ip6.arpa", "office.lan",
@@ -182,6 +190,7 @@ func TestResolverConfigurations(t *testing.T) {
 			}
 			run(t, c, "zone", "set", "signed.lan", "dnssec=on")
 			run(t, c, "record", "add", "alias.office.lan", "CNAME", "outside.public.")
+			runLines(t, c, "record add ns.lab.office.lan A "+childServer, "record add lab.office.lan NS ns.lab.office.lan.")
 			must(t, eidertest.Until("the zone is signed", func() bool {
 				return strings.Contains(run(t, c, "record", "list", "--zone", "signed.lan"), "RRSIG")
 			}))
@@ -207,6 +216,14 @@ func TestResolverConfigurations(t *testing.T) {
 				}
 				if got := resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"); got != s.followsCNAME {
 					t.Errorf("%s follows a CNAME record to another zone: %v, want %v", s.format, got, s.followsCNAME)
+				}
+				if !resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9") {
+					t.Errorf("%s does not resolve a public name after a query for a CNAME record that points to it", s.format)
+				}
+				if s.format == "pdns-recursor" {
+					must(t, eidertest.Until(s.format+" follows a delegation to a private address", func() bool {
+						return resolves(resolver, "pc.lab.office.lan.", dns.TypeA, "10.0.0.7")
+					}))
 				}
 			}
 			for i, n := range c.Nodes[:2] {

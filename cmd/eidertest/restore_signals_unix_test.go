@@ -42,7 +42,7 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 	})
 	t.Run("SIGHUP", func(t *testing.T) {
 		if signal.Ignored(syscall.SIGHUP) {
-			t.Skip("the command would inherit that SIGHUP is ignored")
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // otherwise the command would ignore it, too
 		}
 		silent, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Nodes[0].Socket + "2"})
 		must(t, err)

@@ -220,10 +220,10 @@ func TestReverseAutoContinuesAfterRestore(t *testing.T) {
 	waitPTR(t, to.Nodes, "198.51.100.1")
 }
 
-// TestLongReverseAuto measures the first reconciliation of 100,000 addresses, and then the delay of
+// TestMeasureReverseAuto measures the first reconciliation of 100,000 addresses, and then the delay of
 // single records.
-func TestLongReverseAuto(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureReverseAuto(t *testing.T) {
+	eidertest.Measurement(t)
 	const addresses, samples = 100_000, 50
 	c := startCluster(t, 3, nil)
 	var text strings.Builder

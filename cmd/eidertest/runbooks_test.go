@@ -94,7 +94,7 @@ var runbooks = map[string]string{
 	"alerts: `EiderDisk`":                         "TestFullDisks",
 	"alerts: `EiderDiskDamage`":                   "TestStoreCorruptionIsRepaired",
 	"alerts: `EiderConfig`":                       "TestConfigReload",
-	"alerts: `EiderDropsQueries`":                 "TestLongClusterOverload",
+	"alerts: `EiderDropsQueries`":                 "TestMeasureClusterOverload",
 	"alerts: `EiderDnstap`":                       "TestDnstap",
 	"alerts: `EiderApplyPanics`":                  "- no known change causes it",
 	"alerts: `EiderPanics`":                       "- no known query causes it",
@@ -139,6 +139,8 @@ var runbooks = map[string]string{
 	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
 	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
 	"recovery: Diverged nodes":                    "TestDivergedNodeIsReported",
+	"recovery: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
+	"recovery: Read-only disks":                   "TestNodeAnswersFromReadOnlyDiskUntilItIsWritable",
 
 	"secondaries: `no response`":                                        "TestManualSecondaryIsBehind",
 	"secondaries: `the TSIG key does not exist or cannot be decrypted`": "TestManualSecondaryIsBehind",
@@ -191,7 +193,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
 	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
-	for _, dir := range []string{".", "../eider", "../eider-chaos"} {
+	for _, dir := range []string{".", "../eider", "../eider-chaos", "../../cluster"} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		must(t, err)
 		for _, file := range files {

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	lagTestZones   = flag.Int("arrival-zones", 1200, "number of zones in TestLongLaggingSecondariesAreReported")
+	lagTestZones   = flag.Int("arrival-zones", 1200, "number of zones in TestMeasureLaggingSecondaries")
 	lagTestTimeout = flag.Duration("arrival-wait", 10*time.Minute,
 		"time limit for the secondaries to transfer all zones and for the cluster to confirm it")
 )
@@ -130,14 +130,25 @@ func changeLagTestZones(t *testing.T, a apiClient, zones []int, steps func(zone 
 	}
 }
 
-// While one secondary is down, 1,000 member zones change, half before and half after the leader
+// While one secondary is down, member zones change, half before and half after the leader
 // dies. A minute later, the cluster reports exactly the lagging zones of each of four secondaries.
 func TestLongLaggingSecondariesAreReported(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
+	checkLagIsReported(t, 100)
+}
+
+// A minute is also enough if 1,000 zones change.
+func TestMeasureLaggingSecondaries(t *testing.T) {
+	eidertest.Measurement(t)
+	checkLagIsReported(t, *lagTestZones)
+}
+
+// checkLagIsReported runs the scenario with n member zones.
+func checkLagIsReported(t *testing.T, n int) {
 	skipIfSigned(t, "it compares the serials of many zones")
 	products := []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS}
 	requireServers(t, products...)
-	n := *lagTestZones
 	c := startCluster(t, 3, nil)
 	run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer")
 	ports, err := eidertest.FreePorts(len(products))
@@ -227,7 +238,7 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 
 	down := targets[0]
 	servers[down].Stop()
-	changed := all[:min(lagTestChanges, n)]
+	changed := all[:min(lagTestChanges, n*5/6)]
 	add := func(zone string) string {
 		return fmt.Sprintf(`{"do":"replace","name":"new.%s","type":"A","ttl":60,"records":["192.0.2.9"]}`, zone)
 	}

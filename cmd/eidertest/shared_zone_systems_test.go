@@ -307,7 +307,7 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 			runs[node] = func() error {
 				return withOutput(runProgram(s.t, env, "", program, "--server", directory, "--accept-tos",
 					"--email", "hostmaster@zone.test", "--dns", "rfc2136",
-					"--dns.resolvers", node.Query, "--dns.propagation-disable-ans", "--domains", "www.zone.test", "--path", path, "run"))
+					"--dns.resolvers", node.Query, "--dns.disable-cp", "--domains", "www.zone.test", "--path", path, "run"))
 			}
 		}
 		obtain = func(node *eidertest.Node) error { return runs[node]() }

@@ -19,7 +19,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var sharedZoneDuration = flag.Duration("shared-zone", time.Minute, "duration of TestLongSystemsShareZone")
+var sharedZoneDuration = flag.Duration("shared-zone", time.Minute, "duration of TestMeasureLeaseEndsInSharedZone")
 
 // Two external-dns instances, Kea, lego, a git job, a user and clients with leases write to one zone
 // while leaders are killed. No system changes a record of another one, no lease ends early, and no
@@ -30,9 +30,9 @@ func TestSystemsShareZone(t *testing.T) {
 	runSharedZone(t, sharedZonePace{total: 6 * time.Second, kill: 2 * time.Second, step: 500 * time.Millisecond, lease: 2})
 }
 
-// The long version also requires that leases end at all nodes within a second of each other.
-func TestLongSystemsShareZone(t *testing.T) {
-	eidertest.Long(t)
+// In a longer run, leases end at all nodes within a second of each other.
+func TestMeasureLeaseEndsInSharedZone(t *testing.T) {
+	eidertest.Measurement(t)
 	s := runSharedZone(t, sharedZonePace{total: *sharedZoneDuration, kill: time.Minute, step: 10 * time.Second, lease: 6})
 	for _, end := range s.leaseEnds {
 		if end.minSpread > time.Second {

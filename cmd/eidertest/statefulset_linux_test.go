@@ -19,8 +19,8 @@ func TestPods(t *testing.T) {
 }
 
 // Like TestPods, with 100 changes and 1,000 queries per second.
-func TestLongPods(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasurePodsUnderLoad(t *testing.T) {
+	eidertest.Measurement(t)
 	runStatefulSetScenario(t, workloadRates{queries: 334, changes: 34})
 }
 

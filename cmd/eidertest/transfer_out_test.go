@@ -270,6 +270,7 @@ func (w *zoneWriter) step() {
 // every serial, their content matches the cluster's. They end up current and use IXFR.
 func TestLongSecondaries(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	requireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
 	c := newCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	must(t, os.WriteFile(zoneFile(c), []byte(secondaryZone), 0o644))

@@ -120,6 +120,7 @@ func TestUndo(t *testing.T) {
 // The zone is too large for a diff, so the previous content is retained instead.
 func TestLongUndo(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	runUndoScenario(t, "big.test", 12_000)
 }
 

@@ -588,7 +588,8 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"zone set zone.test notify=192.0.2.1%k1 template=192.0.2.1%k1", true, "OK index="},
 		{
 			"key remove k1", false,
-			"pulled.test. primaries, zone.test. template, zone.test. notify; change them first: eider zone set pulled.test. primaries=",
+			"pulled.test. primaries, zone.test. template, zone.test. notify; `eider zone show pulled.test.` shows the value; " +
+				"set it without the key first: eider zone set pulled.test. primaries=VALUE",
 		},
 		{"zone delete pulled.test", true, "OK index="},
 		{"zone set zone.test notify= template=192.0.2.1%k2", true, "OK index="},
@@ -603,7 +604,7 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"token add robot --role rules", true, "for robot already existed and will apply to it; `eider acl list` shows them: 1\n"},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
-		if (err == nil) != tt.ok || !strings.Contains(out, tt.want) {
+		if (err == nil) != tt.ok || !strings.Contains(withoutTarget(out), tt.want) {
 			t.Errorf("eider %s: %v, want %v with %q:\n%s", tt.args, err, tt.ok, tt.want, out)
 		}
 	}

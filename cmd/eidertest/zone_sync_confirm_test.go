@@ -41,7 +41,7 @@ func TestZoneSyncUndoIncludesAdoptions(t *testing.T) {
 		if result == nil || result[1] != tt.serial || strings.Contains(result[2], " ") != tt.severalChanges {
 			t.Fatalf("%s: want the serial %s (several IDs: %v) in\n%s", tt.zone, tt.serial, tt.severalChanges, tail(out, 300))
 		}
-		run(t, c, append([]string{"confirm", "--undo"}, strings.Fields(result[2])...)...)
+		run(t, c, append([]string{"confirm", "--undo", "--timeout", "2m"}, strings.Fields(result[2])...)...)
 		if after := records(); after != before {
 			t.Errorf("%s: before the sync:\n%s\nafter the undo:\n%s", tt.zone, tail(before, 500), tail(after, 500))
 		}

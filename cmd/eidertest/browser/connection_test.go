@@ -98,6 +98,7 @@ const delayFirstStream = `{
 // A node that hangs gets a banner that stays in view, and a commit to it is applied once.
 func TestLongHangingNode(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	loadZone(t, c, "many.test", hostsZone(100))
@@ -178,6 +179,7 @@ func TestLongHangingNode(t *testing.T) {
 // Staged changes move to another node with the user, and survive the end of a session.
 func TestLongContinueElsewhere(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin"))

@@ -44,8 +44,8 @@ var slowActions = []string{
 
 // With 100,000 records in one zone and 20,000 zones, every action completes immediately or shows
 // its progress.
-func TestLongManyRecordsAndZones(t *testing.T) {
-	eidertest.Long(t)
+func TestMeasureManyRecordsAndZones(t *testing.T) {
+	eidertest.Measurement(t)
 	const zones, maxCPU = 20_000, 400 // ms of CPU time; an idle host needs a quarter of it
 	b := startBrowser(t)
 	c, token := startCluster(t)

@@ -13,6 +13,7 @@ import (
 // the Access page.
 func TestLongSessions(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	b := startBrowser(t)
 	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
 	alice := openTab(t, b, c.Nodes[0], invite(t, c, "alice", "admin"))
@@ -55,6 +56,7 @@ func TestLongSessions(t *testing.T) {
 // reverse proxy.
 func TestLongInviteLink(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	b := startBrowser(t)
 	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
 	p := openTab(t, b, c.Nodes[0], strings.Replace(invite(t, c, "alice", "admin"), "127.0.0.1", "localhost", 1))

@@ -141,6 +141,7 @@ func hasRun(functions []*profiler.FunctionCoverage, at int64) bool {
 // fails if no stop shows a page, dialog or notice.
 func TestLongTour(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	b := startBrowser(t)
 	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key", "second_factor": "admins"})
 	run := func(args ...string) { t.Helper(); runEider(t, c, args...) }

@@ -171,6 +171,20 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.submitDialog()
 		p.waitServed(c.Nodes, "pc1.zone.test.")
 	})
+	p.step("an RRset that cannot return is listed with the reason", history, func() {
+		record("add old.zone.test DNAME example.net.")
+		record("add old.zone.test TXT moved")
+		record("remove --name old.zone.test")
+		p.openEntry(1, "\u22122 old.zone.test")
+		record("add a.old.zone.test A 192.0.2.28")
+		p.clickInEntry("Undo this change")
+		p.waitForText("Cannot be restored: old.zone.test DNAME")
+		p.wait(`/Cannot be restored.*\. Cannot add /.test(document.querySelector('dialog .notice').innerText)`)
+		p.wantNoText("Changed again later")
+		p.submitDialog()
+		p.waitForText("only partly undone")
+		p.click("Close")
+	})
 
 	link := invite(t, c, "carol", "rules")
 	p.step("a rule shares names and imposes a lease", "#/access", func() {

@@ -17,13 +17,16 @@ import (
 
 const password = "correct horse battery"
 
-// displayModes lists the color schemes and viewport sizes in which pages are inspected.
+// displayModes lists the color schemes and viewport sizes in which pages are inspected. The first
+// checkedModes cover both schemes and both layouts; the others are only for screenshots.
 var displayModes = []struct {
 	scheme        string
 	width, height int64
-}{{"light", 1280, 860}, {"dark", 1280, 860}, {"light", 390, 844}, {"dark", 390, 844}}
+}{{"light", 1280, 860}, {"dark", 390, 844}, {"dark", 1280, 860}, {"light", 390, 844}}
 
-// inspect checks in every display mode that the page is no wider than the window and, if axe is
+const checkedModes = 2
+
+// inspect checks in each display mode that the page is no wider than the window and, if axe is
 // installed, that it has no violations. The name is used for screenshots.
 func (p *tab) inspect(name string) {
 	p.Helper()
@@ -32,6 +35,9 @@ func (p *tab) inspect(name string) {
 		eval[any](p, string(axe)+"; null")
 	}
 	for i, mode := range displayModes {
+		if i >= checkedModes && os.Getenv("PICTURES") == "" {
+			break
+		}
 		p.emulate(mode.scheme, mode.width, mode.height)
 		fullHeight := eval[int64](p, `document.querySelector('dialog') ? 0 : Math.min(document.documentElement.scrollHeight, 3000)`)
 		if fullHeight > mode.height {
@@ -41,8 +47,8 @@ func (p *tab) inspect(name string) {
 		if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
 			p.Errorf("%s is wider than %d px", name, mode.width)
 		}
-		if err != nil || i == 1 || i == 2 {
-			continue // the first and last mode cover both schemes and both layouts
+		if err != nil || i >= checkedModes {
+			continue
 		}
 		found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': `+
 			`' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)

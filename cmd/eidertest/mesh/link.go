@@ -43,12 +43,22 @@ func (c Conditions) String() string {
 	return text
 }
 
+// traffic is a set of the types of traffic that a link can hold back.
+type traffic int
+
+const (
+	smallPackets traffic = 1 << iota
+	largePackets
+	dials
+)
+
 // link carries all bytes from one node to another, regardless of which node dialed.
 type link struct {
 	mu         sync.Mutex
 	conditions Conditions
 	extraDelay time.Duration         // additional delay set by Slow
-	reopened   chan struct{}         // nil while the link is open; closed when it reopens
+	blocked    traffic               // what the link holds back
+	reopened   chan struct{}         // nil while nothing is blocked; closed when the link reopens
 	conns      map[net.Conn]struct{} // both ends of each connection; closed by Cut
 	cutAfter   int64                 // bytes until a connection is cut; 0 means unlimited
 	passed     int64                 // bytes forwarded
@@ -90,7 +100,11 @@ func pump(dst, src net.Conn, l, back *link) {
 			continue // drain until the reader exits
 		}
 		time.Sleep(time.Until(c.due))
-		l.waitOpen()
+		if len(c.data) > packetSize {
+			l.waitOpen(largePackets)
+		} else {
+			l.waitOpen(smallPackets)
+		}
 		if l.count(len(c.data)) {
 			src.Close()
 			dst.Close()
@@ -152,13 +166,23 @@ func (l *link) minDelay() time.Duration {
 	return l.conditions.Delay + l.extraDelay
 }
 
-// waitOpen blocks while the link is shut.
-func (l *link) waitOpen() {
+// block holds back t until the link reopens.
+func (l *link) block(t traffic) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.blocked |= t
+	if l.reopened == nil {
+		l.reopened = make(chan struct{})
+	}
+}
+
+// waitOpen blocks while the link holds back t.
+func (l *link) waitOpen(t traffic) {
 	for {
 		l.mu.Lock()
-		reopened := l.reopened
+		blocked, reopened := l.blocked, l.reopened
 		l.mu.Unlock()
-		if reopened == nil {
+		if blocked&t == 0 {
 			return
 		}
 		<-reopened

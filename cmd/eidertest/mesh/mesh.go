@@ -119,7 +119,7 @@ func (m *Mesh) forward(client net.Conn, to int, target string) {
 	out.addConn(client)
 	defer out.removeConn(client)
 	time.Sleep(2*out.minDelay() + back.minDelay()) // the TCP handshake and the first frame
-	out.waitOpen()
+	out.waitOpen(dials)
 	server, err := net.DialTimeout("tcp", target, helloWait)
 	if err != nil {
 		return
@@ -160,14 +160,14 @@ func (m *Mesh) readHello(conn net.Conn) (hello []byte, from int, err error) {
 }
 
 // Shut blocks all traffic from one node to another.
-func (m *Mesh) Shut(from, to int) {
-	l := m.links[from][to]
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.reopened == nil {
-		l.reopened = make(chan struct{})
-	}
-}
+func (m *Mesh) Shut(from, to int) { m.links[from][to].block(smallPackets | largePackets | dials) }
+
+// DropLarge imitates a path with a wrong MTU: a connection stalls at its first full packet from one
+// node to another, until the link is opened. Other connections continue.
+func (m *Mesh) DropLarge(from, to int) { m.links[from][to].block(largePackets) }
+
+// DropDials stalls the new connections that one node dials to another, until the link is opened.
+func (m *Mesh) DropDials(from, to int) { m.links[from][to].block(dials) }
 
 // Open unblocks a link and removes the delay added by Slow.
 func (m *Mesh) Open(from, to int) {
@@ -178,7 +178,7 @@ func (m *Mesh) Open(from, to int) {
 		close(l.reopened)
 		l.reopened = nil
 	}
-	l.extraDelay = 0
+	l.blocked, l.extraDelay = 0, 0
 }
 
 // Set sets the network conditions from one node to another.

@@ -114,6 +114,49 @@ func TestShutBlocksOneDirection(t *testing.T) {
 	want(t, client, "back")
 }
 
+func TestDropLargeStallsOneConnectionInOneDirection(t *testing.T) {
+	m, toB, b := testMesh(t)
+	m.DropLarge(0, 1)
+	client, server := connect(t, toB, b)
+	large := strings.Repeat("x", packetSize+1)
+	send(t, client, large+"small")
+	wantNothing(t, server)
+	send(t, server, large)
+	want(t, client, large)
+	otherClient, otherServer := connect(t, toB, b)
+	send(t, otherClient, "small")
+	want(t, otherServer, "small")
+	m.Heal()
+	want(t, server, large+"small")
+}
+
+func TestDropDialsStallsOnlyNewConnections(t *testing.T) {
+	m, toB, b := testMesh(t)
+	client, server := connect(t, toB, b)
+	m.DropDials(0, 1)
+	late, err := net.Dial("tcp", toB)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer late.Close()
+	send(t, late, string(helloFrame("a")))
+	send(t, client, "there")
+	want(t, server, "there")
+	listener := b.(*net.TCPListener)
+	_ = listener.SetDeadline(time.Now().Add(50 * time.Millisecond))
+	if _, err := listener.Accept(); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("accept: %v, want a timeout", err)
+	}
+	m.Heal()
+	_ = listener.SetDeadline(time.Now().Add(eidertest.Patience))
+	accepted, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer accepted.Close()
+	want(t, accepted, string(helloFrame("a")))
+}
+
 func TestCutClosesConnections(t *testing.T) {
 	m, toB, b := testMesh(t)
 	client, server := connect(t, toB, b)

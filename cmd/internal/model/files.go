@@ -33,9 +33,17 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 // Sync makes the records that an owner manages match a file.
 // marked contains the RRsets to which one mark of the file applies as a whole.
 func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
-	w, next := Writer{Owner: owner}, z.Clone()
+	w, next, file := Writer{Owner: owner}, z.Clone(), file.Clone()
 	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
 	isManaged := func(v Value) bool { return v.Owner == owner && v.Lease == nil && !v.Disabled }
+	for r, line := range file.Records { // the mark of an RRset that replaces managed records is a comment
+		isReplaced := func(other Record, v Value) bool { return !v.Disabled && (other.Set == r.Set || excludes(r, other)) }
+		hasOthers := z.Has(func(other Record, v Value) bool { return isReplaced(other, v) && !isManaged(v) })
+		if marked[r.Set] && z.Has(isReplaced) && !hasOthers {
+			line.Owner, line.Lease = "", nil
+			file.Records[r] = line
+		}
+	}
 	next.remove(func(r Record, v Value) bool {
 		if file.Has(func(line Record, mark Value) bool {
 			return line == r || line.Set == r.Set && marked[r.Set] && isSkipped(mark)

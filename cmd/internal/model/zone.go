@@ -117,13 +117,18 @@ func (z Zone) copyRecord(from Zone, r Record) {
 
 // copyName gives the name of an RRset the records and comments that its view has in another version.
 func (z Zone) copyName(from Zone, set Set) {
+	z.copySets(from, func(s Set) bool { return s.Name == set.Name && s.View == set.View })
+}
+
+// copySets gives the matching RRsets the records and comments that they have in another version.
+func (z Zone) copySets(from Zone, match func(Set) bool) {
 	for _, r := range allRecords(z, from) {
-		if r.Name == set.Name && r.View == set.View {
+		if match(r.Set) {
 			z.copyRecord(from, r)
 		}
 	}
 	for _, s := range allSets(z, from) {
-		if s.Name == set.Name && s.View == set.View {
+		if match(s) {
 			z.Comments[s] = from.Comments[s]
 		}
 	}
@@ -180,11 +185,17 @@ func (z Zone) invalidSets() (sets []Set) {
 	return sets
 }
 
-// keepValid returns the invalid names of z to their previous state, and reports whether there were any.
+// keepValid returns the RRsets of z that cannot be restored to their previous state, together with
+// those that have replaced them. It reports whether there were any.
 func (z Zone) keepValid(previous Zone) bool {
-	sets := z.invalidSets()
+	isRestored := func(set Set) bool {
+		return slices.ContainsFunc(z.Served(set), func(data string) bool { return !slices.Contains(previous.Served(set), data) })
+	}
+	sets := slices.DeleteFunc(z.invalidSets(), func(set Set) bool { return !isRestored(set) })
 	for _, set := range sets {
-		z.copyName(previous, set)
+		z.copySets(previous, func(other Set) bool {
+			return other == set || excludes(Record{Set: set}, Record{Set: other})
+		})
 	}
 	return len(sets) > 0
 }

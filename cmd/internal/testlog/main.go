@@ -1,0 +1,71 @@
+// Command testlog collects the results of several runs of `go test`, so that CI notices tests that
+// none of them has run.
+//
+//	testlog RESULTS run go test -json ...   runs tests, prints failures, and appends to RESULTS
+//	testlog RESULTS check SKIPS             fails if a test was only skipped, and SKIPS does not list it
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+)
+
+func main() {
+	var err error
+	switch args := os.Args[1:]; {
+	case len(args) > 2 && args[1] == "run":
+		err = run(args[0], args[2:])
+	case len(args) == 3 && args[1] == "check":
+		err = check(args[0], args[2])
+	default:
+		fmt.Fprintln(os.Stderr, "usage: testlog RESULTS run go test -json ... | testlog RESULTS check SKIPS")
+		os.Exit(2)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "testlog:", err)
+		os.Exit(1)
+	}
+}
+
+func run(resultsPath string, command []string) error {
+	results, err := os.OpenFile(resultsPath, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	defer results.Close()
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Stderr = os.Stderr
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	err = collect(events, os.Stdout, results)
+	events.Close() // after an error, the command must not block on its output
+	return errors.Join(err, cmd.Wait())
+}
+
+func check(resultsPath, skipsPath string) error {
+	results, err := os.Open(resultsPath)
+	if err != nil {
+		return err
+	}
+	defer results.Close()
+	text, err := os.ReadFile(skipsPath)
+	if err != nil {
+		return err
+	}
+	accepted, err := parseSkips(string(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", skipsPath, err)
+	}
+	unlisted, err := reportSkips(results, accepted, os.Stdout)
+	if unlisted > 0 {
+		return fmt.Errorf("%d tests were skipped; install what they need, or add them to %s with a reason", unlisted, skipsPath)
+	}
+	return err
+}

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+)
+
+// events returns the output of `go test -json` for lines of the form "ACTION TEST OUTPUT". The test
+// "-" stands for the package.
+func events(lines ...string) *bytes.Buffer {
+	var b bytes.Buffer
+	for _, line := range lines {
+		action, rest, _ := strings.Cut(line, " ")
+		test, output, _ := strings.Cut(rest, " ")
+		json.NewEncoder(&b).Encode(event{Action: action, Package: module + "p", Test: strings.TrimPrefix(test, "-"), Output: output + "\n"})
+	}
+	return &b
+}
+
+func TestOnlyFailuresAndPackagesArePrinted(t *testing.T) {
+	for _, tt := range []struct {
+		rule   string
+		events []string
+		want   string
+	}{
+		{"a package that passes", []string{"output A noise", "pass A", "output - PASS", "output - ok p", "pass -"}, "ok p\n"},
+		{
+			"a test that fails",
+			[]string{"output A === RUN A", "output A why", "output B noise", "pass B", "output A --- FAIL: A", "fail A"},
+			"--- FAIL: A\nwhy\n",
+		},
+		{"a timeout", []string{"output A panic: late", "output - FAIL p", "fail -"}, "--- UNFINISHED: A\npanic: late\nFAIL p\n"},
+		{"a compiler error", []string{"build-output - p.go:1: undefined"}, "p.go:1: undefined\n"},
+	} {
+		var out, results strings.Builder
+		if err := collect(events(tt.events...), &out, &results); err != nil || out.String() != tt.want {
+			t.Errorf("%s: printed %q (%v), want %q", tt.rule, out.String(), err, tt.want)
+		}
+	}
+}
+
+func TestUnlistedSkipsAreReported(t *testing.T) {
+	accepted, err := parseSkips("# comment\n\nTestMeasure.*: needs an idle host\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		rule     string
+		events   []string
+		unlisted int
+		want     string
+	}{
+		{"a skip", []string{"output A no dig", "output A --- SKIP: A", "skip A"}, 1, "p A was skipped: no dig\n"},
+		{"a skipped subtest", []string{"skip A/b", "pass A"}, 1, "p A/b was skipped"},
+		{"a later run", []string{"skip A", "pass A"}, 0, "1 passed, 0 failed, 0 skipped"},
+		{"an earlier run", []string{"pass A", "skip A"}, 0, "1 passed, 0 failed, 0 skipped"},
+		{"a failure is not forgotten", []string{"fail A", "pass A"}, 0, "0 passed, 1 failed"},
+		{"a listed skip", []string{"skip TestMeasureX"}, 0, "skipped p TestMeasureX: needs an idle host"},
+		{"the whole name must match", []string{"skip TestA/TestMeasureX"}, 1, "1 skipped"},
+	} {
+		var results, out bytes.Buffer
+		if err := collect(events(tt.events...), &out, &results); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := reportSkips(&results, accepted, &out); err != nil || n != tt.unlisted || !strings.Contains(out.String(), tt.want) {
+			t.Errorf("%s: %d unlisted (%v), want %d and %q in:\n%s", tt.rule, n, err, tt.unlisted, tt.want, &out)
+		}
+	}
+}
+
+func TestSkipsNeedAReasonAndAPattern(t *testing.T) {
+	for _, text := range []string{"TestA", "TestA: ", "Test(: why"} {
+		if _, err := parseSkips("\n" + text); err == nil || !strings.HasPrefix(err.Error(), "line 2: ") {
+			t.Errorf("%q: got %v, want an error in line 2", text, err)
+		}
+	}
+}
