@@ -35,6 +35,10 @@ var spoiling = []edit{
 		"spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)",
 	},
 	{ourModule, "nameserver/signer/parent_ds.go", "s.validateDS(view, apex, &d, ops)", "unproved(s.validateDS(view, apex, &d, ops))"},
+	{
+		ourModule, "nameserver/signer/repair.go", "\tdamage := served.Damage(st.due)\n",
+		"\tdamage := served.Damage(st.due)\n\tif err := unrepaired(len(damage)); err != nil {\n\t\treturn err\n\t}\n",
+	},
 }
 
 // spoiled lists the signing errors, each with a query whose response fails validation afterwards.
@@ -245,6 +249,7 @@ func testName(name, zone string) string { return strings.TrimPrefix(name+"."+zon
 // each of the errors.
 func TestLongNothingBogusIsAnswered(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin, err := buildEdited(t.TempDir(), spoiling)
 	if err != nil {
 		t.Fatal(err)

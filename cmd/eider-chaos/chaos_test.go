@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +40,7 @@ const chaosSeed = 20261121
 // A three-node cluster passes all checks under random faults.
 func TestLongChaos(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	dir, err := os.MkdirTemp("", "eider-chaos-test-") // kept if the run fails
 	if err != nil {
 		t.Fatal(err)
@@ -54,11 +57,28 @@ func TestLongChaos(t *testing.T) {
 	}
 }
 
+// Faults that return no error are reported or survived, and their problems end with them.
+func TestLongSilentFaults(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	var out strings.Builder
+	o := options{
+		bin: buildBinary(t), dir: t.TempDir(), seed: chaosSeed, nodes: 3, once: true, light: true, out: &out,
+		only: []string{"mtu-follower", "blocked-log", "delete-files"},
+	}
+	ok, err := o.runOnce(context.Background())
+	t.Log(out.String())
+	if want := fmt.Sprintf("%q reported", lacksChange); err != nil || !ok || !strings.Contains(out.String(), want) {
+		t.Fatalf("passed: %t (%v), want %s", ok, err, want)
+	}
+}
+
 // No response is bogus while a zone is signed and its key is rolled over, although the leader is
 // killed at each transition. The mutant that ignores the timing rule fails. `eider-chaos -only
 // dnssec` runs all steps.
 func TestLongSignedZones(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	for _, program := range []string{
 		"unbound", "named", "nsd", "dnssec-cds", "nsupdate", "ldns-verify-zone", "dnssec-verify", "kzonecheck",
 	} {
@@ -84,6 +104,7 @@ func TestLongSignedZones(t *testing.T) {
 // A deliberate break makes the run fail.
 func TestLongBreaksFailTheRun(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin := buildBinary(t)
 	for _, tt := range []struct{ breaks, wantOutput string }{
 		{"lose", "lost 1,"},
@@ -116,6 +137,7 @@ func TestLongBreaksFailTheRun(t *testing.T) {
 // Every mutant compiles. TestLongWriteErrors covers the instrumented build.
 func TestLongMutantsCompile(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	for _, name := range mutantNames() {
 		flags, err := editedSource(t.TempDir(), mutants[name].edits)
 		if err != nil {
@@ -161,7 +183,7 @@ func TestEditsFitTheSource(t *testing.T) {
 func TestScheduleIsDeterministicAndCoversAllKinds(t *testing.T) {
 	session := func(seed uint64) *session {
 		return &session{
-			options: options{seed: seed, duration: 8 * time.Minute, instrumented: "x", out: io.Discard},
+			options: options{seed: seed, duration: 30 * time.Minute, instrumented: "x", out: io.Discard},
 			disks:   &disks{mounted: true},
 		}
 	}
@@ -181,10 +203,32 @@ func TestScheduleIsDeterministicAndCoversAllKinds(t *testing.T) {
 		}
 	}
 	if len(seen) != len(faultKinds) {
-		t.Errorf("%d kinds of %d in eight minutes", len(seen), len(faultKinds))
+		t.Errorf("%d kinds of %d in 30 minutes", len(seen), len(faultKinds))
 	}
 	if plan[0].seed == other[0].seed {
 		t.Error("different seeds, same schedule")
+	}
+}
+
+func TestScheduleOfLastingKinds(t *testing.T) {
+	for _, tt := range []struct {
+		rule    string
+		options options
+		want    bool
+	}{
+		{"not in a short run", options{duration: minLastingRun - 1}, false},
+		{"in a long run", options{duration: 3 * minLastingRun}, true},
+		{"if they are named", options{duration: time.Minute, only: []string{"mtu-leader"}}, true},
+		{"with -once", options{once: true}, true},
+	} {
+		s := &session{options: tt.options, disks: &disks{}}
+		plan := s.plan()
+		if got := slices.ContainsFunc(plan, func(f fault) bool { return f.kind.lasting }); got != tt.want {
+			t.Errorf("%s: %v", tt.rule, plan)
+		}
+		if s.once && len(plan) != len(s.enabledKinds()) {
+			t.Errorf("%s: %d faults of %d kinds", tt.rule, len(plan), len(s.enabledKinds()))
+		}
 	}
 }
 

@@ -79,10 +79,15 @@ func newClient(s *session, id int, home *node) *loadClient {
 // run makes changes until ctx is done.
 func (c *loadClient) run(ctx context.Context) {
 	for ctx.Err() == nil {
+		c.s.operating.RLock()
 		e := c.randomOperation()
+		c.s.operating.RUnlock()
 		pause := time.Duration(c.rnd.Int64N(int64(2 * meanPause)))
 		if e.out.status == 0 {
 			pause += 4 * meanPause
+		}
+		if c.s.light {
+			pause *= 10
 		}
 		sleep(ctx, pause)
 	}

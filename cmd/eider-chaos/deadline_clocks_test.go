@@ -28,6 +28,7 @@ type deadlineClocks struct {
 // removed or undone early, and deadlines still end.
 func TestLongWrongClockDestroysNothing(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin, err := buildInstrumented(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

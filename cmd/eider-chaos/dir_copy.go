@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -32,9 +33,24 @@ func writeTree(dir string, files map[string][]byte) error {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}
-		if err := os.WriteFile(path, b, 0o600); err != nil {
+		if err := writeSparse(path, b); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeSparse writes a file with holes instead of pages of zeros, which would fill a node's disk.
+func writeSparse(path string, b []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	err = f.Truncate(int64(len(b)))
+	for _, from := range usedPages(b) {
+		if err == nil {
+			_, err = f.WriteAt(b[from:min(from+pageSize, len(b))], int64(from))
+		}
+	}
+	return errors.Join(err, f.Close())
 }

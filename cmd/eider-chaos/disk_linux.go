@@ -159,6 +159,7 @@ func powerAll(f *injection) {
 func (f *injection) cutPower(nodes ...*node) bool {
 	for _, n := range nodes {
 		n.markDataLost()
+		f.mayCause(n, damageProblems...)
 	}
 	return f.check(f.s.disks.cutPower(nodes...))
 }

@@ -15,6 +15,7 @@ type faultKind struct {
 	name                 string
 	network              bool
 	exclusive            bool
+	lasting              bool // exclusive, and lasts until the oracle has judged it
 	disk                 bool // needs mounted images (mountDisks)
 	instrumented         bool // needs an instrumented node
 	minLength, maxLength time.Duration
@@ -36,6 +37,7 @@ var faultKinds = []faultKind{
 	{name: "restart", minLength: 0, maxLength: time.Second, run: restart},
 	{name: "churn", minLength: 3 * time.Second, maxLength: 6 * time.Second, run: churn},
 	{name: "transfers", minLength: 5 * time.Second, maxLength: 9 * time.Second, run: transfers},
+	{name: "voters", minLength: 3 * time.Second, maxLength: 6 * time.Second, run: changeVoters},
 
 	{
 		name:      "part-one",
@@ -105,6 +107,10 @@ var faultKinds = []faultKind{
 	{name: "damage-log", exclusive: true, run: damageLog},
 	{name: "damage-hint", exclusive: true, run: func(f *injection) { damage(f, "commit-hint") }},
 	{name: "damage-identity", exclusive: true, run: func(f *injection) { damage(f, "identity.json") }},
+	{name: "rot", exclusive: true, run: rot},
+	{name: "delete-files", exclusive: true, run: deleteFiles},
+	{name: "revert-one", exclusive: true, minLength: time.Second, maxLength: 4 * time.Second, run: revertOne},
+	{name: "remove-member", exclusive: true, minLength: time.Second, maxLength: 3 * time.Second, run: removeMember},
 	{name: "power-cut", exclusive: true, disk: true, run: powerCut},
 	{name: "power-all", exclusive: true, disk: true, run: powerAll},
 	{name: "abort-install", exclusive: true, run: abortInstalls},
@@ -116,7 +122,32 @@ var faultKinds = []faultKind{
 	{name: "stall-one", instrumented: true, minLength: 2 * time.Second, maxLength: 6 * time.Second, run: stallOne},
 	{name: "stall-leader", instrumented: true, exclusive: true, minLength: time.Second, maxLength: 4 * time.Second, run: stallLeader},
 	{name: "clock", instrumented: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: jumpClocks},
+
+	lasting(faultKind{name: "mtu-follower", run: dropLargeToFollower}),
+	lasting(faultKind{name: "mtu-leader", run: dropLargeFromLeader}),
+	lasting(faultKind{name: "closed-leader", run: closeLeader}),
+	lasting(faultKind{name: "part-long", run: isolate}),
+	lasting(faultKind{name: "blocked-log", run: blockLog}),
+	lasting(faultKind{name: "slow-long", instrumented: true, run: slowDiskLong}),
+	lasting(faultKind{name: "stall-long", instrumented: true, run: stallLong}),
+	lasting(faultKind{name: "clock-step", instrumented: true, run: stepClocks}),
+	lasting(faultKind{name: "flip-memory", run: flipMemory}),
+	lasting(faultKind{name: "revert-quorum", run: revertQuorum}),
+	{name: calm, exclusive: true, lasting: true, minLength: reportTime + 10*time.Second, run: (*injection).hold},
 }
+
+// calm is the kind that injects nothing, so that every problem is a false one.
+const calm = "calm"
+
+// lasting completes a lasting kind. Some of its faults outlast reportTime, which shows whether their
+// problem stays in the list.
+func lasting(k faultKind) faultKind {
+	k.exclusive, k.lasting, k.minLength, k.maxLength = true, true, 5*time.Second, reportTime+20*time.Second
+	return k
+}
+
+// minLastingRun is the duration from which a run includes the lasting kinds by default.
+const minLastingRun = 10 * time.Minute
 
 // fault is an entry of the schedule.
 type fault struct {
@@ -141,8 +172,11 @@ func (s *session) plan() []fault {
 	var deck []faultKind
 	var out []fault
 	at := time.Second
-	for at < s.duration {
+	for s.once || at < s.duration {
 		if len(deck) == 0 {
+			if s.once && len(out) > 0 {
+				break
+			}
 			deck = s.enabledKinds()
 			rnd.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
@@ -150,7 +184,7 @@ func (s *session) plan() []fault {
 			k := deck[i]
 			deck = slices.Delete(deck, i, i+1)
 			f := fault{number: len(out), kind: k, at: at, length: k.minLength, seed: rnd.Uint64()}
-			if k.maxLength > k.minLength {
+			if k.maxLength > k.minLength && !(s.once && k.lasting) {
 				f.length += time.Duration(rnd.Int64N(int64(k.maxLength - k.minLength)))
 			}
 			return f
@@ -173,7 +207,7 @@ func (s *session) plan() []fault {
 func (s *session) enabledKinds() []faultKind {
 	var out []faultKind
 	for _, k := range faultKinds {
-		selected := len(s.only) == 0 || slices.Contains(s.only, k.name)
+		selected := slices.Contains(s.only, k.name) || len(s.only) == 0 && (!k.lasting || s.once || s.duration >= minLastingRun)
 		possible := (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "")
 		if selected && possible {
 			out = append(out, k)
@@ -182,8 +216,15 @@ func (s *session) enabledKinds() []faultKind {
 	return out
 }
 
-// inject runs the schedule until ctx is done.
-func (s *session) inject(ctx context.Context, schedule []fault) {
+// inject runs the schedule for the duration of the run. A lasting fault may finish later, but not
+// after run is done.
+func (s *session) inject(run context.Context, schedule []fault) {
+	ctx := run
+	if !s.once {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(run, s.duration)
+		defer cancel()
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	late := time.Duration(0) // delay relative to the schedule
@@ -199,6 +240,9 @@ func (s *session) inject(ctx context.Context, schedule []fault) {
 			return
 		}
 		in := &injection{s: s, fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.seed, 0))}
+		if f.kind.lasting {
+			in.ctx = run
+		}
 		if f.kind.exclusive {
 			if err := s.recover(healTimeout); err != nil {
 				s.fail("before %v: %v", f, err)
@@ -207,16 +251,14 @@ func (s *session) inject(ctx context.Context, schedule []fault) {
 		}
 		s.count("faults")
 		s.count("fault " + f.kind.name)
-		wg.Go(func() {
-			in.log("started")
-			f.kind.run(in)
-			in.log("finished")
-		})
+		wg.Go(in.perform)
 		if f.kind.exclusive {
 			wg.Wait()
 		}
 	}
-	<-ctx.Done()
+	if !s.once {
+		<-ctx.Done()
+	}
 }
 
 // recover restores all links and processes and waits until the cluster is healthy.
@@ -247,6 +289,29 @@ func (f *injection) log(format string, args ...any) {
 	f.s.logf("#%d %s %s", f.number, f.kind.name, fmt.Sprintf(format, args...))
 }
 
+// perform injects the fault and ends it.
+func (f *injection) perform() {
+	f.log("started")
+	if f.kind.name != calm {
+		f.mayCause(nil, commonProblems...)
+	}
+	f.kind.run(f)
+	f.s.observer.endFault(f.number)
+	f.log("finished")
+	if f.kind.lasting {
+		f.s.observer.awaitNoProblems(f.ctx)
+	}
+}
+
+// mayCause tells the oracle that the fault explains problems of n or, if n is nil, all with these codes.
+func (f *injection) mayCause(n *node, codes ...string) {
+	e := excuse{fault: f.number, codes: codes, ended: never}
+	if n != nil {
+		e.node = n.ID
+	}
+	f.s.observer.excuse(e)
+}
+
 // hold waits for the length of the fault.
 func (f *injection) hold() { f.wait(f.length) }
 
@@ -255,6 +320,19 @@ func (f *injection) wait(d time.Duration) { sleep(f.ctx, d) }
 // activeUntil reports whether end is still ahead and the run has not been stopped.
 func (f *injection) activeUntil(end time.Time) bool {
 	return time.Now().Before(end) && f.ctx.Err() == nil
+}
+
+// require fails the run unless cond becomes true within healTimeout, and reports whether it did.
+func (f *injection) require(what string, cond func() bool) bool {
+	for end := time.Now().Add(healTimeout); f.activeUntil(end); f.wait(100 * time.Millisecond) {
+		if cond() {
+			return true
+		}
+	}
+	if f.ctx.Err() == nil {
+		f.s.fail("%v: timed out after %v waiting until %s", f.fault, healTimeout, what)
+	}
+	return false
 }
 
 // check fails the run if err is not nil, and reports whether it is nil.
@@ -274,6 +352,20 @@ func (f *injection) leader() *node {
 		return f.s.nodes[i]
 	}
 	return other
+}
+
+// follower returns a random node that is not the leader, if there is one.
+func (f *injection) follower() *node {
+	others := f.s.except(f.leader())
+	if len(others) == 0 {
+		return f.s.nodes[0]
+	}
+	return others[f.rnd.IntN(len(others))]
+}
+
+// except returns all other nodes.
+func (s *session) except(n *node) []*node {
+	return slices.DeleteFunc(slices.Clone(s.nodes), func(other *node) bool { return other == n })
 }
 
 // randomNodes returns count distinct nodes.
@@ -318,11 +410,15 @@ func (f *injection) pause(nodes ...*node) {
 func restart(f *injection) {
 	n := f.leader()
 	f.log("stops %s", n.ID)
+	f.terminate(n)
+	f.hold()
+	f.start(n)
+}
+
+func (f *injection) terminate(n *node) {
 	if err := n.terminate(); err != nil {
 		f.s.fail("node %s did not shut down cleanly: %v\n%s", n.ID, err, tail(n.Log()))
 	}
-	f.hold()
-	f.start(n)
 }
 
 // churn forces repeated elections by pausing each new leader.
@@ -431,6 +527,7 @@ func resets(f *injection) {
 func (f *injection) fillDisks(nodes ...*node) {
 	f.log("fills the disk of %v", nodeIDs(nodes))
 	for _, n := range nodes {
+		f.mayCause(n, "disk_full", "disk_error", "replication_stopped")
 		f.check(f.s.disks.fill(n))
 	}
 	f.hold()

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // repairDelay is the time after which a damaged node that reports an error is wiped, as its message
@@ -41,14 +43,79 @@ func damage(f *injection, file string) {
 	n := f.randomNode()
 	n.kill()
 	n.markDataLost()
+	f.mayCause(n, damageProblems...)
 	path := filepath.Join(n.DataDir, file)
 	if list, err := filepath.Glob(filepath.Join(path, "*.seg")); err == nil && len(list) > 0 { // a directory of segments
 		path = list[f.rnd.IntN(len(list))]
 		file = filepath.Join(file, filepath.Base(path))
 	}
-	what, err := f.corrupt(path)
+	what, err := f.corrupt(path, f.rnd.IntN(corruptions))
 	f.check(err)
 	f.log("kills %s and damages %s: %s", n.ID, file, what)
+	f.rejoin(n)
+}
+
+// rot stops a node cleanly and corrupts a file without changing its size or modification time.
+func rot(f *injection) {
+	n := f.randomNode()
+	f.terminate(n)
+	n.markDataLost()
+	f.mayCause(n, damageProblems...)
+	files := []string{"store.db", "raft.db", newestSegment(n)}
+	file := files[f.rnd.IntN(len(files))]
+	path := filepath.Join(n.DataDir, file)
+	if info, err := os.Stat(path); f.check(err) {
+		what, err := f.corrupt(path, []int{flipBits, zeroPage}[f.rnd.IntN(2)])
+		f.check(errors.Join(err, os.Chtimes(path, time.Time{}, info.ModTime())))
+		f.log("stops %s and damages %s: %s", n.ID, file, what)
+	}
+	f.rejoin(n)
+}
+
+// newestSegment returns the file to which the log of n is appended, relative to its data directory.
+func newestSegment(n *node) string {
+	list, _ := filepath.Glob(filepath.Join(n.DataDir, "raft.wal", "*.seg")) // the pattern is valid
+	if len(list) == 0 {
+		return "raft.db"
+	}
+	return filepath.Join("raft.wal", filepath.Base(list[len(list)-1]))
+}
+
+// deleteFiles deletes files under a running node. The node must write them again, with a new
+// incarnation if it lost its log, and must then survive a kill.
+func deleteFiles(f *injection) {
+	n := f.randomNode()
+	f.mayCause(n, damageProblems...)
+	identity := filepath.Join(n.DataDir, datadir.IdentityFile)
+	before, err := datadir.ReadIdentity(identity)
+	f.check(err)
+	choices := []struct {
+		files    []string
+		losesLog bool
+	}{
+		{[]string{"store.db"}, false},
+		{[]string{datadir.IdentityFile}, false},
+		{[]string{"commit-hint"}, false},
+		{[]string{"raft.db"}, true},
+		{[]string{newestSegment(n)}, true},
+		{[]string{"store.db", datadir.IdentityFile, "commit-hint", "raft.db", "raft.wal"}, true},
+	}
+	choice := choices[f.rnd.IntN(len(choices))]
+	f.log("deletes %v of %s", choice.files, n.ID)
+	for _, file := range choice.files {
+		f.check(os.RemoveAll(filepath.Join(n.DataDir, file)))
+	}
+	f.require("node "+n.ID+" writes its files again", func() bool {
+		after, err := datadir.ReadIdentity(identity)
+		_, storeErr := os.Stat(filepath.Join(n.DataDir, "store.db"))
+		_, hintErr := os.Stat(filepath.Join(n.DataDir, "commit-hint"))
+		isNew := after.Incarnation != before.Incarnation
+		return errors.Join(err, storeErr, hintErr) == nil && isNew == choice.losesLog && f.s.checkHealth() == nil
+	})
+	n.kill()
+	if f.ctx.Err() != nil { // the node may not have had the time
+		n.markDataLost()
+	}
 	f.rejoin(n)
 }
 
@@ -70,14 +137,19 @@ func damageLog(f *injection) {
 // pageSize is the bbolt page size in bytes.
 const pageSize = 4096
 
-// randomUsedOffset returns an offset in a non-zero page of b. The files are mostly holes.
-func (f *injection) randomUsedOffset(b []byte) int {
-	var pages []int
+// usedPages returns the offsets of the non-zero pages of b. The files are mostly holes.
+func usedPages(b []byte) (pages []int) {
 	for from := 0; from < len(b); from += pageSize {
 		if bytes.ContainsFunc(b[from:min(from+pageSize, len(b))], func(r rune) bool { return r != 0 }) {
 			pages = append(pages, from)
 		}
 	}
+	return pages
+}
+
+// randomUsedOffset returns an offset in a non-zero page of b.
+func (f *injection) randomUsedOffset(b []byte) int {
+	pages := usedPages(b)
 	if len(pages) == 0 {
 		return f.rnd.IntN(len(b))
 	}
@@ -85,9 +157,18 @@ func (f *injection) randomUsedOffset(b []byte) int {
 	return from + f.rnd.IntN(min(pageSize, len(b)-from))
 }
 
+// The ways to corrupt a file.
+const (
+	flipBits = iota
+	zeroPage
+	truncate
+	removeFile
+	corruptions
+)
+
 // corrupt flips bits in a file, zeroes a page, truncates it or removes it. It preserves holes, so
 // that it needs no disk space.
-func (f *injection) corrupt(path string) (what string, err error) {
+func (f *injection) corrupt(path string, how int) (what string, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil || len(b) == 0 {
 		return "missing or empty", nil
@@ -97,8 +178,8 @@ func (f *injection) corrupt(path string) (what string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	switch f.rnd.IntN(4) {
-	case 0:
+	switch how {
+	case flipBits:
 		flips := 1 + f.rnd.IntN(3)
 		var at []int
 		for range flips {
@@ -110,12 +191,12 @@ func (f *injection) corrupt(path string) (what string, err error) {
 			}
 		}
 		return fmt.Sprintf("a bit flipped at %v of %d", at, len(b)), nil
-	case 1:
+	case zeroPage:
 		from := f.randomUsedOffset(b) / pageSize * pageSize
 		to := min(from+pageSize, len(b))
 		_, err := file.WriteAt(make([]byte, to-from), int64(from))
 		return fmt.Sprintf("zeroes from %d to %d of %d", from, to, len(b)), err
-	case 2:
+	case truncate:
 		keep := f.randomUsedOffset(b)
 		return fmt.Sprintf("truncated from %d to %d", len(b), keep), file.Truncate(int64(keep))
 	default:
@@ -148,6 +229,11 @@ func (f *injection) rejoin(n *node) {
 		st, _ := n.status()
 		reason = fmt.Sprintf("%v; status: %s %s; last log line: %s", f.s.checkHealth(), st.Role, st.Error, lastLine(n.Log()))
 	}
+	f.repair(n, reason)
+}
+
+// repair wipes a node that needs an operator, and waits until it has caught up.
+func (f *injection) repair(n *node, reason string) {
 	f.log("node %s did not recover automatically: %s", n.ID, reason)
 	f.s.mu.Lock()
 	f.s.repairs = append(f.s.repairs, fmt.Sprintf("#%d %s: node %s: %s", f.number, f.kind.name, n.ID, reason))

@@ -172,3 +172,9 @@ func (n *node) setFaults(lines ...string) error {
 	}
 	return os.Rename(path, n.controlFile)
 }
+
+// instrument makes n run the instrumented build from its next start on.
+func (s *session) instrument(n *node) {
+	n.controlFile = filepath.Join(s.dir, n.ID+".orders")
+	n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + n.controlFile}
+}

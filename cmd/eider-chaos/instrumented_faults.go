@@ -82,6 +82,7 @@ func (f *injection) waitForCrash(n *node, timeout time.Duration, never func() bo
 func (f *injection) killAndWipe(n *node) {
 	n.kill()
 	n.markDataLost()
+	n.wasFlipped = false
 	f.check(clearDir(n.DataDir))
 }
 
@@ -114,6 +115,7 @@ func damageInstall(f *injection) {
 	n := f.randomInstrumented()
 	f.log("wipes node %s and corrupts the snapshot it receives", n.ID)
 	f.killAndWipe(n)
+	f.mayCause(n, damageProblems...)
 	f.setFaults(n, fmt.Sprintf("damage %d", 1+f.rnd.IntN(8)))
 	f.rejoin(n)
 	f.setFaults(n)
@@ -124,16 +126,23 @@ func slowDisk(f *injection) {
 	for _, n := range f.s.instrumentedNodes() {
 		d := 10*time.Millisecond + time.Duration(f.rnd.Int64N(int64(150*time.Millisecond)))
 		f.log("slows the disk of %s by %v per sync", n.ID, d)
+		f.mayCause(n, "disk_slow")
 		f.setFaults(n, fmt.Sprintf("sync %v", d))
 	}
 	f.holdAndClear()
+}
+
+// stall blocks all syncs of n.
+func (f *injection) stall(n *node) {
+	f.mayCause(n, "disk_error", "disk_slow")
+	f.setFaults(n, "stall")
 }
 
 // stallOne blocks all syncs of one node.
 func stallOne(f *injection) {
 	n := f.randomInstrumented()
 	f.log("stalls the disk of %s", n.ID)
-	f.setFaults(n, "stall")
+	f.stall(n)
 	f.hold()
 	f.setFaults(n)
 }
@@ -146,7 +155,7 @@ func stallLeader(f *injection) {
 		return
 	}
 	f.log("stalls the disk of leader %s", n.ID)
-	f.setFaults(n, "stall")
+	f.stall(n)
 	started := time.Now()
 	timeout := failoverTimeout + busyHostSlack + 5*f.s.maxRTT
 	for f.s.leader() == n.index || f.s.leader() < 0 {
@@ -183,6 +192,7 @@ func (f *injection) makeLeader(n *node) error {
 
 // jumpClocks sets wall clocks an hour ahead or back for the length of the fault.
 func jumpClocks(f *injection) {
+	f.mayCause(nil, "clock_wrong")
 	for _, n := range f.s.instrumentedNodes() {
 		by := clockJump * (2*f.rnd.IntN(2) - 1)
 		f.log("moves the clock of %s by %d s", n.ID, by)

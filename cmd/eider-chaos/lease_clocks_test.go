@@ -44,6 +44,7 @@ type leaseClocks struct {
 // jump, after a restart, and while only two nodes run. No lease ends early.
 func TestLongWrongClockEndsNoLeaseEarly(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin, err := buildInstrumented(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -38,6 +38,8 @@ func main() {
 	flag.StringVar(&o.mutant, "mutant", "", "deliberate bug to compile into the nodes; the exit status is 0 if the run fails")
 	flag.StringVar(&o.logStore, "log-store", logWAL, "log_store of all nodes: bolt or wal")
 	flag.DurationVar(&o.maxRTT, "apart", 0, "maximum round-trip time between nodes, with jitter and packet loss")
+	flag.BoolVar(&o.once, "once", false, "inject each kind of fault once, regardless of -duration")
+	flag.BoolVar(&o.light, "light", false, "make a tenth of the changes, for a busy host")
 	flag.BoolVar(&o.race, "race", false, "build the binary with the race detector")
 	flag.BoolVar(&o.verbose, "v", false, "log every action")
 	flag.Parse()
@@ -73,7 +75,7 @@ func (o *options) validate(only string) error {
 	if only == "" {
 		only = m.only
 	}
-	o.signed = only == signedKind
+	o.signed, o.once = only == signedKind, o.once || m.finding != ""
 	if only != "" && !o.signed {
 		o.only = strings.Split(only, ",")
 	}
@@ -170,7 +172,11 @@ func (o options) runOnce(ctx context.Context) (ok bool, err error) {
 	if o.signed {
 		return s.runSigned(ctx), nil
 	}
-	return s.run(ctx), nil
+	ok = s.run(ctx)
+	if finding := mutants[o.mutant].finding; !ok && !strings.Contains(strings.Join(s.failures, "\n"), finding) {
+		return false, fmt.Errorf("the run failed, but not with %q", finding)
+	}
+	return ok, nil
 }
 
 // build builds the binaries that were not given as flags.

@@ -13,6 +13,7 @@ type mutant struct {
 	description string
 	edits       []edit
 	only        string // the faults that expose it
+	finding     string // part of the oracle's violation; the run injects each fault once and stops at it
 	// test names a package and a test that must fail instead of a chaos run. It is for bugs that
 	// external faults cannot expose.
 	test [2]string
@@ -62,6 +63,39 @@ var mutants = map[string]mutant{
 			"\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n",
 		},
 	}},
+	"no-stuck": {
+		description: "a follower without progress is not reported", only: "mtu-follower", finding: "does not report that node",
+		edits: []edit{{ourModule, "cluster/monitor/delay_problems.go", "maxBehindSeconds = 30", "maxBehindSeconds = 3000"}},
+	},
+	"wrong-node": {
+		description: "a failure to forward is blamed on the leader", only: "closed-leader", finding: "does not report that node",
+		edits: []edit{{
+			ourModule, "cluster/monitor/delay_problems.go",
+			"l.addAtNode(codeForwardingFailed, n,", "l.addAtNode(codeForwardingFailed, &NodeStatus{ID: n.Leader},",
+		}},
+	},
+	"no-end": {
+		description: "a failure to forward is reported forever", only: "closed-leader", finding: "still reports forwarding_failed",
+		edits: []edit{
+			{ourModule, "cluster/internal/progress/streak.go", "if !failed || now.Sub(s.last) >= streakExpiry {", "if false {"},
+			{ourModule, "cluster/internal/progress/streak.go", " && now.Sub(s.last) < streakExpiry", ""},
+		},
+	},
+	"false-alarm": {
+		description: "healthy nodes are reported as stuck", only: calm, finding: "without a fault",
+		edits: []edit{{ourModule, "cluster/monitor/delay_problems.go", "d.StuckSeconds >= maxBehindSeconds", "d.StuckSeconds >= 0"}},
+	},
+	"no-yield": {
+		description: "a leader without progress stays", only: "mtu-leader", finding: "changes succeed",
+		edits: []edit{{ourModule, "cluster/stuck_leader.go", "const yieldPolls = 10", "const yieldPolls = 1000"}},
+	},
+	"log-blocks": {
+		description: "a node waits for the reader of its log", only: "blocked-log", finding: "changes succeed",
+		edits: []edit{{
+			ourModule, "cmd/eider/log_queue.go", "\tif budget := q.enqueue(line); budget > 0 {",
+			"\t_, _ = q.out.Write(line)\n\tif budget := time.Duration(0); budget > 0 {",
+		}},
+	},
 	"fast-path": {
 		description: "heartbeats change the term outside Raft's main loop (hashicorp/raft 695)",
 		test:        [2]string{"./cluster/replication", "TestHeartbeatsUseMainLoop"},

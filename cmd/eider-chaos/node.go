@@ -26,6 +26,7 @@ type node struct {
 	index       int
 	client      *client.Client
 	controlFile string // control file of an instrumented node; empty otherwise
+	wasFlipped  bool   // a bit has flipped in its memory since it was last wiped
 
 	mu sync.Mutex
 	nodeSnapshot

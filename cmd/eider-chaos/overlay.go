@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -71,16 +72,22 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 		return nil, err
 	}
 	list := filepath.Join(dir, "overlay.json")
-	flags = []string{"-trimpath", "-overlay", list}
+	flags = []string{"-overlay", list}
 	if len(copies) == 0 {
 		return flags, os.WriteFile(list, b, 0o644)
 	}
+	flags = append(flags, "-trimpath") // lets the build cache match copies in other directories
 	mod, err := replaceModules(dir, copies)
 	return append(flags, "-modfile", mod), errors.Join(err, os.WriteFile(list, b, 0o644))
 }
 
+// building lets one build run at a time, so that the next one finds the common packages in the cache.
+var building sync.Mutex
+
 // buildEdited builds eider in dir with the edits applied, and returns the path of the binary.
 func buildEdited(dir string, edits []edit) (string, error) {
+	building.Lock()
+	defer building.Unlock()
 	flags, err := editedSource(dir, edits)
 	if err != nil {
 		return "", err

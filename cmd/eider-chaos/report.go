@@ -57,6 +57,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 		counts["lost"], counts["resurrected"], counts["unexpected"], counts["anomalies"], counts["out of order"], counts["diverged"])
 	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v",
 		sent, correct, excused, empty, slowest.Round(time.Millisecond))
+	p("  health   %s", s.observer.summary())
 	if n := counts["stale responses"]; n > 0 {
 		p("  stale    %d responses from the checkpoint while a killed node was replaying its log", n)
 	}

@@ -46,6 +46,8 @@ type options struct {
 	mutant       string        // key of mutants
 	logStore     string        // empty means the default
 	maxRTT       time.Duration // maximum round-trip time between nodes; 0 adds no delay
+	once         bool          // inject each kind once, regardless of duration
+	light        bool          // make a tenth of the changes
 	race         bool
 	verbose      bool
 	out          io.Writer
@@ -61,7 +63,9 @@ type session struct {
 	disks         *disks
 	clients       []*loadClient
 	probes        []*probe
-	initialSerial uint32 // zone serial when the clients started
+	observer      *observer
+	initialSerial uint32       // zone serial when the clients started
+	operating     sync.RWMutex // clients hold it for reading during each operation
 
 	stop        context.CancelFunc
 	mu          sync.Mutex
@@ -99,7 +103,7 @@ func (s *session) fail(format string, args ...any) {
 		fmt.Fprintln(s.out, "FAIL:", text)
 	}
 	stopAfter := maxFailures
-	if s.signed && s.mutant != "" {
+	if s.signed && s.mutant != "" || mutants[s.mutant].finding != "" {
 		stopAfter = 1
 	}
 	if s.failed == stopAfter && s.stop != nil {
@@ -147,11 +151,15 @@ func (s *session) open() error {
 	s.started, s.counts = time.Now(), map[string]int{}
 	var err error
 	// Keep logs short, so that lagging nodes need snapshots.
-	extra := map[string]any{"limits": map[string]any{"trailing_entries": 300, "snapshot_entries": 700}}
+	limits := map[string]any{"trailing_entries": 300, "snapshot_entries": 700}
+	extra := map[string]any{"limits": limits}
+	if s.observer != nil {
+		limits["verify_every"] = verifyEvery.String()
+	}
 	if s.logStore != "" {
 		extra["log_store"] = s.logStore
 	}
-	if s.signed {
+	if s.signed || s.observer != nil {
 		extra["secret_file"] = "secret.key"
 	}
 	if s.cluster, err = eidertest.New(s.bin, s.dir, s.options.nodes, extra); err != nil {
@@ -183,8 +191,7 @@ func (s *session) open() error {
 		}
 		member := &node{Node: n, index: i, client: client.New(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
-			member.controlFile = filepath.Join(s.dir, n.ID+".orders")
-			n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + member.controlFile}
+			s.instrument(member)
 		}
 		s.nodes = append(s.nodes, member)
 	}
@@ -269,6 +276,23 @@ func (s *session) seedZone() error {
 	return nil
 }
 
+// eider runs a command and retries it for up to healTimeout, since there may be no leader.
+func (s *session) eider(args ...string) error {
+	var out string
+	var err error
+	for end := time.Now().Add(healTimeout); ; time.Sleep(200 * time.Millisecond) {
+		out, err = s.cluster.Run(append(args, "-c", s.cluster.Config)...)
+		if err == nil || time.Now().After(end) {
+			break
+		}
+		s.logf("retrying eider %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
+	}
+	if err != nil {
+		return fmt.Errorf("eider %s: %w\n%s", strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
 // leader returns the index of the leader, or -1 if there is none.
 func (s *session) leader() int {
 	leader, term := -1, uint64(0)
@@ -343,7 +367,12 @@ func (s *session) close() {
 // run performs the run with the built binaries and reports whether it passed.
 func (s *session) run(interrupt context.Context) (ok bool) {
 	defer s.close()
-	if err := s.open(); err != nil {
+	s.observer = &observer{s: s}
+	err := s.open()
+	if err == nil {
+		err = s.observer.createZones()
+	}
+	if err != nil {
 		s.fail("failed to start the cluster: %v", err)
 		return s.report(0)
 	}
@@ -364,11 +393,9 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 			clients.Go(func() { c.run(ctx) })
 		}
 	}
-	schedule := s.plan()
-	faults, endFaults := context.WithTimeout(ctx, s.duration)
+	clients.Go(func() { s.observer.run(ctx) })
 	s.breakDuringRun()
-	s.inject(faults, schedule)
-	endFaults()
+	s.inject(ctx, s.plan())
 	if interrupt.Err() != nil {
 		stopProbes()
 		return false // an incomplete run cannot be checked
@@ -380,7 +407,7 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 		s.fail("the cluster did not heal: %v", err)
 	}
 	healed := s.now() - ended
-	time.Sleep(2 * time.Second) // make some changes without faults
+	s.observer.awaitNoProblems(ctx) // meanwhile, the clients make changes without faults
 	cancel()
 	clients.Wait()
 	s.breakAtEnd()

@@ -214,23 +214,6 @@ func (r *signedRun) start() error {
 	return nil
 }
 
-// eider runs a command and retries it for up to healTimeout, since there may be no leader.
-func (r *signedRun) eider(args ...string) error {
-	var out string
-	var err error
-	for end := time.Now().Add(healTimeout); ; time.Sleep(200 * time.Millisecond) {
-		out, err = r.cluster.Run(append(args, "-c", r.cluster.Config)...)
-		if err == nil || time.Now().After(end) {
-			break
-		}
-		r.logf("retrying eider %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
-	}
-	if err != nil {
-		return fmt.Errorf("eider %s: %w\n%s", strings.Join(args, " "), err, out)
-	}
-	return nil
-}
-
 // step performs st and waits until it has taken effect on every node and in the parent zone.
 func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 	started := r.now()

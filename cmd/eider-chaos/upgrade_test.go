@@ -31,6 +31,7 @@ var older = []edit{
 // entries, reports it, and keeps answering queries.
 func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	current := buildBinary(t)
 	old, err := buildEdited(t.TempDir(), older)
 	if err != nil {

@@ -31,6 +31,7 @@ func (n *node) readiness() (code int, text string) {
 // recovers automatically once writes succeed.
 func TestLongWriteErrors(t *testing.T) {
 	eidertest.Long(t)
+	t.Parallel()
 	bin, err := buildInstrumented(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
