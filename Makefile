@@ -19,8 +19,10 @@ ifeq ($(shell d="$$($(GO) env GOCACHE)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/d
 export GOCACHE := $(abspath $(BIN))/go-cache
 endif
 
-# make quick and make check run vet, so go test does not repeat it.
-TEST     := $(GO) test -vet=off
+# make quick and make check run vet, so go test does not repeat it. With RESULTS=FILE, the outcome of
+# each test is appended to that file, for make skips.
+TESTLOG  := $(GO) run ./cmd/internal/testlog $(RESULTS)
+TEST     := $(if $(RESULTS),$(TESTLOG) run $(GO) test -json,$(GO) test) -vet=off
 
 # Pinned tools; they are not in go.mod.
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -32,9 +34,9 @@ FUZZ     := $(shell grep -rl --include='*_test.go' '^func Fuzz' . 2>/dev/null | 
 
 .PHONY: apidiff quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance
 .PHONY: conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench
-.PHONY: overload bench-go bench-compare cluster cross clean help
+.PHONY: overload bench-go bench-compare cluster cross clean help test-rest test-browser measure skips
 .DEFAULT_GOAL := build
-DAILY    := build|run|demo|quick|test|test-all|check|test-long|race|lint|fuzz-short|docs|help
+DAILY    := build|run|demo|quick|test|test-all|check|test-long|test-browser|race|lint|fuzz-short|docs|help
 
 # Unlike releases, this build omits -trimpath, so that tests can reuse the compiled packages.
 build: ## build bin/eider, a static binary
@@ -81,34 +83,55 @@ quick: build ## vet, lint of changed packages, and unit tests
 alternatives = $(subst $() ,|,$(strip $1))
 
 # The end-to-end tests of make test: start, write at any node, kill, restart, transfer, sign.
-# Unit tests run four packages at a time, since many of them mostly wait.
 CORE     := $(call alternatives,LegacyInterface ChangeAtEveryNode KillTwoOfThree KillAllInTheMiddle WipedAndLaggingNodes \
 	HistoryIsLinearizable TransferAfterUpdate SecondaryFollowsPrimary ZoneStaysSigned BackupAndRestore \
 	NativeAPI)
 
-test: ## unit tests, golden zones and core end-to-end tests; about three minutes
-	@echo "Running the unit tests and the core end-to-end tests: about three minutes on two cores, after the build." \
-		"make test-all runs the rest."
-	$(TEST) -short -p 4 -timeout 15m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
+# Returns the packages whose tests contain a text.
+packages_with = $(shell grep -rlF --include='*_test.go' '$1' . | xargs -n1 dirname | sort -u)
+
+# Many unit tests mostly wait, so several packages run at a time, and the slowest start first.
+SLOWEST  := ./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster ./cluster/api ./nameserver
+UNITS    = $(SLOWEST) $$($(GO) list ./... | grep -vE '$(PROCESSES)')
+
+test: ## unit tests, golden zones and core end-to-end tests; three to four minutes
+	@echo "Running the unit tests and the core end-to-end tests: three to four minutes on two cores, once they are compiled." \
+		"make test-all runs more."
+	$(TEST) -short -p 6 -timeout 15m $(UNITS)
 	$(TEST) -timeout 15m -run '^Test($(CORE))$$' ./cmd/eidertest
 
-# Tests named TestLong... need an idle host, so their packages run one after the other.
-LONG     := $(shell grep -rl --include='*_test.go' 'eidertest\.Long(t)' . 2>/dev/null | xargs -n1 dirname 2>/dev/null | sort -u)
+test-all: test test-rest ## make test and all other end-to-end tests, also with other name servers
 
-test-long: ## floods, fault injection, damaged data directories; about ten minutes
-	$(TEST) -timeout 30m -p 1 -run '^TestLong' $(LONG)
+# The files of the unit tests that make test omits or shortens, and their tests except those of other targets.
+SHORTENED = $(shell grep -rlE --include='*_test.go' 'testing\.Short\(\)|startRemoteCluster\(t\)' . | grep -vE '$(PROCESSES)')
+FULL      = $(filter-out TestLong% TestMeasure%,$(shell grep -ohE '\bTest[A-Z]\w+' $(SHORTENED)))
 
-test-all: ## all tests except the long ones, also with other name servers; about ten minutes
-	@echo "Running all tests except the long ones: about ten minutes on two cores."
-	$(TEST) -timeout 30m ./...
-	$(TEST) -timeout 15m -run '^TestMatrix' ./cmd/eidertest
+test-rest:
+	$(TEST) -timeout 30m $$($(GO) list ./... | grep -E '$(PROCESSES)')
+	$(TEST) -timeout 15m -run '^TestMatrix|^($(call alternatives,$(FULL)))$$' ./cmd/eidertest $(sort $(dir $(SHORTENED)))
+
+BROWSER  := ./cmd/eidertest/browser
+
+# The two slowest packages start first.
+test-long: ## fault injection, wrong clocks, mixed releases, damaged data directories
+	$(TEST) -timeout 30m -p 2 -parallel 5 -run '^TestLong' ./cmd/eidertest ./cmd/eider-chaos \
+		$(filter-out $(BROWSER),$(call packages_with,eidertest.Long(t)))
+
+test-browser: $(BIN)/node_modules ## the web interface in Chromium
+	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
+
+measure: ## the tests that check a time or a size, one at a time; they need an idle host
+	$(TEST) -count 1 -v -timeout 1h -p 1 -parallel 1 -run '^TestMeasure' $(call packages_with,eidertest.Measurement(t))
+
+skips: ## fail if the runs with RESULTS=FILE skipped a test that .ci/skips.txt does not list
+	$(TESTLOG) check .ci/skips.txt
 
 test-signed: ## the end-to-end tests with every zone signed
 	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m ./cmd/eidertest
 
 # The fastest checks run first. SKIP omits targets.
-CHECKS := fmt vet cross lint apidiff test test-all race fuzz-short test-long
-check: $(filter-out $(SKIP),$(CHECKS)) ## everything that CI runs, and test-long; an hour
+CHECKS := fmt vet cross lint apidiff test-all race fuzz-short test-long test-browser
+check: $(filter-out $(SKIP),$(CHECKS)) ## the checks of CI, one after the other; over an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
@@ -147,9 +170,14 @@ RACED     := $(call alternatives,HistoryIsLinearizable KillAllInTheMiddle TLSKil
 	CatalogConsumer SecondaryExpires TransferInOverTLS RemoteOperators RollbackOfManyChanges BackupAndRestore \
 	GarbageOnEveryInput LeftBehindNodeDiscardsDivergentState QueriesDuringReloads KerberosContextWorks)
 
+# These unit tests check sizes, sequential algorithms or the source. They take minutes with the race detector.
+UNRACED   := $(call alternatives,LargeImport CompletionRunsNoCommand WorldDatabaseFits PlanRestore DiffOfLargeTrees MemoryOfAName \
+	IXFRWithLongJournal LargeLoadEqualsSeparateOps NoHiddenAssignments LinesAreShort CommandsInMessages \
+	OnlyPackageSuggestFillsCommands ManualListsEveryWarningAndError)
+
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 race: ## unit tests and some end-to-end tests with the race detector
-	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -short -timeout 10m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
+	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -short -p 3 -timeout 20m -skip '^Test($(UNRACED))$$' $(UNITS)
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -timeout 10m -run '$(RACED)' ./cmd/eidertest
 
 cross: ## build for systems without a test host
@@ -165,7 +193,7 @@ fuzz: ## every fuzz target for FUZZTIME (60s)
 	@set -e; for dir in $(FUZZ); do \
 	  for f in $$(grep -ho '^func Fuzz[A-Za-z0-9_]*' $$dir/*_test.go | sed 's/^func //' | sort -u); do \
 	    time=$(FUZZTIME); case " $(SLOWFUZZ) " in *" $$f "*) time=$(SLOWTIME);; esac; \
-	    echo "== $$dir $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $$time -fuzzminimizetime 100x $$dir; \
+	    echo "== $$dir $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f$$" -fuzztime $$time -fuzzminimizetime 100x $$dir; \
 	  done; \
 	done
 
@@ -176,8 +204,9 @@ fuzz-short: ## every fuzz target, 5,000 inputs each; slow ones 200
 CHAOS ?= 3m
 MUTANT ?= 60s
 
-chaos: build ## run clusters under random faults for CHAOS (3m); SEED=n repeats a schedule
-	$(GO) run ./cmd/eider-chaos -eider $(BIN)/eider -duration $(CHAOS) -seed $(or $(SEED),0)
+# The harness builds the product itself: a node repairs its data only if the instrumented build has the same version.
+chaos: ## run clusters under random faults for CHAOS (3m); SEED=n repeats a schedule
+	$(GO) run ./cmd/eider-chaos -duration $(CHAOS) -seed $(or $(SEED),0)
 
 chaos-mutants: ## inject known bugs, one at a time; every run must fail
 	@set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
@@ -226,9 +255,8 @@ $(BIN)/benchstat:
 	@mkdir -p $(BIN)
 	GOBIN=$(abspath $(BIN)) $(GO) install $(BENCHSTAT)
 
-# Clients for tests that Debian does not package. lego does not support `go install`, so it is built as
-# a dependency of an empty module.
-clients: $(BIN)/pebble $(BIN)/lego $(BIN)/external-dns ## build ACME and Kubernetes clients for their tests (some minutes, 1 GB of modules)
+# Programs for tests that Debian does not package.
+clients: $(BIN)/pebble $(BIN)/external-dns ## build an ACME server and external-dns for their tests (some minutes, 1 GB of modules)
 
 $(BIN)/pebble:
 	@mkdir -p $(BIN)
@@ -237,11 +265,6 @@ $(BIN)/pebble:
 $(BIN)/external-dns:
 	@mkdir -p $(BIN)
 	GOBIN=$(abspath $(BIN)) $(GO) install sigs.k8s.io/external-dns@$(EXTERNAL_DNS)
-
-$(BIN)/lego:
-	@mkdir -p $(BIN)
-	@set -e; tmp=$$(mktemp -d); printf 'module clients\n\ngo 1.26\n\nrequire github.com/go-acme/lego/v4 v4.26.0\n' > $$tmp/go.mod; \
-	(cd $$tmp && GOFLAGS=-mod=mod $(GO) build -o $(abspath $(BIN))/lego github.com/go-acme/lego/v4/cmd/lego); rm -rf $$tmp
 
 clean: ## remove build results; data directories remain
 	rm -rf $(BIN) $(DIST)

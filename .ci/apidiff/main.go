@@ -88,7 +88,8 @@ func loadCommit(commit string) (*types.Package, error) {
 // loadModule returns the API of the importable packages of a module as one package.
 func loadModule(dir string) (*types.Package, error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedModule
-	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
+	// With -trimpath, the build cache has the packages of the releases that the tests have built.
+	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, BuildFlags: []string{"-trimpath"}}, "./...")
 	if err != nil {
 		return nil, err
 	}
