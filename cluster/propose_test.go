@@ -314,9 +314,8 @@ func TestOlderSnapshotIsRejected(t *testing.T) {
 	c.Wipe(at)
 	c.Restart(at)
 	propose(t, c.Node(at), 1)
-	if err := send(c.Node(at)); err != nil {
-		t.Fatal(err)
-	}
+	// With its short log, the leader may send another snapshot, which takes the place of this one.
+	c.Until("the node has received the old snapshot", func() error { return send(c.Node(at)) })
 	if s := c.Node(at).Status(); s.Applied <= old {
 		t.Errorf("applied index %d, old snapshot %d", s.Applied, old)
 	}
