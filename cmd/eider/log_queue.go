@@ -15,6 +15,9 @@ const (
 	logChunkSize = 4096
 	// logWaitBudget is the time per second that all callers together may wait for their lines.
 	logWaitBudget = 10 * time.Millisecond
+	// logBatchDelay is the time for which lines are collected once that budget is spent. A goroutine
+	// and a write for each audit line would slow down changes.
+	logBatchDelay = 5 * time.Millisecond
 	// logFlushTimeout is the time that a node waits for its log before it exits.
 	logFlushTimeout = time.Second
 )
@@ -29,7 +32,7 @@ type logQueue struct {
 	mu       sync.Mutex
 	chunks   [][]byte      // whole lines
 	size     int           // of chunks, in bytes
-	drained  chan struct{} // closed when drain returns; nil while it is not running
+	drained  chan struct{} // closed when drain returns; nil unless it is running or scheduled
 	dropped  uint64
 	reported uint64        // the part of dropped that was passed to resumed
 	period   time.Time     // start of the current second of logWaitBudget
@@ -67,10 +70,14 @@ func (q *logQueue) enqueue(line []byte) time.Duration {
 		return 0
 	}
 	q.drained = make(chan struct{})
-	go q.drain()
 	if time.Since(q.period) > time.Second {
 		q.period, q.waited = time.Now(), 0
 	}
+	if q.waited >= logWaitBudget {
+		time.AfterFunc(logBatchDelay, q.drain)
+		return 0
+	}
+	go q.drain()
 	return logWaitBudget - q.waited
 }
 
