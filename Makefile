@@ -34,7 +34,7 @@ FUZZ     := $(shell grep -rl --include='*_test.go' '^func Fuzz' . 2>/dev/null | 
 
 .PHONY: apidiff quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance
 .PHONY: conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench
-.PHONY: overload bench-go bench-compare cluster cross clean help test-rest test-browser measure skips
+.PHONY: overload bench-go bench-compare cluster cross clean help test-rest test-browser measure skips race-build fuzz-build
 .DEFAULT_GOAL := build
 DAILY    := build|run|demo|quick|test|test-all|check|test-long|test-browser|race|lint|fuzz-short|docs|help
 
@@ -175,6 +175,10 @@ UNRACED   := $(call alternatives,LargeImport CompletionRunsNoCommand WorldDataba
 	IXFRWithLongJournal LargeLoadEqualsSeparateOps NoHiddenAssignments LinesAreShort CommandsInMessages \
 	OnlyPackageSuggestFillsCommands ManualListsEveryWarningAndError)
 
+# Fills the build cache for make race.
+race-build:
+	CGO_ENABLED=1 $(GO) list -race -test -export $(UNITS) ./cmd/eidertest >/dev/null
+
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 race: ## unit tests and some end-to-end tests with the race detector
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -short -p 3 -timeout 20m -skip '^Test($(UNRACED))$$' $(UNITS)
@@ -189,11 +193,16 @@ cross: ## build for systems without a test host
 SLOWFUZZ := FuzzBodies
 SLOWTIME ?= $(FUZZTIME)
 
-fuzz: ## every fuzz target for FUZZTIME (60s)
+# Each package is linked once for all of its targets.
+fuzz-build:
+	@set -e; for dir in $(FUZZ); do $(GO) test -vet=off -ldflags '-s -w' -c -fuzz . -o $(BIN)/fuzz/$$dir.test $$dir; done
+
+fuzz: fuzz-build ## every fuzz target for FUZZTIME (60s)
 	@set -e; for dir in $(FUZZ); do \
 	  for f in $$(grep -ho '^func Fuzz[A-Za-z0-9_]*' $$dir/*_test.go | sed 's/^func //' | sort -u); do \
 	    time=$(FUZZTIME); case " $(SLOWFUZZ) " in *" $$f "*) time=$(SLOWTIME);; esac; \
-	    echo "== $$dir $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f$$" -fuzztime $$time -fuzzminimizetime 100x $$dir; \
+	    echo "== $$dir $$f"; (cd $$dir && $(abspath $(BIN))/fuzz/$$dir.test -test.run '^$$' -test.fuzz "^$$f$$" \
+	      -test.fuzztime $$time -test.fuzzminimizetime 100x -test.fuzzcachedir $(abspath $(BIN))/fuzz/$$dir.corpus); \
 	  done; \
 	done
 
