@@ -68,7 +68,9 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 	if panicked != nil {
 		res = b.result(refuse(record.ReasonInternal, panicked))
 	} else {
+		firstDiff := b.counters.NextDiff
 		res = b.applyChange(&c)
+		res.Change = b.changeNumber(firstDiff)
 	}
 	if res.Cause != record.CauseSigning {
 		b.storeResult(c.ID, &res)

@@ -82,6 +82,7 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]recor
 func (r *Preview) applyEncoded(encoded []byte) record.Result {
 	entry := Entry{Index: r.at.Index + 1, Time: r.now, Level: record.Level(encoded), Changes: [][]byte{encoded}}
 	results := r.m.applyBatch([]Entry{entry}, &r.at)[0]
+	results[0].Change = 0 // another change will get this number
 	r.m.tree.written.Reset()
 	ch := &r.m.scratch.ch
 	for i := range ch.zones {

@@ -472,6 +472,7 @@ type Result struct {
 	Reason string      // the reason for a refusal, or a warning; empty if Coded is set
 	Coded  string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
 	Each   []OpOutcome // for a change with Each: the ops with a status other than OK, or with a warning
+	Change uint64      // number of the change in the history, from ChangeNumberLevel on; 0: it has none, or several
 }
 
 // HasSerialNote reports whether Reason is ReasonNoteSerial. Callers that write an SOA record without

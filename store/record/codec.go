@@ -17,6 +17,8 @@ const (
 	resultVersion = 1
 	resultEach    = 2 // with Each
 	resultCoded   = 3 // with Coded instead of Reason, and with Each unless that is empty
+
+	resultNumbered = 0x80 // flag in the version of a result: Change follows Index
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -407,8 +409,14 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 	case len(res.Each) > 0:
 		version = resultEach
 	}
+	if res.Change != 0 {
+		version |= resultNumbered
+	}
 	dst = append(dst, version, byte(res.Status), byte(res.Cause))
 	dst = binary.BigEndian.AppendUint64(dst, res.Index)
+	if res.Change != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, res.Change)
+	}
 	zones := res.Zones[:min(len(res.Zones), MaxResultZones)]
 	dst = append(dst, byte(len(zones)))
 	for _, z := range zones {
@@ -449,12 +457,20 @@ func (r *reader) reason(coded bool) (text, code string) {
 func DecodeResult(b []byte) (Result, error) {
 	r := reader{b: b}
 	version := r.u8()
+	numbered := version&resultNumbered != 0
+	version &^= resultNumbered
 	if version < resultVersion || version > resultCoded {
 		r.fail(fmt.Sprintf("result version %d, this release supports up to %d", version, resultCoded))
 	}
 	res := Result{Status: Status(r.u8()), Cause: Cause(r.u8()), Index: r.u64()}
 	if res.Status == 0 || res.Status >= statuses || res.Cause >= causes {
 		r.fail("unknown status or cause")
+	}
+	if numbered {
+		res.Change = r.u64()
+		if res.Change == 0 {
+			r.fail("a numbered result without a number")
+		}
 	}
 	zones := int(r.u8())
 	if zones > MaxResultZones {

@@ -35,6 +35,7 @@ var features = []struct {
 	{version7, "overriding only owners or only guards (force=owner, force=guard), and leases for single steps of a transaction"},
 	{version7, "updates with Kerberos (keytab import, --principal, --realm)"},
 	{version8, "details of undos that are filtered for each reader of the history"},
+	{version8, "the number for `eider undo` in the result of a change (change=)"},
 	{version8, "restores that keep the signatures of zones with POOL, ALIAS or views"},
 	{version8, "key rollovers that remember a step of the clocks across restarts"},
 }

@@ -91,6 +91,9 @@ func (res *Result) ForOp(i int, op *Op) Result {
 			out.Reason, out.Coded = e.Reason, e.Coded
 		}
 	}
+	if out.Status == OK {
+		out.Change = res.Change
+	}
 	if out.Status != Refused {
 		out.Zones = res.zoneOf(op)
 	}
