@@ -138,14 +138,20 @@ func (s *Server) postUndo(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.servePlan(r, s.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
+	var reversed []history.ChangeEntry
+	out, err := s.servePlan(r, s.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
 		change, err := history.FindChange(view, number)
 		if err != nil {
 			return history.Plan{}, withStatus(http.StatusNotFound, err)
 		}
+		reversed = change.Entries(view)
 		plan, err := s.PlanUndo(view, &change, options)
 		return plan, withStatus(http.StatusConflict, err)
 	})
+	if out.Status == record.OK.String() {
+		out.Reversed = reversed
+	}
+	return out, err
 }
 
 // postRollback restores the content that a zone had at a serial, with a new serial.

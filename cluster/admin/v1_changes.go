@@ -80,6 +80,11 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		return nil, err
 	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
+	if r.query.Get("numbers") != "1" {
+		for i := range results {
+			results[i].Change = 0
+		}
+	}
 	// Errors mean that the client has disconnected.
 	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err))
 	return nil, nil
@@ -133,7 +138,7 @@ func changeResponse(res record.Result, err error) (client.ChangeResult, error) {
 	case res.Status == record.Refused:
 		return client.ChangeResult{}, &StatusError{http.StatusConflict, "refused: " + res.Reason}
 	}
-	out := client.ChangeResult{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
+	out := client.ChangeResult{Status: res.Status.String(), Index: res.Index, Change: res.Change, Note: res.Reason}
 	for _, z := range res.Zones {
 		out.Zones = append(out.Zones, client.ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
 	}

@@ -292,5 +292,6 @@ func (r *reassignment) apply(c *endpoint.Call) error {
 		}
 	}
 	out.Status, out.Index, out.More = res.Status.String(), res.Index, out.More && res.Status == record.OK
+	out.Change = res.Change
 	return c.WriteJSON(http.StatusOK, out)
 }

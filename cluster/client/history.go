@@ -127,6 +127,9 @@ type ChangeResult struct {
 	Note   string     `json:"note,omitempty"`
 
 	history.Omissions // of an undo or a rollback
+
+	Change   uint64                `json:"change,omitempty"`   // number for `eider undo`
+	Reversed []history.ChangeEntry `json:"reversed,omitempty"` // of an undo: what the undone change did in each zone
 }
 
 // Undo reverses the change with this number in the history.

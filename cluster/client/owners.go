@@ -42,6 +42,8 @@ type OwnerChangeResult struct {
 	More    bool   `json:"more,omitempty"` // not all records fit into one change; repeat the request
 
 	Next OwnerPosition `json:"next,omitzero"` // with More: the Start of the next request, which may be empty
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 // Owners lists the owners of a zone, or of all zones if apex is empty.

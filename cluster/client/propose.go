@@ -61,7 +61,7 @@ func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 
 // proposeBody sends body, which is the encoding of changes.
 func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, changes []record.Change) ([]record.Result, error) {
-	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}}))
+	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}, "numbers": {"1"}}))
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
 	var results []record.Result

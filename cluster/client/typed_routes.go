@@ -156,7 +156,11 @@ func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
 	return addRoute(route.Route{
 		Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
-		Query: query{timeoutParam, {"causes", "highest refusal cause that the client knows"}},
+		Query: query{
+			timeoutParam,
+			{"causes", "highest refusal cause that the client knows"},
+			{"numbers", "1: the client can decode results with the number of their change"},
+		},
 	})
 }
 

@@ -30,6 +30,10 @@ func formatResult(res record.Result, notes ...string) string {
 		b.WriteString(" serial=")
 		b.WriteString(strconv.FormatUint(uint64(z.Serial), 10))
 	}
+	if res.Change != 0 {
+		b.WriteString(" change=")
+		b.WriteString(strconv.FormatUint(res.Change, 10))
+	}
 	if res.Reason != "" {
 		notes = append(notes, res.Reason)
 	}

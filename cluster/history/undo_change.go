@@ -51,6 +51,18 @@ func (c *Change) Trial(view View) (OpenTrial, bool) {
 	return OpenTrial{}, false
 }
 
+// Entries describes what the change did in each zone, without its records and its status.
+func (c *Change) Entries(view View) (entries []ChangeEntry) {
+	for _, part := range c.Parts {
+		if d, ok := part.Diff(); ok {
+			e := visibleChange(view, part.Zone, &d, false)
+			e.Again, e.Trial = part.Again, ""
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
 // effects returns the effects of the change on each zone. The history has no settings.
 func (c *Change) effects() (zones []record.TrialZone) {
 	for _, part := range c.Parts {

@@ -85,6 +85,7 @@ type Loaded struct {
 	Unchanged bool // skipped, or the content is the same
 	Serial    uint32
 	Index     uint64
+	Change    uint64 // see record.Result
 	Note      string // note of the state machine
 	Took      time.Duration
 	Err       error
@@ -300,6 +301,7 @@ func (r *loadRun) flags() (flags uint8) {
 // LoadedZone returns the result of loading a zone from src.
 func LoadedZone(src Source, z *draft.Zone) Loaded {
 	outcome := Loaded{Source: src, Zone: z.Apex, Records: z.Records(), Took: z.Took, Index: z.Result.Index, Note: z.Result.Reason}
+	outcome.Change = z.Result.Change
 	var readErr rereadError
 	switch z.Result.Status {
 	case 0:

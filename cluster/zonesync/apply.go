@@ -20,6 +20,8 @@ type Result struct {
 	Index  uint64 `json:"index,omitempty"`
 	Serial uint32 `json:"serial,omitempty"`
 	Reason string `json:"reason,omitempty"` // the error, or a note
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 // StatusError is the Status of a zone whose plan was not applied, or not completely.
@@ -214,6 +216,7 @@ func (u *update) addResult(res record.Result) {
 	case previous.Status == record.Refused, previous.Status == record.OK && res.Status == record.Unchanged:
 	case previous.Status == record.OK && res.Status == record.OK: // adoptions have no serial
 		u.result.Index, u.result.Reason = res.Index, cmp.Or(res.Reason, previous.Reason)
+		u.result.Change = 0 // no single undo reverses both
 	default:
 		u.result = res
 	}
@@ -242,7 +245,7 @@ func (u *update) outcome() Result {
 	case res.Status == record.Refused:
 		out.Reason = "refused: " + res.Reason
 	default:
-		out.Status, out.Index, out.Serial = res.Status.String(), res.Index, u.zone.Serial
+		out.Status, out.Index, out.Change, out.Serial = res.Status.String(), res.Index, res.Change, u.zone.Serial
 		if !res.HasSerialNote() { // the serial of the file is never used
 			out.Reason = res.Reason
 		}

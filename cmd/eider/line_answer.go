@@ -17,6 +17,8 @@ type lineAnswer struct {
 	Index  uint64       `json:"index,omitempty"`
 	Zones  []zoneSerial `json:"zones,omitempty"`
 	Reason string       `json:"reason,omitempty"`
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 type zoneSerial struct {
@@ -35,11 +37,14 @@ func parseAnswer(text string) lineAnswer {
 		return lineAnswer{Status: name, Reason: rest}
 	}
 	a := lineAnswer{Status: status}
-	for word := range strings.FieldsSeq(rest) {
+	fields, note, hasNote := strings.Cut(rest, "note=")
+	for word := range strings.FieldsSeq(fields) {
 		key, value, _ := strings.Cut(word, "=")
 		switch key {
 		case "index":
 			a.Index, _ = strconv.ParseUint(value, 10, 64) // zero if the format is unknown
+		case "change":
+			a.Change, _ = strconv.ParseUint(value, 10, 64)
 		case "zone":
 			a.Zones = append(a.Zones, zoneSerial{Zone: value})
 		case "serial":
@@ -48,7 +53,7 @@ func parseAnswer(text string) lineAnswer {
 			}
 		}
 	}
-	if _, note, ok := strings.Cut(rest, "note="); ok {
+	if hasNote {
 		a.Reason = note
 		if plain, err := strconv.Unquote(note); err == nil {
 			a.Reason = plain
@@ -79,13 +84,21 @@ func formatNote(note string) string {
 	return " note=" + strconv.Quote(note)
 }
 
-// formatResult appends the changed zones and a note to the start of a result. The format is that of
-// answers to lines: "OK index=7 zone=example.com. serial=9".
-func formatResult(start string, zones []zoneSerial, note string) string {
+// formatChangeNumber formats the number that `eider undo` takes. It is the last field before the note.
+func formatChangeNumber(change uint64) string {
+	if change == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" change=%d", change)
+}
+
+// formatResult appends the changed zones, the number of the change and a note to the start of a result.
+// The format is that of answers to lines: "OK index=7 zone=example.com. serial=9 change=5".
+func formatResult(start string, zones []zoneSerial, change uint64, note string) string {
 	for _, z := range zones {
 		start += fmt.Sprintf(" zone=%s serial=%d", z.Zone, z.Serial)
 	}
-	return start + formatNote(note)
+	return start + formatChangeNumber(change) + formatNote(note)
 }
 
 // printChangeDone prints the result of a change; start begins the line that is printed without
@@ -94,7 +107,7 @@ func printChangeDone(c *cli.Context, done client.ChangeResult, start string) err
 	if c.Bool("json") {
 		return writeJSON(c, done)
 	}
-	printResultLine(c, "%s", formatResult(start, zoneSerials(done.Zones), done.Note))
+	printResultLine(c, "%s", formatResult(start, zoneSerials(done.Zones), done.Change, done.Note))
 	return nil
 }
 

@@ -144,6 +144,10 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 		change.Start = res.Next
 		total.Index, total.More = res.Index, res.More
 		if res.Status == record.OK.String() {
+			total.Change = res.Change
+			if total.Records > 0 { // no single undo reverses several changes
+				total.Change = 0
+			}
 			total.Status, total.Records = res.Status, total.Records+res.Records
 		}
 	}
@@ -153,7 +157,7 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 	if c.Bool("json") {
 		return writeJSON(c, total)
 	}
-	printLine(c, "%s index=%d records=%d", total.Status, total.Index, total.Records)
+	printLine(c, "%s index=%d records=%d%s", total.Status, total.Index, total.Records, formatChangeNumber(total.Change))
 	return nil
 }
 

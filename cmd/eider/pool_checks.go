@@ -55,7 +55,7 @@ func setOverride(ctx context.Context, c *cli.Context, node *client.Client, metho
 	if done.Index > 0 {
 		done.Status += fmt.Sprintf(" index=%d", done.Index)
 	}
-	printResultLine(c, "%s", formatResult(done.Status, done.Zones, done.Note))
+	printResultLine(c, "%s", formatResult(done.Status, done.Zones, 0, done.Note))
 	return nil
 }
 

@@ -285,7 +285,7 @@ func (p *previewTest) resultOf(text []byte) string {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	p.must(decoder.Decode(&members))
-	for _, name := range []string{"index", "seconds", "dry_run", "preview", "diff", "rrsets", "effects", "warnings", "overrides"} {
+	for _, name := range []string{"index", "change", "seconds", "dry_run", "preview", "diff", "rrsets", "effects", "warnings", "overrides"} {
 		delete(members, name)
 	}
 	if len(members) == 0 {
@@ -303,9 +303,12 @@ var (
 	// unpredictable matches indexes, times, IDs of pending changes, and serials that the signer may
 	// have raised.
 	unpredictable = regexp.MustCompile(`index=\d+|\d{4}-\d\d-\d\d[T ][\d:]+|\b[0-9a-f]{8}\b|b\.test\. serial=\d+|serial:\d+ zone:b\.test`)
+
+	changeNumberPattern = regexp.MustCompile(` change=\d+|change:\d+ `)
 )
 
 // withoutVolatile returns a result without the parts in which a dry run differs.
 func withoutVolatile(result string) string {
+	result = changeNumberPattern.ReplaceAllString(result, "")
 	return unpredictable.ReplaceAllString(strings.ReplaceAll(result, dryRunStatus, "OK"), "*")
 }

@@ -166,6 +166,7 @@ func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	done, err := client.Call[struct {
 		Status string `json:"status"`
 		Index  uint64 `json:"index"`
+		Change uint64 `json:"change,omitempty"` // number for `eider undo`
 	}](ctx, node, "POST", "/eider/v1/changes", map[string]any{"ops": []operation{{"comment", a.name, a.rrtype, c.Args().Slice()[2:]}}})
 	if err != nil {
 		return errors.New(strings.TrimPrefix(err.Error(), "ops[0]: ")) // the request has only one operation
@@ -173,6 +174,6 @@ func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	if c.Bool("json") {
 		return writeJSON(c, done)
 	}
-	printLine(c, "%s index=%d", done.Status, done.Index)
+	printLine(c, "%s index=%d%s", done.Status, done.Index, formatChangeNumber(done.Change))
 	return nil
 }

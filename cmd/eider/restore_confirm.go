@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -15,7 +17,7 @@ import (
 // confirm asks a user at a terminal before existing zones are replaced or deleted.
 func (r *restorer) confirm(ctx context.Context) error {
 	c := r.c
-	if c.Bool("yes") || dryRunOf(c) != nil || !isInteractive(c.App.Reader) || !isInteractive(unescaped(c.App.Writer)) {
+	if !mayAsk(c) {
 		return nil
 	}
 	var replaced, deleted []string
@@ -48,6 +50,11 @@ func (r *restorer) confirm(ctx context.Context) error {
 		return errors.New("nothing was changed, since the restore was not confirmed")
 	}
 	return nil
+}
+
+// mayAsk reports whether a user at a terminal can confirm a change, and has not done so with --yes.
+func mayAsk(c *cli.Context) bool {
+	return !c.Bool("yes") && dryRunOf(c) == nil && isInteractive(c.App.Reader) && isInteractive(unescaped(c.App.Writer))
 }
 
 // isInteractive is like isTerminal, but false for the null device, which cron and systemd provide.

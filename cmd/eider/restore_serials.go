@@ -163,7 +163,7 @@ func (r *restorer) printCatalog(ctx context.Context, zone *savedZone) {
 		return
 	}
 	if now, err := r.node.Zone(ctx, zone.Apex); err == nil {
-		loaded.Serial, loaded.Index = now.Serial, now.Index
+		loaded.Serial, loaded.Index, loaded.Change = now.Serial, now.Index, 0
 	}
 	printLoaded(r.c, loaded)
 }

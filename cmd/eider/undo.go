@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -15,15 +18,17 @@ import (
 const exitPartlyUndone = 3
 
 func undoCommand() *cli.Command {
-	return clientCommand("undo", "reverse a change of the history", "CHANGE",
-		helpText("CHANGE is the number that `eider changes` shows as change=. "+
+	return localCommand("undo", "reverse a change of the history", "CHANGE",
+		helpText("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
 			"The undo restores records with their owners, leases and comments.\n"+
-			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.",
+			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+
+			"On a terminal, it asks before it deletes a zone.",
 			"eider undo 812 --dry-run",
 			"eider undo 812",
 			"eider undo 813 --owner git"),
-		connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
-		parseUndo, undoChange)
+		connectionFlags(recordFlags(boolFlag("yes", "delete zones without asking for confirmation", "y"),
+			timeoutFlag(defaultTimeout), jsonFlag())...),
+		runUndo)
 }
 
 func parseUndo(c *cli.Context) (uint64, error) {
@@ -37,6 +42,64 @@ func parseUndo(c *cli.Context) (uint64, error) {
 	return number, nil
 }
 
+func runUndo(c *cli.Context) error {
+	number, err := parseUndo(c)
+	if err != nil {
+		return err
+	}
+	if mayAsk(c) {
+		if err := confirmUndo(c, number); err != nil {
+			return err
+		}
+	}
+	return withNode(c, func(ctx context.Context, node *client.Client) error { return undoChange(ctx, c, node, number) })
+}
+
+// confirmUndo asks the user if a dry run of the undo deletes zones. --timeout does not limit the time to answer.
+func confirmUndo(c *cli.Context, number uint64) error {
+	var done client.ChangeResult
+	var effect *client.Effect
+	err := withNode(c, func(ctx context.Context, node *client.Client) (err error) {
+		effect, err = inSandbox(ctx, node, func(sandbox *client.Client) (err error) {
+			done, err = sandbox.Undo(ctx, number, changeOptions(c))
+			return err
+		})
+		if effect == nil {
+			return fmt.Errorf("cannot check whether the undo deletes a zone: %w; --yes skips the check", err)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var deleted []string
+	for _, e := range effect.Diff {
+		if e.Deleted {
+			deleted = append(deleted, e.Zone)
+		}
+	}
+	if len(deleted) == 0 {
+		return nil
+	}
+	printReversed(c, "this reverses", number, done.Reversed)
+	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), listSome(deleted))
+	if promptChoice(c.Context, c, question, "yn") != 'y' {
+		return errors.New("nothing was changed, since the undo was not confirmed")
+	}
+	return nil
+}
+
+// printReversed prints the change that an undo reverses, as `eider changes` does. Older nodes send no entries.
+func printReversed(c *cli.Context, verb string, number uint64, entries []history.ChangeEntry) {
+	if len(entries) == 0 {
+		printNotice(c, "%s change %d", verb, number)
+	}
+	for _, e := range entries {
+		e.Change = 0 // in the output, change= is the number of the undo
+		printNotice(c, "%s change %d: %s", verb, number, formatZoneChange(e, true))
+	}
+}
+
 func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number uint64) error {
 	done, err := node.Undo(ctx, number, changeOptions(c))
 	if err != nil {
@@ -44,6 +107,16 @@ func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number
 	}
 	if done.Status == record.Unchanged.String() && done.Note == "" {
 		done.Note = "nothing to undo: the records of the change were already reverted or replaced, or the cluster generates them"
+	}
+	if done.Status == record.OK.String() && !c.Bool("json") {
+		verb := "reversed"
+		if dryRunOf(c) != nil {
+			verb = "would reverse"
+		}
+		if len(done.NotUndone) > 0 {
+			verb += " a part of"
+		}
+		defer printReversed(c, verb, number, done.Reversed) // the result stays the first line
 	}
 	return finishRestoring(c, node, done)
 }

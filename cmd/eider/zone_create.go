@@ -79,14 +79,14 @@ func proposeChange(
 	if res.Status == record.NotFound && ops[0].Kind == record.OpZoneSetting { // a setting to remove was not set
 		res.Status = record.Unchanged
 	}
-	a := lineAnswer{Status: res.Status.String(), Index: res.Index, Reason: res.Reason}
+	a := lineAnswer{Status: res.Status.String(), Index: res.Index, Change: res.Change, Reason: res.Reason}
 	for _, z := range res.Zones {
 		a.Zones = append(a.Zones, zoneSerial{z.Zone.String(), z.Serial})
 	}
 	if res.Status == record.NotFound && a.Reason == "" {
 		a.Reason = "no such zone; `eider zone list` lists the existing zones, and with --deleted those that can be restored"
 	}
-	if err := printResult(c, a, formatResult(fmt.Sprintf("%s index=%d", a.Status, a.Index), a.Zones, a.Reason)); err != nil {
+	if err := printResult(c, a, formatResult(fmt.Sprintf("%s index=%d", a.Status, a.Index), a.Zones, a.Change, a.Reason)); err != nil {
 		return res.Status, err
 	}
 	return res.Status, waitForSecondaries(c, node, changedZones(&change, a.Zones)...)

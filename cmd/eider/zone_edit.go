@@ -190,7 +190,7 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 		}
 		return false, true, errors.New("the change was refused")
 	}
-	out.Status, out.Index, out.Whole, out.Note = res.Status.String(), res.Index, whole, res.Reason
+	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
 	if soa := next.SOA(); next.Serial() == e.current.Serial() && !bytes.Equal(soa, e.current.SOA()) {
 		out.Note = "" // omit the note about the increased serial, which the text announces
 	}

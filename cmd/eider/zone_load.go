@@ -28,6 +28,8 @@ type loadResult struct {
 	Index   uint64  `json:"index,omitempty"`
 	Seconds float64 `json:"seconds"`
 	Reason  string  `json:"reason,omitempty"`
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 func loadZones(c *cli.Context) error {
@@ -181,7 +183,7 @@ func warningPrinter(c *cli.Context) func(zonefile.Warning) {
 
 func printLoaded(c *cli.Context, o zoneload.Loaded) {
 	r := loadResult{
-		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index,
+		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index, Change: o.Change,
 		Seconds: o.Took.Seconds(), Reason: o.Note,
 	}
 	if o.Zone != "" {
@@ -201,7 +203,7 @@ func printLoaded(c *cli.Context, o zoneload.Loaded) {
 	case o.Unchanged:
 		printLine(c, "UNCHANGED zone=%s already exists", r.Zone)
 	default:
-		printResultLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s",
-			r.Index, r.Zone, r.Serial, r.Records, r.Seconds, formatNote(r.Reason))
+		printResultLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s%s",
+			r.Index, r.Zone, r.Serial, r.Records, r.Seconds, formatChangeNumber(r.Change), formatNote(r.Reason))
 	}
 }

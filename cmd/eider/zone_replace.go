@@ -35,6 +35,8 @@ type replaceResult struct {
 	Diff    []string `json:"diff,omitempty"` // with --dry-run
 
 	Preview *client.Effect `json:"preview,omitempty"` // with --dry-run
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 func isFile(path string) bool {
@@ -156,7 +158,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	if err != nil {
 		return err
 	}
-	out.Status, out.Index, out.Whole, out.Note = res.Status.String(), res.Index, whole, res.Reason
+	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
 	for _, z := range res.Zones {
 		out.Serial = z.Serial
 	}
@@ -215,8 +217,8 @@ func printReplaced(c *cli.Context, out replaceResult) error {
 		if out.Whole {
 			how = " loaded whole"
 		}
-		printResultLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s",
-			out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, formatNote(out.Note))
+		printResultLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s%s",
+			out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, formatChangeNumber(out.Change), formatNote(out.Note))
 	}
 	return nil
 }

@@ -187,7 +187,8 @@ func reportSyncResults(c *cli.Context, node *client.Client, results []zonesync.R
 		case r.Index == 0:
 			printLine(c, "%s zone=%s serial=%d", r.Status, r.Zone, r.Serial)
 		default:
-			printResultLine(c, "%s index=%d zone=%s serial=%d%s", r.Status, r.Index, r.Zone, r.Serial, formatNote(r.Reason))
+			printResultLine(c, "%s index=%d zone=%s serial=%d%s%s",
+				r.Status, r.Index, r.Zone, r.Serial, formatChangeNumber(r.Change), formatNote(r.Reason))
 		}
 	}
 	if failed := len(results) - len(applied); failed > 0 {

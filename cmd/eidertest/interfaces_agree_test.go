@@ -216,6 +216,7 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 func (d *zoneInterfaces) testCase(t *testing.T) {
 	run(t, d.c, "zone", "create", "letters.test", "--ns", "ns1.zone.test")
 	_, serial, _ := strings.Cut(wantLine(t, d.c.Nodes[0], "ADD: MiXed.letters.test A 192.0.2.1", "OK"), "serial=")
+	serial = strings.Fields(serial)[0]
 	for _, tt := range []struct {
 		name     string
 		rollback func()

@@ -143,7 +143,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	listed := 0
 	out := run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", followerOf(t, c).ID)
 	_, text, _ := strings.Cut(out, "serial=")
-	rollbackSerial, err := strconv.ParseUint(strings.TrimSpace(text), 10, 32)
+	rollbackSerial, err := strconv.ParseUint(strings.Fields(text)[0], 10, 32)
 	must(t, err)
 	waitSerial(uint32(rollbackSerial))
 	serial, content := waitInSync("after the rollback")

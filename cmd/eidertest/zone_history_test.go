@@ -315,7 +315,7 @@ func TestZoneVersionOption(t *testing.T) {
 		must(t, err)
 		must(t, conn.Close())
 		_, serial, _ := strings.Cut(reply, "serial=")
-		want, err := strconv.ParseUint(serial, 10, 32)
+		want, err := strconv.ParseUint(strings.Fields(serial)[0], 10, 32)
 		must(t, err)
 		option := binary.BigEndian.AppendUint32([]byte{0, zoneVersion, 0, 6, 2, 0}, uint32(want))
 		if !bytes.Contains(buf[:n], option) {

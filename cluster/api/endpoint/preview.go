@@ -29,6 +29,8 @@ type ChangeResult struct {
 	effects.Report    // of a dry run
 
 	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
 // zoneSerial is the current serial of a zone.
@@ -50,6 +52,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 	out := ChangeResult{
 		Status:      res.Status.String(),
 		Index:       res.Index,
+		Change:      res.Change,
 		Zones:       []zoneSerial{},
 		Diff:        diff,
 		Note:        res.Reason,
