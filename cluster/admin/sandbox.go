@@ -48,6 +48,16 @@ func (s *Server) newSandbox(before operator.Reader, caller operator.Caller) (*Sa
 	return b, err
 }
 
+// InSandbox returns a Server that only changes a private copy of a view, which must stay open while
+// the Server is used.
+func (s *Server) InSandbox(view operator.Reader, caller operator.Caller) (*Server, error) {
+	b, err := s.newSandbox(view, caller)
+	if err != nil {
+		return nil, err
+	}
+	return b.server, nil
+}
+
 // Propose applies changes to the sandbox.
 func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	b.mu.Lock()

@@ -88,6 +88,9 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 			setDeadline(http.NewResponseController(w).SetReadDeadline, bodyTimeout)
 			req.Body = http.MaxBytesReader(w, req.Body, rt.BodyLimit(maxAccessBodySize))
 		}
+		if req.Header.Get(operator.WarningsHeader) != "" {
+			req = req.WithContext(operator.WithWarnings(req.Context()))
+		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
 		if rt.Method != http.MethodGet && r.query.Has("dry_run") {
 			r.respond(nil, fmt.Errorf("%s has no parameter dry_run; nothing was changed", rt.Path))
@@ -121,6 +124,7 @@ func (r *request) respond(result any, err error) {
 	case err != nil:
 		r.respond(nil, withStatus(http.StatusBadRequest, err))
 	case result != nil:
+		operator.WarningsOf(r.Context()).WriteHeader(r.w.Header())
 		writeJSON(r.w, http.StatusOK, result)
 	}
 }
@@ -288,6 +292,7 @@ func withZone(next func(*Server, *request, operator.Reader, record.Zone) (any, e
 // stream sets the Content-Type of a long response and returns the writer for its body.
 func (r *request) stream(contentType string) *deadlineWriter {
 	r.w.Header().Set("Content-Type", contentType)
+	operator.WarningsOf(r.Context()).WriteHeader(r.w.Header())
 	return &deadlineWriter{w: r.w, control: http.NewResponseController(r.w)}
 }
 

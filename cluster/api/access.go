@@ -53,15 +53,32 @@ func actionRoute[In, Out any](
 		}
 		ctx, cancel := c.WriteContext()
 		defer cancel()
-		out, err := action(ctx, c, in)
-		if err != nil {
-			return endpoint.AccessError(err)
+		var out Out
+		run := func(c *endpoint.Call) (err error) {
+			if out, err = action(ctx, c, in); err != nil {
+				return endpoint.AccessError(err)
+			}
+			return nil
 		}
+		if endpoint.IsPreview(c.R) {
+			return c.PreviewInSandbox(run)
+		}
+		if err := run(c); err != nil {
+			return err
+		}
+		c.WriteWarnings()
 		if status == http.StatusNoContent {
 			return c.NoContent()
 		}
 		return c.WriteJSON(status, out)
 	})
+}
+
+// previewedRoute is actionRoute with the parameter dry_run, which runs action in a sandbox.
+func previewedRoute[In, Out any](
+	method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error),
+) *endpoint.Route {
+	return actionRoute(method, path, summary, status, action).WithSandbox()
 }
 
 // tokenBody is the request to create a token.

@@ -16,9 +16,9 @@ func accessRoutes() []*endpoint.Route {
 			[]endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}},
 			nil, rrsetPermissions{}, 200, getRRsetPermissions).SkipLeaderCheck(),
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
-		actionRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
-		actionRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),
-		actionRoute(del, endpoint.EiderPath+"/rules/{id}/zones/{zone}",
+		previewedRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
+		previewedRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),
+		previewedRoute(del, endpoint.EiderPath+"/rules/{id}/zones/{zone}",
 			"remove a zone from an access rule, and the rule with its last zone", 204, removeRule).WithAdmin(),
 		listRoute(endpoint.EiderPath+"/tokens", adminRole, "list tokens without their secrets", endpoint.Backend.Tokens),
 		actionRoute(post, endpoint.EiderPath+"/tokens", "create a token; only this response contains its secret", 201, addToken),
@@ -46,8 +46,8 @@ func accessRoutes() []*endpoint.Route {
 			200, removeKeytab).WithAdmin(),
 
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", endpoint.Backend.Keys),
-		actionRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
+		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
-		actionRoute(del, endpoint.EiderPath+"/keys/{id}", "remove an unused TSIG key", 204, removeKey),
+		previewedRoute(del, endpoint.EiderPath+"/keys/{id}", "remove an unused TSIG key", 204, removeKey),
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 // Request sends a request and returns the response if its status is 2xx. The caller must close the
@@ -67,6 +69,10 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if a.request != "" {
 		req.Header.Set(RequestHeader, a.request)
 	}
+	warnings := operator.WarningsOf(ctx)
+	if warnings != nil && !isRead(method) {
+		req.Header.Set(operator.WarningsHeader, "1")
+	}
 	resp, err := a.node.http.Do(req)
 	if withURL := (*url.Error)(nil); errors.As(err, &withURL) && !isRead(method) {
 		err = withURL.Err
@@ -81,6 +87,7 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 		defer resp.Body.Close()
 		return nil, readError(resp)
 	}
+	warnings.ReadHeader(resp.Header)
 	return resp, nil
 }
 

@@ -31,6 +31,7 @@ type Route struct {
 	In, Out      any         // values of the body types, or a Body; nil: no body, or not JSON
 	Status       int         // HTTP status of success
 	Preview      any         // response with dry_run, if its type differs from Out; nil: no dry run
+	Sandboxed    bool        // the dry run uses a sandbox: the route may do more than make a change
 	Confirm      LeaderCheck // see the method LeaderCheck
 }
 
@@ -48,7 +49,7 @@ const (
 // LeaderCheck returns the check of a route. Only routes for administrators can reveal secrets or act
 // outside the log, and those with a dry run only make a change.
 func (r *Route) LeaderCheck() LeaderCheck {
-	if r.Role != tokens.Admin || r.Preview != nil {
+	if r.Role != tokens.Admin || r.Preview != nil && !r.Sandboxed {
 		return CheckSkipped
 	}
 	return r.Confirm

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -154,7 +155,11 @@ func clientCommand[In any](
 		if err != nil {
 			return err
 		}
-		return withNode(c, func(ctx context.Context, node *client.Client) error { return request(ctx, c, node, in) })
+		return withNode(c, func(ctx context.Context, node *client.Client) error {
+			ctx = operator.WithWarnings(ctx)
+			defer printCollected(ctx, c)
+			return request(ctx, c, node, in)
+		})
 	})
 }
 

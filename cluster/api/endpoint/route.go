@@ -161,7 +161,7 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 		}
 	}
 	err := r.handle(&Call{
-		Env: env, W: w, R: req.WithContext(operator.WithCaller(req.Context(), caller)), Received: req, Caller: caller,
+		Env: env, W: w, R: req.WithContext(callContext(req, caller)), Received: req, Caller: caller,
 		bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody),
 	})
 	if err == nil || errors.Is(err, errResponseSent) {

@@ -1,0 +1,73 @@
+package endpoint
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// callContext returns the context of a Call. Only administrators get warnings, since these name
+// access rules and other zones.
+func callContext(req *http.Request, caller operator.Caller) context.Context {
+	ctx := operator.WithCaller(req.Context(), caller)
+	if isEiderAPI(req) && req.Method != http.MethodGet && caller.Role == tokens.Admin {
+		return operator.WithWarnings(ctx)
+	}
+	return ctx
+}
+
+// warnings returns the warnings and hints about the changes so far.
+func (c *Call) warnings() (list []effects.Warning) {
+	for _, text := range slices.Concat(operator.WarningsOf(c.R.Context()).Texts()) {
+		list = append(list, effects.Warning{Text: text})
+	}
+	return list
+}
+
+// maxJoinedWarnings is the number of warnings that WriteWarnings repeats in Eider-Warning.
+const maxJoinedWarnings = 3
+
+// WriteWarnings adds the warnings to the header of a response that is not a ChangeResult.
+func (c *Call) WriteWarnings() {
+	operator.WarningsOf(c.R.Context()).WriteHeader(c.W.Header())
+	list := c.warnings()
+	for _, w := range slices.Backward(list[:min(len(list), maxJoinedWarnings)]) {
+		c.SetWarning(w.Text)
+	}
+}
+
+// WithSandbox adds the parameter dry_run to a route whose handler calls Call.PreviewInSandbox.
+func (r *Route) WithSandbox() *Route {
+	r.Query, r.Preview, r.Sandboxed = append(r.Query, DryRunParameter), ChangeResult{}, true
+	return r
+}
+
+// PreviewInSandbox runs action on a private copy of the state, and responds with its warnings.
+func (c *Call) PreviewInSandbox(action func(*Call) error) error {
+	if c.Admin == nil {
+		return errUnsupported
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	server, err := c.Admin.InSandbox(view, c.Caller)
+	if err != nil {
+		return ChangeError(err)
+	}
+	inside := *c
+	inside.Env = NewEnv(&Options{Door: server, Version: c.Version, External: c.External})
+	if err := action(&inside); err != nil {
+		return err
+	}
+	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
+	out.Warnings = c.warnings()
+	return c.WriteJSON(http.StatusOK, out)
+}

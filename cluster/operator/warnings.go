@@ -1,0 +1,122 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf16"
+)
+
+// WarningsHeader contains the warnings of a response as a JSON array of strings. Routes below /v1
+// only send it if the request has it, too.
+const WarningsHeader = "Eider-Warnings"
+
+// hintsHeader is like WarningsHeader, for hints.
+const hintsHeader = "Eider-Hints"
+
+// maxWarningBytes is the total length from which further texts are omitted: reverse proxies refuse
+// long headers.
+const maxWarningBytes = 2000
+
+// Warnings collects the warnings and hints about the changes of one request. Its methods are safe for
+// concurrent use, and do nothing for nil.
+type Warnings struct {
+	mu              sync.Mutex
+	warnings, hints []string
+	size            int
+	fromNode        bool
+}
+
+type warningsKey struct{}
+
+// WithWarnings returns a context that collects warnings.
+func WithWarnings(ctx context.Context) context.Context {
+	return context.WithValue(ctx, warningsKey{}, &Warnings{})
+}
+
+// WarningsOf returns the warnings of a context, or nil if it collects none.
+func WarningsOf(ctx context.Context) *Warnings {
+	w, _ := ctx.Value(warningsKey{}).(*Warnings)
+	return w
+}
+
+// Warn reports a consequence of a change that its author may not intend.
+func Warn(ctx context.Context, text string) {
+	WarningsOf(ctx).locked(func(w *Warnings) { w.add(&w.warnings, text) })
+}
+
+// Hint reports what remains to be done after a change.
+func Hint(ctx context.Context, text string) {
+	WarningsOf(ctx).locked(func(w *Warnings) { w.add(&w.hints, text) })
+}
+
+func (w *Warnings) locked(do func(*Warnings)) {
+	if w != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		do(w)
+	}
+}
+
+func (w *Warnings) add(list *[]string, text string) {
+	if w.size >= maxWarningBytes && !slices.Contains(*list, text) {
+		text = "further warnings are omitted"
+	}
+	if !slices.Contains(*list, text) {
+		*list = append(*list, text)
+		w.size += len(text)
+	}
+}
+
+// Texts returns the warnings and hints so far.
+func (w *Warnings) Texts() (warnings, hints []string) {
+	w.locked(func(w *Warnings) { warnings, hints = slices.Clone(w.warnings), slices.Clone(w.hints) })
+	return warnings, hints
+}
+
+// FromNode reports whether a node has checked a request. Nodes of older releases leave that to the client.
+func (w *Warnings) FromNode() (ok bool) {
+	w.locked(func(w *Warnings) { ok = w.fromNode })
+	return ok
+}
+
+// WriteHeader adds the warnings and hints to the header of a response.
+func (w *Warnings) WriteHeader(h http.Header) {
+	w.locked(func(w *Warnings) {
+		h.Set(WarningsHeader, asciiJSON(w.warnings))
+		if len(w.hints) > 0 {
+			h.Set(hintsHeader, asciiJSON(w.hints))
+		}
+	})
+}
+
+// ReadHeader adds the warnings and hints in the header of a response.
+func (w *Warnings) ReadHeader(h http.Header) {
+	w.locked(func(w *Warnings) {
+		for name, list := range map[string]*[]string{WarningsHeader: &w.warnings, hintsHeader: &w.hints} {
+			var texts []string
+			if json.Unmarshal([]byte(h.Get(name)), &texts) == nil {
+				*list, w.fromNode = append(*list, texts...), true
+			}
+		}
+	})
+}
+
+// asciiJSON returns a JSON array in ASCII, since browsers read headers as Latin-1.
+func asciiJSON(texts []string) string {
+	encoded, _ := json.Marshal(append([]string{}, texts...)) // strings can always be encoded
+	var out strings.Builder
+	for _, unit := range utf16.Encode([]rune(string(encoded))) {
+		if unit < unicode.MaxASCII {
+			out.WriteByte(byte(unit))
+		} else {
+			fmt.Fprintf(&out, `\u%04x`, unit)
+		}
+	}
+	return out.String()
+}
