@@ -231,6 +231,9 @@ func (s *refusalSearch) applyAsBefore(ref rrsetRef, wanted rrsetState, ops []rec
 		state, earlier := s.stateOf(name), s.past.at(name)
 		for _, id := range rrsetsOf(state) {
 			if id.view == "" && state.has(id.t) && !earlier.has(id.t) {
+				if id.t == record.TypeNS && ref.t.IsAddressSource() && ref.name.In(name) {
+					return false // only the POOL or ALIAS is refused, never the delegation above it
+				}
 				set := state[id]
 				ops = append(ops, record.Op{Kind: record.OpRemoveRRset, Zone: apex, Owner: name, Type: id.t},
 					record.Op{Kind: record.OpAdd, Zone: apex, Owner: name, Type: id.t, TTL: set.ttl, Data: set.served()})

@@ -75,6 +75,7 @@ func TestUndoLeavesAloneWhatTheStateMachineRefuses(t *testing.T) {
 	const (
 		address, text, alias = "a.z.test. 60 A 192.0.2.7", "a.z.test. 60 TXT old", "a.z.test. 60 CNAME old.test."
 		pool, dname, below   = "a.z.test. 60 POOL 192.0.2.7", "a.z.test. 60 DNAME old.test.", "b.a.z.test. 60 A 192.0.2.7"
+		cut, occluded        = "a.z.test. 60 NS ns.test.", "b.a.z.test. 60 ALIAS old.test."
 		inView               = "a.z.test.@office 60 A 10.0.0.1"
 	)
 	for _, tt := range []struct {
@@ -122,6 +123,10 @@ func TestUndoLeavesAloneWhatTheStateMachineRefuses(t *testing.T) {
 			"a.z.test POOL",
 			[]string{"TXT", "!192.0.2.7"},
 		},
+		{"a pool in an earlier delegation", "+" + pool + "; +" + cut, "-" + pool, "view", "", []string{"192.0.2.7"}},
+		{"a pool with its delegation", "+" + pool + "; +" + cut, "-" + pool + "; -" + cut, "view", "", []string{"192.0.2.7", "ns.test."}},
+		{"an ALIAS below an earlier delegation", "+" + occluded + "; +" + cut, "-" + occluded, "view", "", []string{"b.a.z.test."}},
+		{"an ALIAS below a later one", "+" + occluded, "-" + occluded, "+" + cut, "b.a.z.test ALIAS", []string{"!b.a.z.test."}},
 		{"a pool of a name server", "+" + pool, "-" + pool, "+z.test. 300 NS a.z.test.", "a.z.test POOL", []string{"!192.0.2.7"}},
 		{"a pool next to later addresses", "+" + pool, "-" + pool, "+a.z.test. 60 A 192.0.2.8", "a.z.test POOL", []string{"192.0.2.8"}},
 		{"the earlier CNAME had the same neighbor", "+" + text + "; !" + alias, "-" + alias, "+b.z.test. 60 TXT x", "", []string{"CNAME"}},
@@ -136,7 +141,7 @@ func TestUndoLeavesAloneWhatTheStateMachineRefuses(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			z := newSharedZone(t)
+			z := newSharedZoneAt(t, record.UndoLevel)
 			z.mustApply(z.ops(tt.before)...)
 			z.mustApply(append(z.ops(tt.change+"; +www.z.test. 60 A 192.0.2.66"), record.Confirm(time.Minute))...)
 			change := z.history()[0].Change

@@ -178,8 +178,10 @@ func (b *batchState) checkSource(tg *target) error {
 			return err
 		}
 	}
-	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load.
-	allowOccluded := z.isLoad && b.level >= level6
+	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
+	// and an undo must be able to restore it.
+	isRestored := b.ch.restoring && tg.lenient && b.level >= record.UndoLevel
+	allowOccluded := z.isLoad && b.level >= level6 || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(b.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
