@@ -29,6 +29,8 @@ const (
 	level6
 	// level7: the history stores the attribution of a change in fields.
 	level7
+	// level8: dnssec=off leaves an unsigned zone unchanged.
+	level8
 )
 
 // Limits of the state machine; package record describes them.

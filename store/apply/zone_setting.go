@@ -124,6 +124,9 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	case record.ZoneSecondary:
 		err = b.setSecondary(z, value)
 	case record.ZoneDNSSEC:
+		if b.hasNothingToUnsign(z, value) {
+			return nil
+		}
 		b.setSigning(z, value)
 	case record.ZoneReverse:
 		z.external.reverseSet = value != nil
