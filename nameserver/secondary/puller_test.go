@@ -408,6 +408,28 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	}
 }
 
+func TestFailureEndsWithItsPrimaries(t *testing.T) {
+	b := newTestPuller(t, nil)
+	b.waitForSerial(1)
+	silent := record.MustName("silent.test")
+	nobody, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("127.0.0.1:1")}})
+	must(t, err)
+	_, err = b.Propose(t.Context(), []record.Change{{Ops: Create(silent, nobody)}})
+	must(t, err)
+	isReported := func() bool {
+		failing, _ := b.puller.Failing(2)
+		return slices.ContainsFunc(failing, func(f Failure) bool { return f.Zone == silent.String() })
+	}
+	b.waitFor("the refresh has failed", isReported)
+	b.puller.Close() // no poll removes the task
+	makePrimary := []record.Op{{Kind: record.OpZoneSetting, Owner: silent, Type: record.ZoneSecondary}}
+	_, err = b.Propose(t.Context(), []record.Change{{Ops: makePrimary}})
+	must(t, err)
+	if isReported() {
+		t.Error("a primary zone is reported as failing")
+	}
+}
+
 // A zone without a responding primary expires on time on all nodes, and is served again after a
 // refresh.
 func TestExpiry(t *testing.T) {

@@ -205,12 +205,18 @@ func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
 	defer p.mu.Unlock()
 	_, s.Expired = p.expired[zone.ID]
 	if z := p.tasks[apex]; z != nil {
-		s.Leading, s.Next, s.Pulling, s.Failures = true, z.next, z.refreshing, z.failures
-		if z.lastErr != nil {
-			s.Error = z.lastErr.Error()
+		s.Leading, s.Next, s.Pulling = true, z.next, z.refreshing
+		if z.isFailing(view) {
+			s.Failures, s.Error = z.failures, z.lastErr.Error()
 		}
 	}
 	return s, true
+}
+
+// isFailing reports whether the last refresh from the current primaries of a zone has failed. A task
+// outlives its setting until the next poll.
+func (t *task) isFailing(view View) bool {
+	return t.lastErr != nil && string(t.setting) == string(view.ZoneSetting(t.apex, record.ZoneSecondary))
 }
 
 // Failure is a secondary zone whose last refresh failed.
@@ -225,9 +231,11 @@ type Failure struct {
 func (p *Puller) Failing(limit int) (first []Failure, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	view := p.options.View()
+	defer view.Close()
 	var failing []*task
 	for _, z := range p.tasks {
-		if z.failures > 0 && z.lastErr != nil && !errors.Is(z.lastErr, validation.ErrRefused) { // package validation reports these
+		if z.isFailing(view) && !errors.Is(z.lastErr, validation.ErrRefused) { // package validation reports these
 			failing = append(failing, z)
 		}
 	}
