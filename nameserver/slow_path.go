@@ -1,7 +1,6 @@
 package nameserver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -159,15 +158,7 @@ func (s *Server) verifyQuery(packet []byte, from netip.Addr) (access.Client, *ts
 	if snapshot == nil {
 		snapshot = new(access.Snapshot)
 	}
-	var contextErr error
-	findContext := func(name record.Name) (found tsig.Context) {
-		if s.options.FindContext != nil {
-			found, contextErr = s.options.FindContext(name)
-		}
-		return found
-	}
-	client, sig, _, err := snapshot.VerifyWithContexts(packet, from, findContext, s.tsigTime())
-	return client, sig, cmp.Or(err, contextErr)
+	return snapshot.VerifyQuery(packet, from, s.options.FindContext, s.tsigTime())
 }
 
 // sendReply sends a reply unless it is nil.

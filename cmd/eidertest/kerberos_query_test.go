@@ -15,7 +15,7 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	t.Parallel()
 	c := startKerberosCluster(t, 3, machineRule)
 	runLines(t, c, "key add shared", "zone create closed.test", "acl add --zone closed.test --realm ZONE.TEST --allow update",
-		"acl add --zone closed.test --key shared --allow query")
+		"acl add --zone closed.test --key shared --allow query", "acl add --zone zone.test --prefix 127.0.0.0/8 --allow transfer")
 	client := negotiateAs(t, c.Nodes[0], pc1)
 	want := func(client *gsstest.Client, node int, network, name string, qtype uint16, want string) {
 		t.Helper()
@@ -29,6 +29,8 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 		want(client, node, "tcp", "pc1.zone.test.", dns.TypeA, "NXDOMAIN")
 		want(client, node, "tcp", "closed.test.", dns.TypeSOA, "REFUSED")
 	}
+	want(client, 1, "tcp", "zone.test.", dns.TypeAXFR, "REFUSED") // signed, so that the sequence numbers have no gap
+	want(client, 1, "tcp", "none.test.", dns.TypeAXFR, "REFUSED")
 	wantKerberosUpdate(t, client, c.Nodes[1], "add pc1 A 192.0.2.1", "NOERROR")
 	want(client, 1, "udp", "pc1.zone.test.", dns.TypeA, "NOERROR")
 

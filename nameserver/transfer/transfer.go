@@ -90,6 +90,9 @@ type Options struct {
 	Left func(zone uint32) (seconds uint32, ok bool)
 	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
 	OnRequest func(from netip.Addr)
+	// FindContext is as in nameserver.Options. Contexts only sign refusals: after an unsigned one, the
+	// client would miss a sequence number, and reject the next response.
+	FindContext func(name record.Name) (tsig.Context, error)
 }
 
 // Server responds to transfer queries. Its methods are safe for concurrent use.
@@ -226,12 +229,12 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 // response.
 func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
 	rules := a.server.options.Access.At(view)
-	requester, sig, _, err := rules.Verify(a.req.msg, from.Addr(), a.server.options.Now())
+	requester, sig, err := rules.VerifyQuery(a.req.msg, from.Addr(), a.server.options.FindContext, a.server.options.Now())
 	requester.TLS = a.transport.Encrypted()
 	a.sig, a.client = sig, requester
 	_, zoneExists := view.FindZone(a.req.apex)
 	switch {
-	case errors.Is(err, access.ErrUndecryptableKey): // another node can respond
+	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node can respond
 		if a.server.refusalLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Error("failed to respond to a transfer query", slog.Any("err", err))
 		}
@@ -241,6 +244,9 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 	case sig != nil && !sig.Good():
 		a.logRefusal(from, sig.KeyName(), sig.Error.String())
 		return notAuth, true
+	case sig != nil && sig.Key == nil:
+		a.logRefusal(from, sig.KeyName(), "Kerberos cannot sign transfers; use a TSIG key, or no signature")
+		return refused, true
 	case !wellFormed && !zoneExists && a.req.questionLen > 0: // report the unknown zone first
 		return notAuth, true
 	case !wellFormed:

@@ -29,8 +29,8 @@ const storeFile = "store.db"
 // anything changes. Until serve is called, only the admin socket responds.
 func (n *Node) listen(ctx context.Context) (err error) {
 	s := n.settings
-	n.transfers, n.notifies = n.newTransfers(), n.newNotifies()
 	n.kerberos = n.newKerberos()
+	n.transfers, n.notifies = n.newTransfers(), n.newNotifies()
 	n.updates = update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
 		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },

@@ -28,6 +28,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		View:         func() transfer.View { return n.store.View() },
 		Access:       n.access,
 		CatchUp:      n.catchUpForQuery,
+		FindContext:  n.kerberos.QueryContext,
 		Down:         n.withholdsZone,
 		Left:         n.remainingValidity,
 		Now:          n.clock.Time,
