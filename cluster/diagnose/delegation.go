@@ -34,10 +34,6 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 		return []string{problem}
 	}
 	apex := strings.TrimSuffix(zone.Apex.String(), ".")
-	if slices.ContainsFunc(rdataOf(view, zone, zone.Apex, record.TypeSOA), record.IsPlaceholderSOA) {
-		return []string{"the zone was never transferred, and denies all names except those added since; load its records: " +
-			suggest.Command("eider zone replace %v FILE", apex)}
-	}
 	servers := rdataOf(view, zone, zone.Apex, record.TypeNS)
 	for _, data := range servers[:min(len(servers), maxServersChecked)] {
 		name := record.Name(data)
@@ -107,11 +103,16 @@ func isNameServer(servers [][]byte, name record.Name) bool {
 	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
 }
 
-// EmptyZoneProblem describes a zone that became a primary zone before its first transfer. It returns
-// "" for other zones.
+// EmptyZoneProblem describes a zone that became a primary zone before its first transfer, until it has
+// its own SOA record. It returns "" for other zones.
 func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {
-	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || !draft.IsPlaceholder(view, zone) {
+	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil ||
+		!slices.ContainsFunc(rdataOf(view, zone, zone.Apex, record.TypeSOA), record.IsPlaceholderSOA) {
 		return ""
+	}
+	if !draft.IsPlaceholder(view, zone) {
+		return "the zone was never transferred, and denies all names except those added since; load its records: " +
+			suggest.Command("eider zone replace %v FILE", zone.Apex)
 	}
 	return fmt.Sprintf("%s was never transferred, and returns SERVFAIL until it has records; "+
 		"load them with `%s`, or make it a secondary zone again with `%s`", zone.Apex,

@@ -31,6 +31,9 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 		out, _ := n.paste("eider cluster health")
 		return strings.Contains(out, "before their first transfer, and return SERVFAIL: 4")
 	}))
+	if out := n.must("eider record add www.undeleted.test A 192.0.2.1"); !strings.Contains(out, "denies all names") {
+		t.Errorf("the first record has no note: %s", out)
+	}
 	n.must("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
 	if len(n.node.Data("www.signed.test.", dns.TypeA)) == 0 {
 		t.Error("the zone is not served although it has records")
