@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/netip"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -42,7 +43,7 @@ func inspectionRoutes() []*endpoint.Route {
 		get(endpoint.EiderPath+"/statistics/top", tokens.Admin,
 			"list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
 		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup,
-			inspect.LookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
+			lookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
 		get(eiderZonePath+"/delegation", tokens.Read,
 			"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone",
 			nil, inspect.DelegationReport{}, getDelegation),
@@ -98,6 +99,12 @@ func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
 	return q, nil
 }
 
+// lookupResult contains the responses of nodes, and the access rules that cause a REFUSED.
+type lookupResult struct {
+	inspect.LookupResult
+	Refusal *diagnose.Refusal `json:"refusal,omitempty"` // not for the role rules
+}
+
 // getLookup responds with the responses of nodes to a query. Callers of role rules can only look up
 // names in their zones, and get no records of other zones, to which a CNAME may lead.
 func getLookup(c *endpoint.Call, view operator.Reader) error {
@@ -118,9 +125,12 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 		z, ok := record.ZoneFor(endpoint.Unrestricted(view), owner, t)
 		return !c.IsRestricted() || ok && endpoint.IsZoneVisible(view, z.Apex) && !endpoint.HasClosedNames(view, z.Apex, owner, t)
 	}
-	out, err := c.Inspector.Lookup(c.R.Context(), q)
-	if err != nil {
+	var out lookupResult
+	if out.LookupResult, err = c.Inspector.Lookup(c.R.Context(), q); err != nil {
 		return endpoint.InvalidInput(err)
+	}
+	if !c.IsRestricted() && slices.ContainsFunc(out.Nodes, inspect.NodeResponse.IsRefused) {
+		out.Refusal = diagnose.ExplainRefusal(view, q.Name, q.Type, q.From)
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

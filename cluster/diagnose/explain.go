@@ -27,6 +27,8 @@ type Explained struct {
 	View    string            `json:"view"`    // empty: none
 	Because string            `json:"because"` // reason for the choice of the view
 	Answers []ExplainedAnswer `json:"answers"` // one per queried type
+
+	Refusal *Refusal `json:"refusal,omitempty"` // if access rules cause a REFUSED
 }
 
 // ExplainedAnswer is the response to a query for one type.
@@ -53,7 +55,8 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 		return Explained{}, operator.ErrNoData
 	}
 	out := Explained{Name: name.String(), From: from, Answers: []ExplainedAnswer{}}
-	zone, ok := state.ZoneOf(name)
+	visible := newClientAccess(state, from)
+	zone, ok := visible.zoneOf(name)
 	if !ok {
 		return out, &access.NotFoundError{What: "zone that contains " + name.String()}
 	}
@@ -72,26 +75,21 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 	if len(types) == 0 {
 		types = typesOf(state, reader, zone, name)
 	}
-	rules := access.NewCache(access.NewSecret("")).At(state) // the client has no TSIG key
-	client := access.Client{From: from.Unmap()}
-	allowed := rules.MayQuery(client, zone.Apex.Key())
-	guards := rules.Guards(nil)
 	for _, t := range types {
-		answer := ExplainedAnswer{Type: zonefile.TypeString(t), Outcome: "REFUSED", Records: []ExplainedRecord{}}
-		if !allowed {
-			out.Answers = append(out.Answers, answer)
-			continue
-		}
+		answer := ExplainedAnswer{Type: zonefile.TypeString(t), Records: []ExplainedRecord{}}
 		var a lookup.Answer
 		reader := reader
 		if shares := new(views.PoolReader); shares.Reset(reader, state, out.View, from, t) {
 			reader = shares
 		}
-		if guards != nil { // also restricts the zones of ALIAS targets
-			reader = guardedReader{reader, guards, client}
+		if visible.guards != nil { // also restricts the zones of ALIAS targets
+			reader = guardedReader{reader, visible.guards, visible.client}
 		}
 		lookup.Resolve(reader, &lookup.Question{Name: []byte(name), Type: t}, &a)
 		answer.Outcome = a.Outcome.String()
+		if a.Outcome == lookup.Refused && out.Refusal == nil {
+			out.Refusal = visible.refusal(name, t)
+		}
 		if a.Outcome == lookup.Success || a.Outcome == lookup.Chain {
 			answer.Outcome = "NOERROR"
 		}
@@ -111,7 +109,7 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 					TTL:   e.TTL,
 					Type:  zonefile.TypeString(e.Type),
 					RData: zonefile.FormatRData(e.Type, d),
-					Why:   answerReason(state, owner, e.Type, d, out.View, from),
+					Why:   answerReason(visible, owner, e.Type, d, out.View, from),
 				})
 			}
 		}
@@ -149,8 +147,9 @@ func typesOf(state *store.View, reader lookup.Reader, zone record.Zone, name rec
 }
 
 // answerReason returns the reason why a response contains a record.
-func answerReason(state *store.View, owner record.Name, t record.Type, data []byte, viewName string, from netip.Addr) string {
-	zone, ok := state.ZoneOf(owner)
+func answerReason(visible clientAccess, owner record.Name, t record.Type, data []byte, viewName string, from netip.Addr) string {
+	state := visible.state
+	zone, ok := visible.zoneOf(owner)
 	if !ok {
 		return ""
 	}

@@ -44,6 +44,9 @@ type NodeResponse struct {
 	Hidden        int              `json:"hidden,omitempty"` // number of records in zones that the caller may not read
 }
 
+// IsRefused reports whether the response code is REFUSED.
+func (r NodeResponse) IsRefused() bool { return r.Rcode == message.RcodeName(message.Refused) }
+
 // ResponseRecord is a record of a response.
 type ResponseRecord struct {
 	Section string `json:"section"` // answer, authority or additional

@@ -42,6 +42,7 @@ var schemaNames = map[string]string{
 	"notify.SecondaryStatus":    "Place",
 	"signer.LocalParent":        "Above",
 	"signer.MultiSignerStatus":  "Elsewhere",
+	"api.lookupResult":          "LookupResult",
 	"accounts.NewUser":          "NewPerson",
 	"admin.NodeZoneStatus":      "NodePlace",
 	"admin.SecondaryZoneStatus": "SecondaryPlace",

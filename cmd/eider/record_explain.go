@@ -43,6 +43,9 @@ func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, qu
 		view = "in view " + got.View + " (" + got.Because + ")"
 	}
 	printLine(c, "; %v is %s", got.From, view)
+	if got.Refusal != nil {
+		printLine(c, "; %s; see `eider acl list`", got.Refusal.Text)
+	}
 	for _, a := range got.Answers {
 		if len(a.Records) == 0 {
 			printLine(c, "; %s %s: %s", got.Name, a.Type, a.Outcome)

@@ -118,6 +118,7 @@ func TestLookupAtEachNode(t *testing.T) {
 		"zone set guarded.test dnssec=on",
 		"acl add --zone guarded.test --prefix 10.0.0.0/8 --allow query",
 		"acl add --zone zone.test --token robot --allow update",
+		"acl add --zone guarded.test --token robot --allow update",
 	} {
 		run(t, c, append(strings.Fields(command), "-n", "0")...)
 	}
@@ -138,6 +139,11 @@ func TestLookupAtEachNode(t *testing.T) {
 		t.Errorf("a lookup was counted: %v", all.Types)
 	}
 
+	waitInspected(admin, "lookup?name=guarded.test", 200, `"refusal":{"zone":"guarded.test.","rules":[1]`)
+	waitInspected(restricted, "lookup?name=guarded.test", 200, `"rcode":"REFUSED"`)
+	if got := inspected[map[string]any](restricted, "lookup?name=guarded.test"); got["refusal"] != nil {
+		t.Errorf("a restricted token sees an access rule: %v", got)
+	}
 	waitInspected(restricted, "lookup?name=www.other.test", 404, "no zone contains")
 	waitInspected(restricted, "lookup?name=www.zone.test&from=10.1.1.1", 403, "client address")
 	got := inspected[inspect.LookupResult](restricted, "lookup?name=link.zone.test&node=0")

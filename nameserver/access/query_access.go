@@ -2,6 +2,7 @@ package access
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -38,6 +39,16 @@ func (s *Snapshot) MayQuery(client Client, apexKey []byte) bool {
 func (g *Guards) MayQuery(client Client, apexKey []byte) bool {
 	rules, guarded := g.zones[string(apexKey)]
 	return !guarded || rules.any(&client, func(r *Rule) bool { return r.allowsClient(client, Query|Transfer) })
+}
+
+// RuleIDs returns the sorted IDs of the rules that admit clients to a restricted zone.
+func (g *Guards) RuleIDs(apexKey []byte) []int {
+	ids := []int{}
+	for _, r := range g.zones[string(apexKey)].list() {
+		ids = append(ids, r.ID)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // Hides reports whether a zone is hidden from clients that may not query it.
