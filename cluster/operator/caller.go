@@ -70,7 +70,7 @@ func WithDefaultAuthor(ctx context.Context, changes []record.Change) []record.Ch
 	changes = slices.Clone(changes)
 	for i := range changes {
 		if changes[i].By == "" {
-			changes[i].By = record.Author(caller)
+			SetAuthor(ctx, &changes[i])
 		}
 	}
 	return changes
