@@ -55,7 +55,8 @@ func (c *comparison) findSideEffects() {
 	if hasOthers && c.was.TTL != c.is.TTL && c.request&setsAllRecords == 0 {
 		c.addEffect("ttl", nil, "changes its TTL from %d to %d, also for the existing records", c.was.TTL, c.is.TTL)
 	}
-	if len(c.was.Note.UserComments()) > 0 && len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsClaims) == 0 {
+	dropsComments := len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsClaims) == 0
+	if dropsComments && slices.ContainsFunc(c.was.Note.UserComments(), c.isLost) {
 		c.addEffect("comments_lost", nil, "loses its comments")
 	}
 	for _, claim := range c.is.Claims {

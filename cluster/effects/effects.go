@@ -120,6 +120,24 @@ type reporter struct {
 	out       Report
 	described map[rrsetID]bool
 	warned    map[string]bool
+	comments  map[string]bool // the texts that the request sets; nil until isLost needs them
+}
+
+// isLost reports whether the request gives a removed comment to no other RRset, as a rename would.
+func (r *reporter) isLost(removed record.Comment) bool {
+	if r.comments == nil {
+		r.comments = map[string]bool{}
+		for _, id := range r.Request.named {
+			if r.Request.intents[id]&setsComments == 0 {
+				continue
+			}
+			set := operator.ReadRRset(r.After, operator.ZoneOfRRset(r.After, id.zone, id.name, id.t), id.name, id.t)
+			for _, comment := range set.Note.UserComments() {
+				r.comments[comment.Text] = true
+			}
+		}
+	}
+	return !r.comments[removed.Text]
 }
 
 func (r *reporter) describeDiff(d *store.ZoneDiff) {
