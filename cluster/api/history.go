@@ -26,7 +26,11 @@ var changesParameters = []endpoint.Parameter{
 	{"type", "only changes of this record type, for example MX"},
 	{"by", "only changes whose author or owner contains this text"},
 	{"diff", "1: include all removed and added records"},
+	{"brief", "1: include them only for changes of up to four records"},
 }
+
+// maxBriefRecords is the number of records up to which the parameter brief includes those of a change.
+const maxBriefRecords = 4
 
 // uintParam returns a numeric query parameter, or 0 if it is missing.
 func uintParam(c *endpoint.Call, name string, bits int) (uint64, error) {
@@ -67,6 +71,8 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	if apex != "" {
 		f.Zone = apex
 	}
+	isBrief := !f.Diff && endpoint.IsSet(c.R, "brief")
+	f.Diff = f.Diff || isBrief
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -84,6 +90,9 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 			break
 		}
 		last = e.Index
+		if isBrief && e.Added+e.Removed+len(e.Attributes) > maxBriefRecords {
+			e.Changes, e.Attributes = nil, nil
+		}
 		endpoint.HideOthersAttributes(view, &e)
 		endpoint.HideClosedNames(view, &e, false)
 		lines += len(e.Changes) + len(e.Attributes)

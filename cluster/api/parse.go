@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -55,6 +56,7 @@ type parseResult struct {
 	Warnings []inputProblem `json:"warnings"`
 
 	zoneOf func(record.Name) (record.Zone, bool) // among the zones that the caller can see; may be nil
+	view   operator.Reader                       // of the caller; may be nil
 }
 
 type parsedZone struct {
@@ -76,7 +78,8 @@ type parsedRecord struct {
 	Target       string   `json:"target,omitempty"`  // first name in the data
 	Meaning      string   `json:"meaning,omitempty"` // of an SPF, DKIM or DMARC record
 	Line         int      `json:"line,omitempty"`
-	Explicit     bool     `json:"explicit,omitempty"` // the line has a TTL or a class
+	Explicit     bool     `json:"explicit,omitempty"`  // the line has a TTL or a class
+	ReadOnly     bool     `json:"read_only,omitempty"` // for role rules: no access rule lets the caller change its RRset
 }
 
 // inputProblem is an error or a warning about typed input.
@@ -116,7 +119,8 @@ func postParse(c *endpoint.Call) error {
 	out := parseResult{Zones: []parsedZone{}, Records: []parsedRecord{}, Errors: []inputProblem{}, Warnings: []inputProblem{}}
 	if view := c.Backend.Here(); view != nil {
 		defer view.Close()
-		out.zoneOf = c.Restrict(view).ZoneOf
+		out.view = c.Restrict(view)
+		out.zoneOf = out.view.ZoneOf
 	}
 	for _, zone := range zones {
 		out.addZone(zone, &body)
@@ -160,7 +164,7 @@ func (out *parseResult) addZone(zone string, body *parseBody) {
 		}
 		out.Zones = append(out.Zones, parsedZone{parser.Zone.String(), zonefile.ReadableName(parser.Zone)})
 		for _, rr := range parser.ParseText(body.Text) {
-			out.Records = append(out.Records, newParsedRecord(parser.Zone, &rr))
+			out.Records = append(out.Records, newParsedRecord(out.view, parser.Zone, &rr))
 		}
 		out.addProblems(&parser, nil)
 	}
@@ -168,7 +172,7 @@ func (out *parseResult) addZone(zone string, body *parseBody) {
 		var parsed parsedRecord
 		if parser, ok := out.newParser(cmp.Or(r.Zone, zone), &i); ok {
 			rr := parser.ParseFields(zonefile.Fields{Name: r.Name, View: r.View, Type: r.Type, TTL: r.TTL, Data: r.Data, Parts: r.Parts})
-			parsed = newParsedRecord(parser.Zone, &rr)
+			parsed = newParsedRecord(out.view, parser.Zone, &rr)
 			out.addProblems(&parser, &i)
 		}
 		out.Records = append(out.Records, parsed)
@@ -204,10 +208,15 @@ func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int
 	return list
 }
 
-func newParsedRecord(zone record.Name, rr *zonefile.Typed) parsedRecord {
+func newParsedRecord(view operator.Reader, zone record.Name, rr *zonefile.Typed) parsedRecord {
 	out := parsedRecord{Zone: zone.String(), View: rr.View, Line: rr.Line, Explicit: rr.Explicit}
 	if rr.Owner != "" {
 		out.Name, out.ReadableName = rr.Owner.String(), zonefile.ReadableName(rr.Owner)
+		storedType := rr.Type
+		if rr.View != "" {
+			storedType = record.TypeView
+		}
+		out.ReadOnly = endpoint.IsReadOnly(view, zone, rr.Owner, storedType)
 	}
 	if rr.HasTTL {
 		out.TTL = &rr.TTL

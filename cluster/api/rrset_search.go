@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"iter"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -45,6 +46,10 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if err != nil {
 		return nil, err
 	}
+	if address, err := netip.ParseAddr(q.Get("q")); err == nil && address.Is6() {
+		containsText := match
+		match = func(text string) bool { return containsText(text) || containsIPv6(text, address) }
+	}
 	search := &rrsetSearch{match: match, types: types, limit: limit, details: endpoint.IsSet(c.R, "details"), isFiltered: q.Get("q") != ""}
 	if text := q.Get("name"); text != "" {
 		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
@@ -60,6 +65,20 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 		}
 	}
 	return search, nil
+}
+
+// containsIPv6 reports whether a word of a text, or an ip6 mechanism of SPF, is the address in any
+// notation.
+func containsIPv6(text string, address netip.Addr) bool {
+	if !strings.Contains(text, ":") {
+		return false
+	}
+	for word := range strings.FieldsFuncSeq(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(` ",;=/*[]+-~?`, r) }) {
+		if other, err := netip.ParseAddr(strings.TrimPrefix(word, "ip6:")); err == nil && other == address {
+			return true
+		}
+	}
+	return false
 }
 
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
@@ -109,6 +128,7 @@ func (search *rrsetSearch) searchZone(
 		}
 		if search.details {
 			row = stored.FormatWithDetails()
+			row.ReadOnly = endpoint.IsReadOnly(view, z.Apex, set.Owner, set.Type)
 		}
 		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
 		for _, data := range row.Records {

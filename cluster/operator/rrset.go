@@ -28,6 +28,7 @@ type RRset struct {
 type RRsetDetails struct {
 	Version  string   `json:"version,omitempty"` // for a precondition on all that the RRset shows
 	Disabled []string `json:"disabled,omitempty"`
+	ReadOnly bool     `json:"read_only,omitempty"` // for role rules: no access rule lets the caller change it
 
 	// The forms with Unicode, if they differ.
 	ReadableName     string   `json:"readable_name,omitempty"`

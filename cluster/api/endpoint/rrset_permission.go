@@ -65,3 +65,13 @@ func (c *Call) checkRRsets(rules *access.Snapshot, sets []rrsetRef) error {
 	}
 	return nil
 }
+
+// IsReadOnly reports whether a view is that of a caller whose access rules forbid every change of an
+// RRset. The result does not depend on the records.
+func IsReadOnly(view operator.Reader, apex, name record.Name, t record.Type) bool {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return false
+	}
+	return !v.rules.Allows(v.identity, access.Update, apex, name, t) || v.writerIn(apex).Limited && !record.Claimable(t, name.Equal(apex))
+}
