@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // listRoute returns a route that responds with the result of list. It waits until this node is up
@@ -123,12 +124,6 @@ func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 	return noBody{}, err
 }
 
-func addRule(ctx context.Context, c *endpoint.Call, in access.Rule) (access.Rule, error) {
-	id, _, err := c.Backend.AddRule(ctx, in)
-	in.ID = id
-	return in, err
-}
-
 func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	id, err := strconv.Atoi(c.R.PathValue("id"))
 	if err != nil {
@@ -156,8 +151,21 @@ func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (client.Key, erro
 	return c.Backend.AddKey(ctx, c.Caller, client.Key(in))
 }
 
+// keyName parses the name of a key in the path. Keys are added without a conversion of
+// internationalized names, since the other side must have the same bytes.
+func keyName(c *endpoint.Call) (record.Name, error) {
+	id := c.R.PathValue("id")
+	if view := c.Backend.Here(); view != nil {
+		defer view.Close()
+		if raw, err := record.ParseName(endpoint.DecodeID(id)); err == nil && access.HasKey(view, raw) {
+			return raw, nil
+		}
+	}
+	return endpoint.ParseZoneID(id)
+}
+
 func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (client.Key, error) {
-	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
+	name, err := keyName(c)
 	if err != nil {
 		return client.Key{}, err
 	}
@@ -165,7 +173,7 @@ func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (client.Key, error
 }
 
 func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
+	name, err := keyName(c)
 	if err != nil {
 		return noBody{}, err
 	}

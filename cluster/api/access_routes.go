@@ -16,7 +16,7 @@ func accessRoutes() []*endpoint.Route {
 			[]endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}},
 			nil, rrsetPermissions{}, 200, getRRsetPermissions).SkipLeaderCheck(),
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
-		previewedRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
+		addRuleRoute(),
 		previewedRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),
 		previewedRoute(del, endpoint.EiderPath+"/rules/{id}/zones/{zone}",
 			"remove a zone from an access rule, and the rule with its last zone", 204, removeRule).WithAdmin(),

@@ -36,7 +36,7 @@ type opBody struct {
 	Servers  []string          `json:"servers"`  // create-zone: its name servers; empty: those of the template, or ns1 below the apex
 	Template string            `json:"template"` // create-zone: name of the template
 	Comments []string          `json:"comments"` // comment: all comments of the RRset; empty: removes them
-	Settings map[string]string `json:"settings"` // set-zone: as in `eider zone set`; an empty value removes a setting
+	Settings map[string]string `json:"settings"` // set-zone, create-zone: as in `eider zone set`; an empty value removes a setting
 }
 
 // RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
@@ -52,7 +52,7 @@ var opMembers = map[string][]string{
 	"disable":         {"zone", "type", "records"},
 	"enable":          {"zone", "type", "records"},
 	"remove-disabled": {"zone", "type", "records"},
-	"create-zone":     {"servers", "template"},
+	"create-zone":     {"servers", "template", "settings"},
 	"delete-zone":     {"force"},
 	"set-zone":        {"settings"},
 }
@@ -78,7 +78,7 @@ func (b *opBody) checkMembers() error {
 		{"servers", "only create-zone has servers", len(b.Servers) > 0},
 		{"template", "only create-zone has a template", b.Template != ""},
 		{"comments", "add a comment step", len(b.Comments) > 0},
-		{"settings", "only set-zone has settings", len(b.Settings) > 0},
+		{"settings", "only set-zone and create-zone have settings", len(b.Settings) > 0},
 	} {
 		if m.isSet && !slices.Contains(allowed, m.name) {
 			return endpoint.Invalidf("%s: %s has no member %q; %s", b.Name, b.Do, m.name, m.advice)
@@ -473,31 +473,4 @@ func (b *preconditionBody) settingPreconditions(c *endpoint.Call, view operator.
 		return nil, endpoint.Invalidf("%s: a condition on settings requires the permission to read them", b.Zone)
 	}
 	return zoneconfig.ExpectSettings(view, apex.Lower(), b.Settings)
-}
-
-// createZoneOps returns the ops of a create-zone step.
-func (b *opBody) createZoneOps(view operator.Reader) ([]record.Op, error) {
-	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
-	if err != nil {
-		return nil, err
-	}
-	t := zoneconfig.Template{}
-	if b.Template != "" {
-		if t, err = zoneconfig.TemplateNamed(zoneconfig.Templates(view), b.Template); err != nil {
-			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
-		}
-	}
-	var servers []record.Name
-	for _, text := range b.Servers {
-		name, err := endpoint.ParseAbsoluteName("servers", text)
-		if err != nil {
-			return nil, err
-		}
-		servers = append(servers, name)
-	}
-	ops, err := t.Zone(apex, servers, "")
-	if err != nil {
-		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
-	}
-	return ops, nil
 }

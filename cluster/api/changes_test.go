@@ -29,7 +29,7 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"delete with a record", "POST", changes, step(`"do":"delete","records":["192.0.2.1"]}]}`), 422, "use remove for single records"},
 		{
 			"settings in another step than set-zone", "POST", changes,
-			step(`"do":"delete","settings":{"dnssec":"on"}}]}`), 422, "only set-zone has settings",
+			step(`"do":"delete","settings":{"dnssec":"on"}}]}`), 422, "only set-zone and create-zone have settings",
 		},
 		{
 			"unknown zone setting", "POST", changes,
@@ -40,8 +40,8 @@ func TestUnknownInputIsRejected(t *testing.T) {
 			`{"ops":[{"do":"delete-zone","name":"example.org.","type":"A"}]}`, 422, "use separate steps for records",
 		},
 		{
-			"settings in create-zone", "POST", changes,
-			`{"ops":[{"do":"create-zone","name":"b.test.","settings":{"dnssec":"on"}}]}`, 422, "only set-zone",
+			"settings in delete-zone", "POST", changes,
+			`{"ops":[{"do":"delete-zone","name":"b.test.","settings":{"dnssec":"on"}}]}`, 422, "only set-zone",
 		},
 		{"comments in add", "POST", changes, step(`"do":"add","records":["192.0.2.3"],"comments":["rack 7"]}]}`), 422, "comment step"},
 		{"another TTL in remove", "POST", changes, step(`"do":"remove","ttl":5,"records":["192.0.2.1"]}]}`), 422, "only add and replace"},

@@ -59,6 +59,9 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return endpoint.Invalidf("mode: invalid value %.40q; valid values: replace, merge, create", mode)
 	}
 	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
+	if err == nil {
+		err = checkImportedName(c, apex)
+	}
 	if err != nil {
 		return err
 	}

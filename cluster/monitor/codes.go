@@ -81,6 +81,7 @@ var (
 	codeOperatorExpiring     = declare("operator_certificate_expiring", Warning)
 	codeTokenExpiring        = declare("token_expiring", Warning)
 	codeTokenExpired         = declare("token_expired", Warning)
+	codeRuleUnmatchable      = declare("rule_unmatchable", Warning)
 	codeSecretMissing        = declare("secret_missing", Warning)
 	codeSecretWrong          = declare("secret_wrong", Warning)
 	codeKerberosRefused      = declare("kerberos_refused", Notice)

@@ -21,6 +21,8 @@ type Conditions struct {
 	// their certificates.
 	Operators map[string]time.Time `json:"operators,omitempty"`
 
+	UnmatchableRules []UnmatchableRule `json:"unmatchable_rules,omitempty"`
+
 	UndecryptableKeytabs int                 `json:"undecryptable_keytabs,omitempty"` // number of entries
 	KerberosFailures     []gss.RefusedClient `json:"kerberos_failures,omitempty"`
 

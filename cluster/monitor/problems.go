@@ -52,6 +52,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	}
 	if n := st.mostCurrent(); n != nil {
 		l.addZoneConditions(n, now)
+		l.addUnmatchableRules(n.Conditions.UnmatchableRules)
 		l.addTokens(n.Conditions.Tokens, now)
 	}
 	l.addOperatorCertificates(st, now)

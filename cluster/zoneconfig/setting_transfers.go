@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // primariesSetting makes a zone a secondary zone.
@@ -45,7 +46,7 @@ var (
 		help: "CATALOG[,GROUP]: list the zone in this catalog of the cluster, in this group",
 		parse: func(text string) ([]byte, error) {
 			apex, group, _ := strings.Cut(text, ",")
-			name, err := record.ParseName(apex)
+			name, err := zonefile.ParseName(apex)
 			if err != nil {
 				return nil, err
 			}

@@ -2,10 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,10 +12,10 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -39,54 +36,8 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 		return err
 	}
 	rule.ID = done.Rule
-	warnLimitedRules(c, node, &rule)
-	warnMatchingTokens(c, node, &rule)
-	warnUnknownRealm(c, node, &rule)
-	if rule.Zone == access.EveryZone {
-		return nil
-	}
-	var missing []string
-	for _, zone := range rule.Apexes() {
-		if rule.Own {
-			warnLimitedTargets(c, node, zone)
-		}
-		var no *client.RequestError
-		if _, err := node.Zone(ctx, zone); errors.As(err, &no) && no.Status == http.StatusNotFound {
-			missing = append(missing, zone.String())
-		}
-	}
-	switch {
-	case len(missing) == 0:
-	case len(rule.Zones) == 0:
-		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: %s",
-			rule.Zone, suggest.Command("eider acl remove %v", done.Rule))
-	default:
-		printWarning(c, "the rule applies to these zones once they exist; `%s` removes one: %s",
-			suggest.Command("eider acl remove %v --zone ZONE", done.Rule),
-			joinFirst(missing[:min(len(missing), maxListedRules)], len(missing)))
-	}
+	warnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedRule(ctx, s, &rule) })
 	return nil
-}
-
-// warnMatchingTokens warns of the existing tokens to which a new rule for all tokens applies. It
-// ignores errors, since the change itself has succeeded.
-func warnMatchingTokens(c *cli.Context, node *client.Client, added *access.Rule) {
-	if added.Token != access.AnyToken {
-		return
-	}
-	ctx, cancel := hintContext(c)
-	defer cancel()
-	list, _ := node.Tokens(ctx)
-	var names []string
-	for _, t := range list {
-		if t.Role == tokens.Rules && added.NamesToken(t.Name) {
-			names = append(names, t.Name)
-		}
-	}
-	if len(names) > 0 {
-		printWarning(c, "rule %d also applies to %s: %s", added.ID, operator.Count(len(names), "existing token"),
-			joinFirst(names[:min(len(names), maxListedRules)], len(names)))
-	}
 }
 
 // removeRule removes an access rule, or only the zones of --zone from it.
@@ -157,9 +108,9 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 	r.Token, r.Person, r.Group = c.String("token"), c.String("user"), c.String("group")
 	r.Principal, r.Realm, r.ReplacePTR = access.Principal(c.String("principal")).Canonical(), c.String("realm"), c.Bool("replace-ptr")
 	for _, text := range splitLists(c.StringSlice("prefix")) {
-		p, err := parsePrefix(text)
+		p, err := zoneconfig.ParseRulePrefix(text)
 		if err != nil {
-			return r, err
+			return r, fmt.Errorf("--prefix: %w", err)
 		}
 		r.Prefixes = append(r.Prefixes, p)
 	}
@@ -177,7 +128,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Allow |= op
 	}
-	if r.Match, r.Owner, err = access.ParseOwner(c.String("name")); err != nil {
+	if r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
 		return r, fmt.Errorf("--name: %w", err)
 	}
 	for _, text := range splitLists(c.StringSlice("type")) {
@@ -208,17 +159,4 @@ func splitLists(values []string) (out []string) {
 		}
 	}
 	return out
-}
-
-// parsePrefix parses a prefix, or an address as a prefix of full length.
-func parsePrefix(text string) (netip.Prefix, error) {
-	if a, err := netip.ParseAddr(text); err == nil {
-		a = a.Unmap().WithZone("")
-		return netip.PrefixFrom(a, a.BitLen()), nil
-	}
-	p, err := netip.ParsePrefix(text)
-	if err != nil {
-		return p, fmt.Errorf("--prefix: invalid prefix %q; for example 192.0.2.0/24, 2001:db8::/32 or an address", text)
-	}
-	return p.Masked(), nil
 }

@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 )
 
@@ -87,20 +85,4 @@ func formatKeytabEntry(e *client.KeytabEntry) string {
 		text += " (this node cannot decrypt it)"
 	}
 	return text
-}
-
-// warnUnknownRealm warns if no keytab has the realm of a new rule. It ignores errors, since the change
-// itself has succeeded.
-func warnUnknownRealm(c *cli.Context, node *client.Client, added *access.Rule) {
-	if !added.UsesKerberos() {
-		return
-	}
-	ctx, cancel := hintContext(c)
-	defer cancel()
-	entries, err := node.Keytabs(ctx)
-	hasRealm := func(e client.KeytabEntry) bool { return access.Principal(e.Principal).Realm() == added.KerberosRealm() }
-	if err == nil && !slices.ContainsFunc(entries, hasRealm) {
-		printWarning(c, "no keytab has the realm %s, so rule %d allows nothing until you run `eider keytab import`; "+
-			"realms are case-sensitive, and usually in upper case", added.KerberosRealm(), added.ID)
-	}
 }

@@ -277,10 +277,11 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/zoneload": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/apply", "store/draft", "store/record",
-		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire",
+		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/reverse",
 	},
 
 	"cmd/eider": {
+		"cmd/eider/internal/advice",
 		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks",
 		"cluster/client", "cluster/config", "nameserver/gss",
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
@@ -293,6 +294,11 @@ var allowedImports = map[string][]string{
 		"store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
 		"cluster/leases", "cluster/zonesync", "cmd/eider/internal/statediff", "nameserver/reverse", "store/slots", "store/zonemd",
+	},
+	"cmd/eider/internal/advice": {
+		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload",
+		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
+		"zonefile",
 	},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",

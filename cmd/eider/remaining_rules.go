@@ -16,19 +16,6 @@ import (
 // maxListedRules is the maximum number of rules listed in a warning.
 const maxListedRules = 10
 
-// proposeZoneChange proposes a change that creates or deletes a zone. Access rules are not created or
-// deleted with their zone, so it warns of the rules for that zone; outcome says what happens to them.
-func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, ops []record.Op, outcome string) error {
-	status, err := proposeChange(ctx, c, node, ops)
-	if err != nil || status != record.OK {
-		return err
-	}
-	ctx, cancel := hintContext(c)
-	defer cancel()
-	warnRemainingRules(ctx, c, node, "for "+apex.String()+" "+outcome, apex, func(r *access.Rule) bool { return r.NamesZone(apex) })
-	return nil
-}
-
 // warnRemainingRules warns of the access rules for which `which` is true. `what` describes their effect.
 // apex is the zone that the warning is about, if any. It ignores errors, since the change itself has
 // succeeded.

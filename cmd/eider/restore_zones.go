@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // savedZone is a zone of a backup that is to be restored.
@@ -42,6 +43,9 @@ func zonesToRestore(c *cli.Context, view *store.View) (list []savedZone, err err
 	}
 	for _, text := range names {
 		apex, err := record.ParseName(text)
+		if _, isRaw := findSavedZone(view, cmp.Or(apex, record.Root)); err != nil || !isRaw { // earlier releases converted no names
+			apex, err = zonefile.ParseName(text)
+		}
 		if err != nil {
 			return nil, usageErrorf(c, "--zone: %w", err)
 		}
@@ -55,7 +59,7 @@ func zonesToRestore(c *cli.Context, view *store.View) (list []savedZone, err err
 		list = append(list, zone)
 	}
 	if as != "" {
-		if list[0].Apex, err = record.ParseName(as); err != nil {
+		if list[0].Apex, err = zonefile.ParseName(as); err != nil {
 			return nil, usageErrorf(c, "--as: %w", err)
 		}
 	}

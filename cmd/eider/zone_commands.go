@@ -153,7 +153,7 @@ func zoneCommands() *cli.Command {
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial="),
 			connectionFlags(changeFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
-			parseZoneSettings, setZone),
+			parseZoneSettings, proposeZoneChange),
 		clientCommand("mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
 			helpText("Clients such as nsupdate send DNS updates to the MNAME of the SOA record. The command makes NAME the MNAME.\n"+
 				"A NAME in the zone gets the addresses of all nodes that answer queries, or the given ones. "+

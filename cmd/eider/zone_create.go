@@ -10,60 +10,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
-
-// parseNameServers parses the values of --ns, NAME[=ADDRESS,...]. It returns the names, and
-// operations that add the addresses.
-func parseNameServers(apex record.Name, list []string) (servers []record.Name, addresses []record.Op, err error) {
-	for _, text := range list {
-		name, after, given := strings.Cut(text, "=")
-		if _, err := netip.ParseAddr(name); err == nil {
-			return nil, nil, fmt.Errorf("%s is an address; expected a name, for example ns1.%s=%s",
-				name, strings.TrimSuffix(apex.String(), "."), name)
-		}
-		if before, _, several := strings.Cut(name, ","); several {
-			return nil, nil, fmt.Errorf("invalid name %q; use --ns once for each name server, first: --ns %s", name, before)
-		}
-		server, err := zonefile.ParseName(name)
-		switch {
-		case err != nil:
-			return nil, nil, err
-		case diagnose.LooksUnqualified(server) && !strings.HasSuffix(name, "."):
-			return nil, nil, fmt.Errorf("%s is a top-level name, since names are absolute; did you mean %s?",
-				server, diagnose.Qualify(server, apex))
-		case given && !server.In(apex):
-			return nil, nil, fmt.Errorf("%s is not in %s, so its addresses belong to another zone; omit them", name, apex)
-		case slices.ContainsFunc(servers, server.Equal):
-			return nil, nil, fmt.Errorf("duplicate name server %s", name)
-		}
-		servers = append(servers, server)
-		if !given {
-			continue
-		}
-		for _, text := range strings.Split(after, ",") {
-			addr, err := netip.ParseAddr(text)
-			if err != nil || addr.Zone() != "" {
-				return nil, nil, fmt.Errorf("invalid address %q of %s; for example %s=192.0.2.1,2001:db8::1", text, name, name)
-			}
-			addresses = append(addresses, addAddressOp(server, addr))
-		}
-	}
-	return servers, addresses, nil
-}
-
-func addAddressOp(name record.Name, addr netip.Addr) record.Op {
-	t := record.TypeAAAA
-	if addr.Is4() {
-		t = record.TypeA
-	}
-	return record.Op{Kind: record.OpAdd, Owner: name, Type: t, TTL: zoneconfig.DefaultTTL, Data: [][]byte{addr.AsSlice()}}
-}
 
 // proposeChange proposes operations as one change and prints the result. With --wait it then waits
 // for the secondaries.
@@ -109,7 +61,7 @@ func parseNewZones(c *cli.Context) (zones []newZone, err error) {
 	if err := checkArgs(c, 1, -1, "ZONE"); err != nil {
 		return nil, err
 	}
-	apexes, err := parseNewApexes(c.Args().First())
+	apexes, err := zoneload.ParseNewApexes(c.Args().First())
 	if err != nil {
 		return nil, usageErrorf(c, "ZONE: %w", err)
 	}
@@ -127,26 +79,12 @@ func parseNewZones(c *cli.Context) (zones []newZone, err error) {
 	return zones, nil
 }
 
-// parseNewApexes parses the name of a zone, or a network.
-func parseNewApexes(text string) ([]record.Name, error) {
-	address, length, hasLength := strings.Cut(text, "/")
-	if _, err := netip.ParseAddr(address); err != nil || !hasLength || strings.Contains(length, ".") {
-		apex, err := zoneload.ParseNewZone(text)
-		return []record.Name{apex}, err
-	}
-	network, err := parseReverseNetwork(text)
-	if err != nil {
-		return nil, err
-	}
-	return reverse.ZonesOf(network), nil
-}
-
 func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 	z.apex = apex
 	if z.settings, err = zoneconfig.ParseSettings(z.apex, c.Args().Tail()); err != nil {
 		return z, usageErrorf(c, "%w", err)
 	}
-	if z.servers, z.addresses, err = parseNameServers(z.apex, c.StringSlice("ns")); err != nil {
+	if z.servers, z.addresses, err = zoneload.ParseNameServers(z.apex, c.StringSlice("ns")); err != nil {
 		return z, usageErrorf(c, "--ns: %w", err)
 	}
 	if c.IsSet("mname") {
@@ -155,7 +93,7 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 		}
 	}
 	for _, text := range c.StringSlice("reverse") {
-		network, err := parseReverseNetwork(text)
+		network, err := zoneload.ParseReverseNetwork(text)
 		if err != nil {
 			return z, usageErrorf(c, "--reverse: %w", err)
 		}
@@ -220,23 +158,5 @@ func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones
 		}
 		ops = append(ops, more...)
 	}
-	if err := proposeZoneChange(ctx, c, node, zones[0].apex, ops, "already existed and will apply to it"); err != nil {
-		return err
-	}
-	network, _ := netip.ParsePrefix(c.Args().First())
-	for _, network := range append(zones[0].networks, network) {
-		noteClassless(c, network)
-	}
-	ctx, cancel := hintContext(c)
-	defer cancel()
-	for i := range zones {
-		created, err := node.Zone(ctx, zones[i].apex)
-		if err != nil {
-			return nil //nolint:nilerr // the zones were created
-		}
-		for _, problem := range created.Lacks {
-			printNotice(c, "zone %s is not ready yet: %s", created.Zone, problem)
-		}
-	}
-	return nil
+	return proposeZoneChange(ctx, c, node, ops)
 }

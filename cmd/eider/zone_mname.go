@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,7 +24,7 @@ type soaPrimary struct {
 
 // parseMNAME parses NAME[=ADDRESS,...].
 func parseMNAME(apex record.Name, text string) (soaPrimary, error) {
-	names, addresses, err := parseNameServers(apex, []string{text})
+	names, addresses, err := zoneload.ParseNameServers(apex, []string{text})
 	if err != nil {
 		return soaPrimary{}, err
 	}
@@ -67,7 +68,7 @@ func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rr
 			return nil, err
 		}
 		for _, addr := range addrs {
-			adds = append(adds, addAddressOp(p.name, addr))
+			adds = append(adds, zoneload.AddAddressOp(p.name, addr))
 		}
 	}
 	existing, err := read.addresses(p.name)

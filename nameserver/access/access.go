@@ -183,6 +183,9 @@ func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record
 	return out
 }
 
+// Rules returns all rules in the order of their IDs. The caller must not modify them.
+func (s *Snapshot) Rules() []*Rule { return s.all.list() }
+
 // RulesNaming returns the rules that name a zone and allow op, in the order of their IDs. They do not
 // include those for every zone.
 func (s *Snapshot) RulesNaming(zone record.Name, op Operation) (out []Rule) {

@@ -31,6 +31,12 @@ func rangeOf(apex record.Name) (r addressRange, ok bool) {
 	return r, ok
 }
 
+// ClasslessParent returns the /24 that contains a classless zone (RFC 2317), or false for other zones.
+func ClasslessParent(apex record.Name) (netip.Prefix, bool) {
+	r, ok := rangeOf(apex)
+	return r.prefix, ok && r.classless
+}
+
 func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
 
 // prefixOf returns the network of a name in lower case (RFC 1035 section 3.5, RFC 3596 section 2.5).

@@ -26,7 +26,7 @@ type ChangeResult struct {
 	Conflict bool `json:"conflict,omitempty"`
 
 	history.Omissions // of an undo or a rollback
-	effects.Report    // of a dry run
+	effects.Report    // of a dry run; other results only have warnings
 
 	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
 
@@ -77,7 +77,9 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 
 // WriteResult responds with the result of a change and its differences.
 func (c *Call) WriteResult(res record.Result) error {
-	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.appliedEntries(res)))
+	out := c.NewChangeResult(res, c.appliedEntries(res))
+	out.Warnings = c.warnings()
+	return c.WriteJSON(http.StatusOK, out)
 }
 
 // appliedEntries returns the differences of the caller's change, also if it has no serial.

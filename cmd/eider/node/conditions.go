@@ -60,6 +60,7 @@ func (n *Node) collectConditions() monitor.Conditions {
 			c.RolloverWait = max(c.RolloverWait, wait.Seconds())
 		}
 	}
+	c.UnmatchableRules = n.unmatchableRules()
 	n.addKerberosConditions(&c)
 	if n.isLeader() {
 		c.OverdueLeases = n.expirer.Stats().Overdue

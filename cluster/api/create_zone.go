@@ -1,0 +1,73 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// createZoneOps returns the ops of a create-zone step, as `eider zone create` builds them.
+func (b *opBody) createZoneOps(view operator.Reader) (ops []record.Op, err error) {
+	apexes, err := parseNewApexes(b.Name)
+	if err != nil {
+		return nil, endpoint.Invalidf("name: %v", err)
+	}
+	t := zoneconfig.Template{}
+	if b.Template != "" {
+		if t, err = zoneconfig.TemplateNamed(zoneconfig.Templates(view), b.Template); err != nil {
+			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
+		}
+	}
+	for _, apex := range apexes {
+		more, err := b.newZoneOps(apex, &t)
+		if err != nil {
+			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
+		}
+		ops = append(ops, more...)
+	}
+	return ops, nil
+}
+
+// parseNewApexes is zoneload.ParseNewApexes, except that it accepts an absolute name of digits, such
+// as "10.", which clients of this API may mean. The change then has a warning.
+func parseNewApexes(text string) ([]record.Name, error) {
+	if strings.HasSuffix(text, ".") && !strings.Contains(text, "/") {
+		apex, err := zonefile.ParseName(text)
+		return []record.Name{apex}, err
+	}
+	return zoneload.ParseNewApexes(text)
+}
+
+// checkImportedName returns an error if an import would create a zone that is named like a network
+// or a URL.
+func checkImportedName(c *endpoint.Call, apex record.Name) error {
+	if _, err := parseNewApexes(apex.String()); err != nil && !hasZone(c.Backend, apex) {
+		return endpoint.Invalidf("zone: %v", err)
+	}
+	return nil
+}
+
+func (b *opBody) newZoneOps(apex record.Name, t *zoneconfig.Template) (ops []record.Op, err error) {
+	var servers []record.Name
+	var addresses, settings []record.Op
+	for _, text := range b.Servers { // one at a time, since this API accepts duplicates
+		server, more, err := zoneload.ParseNameServers(apex, []string{text})
+		if err != nil {
+			return nil, fmt.Errorf("servers: %w", err)
+		}
+		servers, addresses = append(servers, server...), append(addresses, more...)
+	}
+	if len(b.Settings) > 0 {
+		if settings, err = zoneconfig.SettingOps(apex, b.Settings); err != nil {
+			return nil, err
+		}
+	}
+	ops, err = t.Zone(apex, servers, "", settings...)
+	return append(ops, addresses...), err
+}

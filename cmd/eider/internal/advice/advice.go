@@ -1,0 +1,51 @@
+// Package advice finds the warnings about changes of zones, their settings, access rules and keys, and
+// reports them with operator.Warn. It refuses nothing.
+//
+// A node calls it in its write path, for all interfaces and for dry runs. The CLI calls it only in
+// place of a node of an older release.
+package advice
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// State is the state of a cluster after a change. A method that cannot read it returns the result
+// that causes no warning.
+type State interface {
+	Rules() []*access.Rule
+	Tokens() []tokens.Token
+	HasKey(name record.Name) bool
+	HasRealm(realm string) bool // of a keytab
+	Level() uint16              // feature level; 0 if it is unknown
+
+	HasZone(apex record.Name) bool
+	HasRecords(name record.Name) bool // at or below the name
+	NotifyTargets(apex record.Name) []notify.Target
+	DelegationProblems(apex record.Name) []string
+}
+
+func warnf(ctx context.Context, format string, a ...any) {
+	operator.Warn(ctx, fmt.Sprintf(format, a...))
+}
+
+func hintf(ctx context.Context, format string, a ...any) {
+	operator.Hint(ctx, fmt.Sprintf(format, a...))
+}
+
+// maxListed is the maximum number of rules, zones or tokens that a warning lists.
+const maxListed = 10
+
+func listSome(items []string) string {
+	if len(items) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(items[:maxListed], " "), len(items)-maxListed)
+	}
+	return strings.Join(items, " ")
+}

@@ -1,0 +1,119 @@
+package advice
+
+import (
+	"context"
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Concerns reports whether a change can have warnings.
+func Concerns(c *record.Change) bool {
+	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		switch op.Kind {
+		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
+			return true
+		default:
+			return isRuleOp(&op)
+		}
+	})
+}
+
+func isRuleOp(op *record.Op) bool {
+	return op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials
+}
+
+// Change is a change, with what its warnings need of the preceding state.
+type Change struct {
+	ops         []record.Op
+	rules       []ruleChange
+	secondaries []record.Name // primary zones with records that get primaries
+}
+
+// ruleChange is an access rule before and after a change; nil if it does not exist.
+type ruleChange struct{ was, is *access.Rule }
+
+// Before reads the state before a change. The view may be closed afterwards.
+func Before(view *store.View, c *record.Change) *Change {
+	out := &Change{ops: c.Ops}
+	for i := range c.Ops {
+		switch op := &c.Ops[i]; {
+		case isRuleOp(op):
+			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
+		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) > 0:
+			zone, ok := view.FindZone(op.Owner)
+			if ok && view.ZoneSetting(op.Owner, record.ZoneSecondary) == nil && !draft.IsPlaceholder(view, zone) {
+				out.secondaries = append(out.secondaries, op.Owner)
+			}
+		}
+	}
+	return out
+}
+
+// ruleIn returns the rule in the value of a setting, or nil.
+func ruleIn(setting record.Setting, value []byte) *access.Rule {
+	var r access.Rule
+	if r.UnmarshalJSON(value) != nil {
+		return nil
+	}
+	r.ID = int(setting-record.SettingRules) + 1
+	return &r
+}
+
+// Warn reports the warnings of the change, whose result has this status.
+func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
+	defer ChangedZones(ctx, s, c.ops, status) // last, since warnings beyond a limit are omitted
+	if status != record.OK {
+		return
+	}
+	for _, apex := range c.secondaries {
+		if s.View.ZoneSetting(apex, record.ZoneSecondary) != nil {
+			warnf(ctx, "%s becomes a secondary zone: a transfer from its primaries replaces all its records", apex)
+		}
+	}
+	for i := range c.ops {
+		if op := &c.ops[i]; op.Kind == record.OpZoneDelete && op.Owner != record.Root {
+			warnRemainingDelegation(ctx, s.View, op.Owner)
+		}
+	}
+	for _, r := range c.rules {
+		switch {
+		case r.was != nil:
+			if zones := zonesWithQueryRules(s, r.was, 0); len(zones) > 0 {
+				warnf(ctx, "no rule for queries remains, so all clients can query %s", listSome(zones))
+			}
+		case r.is != nil:
+			if zones := zonesWithQueryRules(s, r.is, 1); len(zones) > 0 {
+				warnf(ctx, "rule %d is the first one for queries, so other clients can no longer query %s", r.is.ID, listSome(zones))
+			}
+			AddedRule(ctx, s, r.is)
+		}
+	}
+}
+
+// zonesWithQueryRules returns the existing zones of a rule for queries that have n such rules. It
+// omits catalogs, which are closed without a rule, too.
+func zonesWithQueryRules(s Stored, r *access.Rule, n int) (zones []string) {
+	if r.Allow&access.Query == 0 {
+		return nil
+	}
+	rules := s.Access.At(s.View)
+	for _, apex := range r.Apexes() {
+		if len(rules.RulesNaming(apex, access.Query)) == n && s.HasZone(apex) && s.View.ZoneSetting(apex, record.ZoneCatalog) == nil {
+			zones = append(zones, apex.String())
+		}
+	}
+	return zones
+}
+
+// warnRemainingDelegation warns if a zone of the cluster delegates to a deleted zone.
+func warnRemainingDelegation(ctx context.Context, view *store.View, apex record.Name) {
+	parent, ok := view.ZoneOf(apex)
+	if ok && !parent.Apex.Equal(apex) && len(draft.RRsetIn(view, parent.ID, apex, record.TypeNS).Data) > 0 {
+		warnf(ctx, "the parent zone %s still delegates %s; unless other servers have the zone, remove its NS records there",
+			parent.Apex, apex)
+	}
+}

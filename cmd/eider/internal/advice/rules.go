@@ -1,0 +1,112 @@
+package advice
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// AddedRule warns about a new access rule, which has its ID.
+func AddedRule(ctx context.Context, s State, added *access.Rule) {
+	warnLimitedRules(ctx, s, added)
+	warnMatchingTokens(ctx, s, added)
+	if added.UsesKerberos() && !s.HasRealm(added.KerberosRealm()) {
+		warnf(ctx, "no keytab has the realm %s, so rule %d allows nothing until you run `eider keytab import`; "+
+			"realms are case-sensitive, and usually in upper case", added.KerberosRealm(), added.ID)
+	}
+	if cause := Unmatchable(s, added); cause != "" {
+		operator.Warn(ctx, cause)
+	}
+	if added.Zone == access.EveryZone {
+		return
+	}
+	var missing []string
+	for _, zone := range added.Apexes() {
+		if !s.HasZone(zone) {
+			missing = append(missing, zone.String())
+		} else if added.Own {
+			warnLimitedTargets(ctx, s, zone)
+		}
+	}
+	switch {
+	case len(missing) == 0:
+	case len(added.Zones) == 0:
+		warnf(ctx, "zone %s does not exist; the rule applies once it does. To remove the rule: %s",
+			added.Zone, suggest.Command("eider acl remove %v", added.ID))
+	default:
+		warnf(ctx, "the rule applies to these zones once they exist; `%s` removes one: %s",
+			suggest.Command("eider acl remove %v --zone ZONE", added.ID), listSome(missing))
+	}
+}
+
+// warnMatchingTokens warns of the existing tokens to which a new rule for all tokens applies.
+func warnMatchingTokens(ctx context.Context, s State, added *access.Rule) {
+	if added.Token != access.AnyToken {
+		return
+	}
+	var names []string
+	for _, t := range s.Tokens() {
+		if t.Role == tokens.Rules && added.NamesToken(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		warnf(ctx, "rule %d also applies to %s: %s", added.ID, operator.Count(len(names), "existing token"), listSome(names))
+	}
+}
+
+// warnLimitedRules warns if a new rule limits other rules of its key, token, user or group, or is
+// limited by one. A secondary with that key would lose most of the zone.
+func warnLimitedRules(ctx context.Context, s State, added *access.Rule) {
+	for _, other := range s.Rules() {
+		own := added
+		if other.Own {
+			own, other = other, own
+		}
+		if !own.Own || other.Own || other.Allow&(access.Update|access.Transfer) == 0 {
+			continue
+		}
+		identity := access.Client{Key: other.Key, Token: other.Token, Person: other.Person, Groups: []string{other.Group}}
+		identity.Principal = other.Principal
+		zones := other.Apexes()
+		if other.Zone == access.EveryZone {
+			zones = own.Apexes()
+		}
+		if slices.ContainsFunc(zones, func(zone record.Name) bool { return own.Limits(identity, zone) }) {
+			warnf(ctx, "rule %d has --own, which also limits rule %d to own records; "+
+				"secondaries and other clients that need the whole zone must use another key or token", own.ID, other.ID)
+		}
+	}
+}
+
+// warnLimitedTargets warns of NOTIFY targets of a zone whose key is limited to its own records.
+func warnLimitedTargets(ctx context.Context, s State, apex record.Name) {
+	for _, target := range s.NotifyTargets(apex) {
+		rules := s.Rules()
+		if i := slices.IndexFunc(rules, func(r *access.Rule) bool { return r.Limits(access.Client{Key: target.Key}, apex) }); i >= 0 {
+			warnf(ctx, "%s gets no NOTIFY and cannot transfer the whole zone, "+
+				"because rule %d limits its key to its own records; use another key for secondaries", target, rules[i].ID)
+		}
+	}
+}
+
+// Unmatchable describes a name of a rule that was stored as it was typed, and matches nothing. It
+// returns "" if the rule has none.
+func Unmatchable(s State, r *access.Rule) string {
+	for _, zone := range r.Apexes() {
+		if mistake := zoneMistake(zone); mistake != "" && !s.HasZone(zone) {
+			return fmt.Sprintf("rule %d (%s) names a zone that it cannot match: %s", r.ID, strings.Join(r.Allow.Names(), ","), mistake)
+		}
+	}
+	if mistake := unconverted(r.Owner); mistake != "" && !s.HasRecords(r.Owner) {
+		return fmt.Sprintf("rule %d is limited to a name that it cannot match: %s", r.ID, mistake)
+	}
+	return ""
+}

@@ -1,0 +1,92 @@
+package advice
+
+import (
+	"context"
+	"net/netip"
+	"strconv"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// ChangedZones warns about ops that create, delete or restore zones, or change their settings.
+func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
+	if status == record.Refused || status == record.NotFound {
+		return
+	}
+	for _, key := range zoneconfig.ReferencedKeys(ops) {
+		if !s.HasKey(key) {
+			warnf(ctx, "key %s does not exist, and transfers and notifications that use it will fail; to add it: %s",
+				key, suggest.Command("eider key add %v", key))
+		}
+	}
+	for i := range ops {
+		switch op := &ops[i]; {
+		case op.Kind == record.OpZoneCreate:
+			if status == record.OK {
+				warnZoneRules(ctx, s, op.Owner, "already existed and will apply to it")
+			}
+			warnNewZone(ctx, s, op)
+		case op.Kind == record.OpZoneDelete:
+			warnZoneRules(ctx, s, op.Owner, "will remain and would apply to a new zone of that name")
+			warnNotRestorable(ctx, s, op.Owner)
+		case op.Kind == record.OpZoneUndelete:
+			warnZoneRules(ctx, s, op.Owner, "will apply to it again")
+		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneNotify:
+			warnLimitedTargets(ctx, s, op.Owner)
+		}
+	}
+}
+
+func warnNewZone(ctx context.Context, s State, create *record.Op) {
+	apex := create.Owner
+	if mistake := zoneMistake(apex); mistake != "" {
+		warnf(ctx, "check the name of the new zone: %s", mistake)
+	}
+	for _, data := range create.Data[min(1, len(create.Data)):] { // the first is the SOA record
+		if addr, err := netip.ParseAddr(withoutDot(record.Name(data))); err == nil {
+			warnf(ctx, "the name server %s is an address, but NS records need a name: %s",
+				addr, suggest.Command("eider record set %v NS NAME NAME", apex))
+		}
+	}
+	if network, ok := reverse.ClasslessParent(apex); ok {
+		hintf(ctx, "zone %s is classless (RFC 2317): resolvers find its records only through CNAME records in %s; "+
+			"in a private network, create the zone of %s instead", apex, apex.Parent(), network)
+	}
+	for _, problem := range s.DelegationProblems(apex) {
+		hintf(ctx, "zone %s is not ready yet: %s", apex, problem)
+	}
+}
+
+// warnZoneRules warns of the access rules for a zone, which are not created or deleted with it.
+func warnZoneRules(ctx context.Context, s State, apex record.Name, outcome string) {
+	var ids []string
+	remove := "eider acl remove NUMBER"
+	for _, r := range s.Rules() {
+		if !r.NamesZone(apex) {
+			continue
+		}
+		ids = append(ids, strconv.Itoa(r.ID))
+		if len(r.Zones) > 0 {
+			remove = suggest.Command("eider acl remove NUMBER --zone %v", apex)
+		}
+	}
+	if len(ids) > 0 {
+		warnf(ctx, "%s for %s %s; `eider acl list` shows them, `%s` removes one: %s",
+			operator.Count(len(ids), "access rule"), apex, outcome, remove, listSome(ids))
+	}
+}
+
+// warnNotRestorable warns if the cluster is being upgraded from a release that does not retain
+// deleted zones.
+func warnNotRestorable(ctx context.Context, s State, apex record.Name) {
+	undelete := record.Change{Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
+	encoded, err := undelete.AppendBinary(nil)
+	if level := s.Level(); err == nil && level > 0 && level < record.Level(encoded) {
+		hintf(ctx, "%s cannot be restored, because deleted zones are not kept during an upgrade; "+
+			"to save a zone before you delete it: eider zone dump ZONE", withoutDot(apex))
+	}
+}

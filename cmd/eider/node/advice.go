@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func (n *Node) adviceState(view *store.View) advice.Stored {
+	return advice.Stored{View: view, Access: n.access, Secret: n.secret, ListTokens: n.credentials.List}
+}
+
+// watchWarnings is called before changes are applied. The function that it returns reports their
+// warnings, if ctx collects any.
+func (n *Node) watchWarnings(ctx context.Context, to destination, changes []record.Change) func([]record.Result) {
+	if operator.WarningsOf(ctx) == nil {
+		return func([]record.Result) {}
+	}
+	watched := make([]*advice.Change, len(changes))
+	for i := range changes {
+		if advice.Concerns(&changes[i]) {
+			view := to.view()
+			watched[i] = advice.Before(view, &changes[i])
+			view.Close()
+		}
+	}
+	return func(results []record.Result) {
+		for i := range results {
+			if watched[i] == nil {
+				continue
+			}
+			state := n.adviceState(to.view())
+			if to.isDryRun {
+				state.Access = access.NewCache(n.secret)
+			}
+			watched[i].Warn(ctx, state, results[i].Status)
+			state.View.Close()
+		}
+	}
+}
+
+// maxUnmatchableRules is the maximum number of such rules in the status of a node.
+const maxUnmatchableRules = 20
+
+// unmatchableRules returns the access rules with a name that cannot match.
+func (n *Node) unmatchableRules() (list []monitor.UnmatchableRule) {
+	state := n.adviceState(n.store.View())
+	defer state.View.Close()
+	for _, r := range state.Rules() {
+		if cause := advice.Unmatchable(state, r); cause != "" && len(list) < maxUnmatchableRules {
+			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
+		}
+	}
+	return list
+}
