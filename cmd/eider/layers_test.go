@@ -131,6 +131,7 @@ var allowedImports = map[string][]string{
 
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
+		"cluster/internal/timeline",
 		"nameserver/gss",
 		"cluster/effects",
 		"cluster", "cluster/accounts", "cluster/audit", "cluster/checks", "cluster/client", "cluster/console", "cluster/diagnose",
@@ -157,6 +158,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
+		"cluster/internal/timeline",
 		"cluster/effects", "cluster/inspect", "cluster/statistics", "cluster/zoneload",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
 		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator",
@@ -212,6 +214,10 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/effects": {"cluster/diagnose", "cluster/history", "cluster/operator", "store", "store/draft", "store/record", "zonefile"},
 	"cluster/history": {"store", "store/draft", "store/record", "zonefile"},
+	"cluster/internal/timeline": {
+		"cluster", "cluster/audit", "cluster/history", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/signer",
+		"store", "store/record", "store/slots",
+	},
 	"cluster/inspect": {
 		"cluster/monitor", "cluster/operator", "cluster/statistics", "cluster/tail", "nameserver/message", "nameserver/parent",
 		"nameserver/signer", "store/dnssec", "store/draft", "store/record", "zonefile", "github.com/miekg/dns",
