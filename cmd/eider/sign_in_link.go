@@ -74,6 +74,9 @@ func explainTunnel(c *cli.Context, node *client.Client, link string) {
 		printNotice(c,
 			"to open it on another computer, first run there: %s\neider: behind a reverse proxy, set \"external_url\" in the configuration",
 			command)
+		if strings.HasPrefix(link, "https:") {
+			printNotice(c, "the browser warns unless it trusts the node's certificate for this loopback address")
+		}
 	}
 }
 

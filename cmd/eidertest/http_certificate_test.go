@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -61,9 +60,8 @@ func TestHTTPCertificate(t *testing.T) {
 	}
 	var created struct{ Link string }
 	must(t, json.Unmarshal([]byte(run(t, c, "web", "--json")), &created))
-	_, port, _ := net.SplitHostPort(node.HTTP)
 	base, link, _ := strings.Cut(created.Link, "/ui/#link=")
-	if base != "https://"+tlsServerName+":"+port {
+	if base != "https://"+node.HTTP { // the name in the certificate does not lead to loopback
 		t.Errorf("the link is %s", created.Link)
 	}
 	cookies := request("POST", "/eider/v1/session", `{"link":"`+link+`"}`).cookies

@@ -93,6 +93,7 @@ func (n *Node) metricsGuard() *metrics.Guard {
 }
 
 // webURL returns the URL of the web interface, with the name in the certificate, if there is one.
+// A public name does not lead to a port on loopback.
 func (n *Node) webURL() string {
 	s, now := n.settings, n.activeConfig()
 	at := now.config.WebURL(now.node)
@@ -100,11 +101,20 @@ func (n *Node) webURL() string {
 		return at
 	}
 	pair, err := n.httpCert.Get(nil)
-	_, port, noPort := net.SplitHostPort(s.Node.HTTPLoc)
+	host, port, noPort := net.SplitHostPort(s.Node.HTTPLoc)
 	if err != nil || noPort != nil || len(pair.Leaf.DNSNames) == 0 || strings.HasPrefix(pair.Leaf.DNSNames[0], "*") {
 		return at
 	}
-	return "https://" + net.JoinHostPort(pair.Leaf.DNSNames[0], port)
+	name := pair.Leaf.DNSNames[0]
+	if isLoopbackHost(host) && !isLoopbackHost(name) {
+		return at
+	}
+	return "https://" + net.JoinHostPort(name, port)
+}
+
+// isLoopbackHost reports whether an address or a name (RFC 6761, section 6.3) always means this host.
+func isLoopbackHost(host string) bool {
+	return net.ParseIP(host).IsLoopback() || strings.HasSuffix("."+host, ".localhost")
 }
 
 // connectionStats returns the statistics of rejected connections and certificate reloads, or false
