@@ -1,8 +1,7 @@
 # Prometheus alerting rules for Eider; docs/alerts.md explains what to do. Adjust the job name and the durations as needed.
 #
-#   scrape_configs: [{job_name: eider, static_configs: [{targets: ["192.0.2.1:9153", "192.0.2.2:9153", "192.0.2.3:9153"]}]}]
-#
-# The port is that of http_loc. Most alerts do not mean an outage: "page" means that responses or changes are at risk.
+# docs/monitoring.md shows how Prometheus reaches the nodes.
+# Most alerts do not mean an outage: "page" means that responses or changes are at risk.
 groups:
   - name: eider
     rules:
