@@ -205,12 +205,16 @@ func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [
 	}
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: newID, By: oldID}
 	op.Vote = slices.ContainsFunc(m.Nodes, func(n cluster.Member) bool { return n.ID == oldID && n.Voter })
-	return changeMembers(ctx, c, node, op, func(m map[string]cluster.Member) string {
+	err = changeMembers(ctx, c, node, op, func(m map[string]cluster.Member) string {
 		if m[newID].In && m[oldID].ID == "" {
 			return ""
 		}
 		return cmp.Or(missingToJoin(m[newID], newID, op.Vote), fmt.Sprintf("node %s is not removed yet", oldID))
 	})
+	if err == nil {
+		followReplacement(ctx, c, node, newID)
+	}
+	return err
 }
 
 func parseLeavingNode(c *cli.Context) (id string, err error) {

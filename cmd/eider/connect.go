@@ -35,6 +35,7 @@ func connect(c *cli.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.Context = context.WithValue(c.Context, targetKey{}, t)
 	node, err := t.connect(c)
 	printTargetNotices(c, t, node)
 	if d := dryRunOf(c); err == nil && d != nil {
@@ -42,6 +43,9 @@ func connect(c *cli.Context) (*client.Client, error) {
 	}
 	return node, err
 }
+
+// targetKey is the context key of the target to which a command has connected.
+type targetKey struct{}
 
 // target contains the nodes to which a command may connect.
 type target struct {
@@ -99,8 +103,12 @@ func (t *target) connect(c *cli.Context) (*client.Client, error) {
 			return nil, err
 		}
 	}
+	start := time.Now()
 	found := t.selectNode(c.Context, nodes)
 	if found.Node != nil && t.nodeID == "" && len(nodes) > 1 && t.isRemoteCluster() {
+		if time.Since(start) >= slowSelection {
+			defer t.context.startWith(c, slices.Index(nodes, found.Node)) // once the node has caught up
+		}
 		return found.WithFailover(c.Context, nodes), nil
 	}
 	for _, node := range nodes {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -121,6 +122,18 @@ func TestChangesNameTheImplicitContext(t *testing.T) {
 		if out, err := r.try(line); err != nil || strings.Count(out, "eider: using context all\n") != want {
 			t.Errorf("%s: %v, want %d notices:\n%s", line, err, want, out)
 		}
+	}
+	r.checkSilentAddressIsTriedLast()
+}
+
+func (r *remoteCluster) checkSilentAddressIsTriedLast() {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	check(r.t, err)
+	defer silent.Close()
+	r.addContext("all", "alice", silent.Addr().String(), r.addresses[0])
+	want := r.addresses[0] + "," + silent.Addr().String()
+	if out := r.run("eider zone list && eider context list"); !strings.Contains(out, want) {
+		r.t.Errorf("want the addresses %s:\n%s", want, out)
 	}
 }
 

@@ -42,6 +42,9 @@ func TestManualMembers(t *testing.T) {
 	load.waitAckedBy(ns1, ns2)
 	load.stopAndVerify(ns1, ns2, h.node("192.0.2.4"))
 	checkShownOutput(t, "members", out)
+	if list := h.run("eider context list"); strings.Contains(list, "192.0.2.3:") || !strings.Contains(list, "192.0.2.4:") {
+		t.Errorf("the context after the replacement:\n%s\n%s", list, out)
+	}
 }
 
 // After the commands of docs/recovery.md, the new nodes vote without further steps.
@@ -65,7 +68,7 @@ func TestManualQuorumLoss(t *testing.T) {
 }
 
 // The commands of docs/certificates.md renew all certificates and replace the CA. Afterwards the
-// cluster accepts the update of docs/dynamic-update.md.
+// cluster accepts the update of docs/dynamic-update.md, and Prometheus can monitor it.
 func TestManualCertificatesAndUpdate(t *testing.T) {
 	t.Parallel()
 	requireTools(t, "nsupdate")
@@ -78,4 +81,5 @@ func TestManualCertificatesAndUpdate(t *testing.T) {
 	h.run("if cmp -s tls/ca.pem old-ca.pem; then exit 1; fi", "ssh ns3 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem",
 		"ssh ns3 systemctl restart eider", "eider cluster wait --all --timeout 60s")
 	checkShownOutput(t, "update", h.run(manualBlocks(t, "update:")...))
+	h.monitorWithPrometheus()
 }
