@@ -115,7 +115,7 @@ func (m *Manager) findToken(text string) (tokens.Token, error) {
 }
 
 func tokenCaller(t tokens.Token, from string) operator.Caller {
-	return operator.Caller{Who: tokenPrefix + t.Name, Role: t.Role, From: from, Token: t.Name, WaitAll: t.WaitAll}
+	return operator.Caller{Who: tokenPrefix + t.Name, Role: t.Role, From: from, Token: t.Name, TokenMark: t.Mark, WaitAll: t.WaitAll}
 }
 
 // Errors of authentication.

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -161,8 +162,8 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		}
 		out.Who, out.Role = session.Name, tokens.Admin
 	case tokens.ByToken:
-		t, ok := m.opts.Tokens.Named(session.Name)
-		if !ok || string(t.Mark[:]) != string(session.Mark) {
+		t, ok := m.opts.Tokens.OfSession(session)
+		if !ok {
 			return operator.Caller{}, ErrInvalidToken
 		}
 		out = tokenCaller(t, "")
@@ -225,7 +226,8 @@ func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 		if !ok {
 			return WebLink{}, ErrInvalidToken
 		}
-		session.Kind, session.Name, session.Mark = tokens.ByToken, name, t.Mark[:]
+		mark := cmp.Or(c.TokenMark, t.Mark) // an old secret gets no session that outlasts it
+		session.Kind, session.Name, session.Mark = tokens.ByToken, name, mark[:]
 	}
 	if c.Certificate != nil { // the link becomes invalid with the certificate
 		session.Mark = c.Certificate.Mark()

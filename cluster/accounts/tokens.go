@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -14,11 +15,13 @@ import (
 type NewToken struct {
 	Name    string      `json:"name"`
 	Role    tokens.Role `json:"role"`
-	Life    string      `json:"life,omitempty"` // duration; empty: does not expire
+	Life    string      `json:"life,omitempty"` // duration; empty or "never": does not expire
 	WaitAll bool        `json:"wait_all,omitempty"`
 	Token   string      `json:"token,omitempty"` // only in the response
 	Index   uint64      `json:"index,omitempty"`
 	Expires time.Time   `json:"expires,omitzero"`
+
+	PreviousExpires time.Time `json:"previous_expires,omitzero"` // after a rotation: of the old secret; zero: at once
 }
 
 // Tokens lists the tokens without their secrets.
@@ -26,13 +29,15 @@ func (m *Manager) Tokens() ([]tokens.Token, error) { return m.opts.Tokens.List()
 
 // AddToken creates a token and returns it with its secret.
 func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
-	var lifetime time.Duration
-	if in.Life != "" {
-		var err error
-		if lifetime, err = time.ParseDuration(in.Life); err != nil || lifetime <= 0 {
+	lifetime, err := ParseLifetime(cmp.Or(in.Life, "never"))
+	if err != nil {
+		unusual, ok := parseDuration(in.Life)
+		if !ok || unusual <= 0 {
 			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"",
 				operator.Truncate(in.Life))
 		}
+		lifetime = unusual // the API accepts any positive duration
+		operator.Warn(ctx, "life: "+err.Error())
 	}
 	secret, res, err := m.opts.Tokens.AddToken(ctx, tokens.Token{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll}, lifetime)
 	if err != nil {

@@ -58,6 +58,12 @@ func (s *Server) InSandbox(view operator.Reader, caller operator.Caller) (*Serve
 	return b.server, nil
 }
 
+// IsSandbox reports whether the changes of s reach no node.
+func (s *Server) IsSandbox() bool {
+	_, ok := s.proposer.(*Sandbox)
+	return ok
+}
+
 // Propose applies changes to the sandbox.
 func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	b.mu.Lock()

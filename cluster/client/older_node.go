@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -20,6 +21,7 @@ import (
 const (
 	confirmLevel         = 5 // also any other option of BEGIN
 	partialOverrideLevel = 7
+	tokenRotationLevel   = 8
 )
 
 // requirement is the newest option of a request. The zero value stands for none.
@@ -44,9 +46,11 @@ func optionsRequirement(o operator.ChangeOptions) requirement {
 
 // requestRequirement returns the requirement of an HTTP request. path may include a query string.
 func requestRequirement(method, path string) requirement {
-	_, rawQuery, _ := strings.Cut(path, "?")
+	path, rawQuery, _ := strings.Cut(path, "?")
 	q, _ := url.ParseQuery(rawQuery) // the node reports invalid parameters
 	switch {
+	case method == http.MethodPost && strings.HasPrefix(path, "/eider/v1/tokens/") && strings.HasSuffix(path, "/rotate"):
+		return requirement{"the rotation of tokens", tokenRotationLevel} // its status 404 would suggest a wrong name
 	case !isRead(method):
 		options, _ := operator.ParseChangeOptions(q)
 		return optionsRequirement(options)

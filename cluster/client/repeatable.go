@@ -73,6 +73,7 @@ var repeatRules = map[string]repeatRule{
 	"DELETE /eider/v1/templates/{name}":     {repetition: byRequest},
 	"PUT /eider/v1/checks/{address}":        {repetition: byRequest},
 	"DELETE /eider/v1/checks/{address}":     {repetition: byRequest},
+	"POST /eider/v1/tokens/{name}/rotate":   {byRequest, "the new secret is lost; rotate the token again"},
 	"POST /eider/v1/people/{name}/role":     {repetition: byRequest},
 	"DELETE /eider/v1/people/{name}/factor": {repetition: byRequest},
 	"DELETE /eider/v1/sessions/{id}":        {repetition: byRequest},

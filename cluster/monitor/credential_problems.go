@@ -67,19 +67,18 @@ func ExpiringTokens(all []tokens.Token, now time.Time) []tokens.Token {
 
 func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 	for _, t := range expiring {
-		options := suggest.Options("--role " + t.Role)
-		if t.WaitAll {
-			options += " --wait all"
+		rotate := suggest.Command("eider token rotate %v", t.Name)
+		if t.Lifetime() <= credentialWarnBefore { // the new secret would be reported at once
+			rotate = suggest.Command("eider token rotate %v --expires 90d", t.Name)
 		}
-		c, verb, effect := codeTokenExpiring, "expires", " (the old token stops working at once)"
+		c, verb, effect := codeTokenExpiring, "expires", " (the old one works for up to a day)"
 		if t.Expired(now) {
 			c, verb, effect = codeTokenExpired, "expired", ""
 		}
 		l.add(c, Problem{
 			Cause: fmt.Sprintf("token %s %s %s", t.Name, verb, formatTime(t.Expires)),
-			Next: fmt.Sprintf("when you can give its program a new token, run `%s`%s and `%s`, and keep its access rules; "+
-				"if no program needs it, only remove it",
-				suggest.Command("eider token remove %v", t.Name), effect, suggest.Command("eider token add %v %v", t.Name, options)),
+			Next: fmt.Sprintf("run `%s`, and give its program the new secret%s; if no program needs the token, run `%s`",
+				rotate, effect, suggest.Command("eider token remove %v", t.Name)),
 		})
 	}
 }

@@ -186,14 +186,14 @@ func TestProblemsNameTheCause(t *testing.T) {
 					{Name: "never"},
 				}, testTime)
 			},
-			"token_expired token_expiring", "`eider token add soon --role rules --wait all`",
+			"token_expired token_expiring", "`eider token rotate soon`",
 		},
 		{
-			"a renewal interrupts the program",
+			"the rotation of a short-lived token ends the warning",
 			func(a, _, _ *NodeStatus) {
-				a.Conditions.Tokens = []tokens.Token{{Name: "soon", Expires: testTime.Add(day)}}
+				a.Conditions.Tokens = []tokens.Token{{Name: "soon", Made: testTime, Expires: testTime.Add(day)}}
 			},
-			"token_expiring", "stops working at once",
+			"token_expiring", "`eider token rotate soon --expires 90d`",
 		},
 		{
 			"the newest certificate of an operator counts",

@@ -23,6 +23,7 @@ type Caller struct {
 	Groups  []string // groups of the user that access rules may name
 	WaitAll bool     // wait for all nodes before responding to a change
 
+	TokenMark   tokens.Mark         `json:"-"` // identifies the secret of the token that it used
 	Certificate *tokens.Certificate `json:"-"` // its operator certificate, if it used one
 
 	Credential Credential `json:"-"` // nil: its access does not depend on the replicated state

@@ -106,7 +106,10 @@ type Token struct {
 	Expires time.Time `json:"expires,omitzero"`   // zero: never expires
 	WaitAll bool      `json:"wait_all,omitempty"` // responses to changes wait until all nodes serve them
 
-	Mark Mark `json:"-"` // identifies this token if another one had the same name
+	Mark Mark `json:"-"` // identifies its secret among all that the name has had
+
+	Rotated         time.Time `json:"rotated,omitzero"`          // time of the last rotation
+	PreviousExpires time.Time `json:"previous_expires,omitzero"` // of the secret that it replaced; zero: at once
 }
 
 // Mark is a fingerprint of the credentials of a token or user. Sessions contain it, so that they
@@ -119,16 +122,17 @@ func (t Token) Expired(now time.Time) bool { return !t.Expires.IsZero() && !now.
 // storedToken is the value of a setting.
 type storedToken struct {
 	Token
-	Hash []byte `json:"hash"`
+	Hash []byte      `json:"hash"`
+	Old  []oldSecret `json:"old,omitempty"` // the oldest first
 }
 
 var tokenList = slots.Declare(slots.List[storedToken]{
 	Kind: slots.Kind{
 		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials, ReleasedLimit: record.MaxTokens,
-		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, Restore: slots.WithCredentials,
+		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, ValueLevel: tokenLevel, Restore: slots.WithCredentials,
 	},
 	Key:   func(t storedToken) string { return t.Name },
-	Terms: func(t storedToken) []string { return []string{string(t.Hash)} },
+	Terms: storedToken.hashes,
 	Decode: func(value []byte) (t storedToken, ok bool) {
 		if json.Unmarshal(value, &t) != nil || len(t.Hash) != sha256.Size {
 			return t, false
@@ -189,7 +193,7 @@ func (s *Store) Named(name string) (found Token, ok bool) {
 	return t.Token, ok && !t.Expired(s.now())
 }
 
-// Unchanged returns a precondition that fails once the token with this name is removed.
+// Unchanged returns a precondition that fails once the token with this name is removed or rotated.
 func (s *Store) Unchanged(name string) record.Precondition {
 	return unchanged(s, tokenList, &s.index, name)
 }
@@ -201,7 +205,7 @@ func (s *Store) Find(secret Secret) (found Token, ok bool) {
 	defer view.Close()
 	hash := secret.hash()
 	for t := range tokenList.WithTerm(&s.index, view, string(hash[:])) {
-		return t.Token, !t.Expired(s.now())
+		return t.withMark(Mark(hash[:]), s.now())
 	}
 	return found, false
 }
@@ -261,7 +265,7 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 		if _, _, ok := tokenList.Lookup(&s.index, e, name); ok {
 			return fmt.Errorf("the token %q already exists; remove it first, or use another name", name)
 		}
-		tokenList.Add(e, storedToken{t, hash[:]})
+		tokenList.Add(e, storedToken{Token: t, Hash: hash[:]})
 		return nil
 	})
 	return secret, res, err

@@ -140,7 +140,7 @@ func aclCommands() *cli.Command {
 }
 
 func tokenCommands() *cli.Command {
-	return group("token", "create, list and remove API tokens",
+	return group("token", "create, rotate and remove API tokens",
 		clientCommand("add", "create a token for a program that uses the API", "NAME",
 			helpText("The token is printed once; the cluster stores only a hash. It is valid at the operator_loc of every node.\n"+
 				"Roles: admin has full access, read can read everything except secrets, metrics can read only metrics,\n"+
@@ -161,6 +161,7 @@ func tokenCommands() *cli.Command {
 		clientCommand("list", "list the tokens without their secrets", "",
 			helpText("Expired tokens are listed until you remove them.", "eider token list", "eider token list --json"),
 			requestFlags(), noArgs, printList((*client.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
+		rotateTokenCommand(),
 		clientCommand("remove", "remove a token", "NAME",
 			helpText("Nodes reject the token as soon as they have applied the change. "+
 				"Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.",

@@ -99,6 +99,7 @@ var commandTour = []tourStep{
 	{line: "eider keytab list"},
 	{line: "eider keytab remove DNS/n@T"},
 	{line: "eider token add %", lost: appliedWithoutResponse},
+	{line: "eider token rotate %", lost: appliedWithoutResponse},
 	{line: "eider token list"},
 	{line: "eider token remove %"},
 	{line: "eider user add %", lost: appliedWithoutResponse},

@@ -39,11 +39,20 @@ func dryRunOf(c *cli.Context) *dryRun {
 
 // sandboxed lists the commands that get --dry-run from addDryRun. `zone replace`, `zone sync` and
 // `import` list the differences in formats of their own.
-var sandboxed = []string{
+var sandboxed = append([]string{
 	"record add", "record remove", "record set", "record ttl", "record comment", "console", "undo", "confirm",
 	"zone create", "zone delete", "zone undelete", "zone load", "zone edit", "zone set", "zone rollback", "zone refresh",
 	"zone mname", "owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
 	"dnssec roll", "dnssec ds-seen", "dnssec import", "restore",
+}, sandboxedAccess...)
+
+// accessSandboxLevel is the feature level of the first release whose sandbox has tokens and users.
+const accessSandboxLevel = 8
+
+// sandboxedAccess lists the commands whose dry run needs a node with accessSandboxLevel.
+var sandboxedAccess = []string{
+	"acl add", "acl remove", "key add", "key remove", "token add", "token rotate", "token remove",
+	"user add", "user reset", "user set-role", "user remove-2fa", "user remove",
 }
 
 // addDryRun adds --dry-run to the command with that full name, if it is in sandboxed. The command
@@ -74,6 +83,12 @@ func addDryRun(name string, cmd *cli.Command) {
 func (d *dryRun) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
 	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), defaultTimeout))
 	defer cancel()
+	if slices.Contains(sandboxedAccess, d.command) {
+		if status, err := node.Status(ctx); err == nil && status.Level < accessSandboxLevel {
+			node.Close()
+			return nil, errors.New("--dry-run: " + oldNodeError)
+		}
+	}
 	if d.sandbox, err = node.OpenSandbox(ctx); err != nil {
 		node.Close()
 		return nil, err

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -32,7 +30,7 @@ func parseNewToken(c *cli.Context) (t tokenRequest, err error) {
 	if t.Role, err = tokens.ParseRole(c.String("role")); err != nil {
 		return t, usageErrorf(c, "--role: %w", err)
 	}
-	if t.lifetime, err = parseLifetime(c.String("expires")); err != nil {
+	if t.lifetime, err = accounts.ParseLifetime(c.String("expires")); err != nil {
 		return t, usageErrorf(c, "--expires: %w", err)
 	}
 	wait := c.String("wait")
@@ -49,15 +47,23 @@ func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tok
 		return err
 	}
 	defer warnEarlierRules(ctx, c, node, made.Name, ruleToken)
+	return printToken(c, "created", made)
+}
+
+// printToken prints a new secret. That of a dry run is useless, and is left out.
+func printToken(c *cli.Context, verb string, made accounts.NewToken) error {
+	if dryRunOf(c) != nil {
+		return printChanged(c, client.Changed{Index: made.Index}, nil)
+	}
 	if c.Bool("json") {
 		return writeJSON(c, made)
 	}
 	printLine(c, "%s", made.Token)
 	until := "does not expire"
-	if t.lifetime > 0 {
+	if !made.Expires.IsZero() {
 		until = "expires " + made.Expires.Format(time.RFC3339)
 	}
-	printNotice(c, "created token %s with role %s, %s; it is not shown again", made.Name, made.Role, until)
+	printNotice(c, "%s token %s with role %s, %s; it is not shown again", verb, made.Name, made.Role, until)
 	return nil
 }
 
@@ -68,33 +74,8 @@ func formatToken(t *tokens.Token) string {
 	}
 	if t.Expired(time.Now()) {
 		until += " (expired)"
+	} else if t.PreviousExpires.After(time.Now()) {
+		until += " (old secret: " + t.PreviousExpires.Format(time.RFC3339) + ")"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s", t.Name, t.Role, t.Made.Format(time.RFC3339), until)
-}
-
-// maxTokenLifetime rejects typing errors; tokens without expiration need an explicit "never".
-const maxTokenLifetime = 100 * 365 * 24 * time.Hour
-
-// parseLifetime parses a duration, possibly in days. It returns 0 for "never".
-func parseLifetime(text string) (time.Duration, error) {
-	if text == "never" {
-		return 0, nil
-	}
-	var life time.Duration
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.Atoi(days)
-		if err != nil || n > int(maxTokenLifetime/(24*time.Hour)) {
-			return 0, fmt.Errorf("invalid number of days %q; for example 90d", text)
-		}
-		life = time.Duration(n) * 24 * time.Hour
-	} else {
-		var err error
-		if life, err = time.ParseDuration(text); err != nil {
-			return 0, fmt.Errorf("invalid duration %q; for example 90d, 12h, or never", text)
-		}
-	}
-	if life < time.Second || life > maxTokenLifetime {
-		return 0, fmt.Errorf("%q is not between one second and 100 years; for example 90d, or never", text)
-	}
-	return life, nil
 }

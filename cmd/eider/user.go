@@ -46,6 +46,9 @@ func inviteUser(
 		defer warnEarlierRules(ctx, c, node, made.Name, ruleUser)
 		made.Link = withBaseURL(made.Link, g.baseURL)
 		warnBlockedPort(c, made.Link)
+		if dryRunOf(c) != nil { // its link is useless
+			return printChanged(c, client.Changed{Index: made.Index}, nil)
+		}
 		if c.Bool("json") {
 			return writeJSON(c, made)
 		}

@@ -1,0 +1,78 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// A program at each node keeps replacing its own record, while its token is rotated.
+func TestWritesContinueThroughRotations(t *testing.T) {
+	t.Parallel()
+	c, admin := apiCluster(t)
+	run(t, c, "zone", "create", "rotation.test")
+	first := apiToken(t, c, "program", "rules")
+	run(t, c, "acl", "add", "--zone", "rotation.test", "--token", "program", "--allow", "update", "--own")
+	waitStatus := func(secret string, want int) {
+		for _, n := range c.Nodes {
+			must(t, eidertest.Until("the access is replicated", func() bool {
+				status, _, _ := apiClient{t, n, secret}.do("GET", "/eider/v1/zones/rotation.test.", "")
+				return status == want
+			}))
+		}
+	}
+	waitStatus(first, http.StatusOK)
+
+	var secret atomic.Pointer[string]
+	var writes atomic.Int64
+	var writers sync.WaitGroup
+	secret.Store(&first)
+	stop := func() {
+		secret.Store(nil)
+		writers.Wait()
+	}
+	defer stop()
+	for _, n := range c.Nodes {
+		writers.Add(1)
+		go func() {
+			defer writers.Done()
+			for s := secret.Load(); s != nil; s = secret.Load() {
+				body := fmt.Sprintf(`{"ops":[{"do":"set","name":"n%s.rotation.test.","type":"AAAA","ttl":60,"records":["2001:db8::%x"]}]}`,
+					n.ID, uint16(writes.Add(1)))
+				if status, response, _ := (apiClient{t, n, *s}).doWithRetry("POST", "/eider/v1/changes", body); status != http.StatusOK {
+					t.Errorf("node %s: %d %s", n.ID, status, response)
+				}
+			}
+		}()
+	}
+	waitWrites := func() {
+		target := writes.Load() + 15
+		must(t, eidertest.Until("further writes", func() bool { return writes.Load() >= target }))
+	}
+	waitWrites()
+	for _, n := range c.Nodes[:2] { // at least one is a follower
+		status, response, header := apiClient{t, n, admin}.doWithRetry("POST", "/eider/v1/tokens/program/rotate", "{}")
+		var rotated struct{ Token string }
+		if err := json.Unmarshal([]byte(response), &rotated); err != nil || status != http.StatusOK {
+			t.Fatalf("rotation: %d %s", status, response)
+		}
+		if header.Get("Eider-Warning") != "" { // a node lags
+			waitStatus(rotated.Token, http.StatusOK)
+		}
+		if n == c.Nodes[0] {
+			waitWrites() // with the old secret
+		}
+		secret.Store(&rotated.Token)
+		waitWrites()
+	}
+	last := *secret.Load()
+	stop()
+	run(t, c, "token", "remove", "program")
+	waitStatus(first, http.StatusUnauthorized)
+	waitStatus(last, http.StatusUnauthorized)
+}
