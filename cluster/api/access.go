@@ -86,7 +86,7 @@ func previewedRoute[In, Out any](
 type tokenBody struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
-	Life    string `json:"life"` // for example "2160h"; empty: never expires
+	Life    string `json:"life"` // for example "90d"; empty or "never": does not expire
 	WaitAll bool   `json:"wait_all"`
 }
 
@@ -96,9 +96,6 @@ func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (accounts.New
 
 func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	_, err := c.Backend.RemoveToken(ctx, c.R.PathValue("name"))
-	if err == nil {
-		c.WarnOwnedRecords(access.Client{Token: c.R.PathValue("name")})
-	}
 	return noBody{}, err
 }
 
@@ -118,9 +115,6 @@ func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUse
 
 func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	_, err := c.Backend.RemovePerson(ctx, c.R.PathValue("name"))
-	if err == nil {
-		c.WarnOwnedRecords(access.Client{Person: c.R.PathValue("name")})
-	}
 	return noBody{}, err
 }
 
@@ -177,10 +171,7 @@ func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) 
 	if err != nil {
 		return noBody{}, err
 	}
-	if err = c.Backend.RemoveKey(ctx, c.Caller, name); err == nil {
-		c.WarnOwnedRecords(access.Client{Key: name})
-	}
-	return noBody{}, err
+	return noBody{}, c.Backend.RemoveKey(ctx, c.Caller, name)
 }
 
 // rrsetPermissions lists who can change an RRset.

@@ -65,6 +65,16 @@ func claimComments(set *record.RRset, claims record.Claims) (texts []string) {
 	return texts
 }
 
+// CountOwned returns the number of records of an owner in all zones.
+func CountOwned(view Reader, id record.OwnerID) (records int) {
+	for z := range view.Zones() {
+		for set := range Claims(view, z.Apex, "") {
+			records += len(set.Claims.OwnedBy(id))
+		}
+	}
+	return records
+}
+
 // markOf returns a claim as a zonefile.Mark without data.
 func markOf(c record.Claim) string {
 	text := DescribeClaim(c.Owner, LeaseEnd(c))

@@ -8,7 +8,6 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // The commands for keys, access rules, tokens, users and sessions. The arguments of clientCommand
@@ -166,7 +165,7 @@ func tokenCommands() *cli.Command {
 			helpText("Nodes reject the token as soon as they have applied the change. "+
 				"Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.",
 				"eider token remove external-dns"),
-			requestFlags(), oneArg("the NAME of a token"), runRemoval((*client.Client).RemoveToken, ruleToken, record.OwnerToken)))
+			requestFlags(), oneArg("the NAME of a token"), removeToken))
 }
 
 func userCommands() *cli.Command {
@@ -205,7 +204,7 @@ func userCommands() *cli.Command {
 			helpText("Nodes end the user's sessions as soon as they have applied the change. "+
 				"Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.",
 				"eider user remove alice"),
-			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemoveUser, ruleUser, record.OwnerUser)))
+			requestFlags(), oneArg("the NAME of a user"), removeUser))
 }
 
 func sessionCommands() *cli.Command {

@@ -304,7 +304,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/advice": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload",
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
-		"zonefile",
+		"store/slots", "zonefile",
 	},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",

@@ -3,15 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -159,27 +156,4 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 	}
 	printLine(c, "%s index=%d records=%d%s", total.Status, total.Index, total.Records, formatChangeNumber(total.Change))
 	return nil
-}
-
-// removeKey removes a TSIG key, and warns of the records that it owns.
-func removeKey(ctx context.Context, c *cli.Context, node *client.Client, name record.Name) error {
-	if err := runChange((*client.Client).RemoveKey)(ctx, c, node, name); err != nil {
-		return err
-	}
-	warnOwnedRecords(ctx, c, node, access.Client{Key: name}.OwnerID())
-	return nil
-}
-
-// warnOwnedRecords warns of the records of a removed identity. It ignores errors, since the removal
-// has succeeded.
-func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, id record.OwnerID) {
-	counts, _ := node.Owners(ctx, "")
-	records := ownedRecords(counts, id)
-	kind, _, _ := strings.Cut(string(id), ":")
-	if records > 0 {
-		printWarning(c, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
-			"unless you are replacing the %s, release them with `%s`",
-			id, operator.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
-			suggest.Command("eider owner release --from=%v", id))
-	}
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/nameserver/access"
 )
 
 // invitation describes a user who will receive a link to set a password.
@@ -43,7 +45,10 @@ func inviteUser(
 		if err != nil {
 			return err
 		}
-		defer warnEarlierRules(ctx, c, node, made.Name, ruleUser)
+		if g.role != "" { // not a reset
+			who := access.Client{Person: made.Name}
+			defer warnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedIdentity(ctx, s, who, made.Role) })
+		}
 		made.Link = withBaseURL(made.Link, g.baseURL)
 		warnBlockedPort(c, made.Link)
 		if dryRunOf(c) != nil { // its link is useless

@@ -4,15 +4,13 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 )
 
 func setRoleCommand() *cli.Command {
@@ -44,12 +42,6 @@ func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user 
 	if err != nil {
 		return err
 	}
-	isForUser := func(r *access.Rule) bool { return r.Person == user.Name }
-	if user.Role != tokens.Rules {
-		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), "", isForUser)
-	} else if rules, err := node.Rules(ctx); err == nil && !slices.ContainsFunc(rules, func(r access.Rule) bool { return isForUser(&r) }) {
-		printWarning(c, "%s has no access rules and sees no zones; add one: %s",
-			user.Name, suggest.Command("eider acl add --user=%v --zone ZONE --allow update", user.Name))
-	}
+	warnForOlderNode(ctx, c, node, func(s advice.State) { advice.ChangedRole(ctx, s, user.Name, user.Role) })
 	return nil
 }

@@ -1,5 +1,5 @@
-// Package advice finds the warnings about changes of zones, their settings, access rules and keys, and
-// reports them with operator.Warn. It refuses nothing.
+// Package advice finds the warnings about changes of zones, their settings, access rules, keys, tokens
+// and users, and reports them with operator.Warn. It refuses nothing.
 //
 // A node calls it in its write path, for all interfaces and for dry runs. The CLI calls it only in
 // place of a node of an older release.
@@ -22,6 +22,7 @@ import (
 type State interface {
 	Rules() []*access.Rule
 	Tokens() []tokens.Token
+	OwnedRecords(id record.OwnerID) int
 	HasKey(name record.Name) bool
 	HasRealm(realm string) bool // of a keytab
 	Level() uint16              // feature level; 0 if it is unknown

@@ -17,7 +17,7 @@ func Concerns(c *record.Change) bool {
 		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
 			return true
 		default:
-			return isRuleOp(&op)
+			return isRuleOp(&op) || isIdentityOp(&op)
 		}
 	})
 }
@@ -30,6 +30,7 @@ func isRuleOp(op *record.Op) bool {
 type Change struct {
 	ops         []record.Op
 	rules       []ruleChange
+	identities  []identityChange
 	secondaries []record.Name // primary zones with records that get primaries
 }
 
@@ -41,6 +42,8 @@ func Before(view *store.View, c *record.Change) *Change {
 	out := &Change{ops: c.Ops}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
+		case isIdentityOp(op):
+			out.identities = append(out.identities, newIdentityChange(view, op))
 		case isRuleOp(op):
 			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
 		case op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) > 0:
@@ -78,6 +81,9 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 		if op := &c.ops[i]; op.Kind == record.OpZoneDelete && op.Owner != record.Root {
 			warnRemainingDelegation(ctx, s.View, op.Owner)
 		}
+	}
+	for _, identity := range c.identities {
+		identity.warn(ctx, s)
 	}
 	for _, r := range c.rules {
 		switch {

@@ -42,6 +42,16 @@ func (o *olderNode) Tokens() []tokens.Token {
 	return list
 }
 
+func (o *olderNode) OwnedRecords(id record.OwnerID) (records int) {
+	counts, _ := o.node.Owners(o.ctx, "")
+	for _, count := range counts {
+		if count.Owner == id {
+			records += count.Records
+		}
+	}
+	return records
+}
+
 func (o *olderNode) HasKey(name record.Name) bool {
 	keys, err := o.node.Keys(o.ctx)
 	return err != nil || slices.ContainsFunc(keys, func(k access.KeyInfo) bool { return strings.EqualFold(k.Name, name.String()) })

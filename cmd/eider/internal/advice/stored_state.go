@@ -31,6 +31,9 @@ func (s Stored) Tokens() []tokens.Token {
 	return list
 }
 
+// OwnedRecords implements State.
+func (s Stored) OwnedRecords(id record.OwnerID) int { return operator.CountOwned(s.View, id) }
+
 // HasKey implements State.
 func (s Stored) HasKey(name record.Name) bool { return access.HasKey(s.View, name) }
 

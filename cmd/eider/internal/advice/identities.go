@@ -1,0 +1,120 @@
+package advice
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// AddedIdentity warns of access rules that named a token or user before it was created. It does not
+// suggest removing them, since a replaced token needs them.
+func AddedIdentity(ctx context.Context, s State, who access.Client, role tokens.Role) {
+	effect := "will apply to it"
+	if role != tokens.Rules {
+		effect = "will not limit the role " + string(role)
+	}
+	warnRulesOf(ctx, s, who, "already existed and "+effect+"; `eider acl list` shows them")
+}
+
+// RemovedIdentity warns of the access rules and records that a removed key, token or user leaves to a
+// later one of that name.
+func RemovedIdentity(ctx context.Context, s State, who access.Client) {
+	if who.Key == "" { // a key with rules cannot be removed
+		warnRulesOf(ctx, s, who, "will remain and would apply to a new one of that name; "+
+			"keep them if you are replacing it, otherwise remove them with `eider acl remove NUMBER`")
+	}
+	id := who.OwnerID()
+	kind, _, _ := strings.Cut(string(id), ":")
+	if records := s.OwnedRecords(id); records > 0 {
+		warnf(ctx, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
+			"unless you are replacing the %s, release them with `%s`",
+			id, operator.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
+			suggest.Command("eider owner release --from=%v", id))
+	}
+}
+
+// ChangedRole warns if the new role of a user ignores the user's access rules, or lacks them.
+func ChangedRole(ctx context.Context, s State, user string, role tokens.Role) {
+	who := access.Client{Person: user}
+	if role != tokens.Rules {
+		warnRulesOf(ctx, s, who,
+			"will have no effect with the role "+string(role)+"; `eider acl list` shows them, `eider acl remove NUMBER` removes one")
+	} else if len(rulesOf(s, who)) == 0 {
+		warnf(ctx, "%s has no access rules and sees no zones; add one: %s",
+			user, suggest.Command("eider acl add --user=%v --zone ZONE --allow update", user))
+	}
+}
+
+// rulesOf returns the IDs of the access rules that name a token or user.
+func rulesOf(s State, who access.Client) (ids []string) {
+	for _, r := range s.Rules() {
+		if r.Token == who.Token && r.Person == who.Person {
+			ids = append(ids, strconv.Itoa(r.ID))
+		}
+	}
+	return ids
+}
+
+func warnRulesOf(ctx context.Context, s State, who access.Client, outcome string) {
+	if ids := rulesOf(s, who); len(ids) > 0 {
+		warnf(ctx, "%s for %s %s: %s", operator.Count(len(ids), "access rule"), who.Token+who.Person, outcome, listSome(ids))
+	}
+}
+
+// identityChange is the slot of a key, token or user before and after a change.
+type identityChange struct {
+	list    record.Setting // its first slot
+	was, is struct {
+		Name string // empty: the slot is free
+		Role tokens.Role
+	}
+}
+
+func isIdentityOp(op *record.Op) bool {
+	if op.Kind != record.OpSetting {
+		return false
+	}
+	list := slots.KindOf(op.Type)
+	return list != nil && slices.Contains([]record.Setting{record.SettingKeys, record.SettingToken, record.SettingUser}, list.First)
+}
+
+func newIdentityChange(before slots.Reader, op *record.Op) identityChange {
+	c := identityChange{list: slots.KindOf(op.Type).First}
+	_ = json.Unmarshal(before.Setting(op.Type), &c.was) // fails for a free slot
+	_ = json.Unmarshal(slices.Concat(op.Data...), &c.is)
+	return c
+}
+
+func (c identityChange) warn(ctx context.Context, s State) {
+	switch {
+	case c.was == c.is:
+	case c.is.Name == "":
+		RemovedIdentity(ctx, s, c.client(c.was.Name))
+	case c.list == record.SettingKeys:
+	case c.was.Name != c.is.Name:
+		AddedIdentity(ctx, s, c.client(c.is.Name), c.is.Role)
+	case c.list == record.SettingUser:
+		ChangedRole(ctx, s, c.is.Name, c.is.Role)
+	}
+}
+
+func (c identityChange) client(name string) access.Client {
+	switch c.list {
+	case record.SettingToken:
+		return access.Client{Token: name}
+	case record.SettingUser:
+		return access.Client{Person: name}
+	default:
+		key, _ := record.ParseName(name) // validated when the key was added
+		return access.Client{Key: key}
+	}
+}
