@@ -62,6 +62,9 @@ func NewFallback(zones iter.Seq[record.Zone]) Fallback { return view.NewFallback
 // Diff is the effect of one change on a zone.
 type Diff = journal.Diff
 
+// Event is the effect of one change on a setting.
+type Event = journal.Event
+
 // AttributeDiff is the effect of one change on the attributes of an RRset.
 type AttributeDiff = journal.AttributeDiff
 

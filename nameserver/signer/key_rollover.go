@@ -18,7 +18,7 @@ import (
 
 const (
 	// stepAuthor is the author of the changes that the signer proposes itself.
-	stepAuthor = "signer"
+	stepAuthor = record.SignerAuthor
 	// proposeTimeout is the timeout of a proposal, long enough for an election.
 	proposeTimeout = 30 * time.Second
 	// unusedKeyRetention is how long the signer keeps a key after resolvers stopped needing it.

@@ -69,7 +69,7 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 		res = b.result(refuse(record.ReasonInternal, panicked))
 	} else {
 		firstDiff := b.counters.NextDiff
-		res = b.applyChange(&c)
+		res = b.applyRecorded(&c)
 		res.Change = b.changeNumber(firstDiff)
 	}
 	if res.Cause != record.CauseSigning {

@@ -113,12 +113,14 @@ type SettingsVersion struct {
 
 // formatOf returns the file version that is needed after an entry with an encoded change: 2 has
 // settings of zones and authors in the journal, 3 has retained versions, 4 has POOL and ALIAS,
-// 6 has attributions in fields.
+// 6 has attributions in fields, 7 has events.
 func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
 
 // formatAt is formatOf for a feature level.
 func formatAt(level uint16) byte {
 	switch {
+	case level >= record.EventLevel:
+		return file.FormatEvents
 	case level >= level7:
 		return file.FormatAttributed
 	case level >= level5:

@@ -42,6 +42,11 @@ func Check(key, val []byte) error {
 		if key[1] != layout.ContextByName {
 			ok = len(val) > 1 && val[0] == layout.Context
 		}
+	case space == layout.Event:
+		_, ok = journal.DecodeEvent(val)
+		if len(key) != layout.EventKeyLen {
+			ok = len(key) <= 2 && len(val) == 8
+		}
 	case space == layout.Lease:
 		_, _, _, _, ok = layout.SplitLease(key)
 		ok = ok && record.Name(val).Valid()

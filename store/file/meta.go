@@ -30,6 +30,7 @@ const (
 	FormatMade       = 4 // adds POOL, ALIAS and observations
 	FormatClaims     = 5 // adds owners and leases
 	FormatAttributed = 6 // adds attributions in fields to journals and retained versions
+	FormatEvents     = 7 // adds the history of settings
 )
 
 var errNoMeta = fmt.Errorf("%w: it is not a store file, or its creation was interrupted", ErrDamaged)
@@ -79,8 +80,8 @@ func (m *fileMeta) append(dst []byte) []byte {
 }
 
 func decodeFileMeta(v []byte) (m fileMeta, err error) {
-	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatAttributed) {
-		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatAttributed)
+	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatEvents) {
+		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatEvents)
 	}
 	if len(v) < fileMetaHeader {
 		return m, fmt.Errorf("%w: its meta value is %d bytes long", ErrDamaged, len(v))

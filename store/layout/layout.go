@@ -20,6 +20,7 @@ const (
 	ZoneSetting = 'e' // apex, 0x00, number -> value (zone_setting.go)
 	Conflict    = 'f' // hash of the writer, name, 0x00, type -> record.Conflict (conflicts.go)
 	Context     = 'g' // security contexts of GSS-TSIG, and their indexes (security_context.go)
+	Event       = 'h' // class, sequence -> journal.Event (events.go)
 	Journal     = 'j' // zone id, sequence -> journal.Diff; zone id alone -> journal.Head
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
 	Load        = 'l' // load id -> codec.Load

@@ -38,6 +38,8 @@ var features = []struct {
 	{version8, "the number for `eider undo` in the result of a change (change=)"},
 	{version8, "restores that keep the signatures of zones with POOL, ALIAS or views"},
 	{version8, "key rollovers that remember a step of the clocks across restarts"},
+	{version8, "the history of settings, access and members (changes --all)"},
+	{version8, "new secrets for tokens (token rotate)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -1,0 +1,125 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// maxEventBytes is the maximum size of the events of one class: about 15,000 with short reasons.
+const maxEventBytes = 2 << 20
+
+// watchedSetting is a setting that the current change writes, with its previous value.
+type watchedSetting struct {
+	op     *record.Op
+	form   *eventForm
+	before []byte
+}
+
+// applyRecorded applies a change, and adds an event to the history for each setting that it alters.
+func (b *batchState) applyRecorded(c *record.Change) record.Result {
+	watched := b.watchSettings(c)
+	res := b.applyChange(c)
+	if len(watched) == 0 || res.Status != record.OK {
+		return res
+	}
+	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
+	})
+	for _, w := range watched {
+		isFounding := w.form == &membersForm && w.before == nil
+		if isFounding || isFromCatalog && w.form == &zoneForm {
+			continue
+		}
+		e := journal.Event{
+			Index: b.index, Time: b.time, Zone: w.op.Owner, Setting: w.op.Type,
+			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
+		}
+		w.form.setValues(&e, w.before, b.watchedValue(w.op))
+		if e.Before != e.After || e.NewSecret {
+			b.addEvent(w.form.class, &e)
+		}
+	}
+	return res
+}
+
+// watchSettings returns the recorded settings that c writes, each once. It allocates nothing for a
+// change of records.
+func (b *batchState) watchSettings(c *record.Change) (watched []watchedSetting) {
+	if b.level < record.EventLevel {
+		return nil
+	}
+	var seen map[string]bool
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		form := eventFormOf(op, c.By)
+		if form == nil {
+			continue
+		}
+		if seen == nil {
+			seen = map[string]bool{}
+		}
+		if key := string(watchedKey(op)); !seen[key] {
+			seen[key] = true
+			watched = append(watched, watchedSetting{op, form, b.watchedValue(op)})
+		}
+	}
+	return watched
+}
+
+func watchedKey(op *record.Op) []byte {
+	if op.Kind == record.OpZoneSetting {
+		return codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
+	}
+	return codec.AppendSettingKey(nil, op.Type)
+}
+
+// watchedValue returns a copy of the current value of the setting of op. For the table of members,
+// it returns the JSON in all parts.
+func (b *batchState) watchedValue(op *record.Op) []byte {
+	value, ok := b.tree.Get(watchedKey(op))
+	if !ok {
+		return nil
+	}
+	value = bytes.Clone(value)
+	if op.Kind != record.OpSetting || op.Type != record.SettingMembers {
+		return value
+	}
+	for i := record.Setting(1); i < record.MaxMemberParts; i++ {
+		part, _ := b.tree.Get(codec.AppendSettingKey(nil, record.SettingMembers+i))
+		value = append(value, part...)
+	}
+	const headerSize = 10 // see cluster/member_table.go
+	return value[min(headerSize, len(value)):]
+}
+
+// addEvent stores an event, and removes the oldest ones of its class beyond maxEventBytes.
+func (b *batchState) addEvent(class byte, e *journal.Event) {
+	val, prefix := e.Append(nil), []byte{layout.Event, class}
+	b.tree.Put(layout.EventKey(class, b.addToNumber([]byte{layout.Event}, 1)), val)
+	for size := b.addToNumber(prefix, len(val)); size > maxEventBytes; {
+		var oldest tree.Cursor
+		if !oldest.Seek(b.tree.Root, layout.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
+			return
+		}
+		freed := len(oldest.Val())
+		b.tree.Delete(oldest.AppendKey(nil))
+		size = b.addToNumber(prefix, -freed)
+	}
+}
+
+// addToNumber adds delta to the number under a key, and returns the sum.
+func (b *batchState) addToNumber(key []byte, delta int) uint64 {
+	sum := uint64(delta)
+	if val, ok := b.tree.Get(key); ok {
+		sum += binary.BigEndian.Uint64(val)
+	}
+	b.tree.Put(key, binary.BigEndian.AppendUint64(nil, sum))
+	return sum
+}
