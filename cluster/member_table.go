@@ -211,6 +211,9 @@ func (n *Node) changeTable(ctx context.Context, f func(*memberTable) error) erro
 	var planned error
 	_, err := record.Edit(ctx, "the table of members", n.Propose, nil, func() (c record.Change, err error) {
 		c, planned = n.planTable(f)
+		if n.ClusterLevel() >= record.EventLevel {
+			c.By, c.Reason = memberAuthor(ctx)
+		}
 		return c, planned
 	})
 	if err != nil && planned == nil {

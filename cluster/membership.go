@@ -23,6 +23,10 @@ type MemberOp struct {
 	By   string        `json:"by,omitempty"`   // MemberJoin only: the node that ID replaces
 	Vote bool          `json:"vote,omitempty"` // MemberJoin only: whether the node may become a voter
 	For  time.Duration `json:"for,omitempty"`  // MemberCleanup only; 0: disabled
+
+	// For the history; ChangeMembers takes them from WithMemberAuthor.
+	Author string `json:"author,omitempty"`
+	Reason string `json:"reason,omitempty"`
 }
 
 // MemberKind is the operation of a MemberOp.
@@ -103,6 +107,7 @@ func (n *Node) ChangeMembers(ctx context.Context, op MemberOp) (uint64, error) {
 			return 0, fmt.Errorf("the upgrade can only be finished when every node runs its release%s", older)
 		}
 	}
+	op.Author, op.Reason = memberAuthor(ctx)
 	result, err := n.requestMemberOp(ctx, op)
 	return result.Index, err
 }
@@ -198,7 +203,7 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op MemberOp
 		list := m.list()
 		return memberResult{Members: &list}
 	}
-	index, err := m.execute(ctx, r, op)
+	index, err := m.execute(WithMemberAuthor(ctx, op.Author, op.Reason), r, op)
 	if err != nil {
 		retry := errors.Is(err, errRetry) || errors.Is(err, ErrNoLeader) || errors.Is(err, raft.ErrNotLeader) ||
 			errors.Is(err, raft.ErrLeadershipLost)

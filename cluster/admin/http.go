@@ -89,7 +89,7 @@ func (s *Server) admitRequest(next http.Handler) http.Handler {
 		s.running.Add(1)
 		s.mu.Unlock()
 		defer s.running.Done()
-		ctx, cancel := context.WithCancel(r.Context())
+		ctx, cancel := context.WithCancel(withReason(r.Context(), r.Header.Get(client.ReasonHeader)))
 		defer cancel()
 		defer context.AfterFunc(s.ctx, cancel)()
 		setDeadline(http.NewResponseController(w).SetWriteDeadline, writeTimeout)

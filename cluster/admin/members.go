@@ -52,7 +52,7 @@ func (s *Server) ActOnMembers(
 	if s.members == nil {
 		return result, errNoMembers
 	}
-	ctx = operator.WithCaller(ctx, caller)
+	ctx = cluster.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
 	id := q.Get("id")
 	if operation == "leave" || operation == "remove" {
 		status, leaving := s.Cluster(ctx), id

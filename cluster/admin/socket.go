@@ -272,6 +272,9 @@ func (s *Server) serveConnLines(c *adminConn) {
 	ctx, serve := operator.WithCaller(s.ctx, c.caller), false
 	target, err := s.selectConsole(c)
 	if err == nil {
+		ctx, err = readReasonLine(ctx, c)
+	}
+	if err == nil {
 		ctx, serve, err = s.readRequestLine(ctx, c)
 	}
 	if serve {

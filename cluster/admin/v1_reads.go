@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
@@ -56,7 +57,7 @@ func (s *Server) getChanges(r *request, view operator.Reader) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := history.List(view, f)
+	entries, err := timeline.List(view, f, r.caller().Role)
 	if err != nil {
 		return nil, withStatus(http.StatusNotFound, err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/api/web"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -159,6 +160,7 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		caller, err := signin.Authorize(s.env, req, &r.Route)
+		caller.Reason = operator.UserReason(req.Header.Get(client.ReasonHeader))
 		if err == nil {
 			err = powerdns.CheckServerID(req)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,6 +28,7 @@ var changesParameters = []endpoint.Parameter{
 	{"by", "only changes whose author or owner contains this text"},
 	{"diff", "1: include all removed and added records"},
 	{"brief", "1: include them only for changes of up to four records"},
+	{"all", "1: include the changes of settings, access and members that the role may see, as entries with `event`"},
 }
 
 // maxBriefRecords is the number of records up to which the parameter brief includes those of a change.
@@ -78,7 +80,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 		return err
 	}
 	defer view.Close()
-	all, err := history.List(view, f)
+	all, err := timeline.List(view, f, c.Caller.Role)
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}

@@ -260,8 +260,8 @@ func (l *Log) logger(ctx context.Context, level *slog.Level) *slog.Logger {
 // node.
 func (l *Log) callerAttrs(ctx context.Context, author string) []slog.Attr {
 	c := operator.CallerOf(ctx)
-	if author == "" {
-		author = c.Who
+	if author == "" && c.Who != "" {
+		author = record.JoinReasons(c.Who, c.Reason)
 	}
 	if author == "" {
 		author = "node " + l.node

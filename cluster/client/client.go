@@ -126,12 +126,16 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 	return secured, nil
 }
 
-// RoundTrip adds the token to a request and sends it.
+// RoundTrip adds the token and the reason to a request and sends it.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	c = c.node()
 	if c.token != "" {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	if reason := c.reasonFor(r.Context()); reason != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set(ReasonHeader, reason)
 	}
 	return c.transport.RoundTrip(r)
 }
@@ -167,6 +171,9 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 	}
 	if err == nil && c.sandbox != "" {
 		err = sendSetupLine(conn, SandboxLine+c.sandbox)
+	}
+	if err == nil {
+		err = node.sendReason(ctx, conn)
 	}
 	if err != nil {
 		conn.Close()

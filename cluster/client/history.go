@@ -38,6 +38,9 @@ func filterQuery(f history.Filter) url.Values {
 	if f.Limit > 0 {
 		q.Set("limit", strconv.FormatUint(uint64(f.Limit), 10))
 	}
+	if f.All {
+		q.Set("all", "1")
+	}
 	if f.Diff {
 		q.Set("diff", "1")
 	}
@@ -66,6 +69,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 			return f, fmt.Errorf("type: unknown record type %q; for example MX", operator.Truncate(text))
 		}
 	}
+	f.All = q.Get("all") == "1" || q.Get("all") == "true"
 	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1" || q.Get("diff") == "true"
 	return f, nil
 }

@@ -62,7 +62,8 @@ var (
 		withConsistencyParams(parameter{"since", "only changes since this time"},
 			parameter{"until", "only changes before this time"}, zoneParam, parameter{"name", "only changes of this name"},
 			parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"},
-			parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"}))
+			parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"},
+			parameter{"all", "1: include changes of settings, access and members"}))
 	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first",
 		withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"},
 			parameter{"dnssec", "1: include changes made by signing"}))

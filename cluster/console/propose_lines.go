@@ -122,6 +122,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 				continue
 			}
 		}
+		change.Reason = operator.CallerOf(ctx).Reason
 		if tooLarge := change.Fits(); tooLarge != nil { // it must not cause the others to fail
 			group.respond(formatError(tooLarge))
 			continue

@@ -40,6 +40,8 @@ type ChangeEntry struct {
 
 	Warnings []string `json:"warnings,omitempty"` // for previews: new warnings of `eider zone check`
 
+	Event *Event `json:"event,omitempty"` // only with all=1: the entry is not about records, and may have no zone
+
 	undo *record.Attribution // the source of By and Reason if the change may be an undo, for Visibility
 }
 

@@ -22,6 +22,7 @@ type Filter struct {
 	Diff  bool        // include all records
 
 	Before uint64 // changes of log entries before this index; 0: all
+	All    bool   // include events (Timeline)
 }
 
 // inZone reports whether a zone is f.Zone, and its changes may affect f.Name.
@@ -30,8 +31,8 @@ func (f *Filter) inZone(apex record.Name) bool {
 }
 
 // isTooLate reports whether f.Before or f.Until excludes a change.
-func (f *Filter) isTooLate(entry *store.JournalEntry) bool {
-	return f.Before > 0 && entry.Index >= f.Before || !f.Until.IsZero() && !time.Unix(0, entry.Time).Before(f.Until)
+func (f *Filter) isTooLate(index uint64, at int64) bool {
+	return f.Before > 0 && index >= f.Before || !f.Until.IsZero() && !time.Unix(0, at).Before(f.Until)
 }
 
 // matchesAuthor reports whether the attribution of a change contains f.By.
@@ -84,7 +85,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 				}
 				continue
 			}
-			if f.isTooLate(&entry) || !f.inZone(entry.Zone) || !f.matchesAuthor(&entry.Attribution) {
+			if f.isTooLate(entry.Index, entry.Time) || !f.inZone(entry.Zone) || !f.matchesAuthor(&entry.Attribution) {
 				continue
 			}
 			d, ok := entry.Diff()

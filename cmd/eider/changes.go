@@ -19,8 +19,11 @@ func changesCommand() *cli.Command {
 		helpText("Newest first. Columns: time, index, zone, serials, number of the change for `eider undo`, "+
 			"user, number of removed (-) and added (+) records,\n"+
 			"number of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\n"+
-			"The changes come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
+			"--all adds zone settings, DNSSEC operations, views, templates, members and, for administrators, access rules\n"+
+			"and credentials, with the values before and after. These cannot be undone.\n"+
+			"The changes of records come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
 			"eider changes",
+			"eider changes --all --zone example.com",
 			"eider changes --since 24h --by alice",
 			"eider changes --name www.example.com --since 7d",
 			"eider changes --since 2026-12-20 --zone example.com --diff"),
@@ -35,13 +38,28 @@ func changesCommand() *cli.Command {
 				Value: defaultHistoryLimit,
 				Usage: "number `N` of changes to show; 0 for all, the default with --since",
 			},
+			boolFlag("all", "include changes of settings, access and members"),
 			boolFlag("diff", "show the removed and added records"), jsonFlag()),
 		parseChangeFilter, listChanges)
 }
 
 func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) error {
-	return printStream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
-		func(w io.Writer, e history.ChangeEntry) error { return printZoneChange(c, w, e, true) })
+	err := printStream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
+		func(w io.Writer, e history.ChangeEntry) error {
+			if e.Event == nil {
+				return printZoneChange(c, w, e, true)
+			}
+			_, err := fmt.Fprintln(w, formatEvent(&e))
+			return err
+		})
+	switch {
+	case err != nil:
+	case f.All:
+		warnNoEvents(ctx, c, node)
+	case isTerminal(unescaped(c.App.Writer)) && !c.Bool("json"):
+		hintAtEvents(ctx, c, node, f)
+	}
+	return err
 }
 
 // parseTime parses an age before now, or a date.
@@ -70,6 +88,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 		return f, err
 	}
 	f = history.Filter{By: c.String("by"), Limit: uint32(min(c.Uint("limit"), 1<<31)), Diff: c.Bool("diff") || c.Bool("json")}
+	f.All = c.Bool("all")
 	if f.Zone, err = nameFlag(c, "zone"); err != nil {
 		return f, err
 	}

@@ -22,6 +22,7 @@ var readingCommands = []string{
 // printTargetNotices prints what the command line does not show about a connection. node is nil if
 // the connection has failed.
 func printTargetNotices(c *cli.Context, t *target, node *client.Client) {
+	warnIgnoredReason(c, node)
 	if node != nil && t.context != nil && t.context.isImplicit && !slices.Contains(readingCommands, commandName(c)) {
 		printNoticeOnce(c, "using context "+t.context.name)
 	}

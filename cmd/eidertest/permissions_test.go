@@ -47,6 +47,7 @@ func TestRoutePermissions(t *testing.T) {
 		{"zone", "create", "gone-" + secretWord + ".test"},
 		{"zone", "delete", "gone-" + secretWord + ".test"},
 		{"record", "add", "www.zone.test", "A", "192.0.2.1"},
+		{"zone", "set", "zone.test", "serial=unixtime", "--reason", secretWord},
 	} {
 		run(t, c, append(args, "-n", "0")...)
 	}
@@ -61,14 +62,21 @@ func TestRoutePermissions(t *testing.T) {
 	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update",
 		"--owner", "www.zone.test", "--type", "A", "-n", "0")
 
+	for _, path := range []string{"/eider/v1/changes?all=1", "/eider/v1/zones/zone.test/history?all=1"} {
+		_, text := reader.do(n, "GET", path, "")
+		if !strings.Contains(text, `"kind":"setting"`) || strings.Contains(text, "robot") || strings.Contains(text, "carol") {
+			t.Errorf("%s: the role read must see settings, but nothing about access: %s", path, text)
+		}
+	}
+
 	query := map[string]string{ // required query parameters by route
 		"/api/v1/servers/{server}/search-data": "?q=*&max=1000",
 		"/eider/v1/zones/{zone}/diff":          "?from=1",
 		"/eider/v1/zones/{zone}/rollback":      "?serial=1",
 		"/eider/v1/lookup":                     "?name=www.{zone}.&type=TXT",
 		"/eider/v1/may":                        "?name=www.{zone}.&type=A",
-		"/eider/v1/changes":                    "?diff=1",
-		"/eider/v1/zones/{zone}/history":       "?diff=1",
+		"/eider/v1/changes":                    "?diff=1&all=1",
+		"/eider/v1/zones/{zone}/history":       "?diff=1&all=1",
 	}
 	body := map[string]string{
 		"POST /eider/v1/changes": `{"ops":[{"do":"replace","name":"www.{zone}.","type":"A",` +

@@ -3,41 +3,31 @@ package endpoint
 import (
 	"fmt"
 	"net/http"
-	"strings"
-	"unicode"
 	"unicode/utf8"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxReason is the maximum length in bytes of the reason that a user gives for a change.
-const maxReason = 1000
-
 // Reason returns the reason to store with a change: its own, followed by the header Eider-Reason,
 // on one line. If the history cannot keep the whole text, it adds a warning to the response.
 func (c *Call) Reason(change record.Change) (string, error) {
-	header := c.R.Header.Get("Eider-Reason")
+	header := c.R.Header.Get(client.ReasonHeader)
 	if !utf8.ValidString(header) {
 		return "", Errorf(http.StatusBadRequest, "Eider-Reason: the text is not valid UTF-8; convert it, or send only ASCII")
 	}
-	reason := strings.Map(controlToSpace, record.JoinReasons(change.Reason, header))
-	if len(reason) > maxReason {
-		c.SetWarning(fmt.Sprintf("the reason has %d bytes; the history keeps only the first %d", len(reason), maxReason))
+	c.Caller.Reason = "" // the result includes the header
+	reason := record.JoinReasons(change.Reason, header)
+	if len(reason) > operator.MaxUserReason {
+		c.SetWarning(fmt.Sprintf("the reason has %d bytes; the history keeps only the first %d", len(reason), operator.MaxUserReason))
 	}
-	change.Reason = record.Shorten(reason, maxReason)
+	change.Reason = operator.UserReason(reason)
 	if reason != "" && !c.keepsReason(change) {
 		c.SetWarning("until the upgrade is finished, the history shortens long reasons, and escapes keywords and letters outside ASCII")
 	}
 	return change.Reason, nil
-}
-
-func controlToSpace(r rune) rune {
-	if unicode.IsControl(r) {
-		return ' '
-	}
-	return r
 }
 
 // keepsReason reports whether the feature level lets the history store the reason of a change as it

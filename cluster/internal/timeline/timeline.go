@@ -1,0 +1,110 @@
+// Package timeline describes the recorded changes of settings, access and members, and decides who
+// may see them. The state machine has already removed their secrets.
+package timeline
+
+import (
+	"cmp"
+	"encoding/json"
+	"iter"
+	"strconv"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// kind defines how the events of a list or a setting appear.
+type kind struct {
+	name     string
+	isPublic bool // the role "read" may see it
+	describe func(value []byte) (name, text string)
+}
+
+// kinds is indexed by the first setting of a list.
+var kinds = map[record.Setting]kind{
+	record.SettingRules:      {"rule", false, describeRule},
+	record.SettingKeys:       {"key", false, fieldsNamedBy("name")},
+	record.SettingKeytab:     {"keytab", false, fieldsNamedBy("principal")},
+	record.SettingToken:      {"token", false, fieldsNamedBy("name")},
+	record.SettingUser:       {"user", false, fieldsNamedBy("name")},
+	record.SettingRevocation: {"revocation", false, fieldsNamedBy("operator")},
+	record.SettingView:       {"view", true, describeView},
+	record.SettingTemplate:   {"template", true, fieldsNamedBy("name")},
+	record.SettingMap:        {"geoip", true, fieldsNamedBy("")},
+	record.SettingMembers:    {"members", true, describeMembers},
+}
+
+// List returns the changes that match a filter, with the events that a role may see.
+func List(view history.View, f history.Filter, role tokens.Role) (iter.Seq[history.ChangeEntry], error) {
+	return history.Timeline(view, f, func(e *store.Event) *history.Event {
+		k, known := kindOf(e)
+		isVisible := role == tokens.Admin || role == tokens.Read && k.isPublic
+		if !known || !isVisible || !concerns(e, f.Zone) {
+			return nil
+		}
+		return k.event(e)
+	})
+}
+
+func kindOf(e *store.Event) (k kind, known bool) {
+	switch {
+	case e.Zone == "":
+		k, known = kinds[firstSetting(e)]
+		return k, known
+	case e.Setting == record.ZoneSigning:
+		return kind{"dnssec", true, func(value []byte) (string, string) { return "keys", signer.DescribeState(value) }}, true
+	}
+	return kind{"setting", true, func(value []byte) (string, string) {
+		return zoneconfig.SettingKey(e.Setting), zoneconfig.FormatSetting(e.Setting, value)
+	}}, true
+}
+
+// firstSetting returns the first setting of the list that e has changed, or else its own setting.
+func firstSetting(e *store.Event) record.Setting {
+	if list := slots.KindOf(e.Setting); list != nil {
+		return list.First
+	}
+	return e.Setting
+}
+
+// concerns reports whether e has changed a setting or an access rule of a zone, or apex is empty.
+func concerns(e *store.Event, apex record.Name) bool {
+	if apex == "" || e.Zone.Equal(apex) {
+		return true
+	}
+	applies := func(value string) bool {
+		var rule access.Rule
+		return json.Unmarshal([]byte(value), &rule) == nil && (rule.Zone == access.EveryZone || rule.NamesZone(apex))
+	}
+	return firstSetting(e) == record.SettingRules && (applies(e.Before) || applies(e.After))
+}
+
+func (k kind) event(e *store.Event) *history.Event {
+	out, formerName := &history.Event{Kind: k.name, Action: "changed"}, ""
+	if e.Before == "" {
+		out.Action = "added"
+	} else {
+		formerName, out.Before = k.describe([]byte(e.Before))
+	}
+	if e.After == "" {
+		out.Action = "removed"
+	} else {
+		out.Name, out.After = k.describe([]byte(e.After))
+	}
+	out.Name = cmp.Or(out.Name, formerName)
+	if formerName != "" && formerName != out.Name { // another entry has taken the slot
+		out.Before = formerName + " " + out.Before
+	}
+	if firstSetting(e) == record.SettingRules {
+		out.Name = strconv.Itoa(int(e.Setting-record.SettingRules) + 1)
+	}
+	if e.NewSecret {
+		out.After += " (new secret)"
+	}
+	return out
+}
