@@ -49,7 +49,8 @@ func newClientAccess(state *store.View, from netip.Addr) clientAccess {
 
 // zoneOf returns the zone of a name, or the parent zone that answers in place of a hidden one.
 func (a clientAccess) zoneOf(name record.Name) (record.Zone, bool) {
-	if key := name.Key(); a.guards != nil {
+	if a.guards != nil {
+		key := name.Key()
 		if ref, ok, _ := a.guards.Zone(a.client, a.state, key); ok {
 			name, _ = record.NameFromKey(key[:ref.KeyLen])
 		}
