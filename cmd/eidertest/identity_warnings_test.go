@@ -42,7 +42,10 @@ var identitySteps = []identityStep{
 
 func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runEider(t, c, "key", "init-secret", "-c", c.Config)
+	must(t, c.StartAll())
+	runEider(t, c, "cluster", "wait", "-c", c.Config, "--timeout", "2m")
 	run(t, c, "zone", "create", "a.test")
 	api := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
 	command := func(line, name string) (ok bool, out string, warnings []string) {

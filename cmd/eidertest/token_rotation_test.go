@@ -42,7 +42,7 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 		go func() {
 			defer writers.Done()
 			for s := secret.Load(); s != nil; s = secret.Load() {
-				body := fmt.Sprintf(`{"ops":[{"do":"set","name":"n%s.rotation.test.","type":"AAAA","ttl":60,"records":["2001:db8::%x"]}]}`,
+				body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"n%s.rotation.test.","type":"AAAA","ttl":60,"records":["fd00::%x"]}]}`,
 					n.ID, uint16(writes.Add(1)))
 				if status, response, _ := (apiClient{t, n, *s}).doWithRetry("POST", "/eider/v1/changes", body); status != http.StatusOK {
 					t.Errorf("node %s: %d %s", n.ID, status, response)
