@@ -125,7 +125,7 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 
 // Records of a producer catalog are accepted with a note, and its NS records without one.
 func checkCatalogNote(p *previewTest) {
-	for added, want := range map[string]bool{"x.zones.bücher.example PTR x.example.": true, "bücher.example NS c.invalid.": false} {
+	for added, want := range map[string]bool{"www.bücher.example A 192.0.2.1": true, "bücher.example NS c.invalid.": false} {
 		stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields("record add "+added)...)
 		if status != exitOK || strings.Contains(stdout+stderr, "is a catalog") != want {
 			p.t.Errorf("%s: status %d: %s%s", added, status, stdout, stderr)

@@ -23,7 +23,7 @@ func noteCatalogEdits(state func() *store.View, changes []record.Change, results
 		if !slices.ContainsFunc(changes, func(c record.Change) bool { return slices.ContainsFunc(c.Ops, isEdit) }) {
 			return ""
 		}
-		return fmt.Sprintf("%s is a catalog that the cluster maintains, and editing it can make secondaries add or delete zones; "+
+		return fmt.Sprintf("%s is a catalog: its records are for secondaries, not for resolvers; "+
 			"to list a zone in it: %s", z.Zone, suggest.Command("eider zone set ZONE member=%v", z.Zone))
 	})
 }
