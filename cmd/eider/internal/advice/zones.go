@@ -71,7 +71,7 @@ func warnZoneRules(ctx context.Context, s State, apex record.Name, outcome strin
 		}
 		ids = append(ids, strconv.Itoa(r.ID))
 		if len(r.Zones) > 0 {
-			remove = suggest.Command("eider acl remove NUMBER --zone %v", apex)
+			remove = suggest.Command("eider acl remove NUMBER --zone=%v", apex)
 		}
 	}
 	if len(ids) > 0 {
