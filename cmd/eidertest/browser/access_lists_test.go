@@ -62,6 +62,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 		admin.selectOption("dialog [name=who]", "token *")
 		admin.selectOption("dialog [name=scope]", "self")
 		admin.typeInto("dialog [name=zone]", "a.test, b.test c.test,"+last+".test\n")
+		admin.confirmWarning("a.test")
 		admin.waitForText(last + ".test and 3 other zones")
 	})
 	admin.inspect("many-access-entries")

@@ -24,7 +24,7 @@ func TestLongNeedsAttention(t *testing.T) {
 		t.Errorf("want the pool once in the status:\n%s", out)
 	}
 	p.waitForText("transfer of zone secondary.test. failed")
-	p.waitForText("critical: pool_down")
+	p.wait(`document.querySelector('[title=pool_down] .badge')?.innerText === 'critical'`)
 	p.inspect("attention-overview")
 	p.navigate("#/zones/secondary.test.")
 	p.wait(`document.querySelector('.notice')?.innerText.includes('transfer of zone secondary.test. failed')`)

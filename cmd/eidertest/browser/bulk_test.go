@@ -36,7 +36,7 @@ func TestLongBulkChanges(t *testing.T) {
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.navigate("#/zones")
 	p.typeInto(".search input", "192.0.2.10")
-	p.waitForText("428 in 214 zones")
+	p.waitForText("214 in 214 zones")
 	p.wait(`(() => { const e = document.querySelector('.found thead input'); if (!e.checked) e.click(); ` +
 		`return document.querySelector('.everywhere'); })()`)
 	p.typeInto("[name=to]", "198.51.100.7")

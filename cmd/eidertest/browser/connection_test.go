@@ -165,9 +165,9 @@ func TestLongHangingNode(t *testing.T) {
 			p.Errorf("the change is in the history %d times", n)
 		}
 	})
-	p.step("a form says that its outcome is unknown", "#/access", func() {
-		p.click("Add token")
-		p.wait(`document.querySelector('.access table')`)
+	p.step("a form says that its outcome is unknown", "#/views", func() {
+		p.click("Add view")
+		p.typeInto("dialog [name=prefixes]", "10.0.0.0/8")
 		freeze(p.T, c.Nodes[0])
 		p.typeInto("dialog input", "late\n")
 		p.waitForText("Outcome unknown")

@@ -190,6 +190,7 @@ func TestLongEdits(t *testing.T) {
 		p.click("New zone")
 		p.typeInto("dialog input", "münchen-süd.example")
 		p.click("Create")
+		p.confirmWarning("is not ready yet")
 		p.wait(`document.querySelector('h1')?.textContent === 'münchen-süd.example'`)
 		p.waitForText("xn--mnchen-sd-q9ah.example")
 	})

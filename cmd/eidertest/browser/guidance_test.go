@@ -81,6 +81,7 @@ func TestLongGuidance(t *testing.T) {
 		p.click("New zone")
 		p.typeInto("dialog [name=servers]", "ns1.new.test")
 		p.typeInto("dialog [name=name]", "new.test\n")
+		p.confirmWarning("is not ready yet")
 		p.click("Set up the delegation")
 		p.waitForText("ns1.new.test has no A or AAAA record. Most registries require at least two nameservers.")
 		p.waitForText("the registrar must have no DS record")

@@ -167,9 +167,9 @@ func TestLongChangeRole(t *testing.T) {
 	alice.click("Change the role of alice")
 	alice.selectOption("[name=role]", "rules")
 	alice.waitForText("This is your own account.")
-	alice.waitForText("alice has no access rules")
 	alice.inspect("change-role")
 	alice.click("Change role")
+	alice.confirmWarning("alice")
 	alice.wait(`!document.querySelector('dialog, a[href="#/statistics"]') && document.querySelector('a[href="#/lookup"]')`)
 	alice.wantNoErrors()
 }

@@ -18,7 +18,7 @@ func TestLongOutdatedReviews(t *testing.T) {
 	c, _ := startCluster(t)
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin")) // tokens cannot override
 	p.acceptInvite()
-	const home, outdated = "#/zones/zone.test.", "The zone has changed in the meantime"
+	const home, outdated = "#/zones/zone.test.", "has changed in the meantime"
 	run := func(args ...string) string { return runEider(p.T, c, args...) }
 
 	p.step("a pool replaces only the addresses of the review", home+"/pools", func() {
@@ -71,8 +71,8 @@ func TestLongOutdatedReviews(t *testing.T) {
 		run("zone", "set", "zone.test", "guard=www A")
 		p.click("Edit www A")
 		p.click("Disable")
-		p.click("Disable")
 		p.click("Override the guard")
+		p.wait(`document.querySelector('dialog footer .primary:enabled')`)
 		run("zone", "set", "zone.test", "guard=www A|AAAA")
 		p.click("Disable")
 		p.waitForText(outdated)

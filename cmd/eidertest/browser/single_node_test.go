@@ -38,6 +38,7 @@ func TestLongSingleNodeSigns(t *testing.T) {
 	p := openTab(t, b, &eidertest.Node{HTTP: address.Host}, link)
 	p.click("New zone")
 	p.typeInto("dialog [name=name]", "first.test\n")
+	p.confirmWarning("is not ready yet")
 	p.wait(`document.title.startsWith('first.test')`)
 	p.click("DNSSEC")
 	p.click("Enable DNSSEC")

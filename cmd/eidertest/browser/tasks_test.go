@@ -131,7 +131,7 @@ func TestLongCommonTasks(t *testing.T) {
 			}},
 			{"find and undo a change", records("main"), 4, func(o *operator) {
 				o.press("Who changed www A")
-				o.press("+1 ")
+				o.press(" → ")
 				o.press("Undo this change")
 				o.press("Undo")
 				o.wait(`!document.querySelector('dialog')`)

@@ -533,7 +533,7 @@ func TestLongTour(t *testing.T) {
 		{name: "clone", action: click("Close", "Clone zone"), want: "Name of the new zone"},
 		{name: "clone-preview", action: fill("dialog [name=name]", "copy.test\n"), want: "records added"},
 		{
-			name: "delete", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Delete") },
+			name: "delete", action: func() { p.click("Close"); p.click("Discard"); p.wait(noDialog); p.click("Delete") },
 			want: "All nodes stop serving",
 		},
 	})
@@ -555,6 +555,11 @@ func TestLongTour(t *testing.T) {
 		{name: "key", hash: "#/access", action: click("Add key"), want: "Must be the same on the other server"},
 		{name: "key-secret", hash: "#/access", action: click("Show the secret of ddns-key"), want: "in base64"},
 		{name: "rule", hash: "#/access", action: click("Add rule"), want: "Default: all zones"},
+		{name: "rule-warning", action: func() {
+			p.typeInto("dialog [name=prefixes]", "192.0.2.0/24")
+			p.selectOption("dialog [name=allow]", "query")
+			p.typeInto("dialog [name=zone]", "mistyped.test\n")
+		}, want: "Nothing is committed yet"},
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},
 		{name: "end-session", hash: "#/access", action: click("End the session of carol"), want: "on all nodes"},
 	})

@@ -90,8 +90,8 @@ func TestLongUndoAndRestore(t *testing.T) {
 		for _, address := range []string{"50", "51", "52"} {
 			record("set app.zone.test A 192.0.2." + address)
 		}
-		p.wait(`[...document.querySelectorAll('.entry .did')].filter((e) => e.innerText.includes('app.zone.test')).length === 3`)
-		p.openEntry(2, "app.zone.test")
+		p.wait(`[...document.querySelectorAll('.entry .did')].filter((e) => e.innerText.includes('app A')).length === 3`)
+		p.openEntry(2, "app A 192.0.2.50 → 192.0.2.51")
 		p.waitForText("A 192.0.2.50")
 		p.clickInEntry("Undo this change")
 		p.waitForText("changed again")
@@ -144,7 +144,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 	p.step("a rollback leaves the records of others alone, unless they are included", history, func() {
 		record("add --owner dhcp --expires 1s gone.zone.test A 192.0.2.29")
 		p.waitServed(c.Nodes, "gone.zone.test.")
-		p.openEntry(1, "\u22121 gone.zone.test")
+		p.openEntry(1, "gone A 192.0.2.29 removed")
 		record("add oops.zone.test A 192.0.2.66")
 		record("add --owner dhcp --expires 1h pc1.zone.test A 192.0.2.31")
 		p.clickInEntry("Restore serial")
@@ -175,7 +175,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 		record("add old.zone.test DNAME example.net.")
 		record("add old.zone.test TXT moved")
 		record("remove --name old.zone.test")
-		p.openEntry(1, "\u22122 old.zone.test")
+		p.openEntry(1, "old DNAME example.net. removed")
 		record("add a.old.zone.test A 192.0.2.28")
 		p.clickInEntry("Undo this change")
 		p.waitForText("Cannot be restored: old.zone.test DNAME")
@@ -213,7 +213,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 			carol.commit()
 			carol.waitServed(c.Nodes, "www.zone.test.", "192.0.2.40", "192.0.2.80")
 			carol.navigate(history)
-			carol.openEntry(1, "+1 www.zone.test")
+			carol.openEntry(1, "www A 192.0.2.40 added")
 			carol.waitForText("A 192.0.2.40 (owner carol, expires")
 			carol.clickInEntry("Undo this change")
 			carol.undo()

@@ -194,7 +194,7 @@ func TestLongViews(t *testing.T) {
 	step("a change of view records is undone from the history", func(t *testing.T) {
 		p.T = t
 		p.click("Who changed www A 10.0.0.10")
-		p.wait(`document.querySelector('.entry summary')?.innerText.includes('www.zone.test@')`)
+		p.wait(`document.querySelector('.entry summary')?.innerText.includes('www@')`)
 		p.clickSelector(".entry summary")
 		p.waitForText("www@home 1h A 10.9.9.9")
 		p.click("Undo this change")

@@ -6,16 +6,17 @@ import { absoluteName, withoutDot, displayName, types } from './dns.js';
 import { h } from './dom.js';
 import { openCreate, showKey } from './create_access.js';
 import { icon } from './icons.js';
+import { searchable } from './search_text.js';
 import { VIEW, typeName } from './view_records.js';
 import { emptyState, row, table, iconButton, pageHeader, loadError, searchField } from './components.js';
 import { describeRule, zonesOf } from './rights.js';
 import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
 import { openRoleForm } from './user_role.js';
-import { formatDate, t } from './text.js';
+import { formatDate, t, formatTime } from './text.js';
 
 /**
- * @typedef {{name: string, role: string, made: string, expires?: string}} Token
+ * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
  * @typedef {{name: string, role: string, made: string, invited?: string, password: boolean, factor?:
  * boolean}} User
  * @typedef {{name: string, algorithm: string}} Key
@@ -36,6 +37,8 @@ const remove = (kind, id, name) =>
     danger: true,
     method: 'DELETE',
     path: `/eider/v1/${kind}/${encodeURIComponent(id)}`,
+    preview: true,
+    brief: true,
     done: () => {
       announce(t.done);
       load();
@@ -51,6 +54,8 @@ const removeFactor = (name) =>
     danger: true,
     method: 'DELETE',
     path: `/eider/v1/people/${encodeURIComponent(name)}/factor`,
+    preview: true,
+    brief: true,
     done: () => {
       announce(t.done);
       load();
@@ -75,7 +80,7 @@ const ruleSubject = (r) =>
 const rulePermission = (r) =>
   r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
 /** @param {Kind} kind @param {any} x an entry of that list */
-const searchText = (kind, x) => (kind === 'rules' ? `${ruleSubject(x)} ${x.owner} ${zonesOf(x).join(' ')}` : x.name).toLowerCase();
+const searchText = (kind, x) => searchable(kind === 'rules' ? `${ruleSubject(x)} ${x.owner} ${zonesOf(x).join(' ')}` : x.name);
 
 const maxRows = 100; // of each list; the search finds the others
 const maxZones = 3; // of a rule
@@ -92,6 +97,10 @@ function ruleZone(r) {
 /** @param {Token} x */
 const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < new Date() ? t.isExpired : t.until(formatDate(x.expires)));
 
+/** @param {Token} x */
+const previousSecret = ({ previous_expires: end }) =>
+  end && new Date(end) > new Date() && h('small.said', null, t.previousSecret(formatTime(end)));
+
 /**
  * Columns and rows of the lists. `row` returns the cells of a row with its id and name.
  * @type {Record<Kind, {columns: string[], row: (x: any) => {id: string | number, name: string, cells: (Kid | Kid[])[],
@@ -100,7 +109,12 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
 const listColumns = {
   tokens: {
     columns: [t.colName, t.role, t.valid],
-    row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, tokenValidity(x)] }),
+    row: (x) => ({
+      id: x.name,
+      name: x.name,
+      cells: [t.roles[x.role] ?? x.role, [tokenValidity(x), previousSecret(x)]],
+      more: iconButton('undo', t.rotateToken(x.name), () => openCreate('rotate', x.name), { key: 'rotate' }),
+    }),
   },
   people: {
     columns: [t.colName, t.role, t.password, t.factor],
@@ -113,17 +127,7 @@ const listColumns = {
         [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff],
       ],
       more: [
-        iconButton(
-          'edit',
-          t.changeRoleOf(x.name),
-          () =>
-            openRoleForm(
-              x,
-              lists.rules.some((r) => r.person === x.name),
-              load,
-            ),
-          { key: 'role' },
-        ),
+        iconButton('edit', t.changeRoleOf(x.name), () => openRoleForm(x, load), { key: 'role' }),
         x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }),
         iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' }),
       ],
@@ -140,7 +144,7 @@ const listColumns = {
   },
   rules: {
     columns: [t.appliesTo, t.may, t.zone],
-    row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }),
+    row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [[rulePermission(x), h('small.said', null, t.ruleNumber(x.id))], ruleZone(x)] }),
   },
 };
 

@@ -15,12 +15,18 @@ export const lists = {
 /** @typedef {'tokens' | 'people' | 'keys' | 'rules'} Kind */
 export const kinds = /** @type {Kind[]} */ (['tokens', 'people', 'keys', 'rules']);
 
-export async function load() {
+export const load = () => loadKinds(kinds);
+
+/** Loads the keys that forms offer. */
+export const loadKeys = () => loadKinds(['keys']);
+
+/** @param {Kind[]} some */
+async function loadKinds(some) {
   if (state.session?.role !== 'admin') return;
   try {
-    const got = await Promise.all(kinds.map((kind) => get(`/eider/v1/${kind}`)));
-    kinds.forEach((kind, i) => Object.assign(lists, { [kind]: got[i] ?? [] }));
-    Object.assign(lists, { done: true, why: '' });
+    const got = await Promise.all(some.map((kind) => get(`/eider/v1/${kind}`)));
+    some.forEach((kind, i) => Object.assign(lists, { [kind]: got[i] ?? [] }));
+    if (some === kinds) Object.assign(lists, { done: true, why: '' });
   } catch (e) {
     lists.why = /** @type {Error} */ (e).message;
   }

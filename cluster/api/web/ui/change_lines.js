@@ -1,6 +1,6 @@
 // The differences that the server reports for a change, as diff lines.
 import { diffLines } from './components.js';
-import { displayName, shortTTL } from './dns.js';
+import { displayName, shortTTL, withoutSerial } from './dns.js';
 import { h } from './dom.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { ownerName } from './owners.js';
@@ -17,13 +17,10 @@ import { relativeOwner } from './view_records.js';
 
 const maxLines = 300;
 
-/** @param {Line} soa */
-const withoutSerial = (soa) => [soa.ttl, ...(soa.rdata ?? '').split(' ').filter((_, i) => i !== 2)].join(' ');
-
 /** The lines of a difference, without those that change with each serial. @param {ZoneDiff} d */
 export function significantLines(d) {
   const changes = d.changes ?? [];
-  const hasNewSOA = new Set(changes.filter((l) => l.type === 'SOA').map(withoutSerial)).size > 1;
+  const hasNewSOA = new Set(changes.filter((l) => l.type === 'SOA').map((l) => `${l.ttl} ${withoutSerial(l.rdata ?? '')}`)).size > 1;
   return [...changes.filter((l) => l.type !== 'ZONEMD' && (l.type !== 'SOA' || hasNewSOA)), ...(d.attributes ?? [])];
 }
 
@@ -69,4 +66,43 @@ export function changeLines(list) {
     ];
   });
   return [...shown, total > maxLines && h('p.muted', null, t.moreLines(total - maxLines))];
+}
+
+const maxBrief = 80; // characters of a value
+
+/** Omits the middle of a long value. @param {string} text */
+export const shorten = (text) => (text.length > maxBrief ? `${text.slice(0, maxBrief / 2)}\u2026${text.slice(-maxBrief / 2)}` : text);
+
+/**
+ * The served records of a small change in one line, such as "www A 192.0.2.1 → 192.0.2.2"; empty if
+ * its lines are unknown.
+ * @param {ZoneDiff} d
+ */
+export function briefChange(d) {
+  const sets = Map.groupBy(zoneLines({ ...d, attributes: [] }), ({ name, line }) => `${name} ${line.type}`);
+  return [...sets]
+    .map(([set, rows]) =>
+      briefRRset(
+        unescapeBytes(set),
+        rows.map((row) => row.line),
+        d.attributes ?? [],
+      ),
+    )
+    .join('; ');
+}
+
+/** @param {string} set its name and type @param {Line[]} lines @param {Line[]} attributes of the whole change */
+function briefRRset(set, lines, attributes) {
+  const togglesDisabled = lines.every((l) => attributes.some((a) => a.disabled && a.owner === l.owner && a.rdata === l.rdata));
+  const [gone, come] = togglesDisabled ? [t.disabledMark, t.enabledMark] : [t.removed, t.added];
+  const [removed, added] = ['-', '+'].map((sign) => lines.filter((l) => l.sign === sign));
+  const dataOnlyIn = (/** @type {Line[]} */ some, /** @type {Line[]} */ others) =>
+    some
+      .filter((l) => !others.some((other) => other.rdata === l.rdata))
+      .map((l) => shorten(unescapeBytes(l.rdata ?? '')))
+      .join(', ');
+  const [was, is] = [dataOnlyIn(removed, added), dataOnlyIn(added, removed)];
+  const ttls = [...new Set(lines.map((l) => shortTTL(l.ttl ?? 0)))];
+  const data = was && is ? `${was} \u2192 ${is}` : was || !added.length ? `${was} ${gone}` : (is || !removed.length) && `${is} ${come}`;
+  return `${set} ${[data, ttls.length > 1 && `${t.colTTL} ${ttls.join(' \u2192 ')}`].filter(Boolean).join(', ')}`;
 }

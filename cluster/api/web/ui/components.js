@@ -8,6 +8,17 @@ import { formatTime, nodeName, relativeTime, sentence, t, capitalizeNode } from 
 
 /** @typedef {import('./dom.js').Kid} Kid */
 
+const maxUnbroken = 24; // characters of a label that fit into a column of names in a wide window
+
+/** A domain name that wraps after its dots, rather than at a hyphen or within a label. @param {string} name @returns {Kid[]} */
+export const wrapName = (name) =>
+  name
+    .split(/(?<=\.)/)
+    .flatMap((label, i) => [
+      i > 0 && h('wbr'),
+      label.includes('-') && label.length <= maxUnbroken ? h('span.unbroken', null, label) : label,
+    ]);
+
 /**
  * The header of a page.
  * @param {Kid} above the parent page
@@ -15,7 +26,7 @@ import { formatTime, nodeName, relativeTime, sentence, t, capitalizeNode } from 
  * @param {...Kid} beside buttons
  */
 export const pageHeader = (above, title, ...beside) =>
-  h('header.top', null, h('div', null, above && h('p.crumb', null, above), h('h1', { tabindex: -1 }, title)), ...beside);
+  h('header.top', null, h('div', null, above && h('p.crumb', null, above), h('h1', { tabindex: -1 }, wrapName(title))), ...beside);
 
 /** @param {string} label @param {string} value @param {(text: string) => void} change */
 export const searchField = (label, value, change) =>
@@ -153,6 +164,9 @@ export const formFooter = (form, button, { danger, beside } = {}) => [
   ),
 ];
 
+/** A message of the server, with its commands as code. @param {string} text */
+export const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', null, part) : part));
+
 /** The heading for the error of a change. @param {string} why */
 export const failureTitle = (why) => (why === t.outcomeUnknown ? t.notConfirmed : t.refused);
 
@@ -219,7 +233,7 @@ export const row = (props, name, ...cells) =>
   h(
     'tr.first',
     { role: 'row', ...props },
-    h('th', { role: 'rowheader', scope: 'row' }, ...[name].flat()),
+    h('th', { role: 'rowheader', scope: 'row' }, typeof name === 'string' ? wrapName(name) : name),
     cells.map((cell) => h('td', { role: 'cell' }, ...[cell].flat())),
   );
 

@@ -4,8 +4,9 @@ import { changeLines, significantLines } from './change_lines.js';
 import { consequencesOf, isOutdated, overridesOf } from './consequences.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
-import { formFooter, dialog, refusal } from './components.js';
+import { formFooter, dialog, refusal, withCode } from './components.js';
 import { equivalentCommand } from './controls.js';
+import { askBeforeClosing, dialogHasInput, keepInput } from './drafts.js';
 import { clearResult } from './last_commit.js';
 import { omissionsNotice } from './omissions.js';
 import { mayOverride, overridesNotice, requiredOverrides, sendForced } from './overrides.js';
@@ -16,8 +17,10 @@ import { sentence, t } from './text.js';
  * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
  * @typedef {{title: string, text: string, button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
- *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, done: (got: any, stayed: boolean) => void}} Action
+ *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean,
+ *   done: (got: any, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
+ * brief: the preview has warnings and overrides, but no records;
  * createPath: replaces path if the preview creates the zone, and fails if it exists;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
@@ -49,8 +52,31 @@ export async function confirmAction(act) {
     warnings: [],
     key: crypto.randomUUID(),
   };
-  showDialog(actionDialog);
+  if (act.back) keepInput(() => showDialog(actionDialog));
+  else showDialog(actionDialog);
   if (act.preview) await preview(current);
+}
+
+/**
+ * Applies the action of a form after a dry run, like Save in the editor: the dialog opens only if there
+ * is something to read or to override. Other errors are thrown, for the form to show.
+ * @param {Omit<Action, 'text'>} act
+ */
+export async function submitAction(act) {
+  const { dialog: form, route } = state;
+  const stayed = () => state.dialog === form && state.route === route;
+  let needsReview = true;
+  try {
+    needsReview = (await requestJSON(act.method, `${act.path}?dry_run=1`, act.body)).warnings?.length > 0;
+  } catch (e) {
+    if (!requiredOverrides(/** @type {Failure} */ (e)).length) throw e;
+  }
+  if (form && !stayed()) return; // canceled
+  if (needsReview) return confirmAction({ text: t.readWarnings, preview: true, brief: true, back: () => showDialog(form), ...act });
+  const got = await requestJSON(act.method, act.path, act.body);
+  const there = stayed();
+  if (there) showDialog(null);
+  await act.done(got, there);
 }
 
 /** Requests a dry run and shows its changes. @param {Confirmation} mine */
@@ -72,7 +98,7 @@ function showPreview(mine, got) {
   /** @type {Confirmation['warnings']} */
   const all = got.warnings ?? [];
   const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note) : all; // omissions.js shows the note
-  Object.assign(mine, { outcome: got, diff: got.diff ?? [], warnings, overrides: got.overrides ?? [] });
+  Object.assign(mine, { outcome: got, diff: (!mine.act.brief && got.diff) || [], warnings, overrides: got.overrides ?? [] });
 }
 
 /** @param {Confirmation} mine @param {unknown} e */
@@ -101,14 +127,15 @@ function conditionOf({ act, diff: [one, more] }) {
 }
 
 /** Sends the action. @param {Confirmation} mine @param {boolean} dry */
-function send(mine, dry) {
+async function send(mine, dry) {
   const { act, key, forced } = mine;
   const { path, headers } = (!dry && conditionOf(mine)) || { path: act.path, headers: {} };
-  return sendForced(forced, (force) => {
+  const got = await sendForced(forced, (force) => {
     const query = String(new URLSearchParams({ ...force, ...(dry && { dry_run: '1' }) }));
     const url = path + (query && `${path.includes('?') ? '&' : '?'}${query}`);
     return requestJSON(act.method, url, act.body, { 'Idempotency-Key': key, ...headers, ...act.headers });
   });
+  return dry && act.brief ? { ...got, diff: [] } : got;
 }
 
 /** What the dialog shows of a dry run. @param {any} got */
@@ -203,10 +230,12 @@ function actionDialog() {
   const counts = diff.map(describeDiff).filter(Boolean).join('; ');
   const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
   const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
+  const listsRecords = act.preview && !act.brief;
+  const { back } = act;
   return dialog(
     act.title,
-    { key: `act ${act.title}` },
-    !(act.preview && why) && h('p', null, act.text),
+    { key: `act ${act.title}`, oncancel: askBeforeClosing(dialogHasInput) },
+    !(listsRecords && why) && h('p', null, act.text),
     act.about &&
       h(
         'p.muted',
@@ -221,15 +250,15 @@ function actionDialog() {
         h('summary', null, h('b', null, t.warnings(current.warnings.length))),
         current.warnings
           .slice(0, maxListed)
-          .map((w) => h('p', null, w.line ? h('span.mono', null, `${w.line}:${w.column ?? 0} `) : null, sentence(w.text))),
+          .map((w) => h('p', null, w.line ? h('span.mono', null, `${w.line}:${w.column ?? 0} `) : null, withCode(sentence(w.text)))),
       ),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
     h(
       'div.diff',
-      { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title },
+      { tabindex: listsRecords ? 0 : null, role: 'group', 'aria-label': act.title },
       changeLines(diff),
-      act.preview && hasNoLines && h('p.muted', null, t.noDifference),
+      listsRecords && hasNoLines && h('p.muted', null, t.noDifference),
     ),
     act.restores && ready && omissionsNotice(outcome, includeOthers),
     overridesNotice(overrides, forced, override),
@@ -241,7 +270,11 @@ function actionDialog() {
       { id: 'commit', onsubmit: submit },
       formFooter({ why: '', busy: busy || !ready || hasNoEffect }, act.button, {
         danger: act.danger || diff.some((d) => d.deleted),
-        beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel),
+        beside: h(
+          'button',
+          { type: 'button', onclick: () => (back ? keepInput(back) : showDialog(null)) },
+          back ? t.backToPassword : t.cancel,
+        ),
       }),
     ),
   );

@@ -1,7 +1,9 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
 import { load, ruleSubjects, subjectField } from './access_lists.js';
-import { requestJSON, get } from './api.js';
-import { withoutDot, splitList, parsePrefixes } from './dns.js';
+import { get } from './api.js';
+import { zoneChoices, zoneField } from './choices.js';
+import { submitAction } from './confirm_action.js';
+import { withoutDot, splitList } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { formField, formFooter, dialog, formSelect } from './components.js';
@@ -10,7 +12,7 @@ import { redraw, announce, showDialog } from './state.js';
 import { formatTime, t } from './text.js';
 import { parseSeconds } from './typed.js';
 
-/** @typedef {import('./access_lists.js').Kind | 'reset'} Kind */
+/** @typedef {import('./access_lists.js').Kind | 'reset' | 'rotate'} Kind */
 
 /** @type {{kind: Kind, fields: Record<string, string>, why: string, busy: boolean}} */
 const form = { kind: 'tokens', fields: {}, why: '', busy: false };
@@ -23,6 +25,7 @@ const defaults = {
   tokens: { name: '', role: 'rules', life: '2160h' },
   people: { name: '', role: 'rules' },
   reset: { name: '' },
+  rotate: { name: '', keep: '24h' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
   rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '' },
 };
@@ -52,10 +55,11 @@ function ruleNames() {
   return `${scope}:${scope === 'wildcard' ? owner.trim().replace(/^(\*\.)?/, '*.') : owner.trim()}`;
 }
 
-/** The method and body of the create request. @returns {Promise<[string, unknown]>} */
+/** The path and body of the create request. @returns {Promise<[string, unknown]>} */
 async function buildRequest() {
   const f = form.fields;
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
+  if (form.kind === 'rotate') return [`/eider/v1/tokens/${encodeURIComponent(f.name)}/rotate`, { keep: f.keep }];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
   const zones = splitList(f.zone);
   return [
@@ -68,7 +72,7 @@ async function buildRequest() {
       ...(mayBeOwner() && f.own && { own: true }),
       ...(addsOwnRecords() && f.shared && { shared: true }),
       ...(addsOwnRecords() && f.expires && { expires: await parseSeconds(f.expires) }),
-      ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
+      ...(f.prefixes.trim() && { prefixes: splitList(f.prefixes) }),
       ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
     },
   ];
@@ -77,21 +81,25 @@ async function buildRequest() {
 /** Replaces a loopback address in a link by the address of this page, so that other users can open it. @param {string} link */
 const reachable = (link) => link.replace(/^https?:\/\/(localhost|127[\d.]+|\[::1\])(:\d+)?(?=\/)/, location.origin);
 
+/** @param {any} got the response to the form */
+function showCreated(got) {
+  load();
+  const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
+  if (got.link) showInvitation(got);
+  else if (got.token && got.name) showSecret(t.newToken(got.name), t.newTokenHelp + previous, got.token);
+  else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp, got.secret);
+  else announce(t.done);
+}
+
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
   Object.assign(form, { busy: true, why: '' });
   redraw();
   try {
-    const got = await requestJSON('POST', ...(await buildRequest()));
-    load();
-    if (got.token && form.kind === 'tokens') showSecret(t.newToken(got.name), t.newTokenHelp, got.token);
-    else if (got.link) showInvitation(got);
-    else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp, got.secret);
-    else {
-      showDialog(null);
-      announce(t.done);
-    }
+    const [path, body] = await buildRequest();
+    const title = t.addKind[form.kind];
+    await submitAction({ title, button: title, method: 'POST', path, body, done: showCreated });
   } catch (e) {
     form.why = /** @type {Error} */ (e).message;
   }
@@ -167,9 +175,10 @@ const fields = {
   people: () => [
     formField(form.fields, 'name', t.nameOrEmail, t.personName, { required: true }),
     selectField('role', t.role, roleOptions(['rules', 'read', 'admin'])),
-    h('p.muted', null, t.rolesHow[form.fields.role], form.fields.role === 'rules' && ` ${t.noAccessYet}`),
+    h('p.muted', null, t.rolesHow[form.fields.role]),
   ],
   reset: () => [h('p', null, t.resetHow(form.fields.name))],
+  rotate: () => [h('p', null, t.rotateHow(form.fields.name)), selectField('keep', t.keepSecret, Object.entries(t.keepOptions))],
   keys: () => [
     formField(form.fields, 'name', t.colName, t.keyName, { required: true }),
     selectField(
@@ -183,7 +192,8 @@ const fields = {
     selectField('who', t.appliesTo, [['', t.anyone], ...ruleSubjects(), ['token *', t.anyToken]]),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
-    formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),
+    formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org', ...zoneField }),
+    zoneChoices(form.fields.zone),
     form.fields.allow === 'update' && selectField('scope', t.names, Object.entries(t.nameScopes)),
     needsName() && formField(form.fields, 'owner', t.colName, '', { required: true, placeholder: 'www.example.org' }),
     form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' }),

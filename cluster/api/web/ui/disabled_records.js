@@ -30,6 +30,8 @@ function change(row, action, then) {
     method: 'POST',
     path: '/eider/v1/changes',
     body: { ops: [{ do: action === 'delete' ? 'remove-disabled' : action, zone: apex, name, type, records: [row.key] }] },
+    preview: true,
+    anySerial: true,
     done: () => {
       then?.();
       announce(t.done);

@@ -1,4 +1,5 @@
 // Helpers for names, TTLs and prefixes. Records are parsed by the server (typed.js).
+import { canonicalAddress } from './addresses.js';
 import { toASCII, toUnicode } from './idna.js';
 
 export const types = [
@@ -78,15 +79,10 @@ export function absoluteName(text, apex) {
   return apex === '.' ? whole : `${t}.${apex}`;
 }
 
-const v4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
-
 /** Whether the text is not a valid prefix. @param {string} text */
 export function isInvalidPrefix(text) {
   const [, address, bits] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
-  return (
-    !address ||
-    !(v4.test(address) ? Number(bits) <= 32 : address.includes(':') && URL.canParse(`http://[${address}]/`) && Number(bits) <= 128)
-  );
+  return !address || !canonicalAddress(address) || Number(bits) > (address.includes(':') ? 128 : 32);
 }
 
 /** A key that sorts names in canonical order (RFC 4034 section 6.1). @param {string} name */
@@ -98,3 +94,6 @@ export function compareNames(a, b) {
   const y = sortKey(b.name);
   return x < y ? -1 : Number(x > y);
 }
+
+/** The data of an SOA record without its serial. @param {string} data canonical */
+export const withoutSerial = (data) => data.replace(/ \d+(?=( \d+){4}$)/, '');

@@ -65,3 +65,19 @@ export const askBeforeClosing = (hasInput) => (/** @type {Event} */ event) => {
   askToDiscard(hasInput(), () => showDialog(null));
   redrawNow();
 };
+
+// Esc asks in every dialog with typed text. The browser would not let a dialog refuse it twice in a row.
+addEventListener('keydown', (e) => {
+  if (e.key !== 'Escape' || e.isComposing || !dialogHasInput()) return;
+  e.preventDefault();
+  const sheet = document.querySelector('dialog');
+  if (sheet?.oncancel) sheet.oncancel(new Event('cancel'));
+  else askToDiscard(true, () => showDialog(null));
+});
+
+/** Replaces the open dialog by another step of the same form, which holds its typed text. @param {() => void} show */
+export function keepInput(show) {
+  const hasInput = dialogHasInput();
+  show();
+  if (hasInput) state.typedIn = state.dialog;
+}

@@ -124,6 +124,15 @@ export const targetRRset = (one) => rrsetOf(targetOf(one).name, one.type, target
 /** The TTL in the form: that of the edited record, or of the siblings of a new one. @param {Editing} one */
 export const shownTTL = (one) => one.ttl ?? shortTTL(one.row?.ttl ?? usualTTL(targetOf(one)));
 
+/** The comments in the form, one per line. A record takes its comments along to another name or type. @param {Editing} one */
+export function shownComments(one) {
+  const commentsOf = (/** @type {{name: string, type: string}} */ set) =>
+    staged.entryOf(zone.apex, set)?.says ?? staged.commentTexts(currentRRset(set));
+  const existing = commentsOf(targetRRset(one));
+  const moved = one.row ? commentsOf(one.row.set).filter((text) => !existing.includes(text)) : [];
+  return one.says ?? [...existing, ...moved].join('\n');
+}
+
 /** Asks the server what the input means, unless that is known. @param {Editing} one */
 async function parseInput(one) {
   const request = () => {
@@ -240,7 +249,7 @@ async function stageInput(mine) {
   if (one.error)
     return showError(one.error.field === 'data' ? dataField(one.error.part) : (one.error.field ?? ''), sentence(one.error.text));
   const set = rrsetOf(one.name, one.type, one.view);
-  if (!mayChange(zone.apex, set))
+  if (!mayChange(one))
     return showError('name', t.changeNotAllowed(`${relativeName(one.name, zone.apex)} ${typeName(set.type)}`, state.session?.ask ?? ''));
   const inSameRRset = row !== null && rowID(row.set, '') === rowID(set, '');
   const replaces = inSameRRset && row.view === one.view && row.type === one.type;
@@ -248,10 +257,11 @@ async function stageInput(mine) {
   if (isDuplicate) return showError(dataField(), t.recordExists);
   const had = inSameRRset ? row.set : currentRRset(set, mine.says === null ? zone.sets : mine.seen);
   const ttl = one.ttl ?? (replaces || siblingRecords(one).length ? undefined : row?.ttl);
+  const says = row && !inSameRRset ? shownComments(mine) : mine.says;
   if (row && !replaces) stageRemoval(row);
   const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, mine.expires.trim());
-  if (mine.says !== null) {
-    const comments = mine.says.split('\n').map((text) => text.trim());
+  if (says !== null) {
+    const comments = says.split('\n').map((text) => text.trim());
     staged.stageComments(zone.apex, set, had, comments.filter(Boolean));
   }
   finishEdit(rowID(set, replaces && row.was !== null ? row.key : key));

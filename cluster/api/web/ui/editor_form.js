@@ -12,11 +12,11 @@ import {
   fillFromPaste,
   finishEdit,
   hasInput,
+  shownComments,
   shownTTL,
   stageEdit,
   stageRemoval,
   targetOf,
-  targetRRset,
   toggleMode,
 } from './editor.js';
 import * as fields from './fields.js';
@@ -24,12 +24,11 @@ import { openRuleForm } from './grant_access.js';
 import { recordHint } from './record_hint.js';
 import { hasClaims, views } from './record_rows.js';
 import { canSave, saving } from './review.js';
-import { isAdmin, mayChange } from './rights.js';
+import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
-import { currentRRset } from './staged_records.js';
 import { state } from './state.js';
 import { t } from './text.js';
-import { NOTHING, VIEW } from './view_records.js';
+import { NOTHING } from './view_records.js';
 import { list } from './views.js';
 import { zone } from './zone.js';
 
@@ -183,10 +182,9 @@ function headFields(one, fixed) {
 
 /** The view, the comments and the lease. @param {Editing} one @param {boolean} fixed */
 function attributeFields(one, fixed) {
-  const set = targetRRset(one);
   const shownView = targetOf(one).view; // the name can select it
-  const whom = fixed || !mayChange(zone.apex, { name: set.name, type: VIEW }) ? [] : viewNames(shownView);
-  const says = one.says ?? (staged.entryOf(zone.apex, set)?.says ?? staged.commentTexts(currentRRset(set))).join('\n');
+  const whom = fixed || !(isAdmin() || state.session?.views) ? [] : viewNames(shownView);
+  const says = shownComments(one);
   const changeView = (/** @type {string} */ view) => {
     if (!view && one.type === NOTHING) changeType('A');
     changeInput({ view });

@@ -5,12 +5,13 @@ import { h } from './dom.js';
 import { unescapeBytes } from './idna.js';
 import { row, table } from './components.js';
 import { withPlaceNames } from './countries.js';
+import { refusingRules } from './lookup.js';
 import { redraw } from './state.js';
 import { t } from './text.js';
 
 /**
  * @typedef {{owner: string, ttl: number, type: string, rdata: string, why: string}} AnswerRecord
- * @typedef {{name: string, from: string, view: string, because: string,
+ * @typedef {{name: string, from: string, view: string, because: string, refusal?: {text: string},
  *   answers: {type: string, outcome: string, records: AnswerRecord[]}[]}} Explanation
  */
 
@@ -79,6 +80,7 @@ export function explainForm() {
       { id: 'explained', role: 'status' },
       why && h('p.bad', null, why),
       e && h('p', null, e.view ? t.matchesView(e.from, e.view, withPlaceNames(e.because)) : t.matchesNoView(e.from)),
+      e?.refusal && refusingRules(e.refusal),
       e && table('explained', t.answersOf(displayName(e.name)), [t.colName, t.colType, t.colTTL, t.colData, t.explanation], rows(e)),
     ),
   );

@@ -1,7 +1,7 @@
 // The form that grants access to a record: who, which names and what. It can invite a new user.
 import { load, ruleSubjects, subjectField } from './access_lists.js';
-import { requestJSON } from './api.js';
 import { dialog, formField, formFooter, formSelect } from './components.js';
+import { submitAction } from './confirm_action.js';
 import { openForm, showInvitation } from './create_access.js';
 import { displayName, withoutDot } from './dns.js';
 import { h } from './dom.js';
@@ -24,30 +24,47 @@ export function openRuleForm(zone, { name: owner, type }) {
   load();
 }
 
-/** @param {Event} event */
+/** Adds the user, and continues with the rule. */
+const inviteUser = () =>
+  submitAction({
+    title: t.inviteNewUser,
+    button: t.inviteAndGrant,
+    method: 'POST',
+    path: '/eider/v1/people',
+    body: { name: form.name.trim(), role: 'rules' },
+    done: async (user) => {
+      invited = user;
+      form.busy = true;
+      showDialog(grantDialog);
+      await load();
+      form.who = `person ${user.name}`; // another attempt only adds the rule
+      await submit();
+    },
+  });
+
+function addRule() {
+  const { zone, owner, scope, types, who } = form;
+  const names = scope === 'any' ? scope : `${scope}:${owner}`;
+  return submitAction({
+    title: t.grantAccess,
+    button: t.grantAccess,
+    method: 'POST',
+    path: '/eider/v1/rules',
+    body: { zone, ...subjectField(who), allow: ['update'], owner: names, types: types ? [types] : [] },
+    done: () => {
+      announce(t.done);
+      if (invited) showInvitation(invited);
+    },
+  });
+}
+
+/** @param {Event} [event] */
 async function submit(event) {
-  event.preventDefault();
+  event?.preventDefault();
   Object.assign(form, { busy: true, why: '' });
   redraw();
-  const { zone, owner, scope, types, name } = form;
   try {
-    let { who } = form;
-    if (who === newUser) {
-      invited = await requestJSON('POST', '/eider/v1/people', { name: name.trim(), role: 'rules' });
-      await load();
-      who = form.who = `person ${name.trim()}`; // another attempt only adds the rule
-    }
-    const names = scope === 'any' ? scope : `${scope}:${owner}`;
-    await requestJSON('POST', '/eider/v1/rules', {
-      zone,
-      ...subjectField(who),
-      allow: ['update'],
-      owner: names,
-      types: types ? [types] : [],
-    });
-    announce(t.done);
-    if (invited) showInvitation(invited);
-    else showDialog(null);
+    await (form.who === newUser ? inviteUser() : addRule());
   } catch (e) {
     form.why = /** @type {Error} */ (e).message;
   }
@@ -78,7 +95,7 @@ const grantDialog = () =>
         ['', t.changeAllTypes],
       ]),
       !form.types && h('p.muted', { key: 'except' }, t.exceptTypes),
-      invited && form.why && h('p.muted', { key: 'invited' }, t.invitedWithoutRule(invited.name)),
+      invited && !form.busy && h('p.muted', { key: 'invited' }, t.invitedWithoutRule(invited.name)),
       formFooter(form, form.who === newUser ? t.inviteAndGrant : t.grantAccess, {
         beside: h('button.quiet', { key: 'more', type: 'button', onclick: openAllOptions }, t.moreOptions),
       }),

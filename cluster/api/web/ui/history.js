@@ -1,13 +1,14 @@
 // The history of one or all zones, with undo and restore.
 import { get, zonePath } from './api.js';
-import { changeLines, significantLines } from './change_lines.js';
+import { changeLines, significantLines, briefChange, shorten } from './change_lines.js';
 import { absoluteName, displayName, types } from './dns.js';
 import { h } from './dom.js';
-import { VIEW, typeName, parseRRsetName, relativeOwner } from './view_records.js';
+import { parseFields } from './typed.js';
+import { VIEW, typeName, relativeOwner } from './view_records.js';
 import { toASCII, toUnicode, unescapeBytes } from './idna.js';
-import { badge, emptyState, loadError } from './components.js';
+import { badge, emptyState, loadError, diffLines } from './components.js';
 import { ownerName } from './owners.js';
-import { isAdmin, mayChange } from './rights.js';
+import { isAdmin, mayChange, isRestricted } from './rights.js';
 import { redraw, state } from './state.js';
 import { formatTime, number, relativeTime, t, userName } from './text.js';
 import { rollBack, undoChange } from './undo.js';
@@ -16,7 +17,9 @@ import { loadZone as openZone } from './zone.js';
 /**
  * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string,
  *   reason?: string, owned_by?: string, to: number,
- *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number}} Entry
+ *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number, read_only?: boolean, event?: Event}} Entry
+ * A change of something other than records. Its entry may have no zone.
+ * @typedef {{kind: string, name?: string, action: string, before?: string, after?: string}} Event
  */
 
 const list = { of: '', entries: /** @type {Entry[]} */ ([]), next: 0, done: false, why: '' };
@@ -59,7 +62,7 @@ async function loadPage(apex, before) {
   const filter = filterQuery();
   try {
     const got = await get(
-      `${apex ? `${zonePath(apex)}/history` : '/eider/v1/changes'}?limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`,
+      `${apex ? `${zonePath(apex)}/history` : '/eider/v1/changes'}?all=1&brief=1&limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`,
     );
     if (list.of !== apex || filter !== filterQuery()) return;
     Object.assign(list, { entries: before ? [...list.entries, ...got.changes] : got.changes, next: got.next ?? 0, done: true, why: '' });
@@ -70,16 +73,23 @@ async function loadPage(apex, before) {
 }
 
 /** Identifies an entry. One log index can have several changes of a zone, even with the same serial. @param {Entry} e */
-export const keyOf = (e) => `${e.index} ${e.change} ${e.zone} ${e.from} ${e.to} ${Boolean(e.deleted)}`;
+export const keyOf = (e) => `${e.index} ${e.change} ${e.zone} ${e.from} ${e.to} ${Boolean(e.deleted)} ${e.event?.kind} ${e.event?.name}`;
+
+/** Asks the server whether the user lacks the permission for an RRset that an entry names. @param {Entry} e */
+async function hasReadOnlyRRset({ zone, rrsets = [] }) {
+  const sets = await parseFields(rrsets.map((set) => set.split(' ')).map(([name, type]) => ({ zone, name, type })));
+  return sets.some((set) => set.read_only);
+}
 
 /** Loads the lines of an entry. @param {Entry} e */
 async function loadLines(e) {
   const key = keyOf(e);
-  if (typeof opened.get(key) === 'object' || e.start || e.deleted) return;
+  if (typeof opened.get(key) === 'object' || e.start || e.deleted || e.event) return;
   try {
     /** @type {{changes: Entry[]}} */
     const got = await get(`${zonePath(e.zone)}/history?diff=1&limit=1&before=${e.index + 1}`); // all changes of the log entry
-    opened.set(key, got.changes.find((one) => keyOf(one) === key) ?? t.leftHistory);
+    const found = got.changes.find((one) => keyOf(one) === key);
+    opened.set(key, found ? { ...found, read_only: isRestricted() && (await hasReadOnlyRRset(e)) } : t.leftHistory);
   } catch (error) {
     opened.set(key, /** @type {Error} */ (error).message);
   }
@@ -92,11 +102,30 @@ function reload() {
   if (state.route.zone) openZone(state.route.zone);
 }
 
+/** @param {Event} event */
+function summarizeEvent({ kind, name, action, before = '', after = '' }) {
+  const subject = [t.eventKinds[kind] ?? kind, name, t.eventActions[action] ?? action].filter(Boolean).join(' ');
+  const values = [before, after].filter(Boolean).map(shorten).join(' \u2192 ');
+  return values ? `${subject}: ${values}` : subject;
+}
+
+/** The complete values before and after an event. @param {Event} event */
+function eventDetails({ before = '', after = '' }) {
+  const lines = [
+    { sign: '-', data: before },
+    { sign: '+', data: after },
+  ].filter((l) => l.data);
+  return h('div.what', null, diffLines(lines.map((l) => ({ ...l, name: '', ttl: '', type: '' }))), h('p.muted', null, t.noUndo));
+}
+
 /** A short summary of a change. @param {Entry} e */
 export function summarize(e) {
+  if (e.event) return summarizeEvent(e.event);
   if (e.deleted) return t.wasDeleted;
   if (e.again) return t.wasRestored;
   if (e.start) return t.wasCreated;
+  const brief = briefChange(e);
+  if (brief) return e.annotated ? `${brief} ${t.andMore(e.annotated)}` : brief;
   return (
     [
       e.annotated && !e.added && !e.removed && t.attributesOf,
@@ -118,10 +147,10 @@ export function statusBadge(e) {
 
 /** The buttons of an entry. @param {Entry} e @param {Entry | string} [did] the entry with its lines */
 function entryActions(e, did) {
-  const sets = (e.rrsets ?? []).map(parseRRsetName);
+  const sets = e.rrsets ?? [];
   const hasLines = sets.length > 0 || (typeof did === 'object' && significantLines(did).length > 0);
   const isWholeZone = e.start || e.deleted;
-  const mayUndo = isAdmin() || (!isWholeZone && sets.length > 0 && sets.every((set) => mayChange(e.zone, set)));
+  const mayUndo = isAdmin() || (sets.length > 0 && typeof did === 'object' && mayChange(did));
   const offersUndo = mayUndo && Boolean(e.change) && e.undone !== 'undone' && (hasLines || isWholeZone);
   const offersRestore = isAdmin() && !isWholeZone && hasLines && e.from !== e.to; // a serial includes the later changes without one
   return (
@@ -145,7 +174,6 @@ export const authorOf = ({ by = '', reason }) => userName(reason ? by.slice(0, -
 
 /** @param {Entry} e */
 function historyEntry(e) {
-  const did = opened.get(keyOf(e));
   const who = authorOf(e);
   return h(
     'details.entry',
@@ -157,31 +185,37 @@ function historyEntry(e) {
       h(
         'span.did',
         null,
-        !list.of && h('b', null, displayName(e.zone), ' '),
+        !list.of && e.zone && h('b', null, displayName(e.zone), ' '),
         h('span', null, summarize(e)),
         statusBadge(e),
         e.reason && h('span.why', null, ` ${e.reason}`),
       ),
       h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e))),
     ),
+    e.event ? eventDetails(e.event) : changeDetails(e),
+  );
+}
+
+/** @param {Entry} e */
+function changeDetails(e) {
+  const did = opened.get(keyOf(e));
+  return h(
+    'div.what',
+    null,
     h(
-      'div.what',
+      'p.muted',
       null,
-      h(
-        'p.muted',
-        null,
-        e.change ? t.changeNumber(e.change) : '',
-        e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to),
-      ),
-      e.start || e.deleted
-        ? h('p.muted', null, t.noBefore)
-        : typeof did === 'string'
-          ? h('p.bad', null, did)
-          : did
-            ? changeLines([did])
-            : h('p.muted', null, t.loading),
-      entryActions(e, did),
+      e.change ? t.changeNumber(e.change) : '',
+      e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to),
     ),
+    e.start || e.deleted
+      ? h('p.muted', null, t.noBefore)
+      : typeof did === 'string'
+        ? h('p.bad', null, did)
+        : did
+          ? changeLines([did])
+          : h('p.muted', null, t.loading),
+    entryActions(e, did),
   );
 }
 

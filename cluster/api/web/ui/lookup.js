@@ -1,19 +1,19 @@
 // The Lookup page: the response of each node to a query.
 import { get } from './api.js';
-import { emptyState, loadError, notice, pageHeader, row, table } from './components.js';
+import { emptyState, loadError, notice, pageHeader, row, table, withCode } from './components.js';
 import { switchControl, textControl } from './controls.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { unescapeBytes } from './idna.js';
-import { isRestricted } from './rights.js';
+import { isRestricted, isAdmin } from './rights.js';
 import { redraw, state } from './state.js';
-import { capitalize, capitalizeNode, nodeName, t } from './text.js';
+import { capitalize, capitalizeNode, nodeName, t, sentence } from './text.js';
 
 /**
  * @typedef {{section: string, owner: string, ttl: number, type: string, rdata: string}} ResponseRecord
  * @typedef {{node: string, error?: string, rcode?: string, authoritative: boolean, extended_error?: string,
  *   records: ResponseRecord[], hidden?: number}} NodeResponse
- * @typedef {{name: string, type: string, nodes: NodeResponse[]}} Result
+ * @typedef {{name: string, type: string, nodes: NodeResponse[], refusal?: {text: string}}} Result
  */
 
 const commonTypes = 'A AAAA CAA CNAME DNSKEY DS HTTPS MX NS PTR SOA SRV SSHFP SVCB TLSA TXT ANY'.split(' ');
@@ -103,8 +103,12 @@ function responseSection(group) {
   );
 }
 
+/** Names the access rules behind a REFUSED. @param {{text: string}} refusal */
+export const refusingRules = ({ text }) =>
+  h('p.notice', { key: 'refusal' }, withCode(sentence(text)), ' ', isAdmin() && h('a', { href: '#/access' }, t.openPlace.access));
+
 /** @param {Result} result */
-function resultSections({ name, type, nodes }) {
+function resultSections({ name, type, nodes, refusal }) {
   const responses = nodes.filter((n) => !n.error);
   const groups = groupResponses(responses);
   const question = `${displayName(name)} ${type}`;
@@ -115,6 +119,7 @@ function resultSections({ name, type, nodes }) {
       : responses.length > 1
         ? notice('good', t.sameResponse(responses.length, question))
         : responses.length > 0 && h('p.muted', null, t.responseTo(question)),
+    refusal && refusingRules(refusal),
     ...groups.map(responseSection),
   ];
 }

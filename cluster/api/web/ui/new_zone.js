@@ -1,23 +1,26 @@
 // The form for new zones, and the list of deleted zones.
-import { confirmAction } from './confirm_action.js';
-import { requestJSON, get, zonePath } from './api.js';
+import { loadKeys } from './access_lists.js';
+import { keyChoices } from './choices.js';
+import { confirmAction, submitAction } from './confirm_action.js';
+import { get, zonePath } from './api.js';
 import { withoutDot, displayName, splitList } from './dns.js';
 import { h } from './dom.js';
-import { timeAgo, formField, formFooter, row, dialog, table } from './components.js';
+import { timeAgo, formField, formFooter, row, dialog, table, formSelect } from './components.js';
 import { zoneLink } from './links.js';
+import { formatServers, parseServer } from './setting_forms.js';
 import { redraw, announce, showDialog } from './state.js';
 import * as templates from './templates.js';
 import { formatDate, t } from './text.js';
-import { parseZoneName } from './typed.js';
 import { list, loadZones } from './zone_list.js';
 
-const form = { name: '', servers: '', guessed: '', primaries: '', template: '', why: '', busy: false };
+const form = { name: '', servers: '', guessed: '', primaries: '', key: '', template: '', why: '', busy: false };
 
 /** Opens the form and suggests the nameservers of an existing zone. */
 export async function openNewZone() {
-  Object.assign(form, { name: '', primaries: '', why: '', busy: false });
+  Object.assign(form, { name: '', primaries: '', key: '', why: '', busy: false });
   showDialog(newZoneDialog);
   templates.load();
+  loadKeys();
   const other = list.zones.find((z) => !z.secondary);
   if (form.servers || !other) return;
   const got = await get(`${zonePath(other.name)}/rrsets?type=NS&limit=1`).catch(() => null);
@@ -33,14 +36,25 @@ async function createZone(event) {
   event.preventDefault();
   Object.assign(form, { busy: true, why: '' });
   redraw();
-  const masters = splitList(form.primaries);
+  const name = form.name.trim();
+  const primaries = formatServers(
+    splitList(form.primaries)
+      .map(parseServer)
+      .map((server) => ({ ...server, key: server.key || form.key })),
+  );
+  const source = primaries ? { settings: { primaries } } : { servers: splitList(form.servers), template: form.template };
   try {
-    const typed = [form.name, ...(masters.length ? [] : splitList(form.servers))];
-    const [name, ...servers] = await Promise.all(typed.map(parseZoneName));
-    if (masters.length) await requestJSON('POST', '/api/v1/servers/localhost/zones?rrsets=false', { name, kind: 'Slave', masters });
-    else await requestJSON('POST', '/eider/v1/changes', { ops: [{ do: 'create-zone', name, servers, template: form.template }] });
-    showDialog(null);
-    location.hash = zoneLink(name);
+    await submitAction({
+      title: t.cloneAs(name),
+      button: t.createZone,
+      method: 'POST',
+      path: '/eider/v1/changes',
+      body: { ops: [{ do: 'create-zone', name, ...source }] },
+      done: (got, stayed) => {
+        const created = /** @type {import('./change_lines.js').ZoneDiff[]} */ (got.diff ?? []).filter((d) => d.start);
+        if (stayed) location.hash = created.length === 1 ? zoneLink(created[0].zone) : '#/zones'; // a network can need several
+      },
+    });
   } catch (e) {
     form.why = /** @type {Error} */ (e).message;
   }
@@ -96,6 +110,7 @@ const newZoneDialog = () =>
           placeholder: 'ns1.example.net ns2.example.net',
         }),
       formField(form, 'primaries', t.newZonePrimaries, t.newZonePrimariesHow, { placeholder: '192.0.2.1' }),
+      form.primaries && formSelect(form, 'key', t.tsigKey, keyChoices(form.key)),
       formFooter(form, t.createZone),
     ),
   );
@@ -127,6 +142,8 @@ export const deletedZones = () =>
                   button: t.undelete,
                   method: 'POST',
                   path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
+                  preview: true,
+                  brief: true,
                   done: () => {
                     announce(t.undeleted(displayName(z.zone)));
                     loadZones();

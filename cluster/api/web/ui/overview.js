@@ -7,7 +7,7 @@ import { h } from './dom.js';
 import { firstSteps } from './first_steps.js';
 import { keyOf, latestChanges, statusBadge, summarize, historyError, authorOf } from './history.js';
 import { leader, statusHistory, isUnreachable } from './cluster_status.js';
-import { timeAgo, row, table, pageHeader } from './components.js';
+import { timeAgo, row, table, pageHeader, wrapName } from './components.js';
 import { zoneLink } from './links.js';
 import { problemsSection } from './problems.js';
 import { isRestricted } from './rights.js';
@@ -140,7 +140,7 @@ function changesSection() {
         last.map((e) =>
           row(
             { key: keyOf(e) },
-            h('a', { href: zoneLink(e.zone) }, displayName(e.zone)),
+            e.zone ? h('a', { href: zoneLink(e.zone) }, wrapName(displayName(e.zone))) : h('span.muted', null, t.wholeCluster),
             [summarize(e), ...statusBadge(e)],
             authorOf(e),
             timeAgo(e.time),

@@ -1,5 +1,5 @@
-// What needs attention: the list that `eider cluster health` prints, with links to the zones.
-import { badge } from './components.js';
+// What needs attention: the list that `eider cluster health` prints, with links to the pages that fix them.
+import { badge, withCode } from './components.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
@@ -10,28 +10,58 @@ import { sentence, t, withLocalTimes } from './text.js';
 
 /** @typedef {import('./state.js').Problem} Problem */
 
-/** The tab of a zone that explains a kind of problem. @type {Record<string, string>} */
-const tabs = { pool: '/pools', dnssec: '/dnssec' };
+/** The page, or the tab of its zone, for the code or the kind of a problem. @type {Record<string, string>} */
+const places = {
+  pool: 'pools',
+  dnssec: 'dnssec',
+  partly_undone: 'history',
+  change_not_undone: 'history',
+  transfer_failed: 'settings',
+  ptr_outdated: 'settings',
+  token_expiring: 'access',
+  token_expired: 'access',
+  rule_unmatchable: 'access',
+  join_request: 'nodes',
+  even_voters: 'nodes',
+  node_unreachable: 'nodes',
+  node_joining: 'nodes',
+  node_behind: 'nodes',
+  node_catching_up: 'nodes',
+  queries_dropped: 'statistics',
+  zone_expired: 'zones',
+  catalog_blocked: 'zones',
+  pool_last_group: 'zones',
+  checks_disagree: 'zones',
+  wrong_ds: 'zones',
+  rollover_waiting: 'zones',
+  signatures_expiring: 'zones',
+};
+const zoneTabs = ['records', 'pools', 'dnssec', 'settings'];
+
+/** The link to the place where a problem is fixed, if the web interface has one. @param {Problem} p */
+function placeLink({ code, kind = '', zone }) {
+  const place = places[code] ?? places[kind] ?? 'records';
+  if (!zoneTabs.includes(place)) return (place !== 'access' || isAdmin()) && h('a.button', { href: `#/${place}` }, t.openPlace[place]);
+  const tab = place === 'records' ? '' : `/${place}`;
+  return zone && h('a.button', { href: zoneLink(zone) + tab, title: displayName(zone) }, t.openPlace[place]);
+}
 
 const problems = () => state.cluster?.problems ?? [];
 
 /** @param {string} apex */
 export const problemsOf = (apex) => problems().filter((p) => p.zone?.toLowerCase() === apex.toLowerCase());
 
-/** The text of a problem, with its commands as code. @param {Problem} p */
-export const problemText = (p) =>
-  sentence(withLocalTimes(p.text))
-    .split('`')
-    .map((part, i) => (i % 2 ? h('code', null, part) : part));
+/** The cause of a problem and the next step. That is a command only if the web interface cannot do it. @param {Problem} p */
+export const problemText = (p) => withCode(sentence(withLocalTimes(p.code in t.remedies ? `${p.cause}. ${t.remedies[p.code]}` : p.text)));
 
 /** @param {Problem} p */
 function problemItem(p) {
-  const { zone, change, kind = '' } = p;
+  const { change } = p;
   return h(
     'li',
     null,
-    h('p', null, problemText(p), badge(`${p.severity}: ${p.code}`, p.severity === 'critical' ? 'stop' : 'off')),
-    zone && h('a.button', { href: zoneLink(zone) + (tabs[kind] ?? ''), title: displayName(zone) }, t.openProblem[kind] ?? t.openZone),
+    h('p', { title: p.code }, problemText(p), badge(p.severity, p.severity === 'critical' ? 'stop' : 'off')),
+    placeLink(p),
     change && isAdmin() && h('button', { type: 'button', onclick: () => confirmTrial(change) }, t.confirmRemains),
   );
 }

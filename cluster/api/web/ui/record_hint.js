@@ -2,6 +2,7 @@
 // records of the zone are only a forecast: the review has those of the server.
 import { isInZone } from './dns.js';
 import { claimHint } from './owners.js';
+import { rowID } from './record_rows.js';
 import { currentRRset, siblingRecords } from './staged_records.js';
 import { sentence, t } from './text.js';
 import { recordKey } from './view_records.js';
@@ -26,7 +27,7 @@ const policyOf = (data) => /^"v=(spf|dmarc)1[ ;"]/i.exec(data)?.[1].toUpperCase(
 
 /** @param {Editing} one @param {Target} target */
 function warningOf({ row, parsed }, target) {
-  const isGone = row && row.was !== null && !currentRRset(row.set)?.records.some((r) => recordKey(row.set, r) === row.key);
+  const isGone = row && row.was !== null && !currentRRset(row.set)?.records.some((r) => rowID(row.set, recordKey(row.set, r)) === row.id);
   if (isGone) return t.recordIsGone;
   if (parsed?.warnings.length) return parsed.warnings.map(sentence).join('\n');
   if (target.view && row && !row.view) return t.removedForOthers;

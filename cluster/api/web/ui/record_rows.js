@@ -1,11 +1,11 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
-import { relativeName, displayName, withoutDot } from './dns.js';
+import { canonicalAddress, hasAddress, hasAddressLabels } from './addresses.js';
+import { relativeName, displayName, withoutDot, withoutSerial } from './dns.js';
 import { addressKey, isReverse, numericKey, searchable, sortedBy } from './search_text.js';
 import { VIEW, parseRecord, recordKey } from './view_records.js';
 import { claimOf, ownerName } from './owners.js';
 import { isRestricted, mayChange } from './rights.js';
 import * as staged from './staged.js';
-import { state } from './state.js';
 import { findPosition, zone } from './zone.js';
 
 /**
@@ -35,6 +35,8 @@ export let views = [];
 export let zoneHasClaims = false;
 /** Whether any of the rows has. */
 export let hasClaims = false;
+/** The number of characters of the longest name in the rows. */
+export let longestName = 0;
 /** The filter value for records without a view. It is not a valid view name. */
 export const noView = '@';
 
@@ -45,8 +47,8 @@ export const noView = '@';
  */
 const cache = new WeakMap();
 
-/** @param {{name: string, type: string}} set @param {string} record its key */
-export const rowID = (set, record) => `${set.name.toLowerCase()} ${set.type} ${record}`;
+/** An SOA record stays the same row when its serial changes. @param {{name: string, type: string}} set @param {string} record its key */
+export const rowID = (set, record) => `${set.name.toLowerCase()} ${set.type} ${set.type === 'SOA' ? withoutSerial(record) : record}`;
 
 /** @param {RRset} set */
 function cachedRows(set) {
@@ -112,11 +114,12 @@ function newRow(set, name, was, now, ttl, hadTTL, how) {
  */
 export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) {
   const versions = [zone.apex, zone.version, staged.version];
-  const wanted = JSON.stringify([versions, find, type, view, onlyOwn, sort, descending, state.session?.may]);
+  const wanted = JSON.stringify([versions, find, type, view, onlyOwn, sort, descending, isRestricted()]);
   if (wanted === cacheKey) return rows;
   cacheKey = wanted;
   const needle = find.trim().toLowerCase();
   const nameNeedle = relativeNeedle(needle);
+  const address = canonicalAddress(needle);
   const mine = staged.all(zone.apex);
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
   const [ofTypes, ofViews] = [new Set(), new Set()];
@@ -137,19 +140,20 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
         ofViews.add(one.view);
       }
     }
-    const named = nameNeedle === '@' ? m.name === '@' : m.nameText.includes(nameNeedle);
-    if (!named && (needle === '@' || (!entry && !m.text.includes(needle)))) continue;
+    const named = address ? hasAddressLabels(m.name, address) : nameNeedle === '@' ? m.name === '@' : m.nameText.includes(nameNeedle);
+    if (!named && (needle === '@' || (!entry && !m.text.includes(address.includes(':') ? ':' : needle)))) continue;
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
-      if (named || one.how || rowText(one).includes(needle)) rows.push(one);
+      if (named || one.how || (address ? hasAddress(one.now ?? '', address) : rowText(one).includes(needle))) rows.push(one);
     }
   }
   sortRows(sort, descending);
   if (isRestricted()) {
-    const own = new Set(rows.filter((one) => mayChange(zone.apex, one.set)));
+    const own = new Set(rows.filter((one) => mayChange(one.set)));
     rows = [...own, ...(onlyOwn ? [] : rows.filter((one) => !own.has(one)))];
   }
   hasClaims = zoneHasClaims && rows.some((one) => one.claim);
+  longestName = rows.reduce((most, one) => Math.max(most, one.name.length), 0);
   rows.forEach((one, i) => {
     one.first = rows[i - 1]?.name !== one.name;
     one.last = rows[i + 1]?.name !== one.name;

@@ -1,4 +1,5 @@
 // The search for records in all zones, and bulk changes of its results.
+import { canonicalAddress, hasAddress, hasAddressLabels, replaceAddress } from './addresses.js';
 import { get } from './api.js';
 import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
@@ -8,7 +9,7 @@ import { searchable } from './search_text.js';
 import { VIEW, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { tableHead, viewLabel, loadError, badge } from './components.js';
+import { tableHead, viewLabel, loadError, badge, wrapName } from './components.js';
 import { claimCell, claimOf } from './owners.js';
 import { afterProgress } from './progress.js';
 import { stageAndReview } from './review.js';
@@ -100,17 +101,21 @@ function hitsOf(set) {
     one: parseRecord(set, record),
   }));
   if (results.view) return all.filter((hit) => hit.one.view === results.view);
+  const address = canonicalAddress(q);
+  if (address) return all.filter(({ one }) => hasAddress(one.data, address) || hasAddressLabels(set.name, address));
   return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => searchable(text).includes(q))
     ? all
     : all.filter(({ one }) => searchable(`${one.data} ${one.view}`).includes(q));
 }
 
 /** Whether the user can change the record here. @param {Hit} hit */
-const isEditable = (hit) => mayChange(hit.set.zone, hit.set) && !hit.set.secondary && !hit.isDisabled && hit.set.type !== 'SOA';
+const isEditable = (hit) => mayChange(hit.set) && !hit.set.secondary && !hit.isDisabled && hit.set.type !== 'SOA';
 
-/** Replaces a text unless it is part of a longer word: 192.0.2.1 does not match 192.0.2.10. @param {string} data */
+/** Replaces an address, or a text unless it is part of a longer word. @param {string} data */
 function replaceText(data) {
   if (!edit.from) return data;
+  const address = canonicalAddress(edit.from.trim());
+  if (address) return replaceAddress(data, address, edit.to.trim());
   const literal = edit.from.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
   return data.replace(new RegExp(`(?<![\\w-])${literal}(?![\\w-])`, 'gi'), () => edit.to);
 }
@@ -245,7 +250,7 @@ function hitRow(hit, at) {
     h(
       'th',
       { role: 'rowheader', scope: 'row' },
-      h('a', { href: `${zoneLink(set.zone)}?${encodeURIComponent(relativeName(set.name, set.zone))}` }, name),
+      h('a', { href: `${zoneLink(set.zone)}?${encodeURIComponent(relativeName(set.name, set.zone))}` }, wrapName(name)),
     ),
     h('td.mono.type', { role: 'cell' }, one.type),
     h('td.mono', { role: 'cell' }, shortTTL(one.ttl)),

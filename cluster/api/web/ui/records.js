@@ -16,12 +16,12 @@ import { openImport } from './import.js';
 import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { emptyState, viewLabel, searchField, iconButton, loadError, badge } from './components.js';
+import { emptyState, viewLabel, searchField, iconButton, loadError, badge, wrapName } from './components.js';
 import { claimCell, reloadIfExpired } from './owners.js';
 import { afterProgress } from './progress.js';
 import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
-import { noView, findRows, hasClaims, total, types, views, zoneHasClaims } from './record_rows.js';
+import { noView, findRows, hasClaims, total, types, views, zoneHasClaims, longestName } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, redrawNow } from './state.js';
 import { capitalize, t } from './text.js';
@@ -46,6 +46,7 @@ const view = {
 };
 /** The filter of the shown rows. In a large zone, it follows the controls once progress is shown. */
 let applied = { ...view };
+const usualNameLength = 16; // characters that fit into the column
 const toolbarHeight = 56; // px, as in ui.css
 const longTable = new LongTable(redraw);
 addEventListener(
@@ -104,8 +105,8 @@ function setFilter(only) {
   });
 }
 
-/** @param {{name: string, type: string}} [set] default: any RRset */
-const mayEdit = (set) => !zone.secondary && mayChange(zone.apex, set);
+/** @param {import('./state.js').RRset} [set] default: any RRset */
+const mayEdit = (set) => !zone.secondary && mayChange(set);
 
 /** @param {Row} row */
 const pickable = (row) => row.set.type !== 'SOA' && !row.isDisabled && mayEdit(row.set);
@@ -313,8 +314,8 @@ function recordRow(row, at) {
     h(
       'th',
       { role: 'rowheader', scope: 'row' },
-      toUnicode(row.name),
-      row.first && asciiIfDifferent(row.name) && h('small.mono', null, ` ${row.name}`),
+      wrapName(toUnicode(row.name)),
+      row.first && asciiIfDifferent(row.name) && h('small.mono', null, ' ', wrapName(row.name)),
     ),
     h('td.type.mono', { role: 'cell' }, row.type),
     h(
@@ -387,6 +388,8 @@ function table(rows) {
     {
       role: 'table',
       'aria-label': t.records,
+      style: { '--name-length': String(longestName) },
+      class: longestName > usualNameLength ? 'long-names' : '',
       'aria-rowcount': rows.length + 1,
       mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
     },

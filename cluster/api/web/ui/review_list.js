@@ -1,5 +1,5 @@
 // The list of the review: each staged RRset as it will be, with the side effects of the change.
-import { iconButton, viewLabel } from './components.js';
+import { iconButton, viewLabel, wrapName } from './components.js';
 import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { toUnicode, unescapeBytes } from './idna.js';
@@ -82,7 +82,7 @@ export function changeList(preview, isChecking, drop) {
     return h(
       'div.rrset',
       { key: staged.keyOf(e.zone, e) },
-      h('h4.mono', null, h('b', null, name), ` ${typeName(e.type)}`),
+      h('h4.mono', null, h('b', null, wrapName(name)), ` ${typeName(e.type)}`),
       h('div', null, recordLines(e, after), commentLines(e), own.map(effectLine)),
       iconButton('undo', t.discardChange(`${name} ${typeName(e.type)}`), () => drop?.(e), { disabled: !drop }),
     );

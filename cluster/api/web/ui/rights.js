@@ -1,9 +1,9 @@
 // The permissions of the signed-in user, used to hide actions that the server would reject.
 import { get } from './api.js';
-import { isInZone, withoutDot } from './dns.js';
-import { VIEW } from './view_records.js';
+import { displayName } from './dns.js';
 import { redraw, state } from './state.js';
 import { t } from './text.js';
+import { loadZone } from './zone.js';
 
 /** @typedef {import('./access.js').Rule} Rule */
 
@@ -17,7 +17,9 @@ export const isRestricted = () => state.session?.role === 'rules';
 export async function reloadRights() {
   const who = await get('/eider/v1/session').catch(() => null);
   if (!who || who.who !== state.session?.who) return;
+  const hasOtherRules = JSON.stringify(who.may) !== JSON.stringify(state.session?.may);
   state.session = who;
+  if (hasOtherRules && state.route.zone) loadZone(state.route.zone); // other RRsets are read-only now
   redraw();
 }
 
@@ -34,34 +36,17 @@ export const zonesOf = (r) => r.zones ?? [r.zone ?? ''];
 
 /** The owner names of a rule. @param {Rule} r @returns {[string, string]} the kind of match and the name */
 function ruleOwner(r) {
-  const at = r.owner.indexOf(':');
-  return at < 0 ? [r.owner, ''] : [r.owner.slice(0, at), r.owner.slice(at + 1).replace(/^\*\./, '') || '.'];
-}
-
-/** @param {Rule} r @param {string} apex */
-const appliesToZone = (r, apex) => zonesOf(r).some((zone) => /^\*\.?$/.test(zone) || zone.toLowerCase() === apex.toLowerCase());
-
-/** @param {Rule} r @param {{name: string, type: string}} set */
-function covers(r, set) {
-  if ((r.types?.length || ['POOL', 'ALIAS', VIEW].includes(set.type)) && !r.types?.includes(set.type)) return false;
-  const [how, name] = ruleOwner(r);
-  if (how === 'self') return `token ${withoutDot(set.name)}`.toLowerCase() === withoutDot(state.session?.who ?? '').toLowerCase();
-  const same = set.name.toLowerCase() === name.toLowerCase();
-  return how === 'any' || (how === 'exact' ? same : isInZone(set.name, name) && !(how === 'wildcard' && same));
+  const [how] = r.owner.split(':');
+  const name = r.owner.slice(how.length + 1);
+  return [how, displayName((how === 'wildcard' ? name.replace(/^\*\./, '') : name) || '.')];
 }
 
 /**
- * Whether the signed-in user can change an RRset, or any RRset of the zone if none is given.
- * @param {string} apex
- * @param {{name: string, type: string}} [set]
+ * Whether the signed-in user can change an RRset or a parsed record, according to the server. Without
+ * one: any RRset of a zone. Restricted users see only zones in which they can.
+ * @param {{read_only?: boolean}} [set]
  */
-export const mayChange = (apex, set) =>
-  isAdmin() ||
-  (isRestricted() &&
-    (state.session?.may ?? []).some((r) => appliesToZone(r, apex) && (!set || (covers(r, set) && !(r.own && belongsToZone(apex, set))))));
-
-/** Whether no client can own an RRset. @param {string} apex @param {{name: string, type: string}} set */
-const belongsToZone = (apex, set) => set.type === 'SOA' || (set.type === 'NS' && set.name.toLowerCase() === apex.toLowerCase());
+export const mayChange = (set) => isAdmin() || (isRestricted() && !set?.read_only);
 
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {
@@ -71,12 +56,12 @@ export function describeRule(r) {
       how === 'any'
         ? t.everyName
         : how === 'subtree'
-          ? t.andBelow(withoutDot(name))
+          ? t.andBelow(name)
           : how === 'wildcard'
-            ? t.allBelow(withoutDot(name))
+            ? t.allBelow(name)
             : how === 'self'
               ? t.ownName
-              : withoutDot(name),
+              : name,
       r.types?.length && `(${r.types.join(', ')})`,
     ]
       .filter(Boolean)

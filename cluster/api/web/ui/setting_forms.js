@@ -1,5 +1,6 @@
 // The form of each zone setting. A form parses the text of a setting into a draft, edits the draft,
 // and formats it again. The server validates the result.
+import { keyChoices, zoneChoices, zoneField } from './choices.js';
 import {
   amountControl,
   controlRow,
@@ -49,7 +50,7 @@ export const serverList = (servers, has, noun = t.server) =>
   listControl(servers, noun, parseServer(''), (s) => [
     textControl(s, 'address', t.ipAddress, { required: true }),
     numberControl(s, 'port', t.port, s.tls ? '853' : '53'),
-    has.key && textControl(s, 'key', t.tsigKey),
+    has.key && selectControl(s, 'key', t.tsigKey, Object.fromEntries(keyChoices(s.key))),
     has.tls && switchControl(s, 'tls', t.tls),
     s.tls && textControl(s, 'tlsName', t.tlsName, { placeholder: t.tlsUnverified }),
   ]);
@@ -160,7 +161,10 @@ export const settingForms = {
   member: {
     parse: (text) => ({ catalog: text.replace(/,.*/s, ''), group: text.replace(/^[^,]*,?/, '') }),
     format: ({ catalog, group }) => catalog.trim() && joinWords([catalog.trim(), group.trim()]),
-    controls: (draft) => [controlRow('member', textControl(draft, 'catalog', t.catalogZone), textControl(draft, 'group', t.catalogGroup))],
+    controls: (draft) => [
+      controlRow('member', textControl(draft, 'catalog', t.catalogZone, zoneField), textControl(draft, 'group', t.catalogGroup)),
+      zoneChoices(draft.catalog),
+    ],
   },
   template: primariesForm,
   from: {

@@ -1,6 +1,7 @@
 // The settings page of a zone.
-import { confirmAction } from './confirm_action.js';
-import { requestJSON, get, zonePath } from './api.js';
+import { loadKeys } from './access_lists.js';
+import { confirmAction, submitAction } from './confirm_action.js';
+import { get, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import { canCommit } from './cluster_status.js';
@@ -14,7 +15,7 @@ import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
-import { zone } from './zone.js';
+import { zone, loadZone } from './zone.js';
 
 /** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
 
@@ -57,6 +58,7 @@ export const hasEdits = () => edits().length > 0;
 export async function load(apex) {
   if (view.zone !== apex) Object.assign(view, { zone: apex, fields: [] });
   Object.assign(view, { why: '', loadWhy: '', isSaved: false });
+  loadKeys();
   try {
     const got = await get(`${zonePath(apex)}/settings`);
     if (view.zone !== apex) return;
@@ -78,16 +80,24 @@ async function save(event) {
   event.preventDefault();
   Object.assign(view, { busy: true, why: '' });
   redraw();
+  const apex = view.zone;
   const settings = Object.fromEntries(edits());
   const seen = Object.fromEntries(view.fields.filter((f) => f.key in settings).map((f) => [f.key, storedText(f)]));
   try {
-    await requestJSON('POST', '/eider/v1/changes', {
-      ops: [{ do: 'set-zone', name: view.zone, settings }],
-      expect: [{ zone: view.zone, settings: seen }],
+    await submitAction({
+      title: t.settingsOf(displayName(apex)),
+      button: t.save,
+      method: 'POST',
+      path: '/eider/v1/changes',
+      body: { ops: [{ do: 'set-zone', name: apex, settings }], expect: [{ zone: apex, settings: seen }] },
+      done: async () => {
+        if (view.zone !== apex) return;
+        for (const f of view.fields) f.saved = settings[f.key] ?? f.saved;
+        if ('primaries' in settings && zone.apex === apex) loadZone(apex);
+        await load(apex);
+        view.isSaved = true;
+      },
     });
-    for (const f of view.fields) f.saved = formOf(f.key).format(f.draft);
-    await load(view.zone);
-    view.isSaved = true;
   } catch (e) {
     if (isOutdated(e)) await load(view.zone);
     view.why = isOutdated(e) ? t.settingsOutdated : /** @type {Error} */ (e).message;
@@ -96,16 +106,17 @@ async function save(event) {
   redraw();
 }
 
-const zoneAPI = () => `/api/v1/servers/localhost/zones/${encodeURIComponent(view.zone)}`;
-
 const deleteZone = () =>
   confirmAction({
     title: t.deleteZone(displayName(view.zone)),
     text: t.deleteText,
     button: t.delete,
     danger: true,
-    method: 'DELETE',
-    path: zoneAPI(),
+    method: 'POST',
+    path: '/eider/v1/changes',
+    body: { ops: [{ do: 'delete-zone', name: view.zone }] },
+    preview: true,
+    brief: true,
     done: (_, stayed) => {
       announce(t.deleted(displayName(view.zone)));
       if (stayed) location.hash = '#/zones';

@@ -3,7 +3,7 @@
 /**
  * @typedef {{name: string, type: string, ttl: number, records: string[], comments?: {text: string,
  * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Claim[],
- * version?: string, readable_records?: string[], disabled?: string[]}} RRset
+ * version?: string, readable_records?: string[], disabled?: string[], read_only?: boolean}} RRset
  * answered: the current addresses of a POOL or ALIAS. records is empty if all are disabled.
  * @typedef {{id: string, version?: string, role: string, leader: string, voter: boolean, term:
  * number, applied: number, lag: number,
@@ -11,7 +11,8 @@
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
  *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
  * NodeStatus
- * @typedef {{code: string, severity: string, text: string, kind?: string, zone?: string, change?: string}} Problem
+ * @typedef {{code: string, severity: string, text: string, cause: string, kind?: string, node?: string,
+ *   zone?: string, change?: string}} Problem
  * @typedef {{asked: string, nodes: NodeStatus[], problems?: Problem[]}} Cluster
  */
 

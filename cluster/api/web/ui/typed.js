@@ -12,7 +12,7 @@ import { parseRecord } from './view_records.js';
  * A record in canonical form. `ttl` is missing if none was typed; `explicit` is set if its line has a TTL or a class.
  * @typedef {{zone: string, name: string, readable_name: string, view: string, type: string, ttl?: number, data: string,
  *   readable_data: string, parts?: string[], target?: string, meaning?: string, line?: number, explicit?: boolean,
- *   error?: Problem, warnings: string[]}} Parsed
+ *   read_only?: boolean, error?: Problem, warnings: string[]}} Parsed
  */
 
 const batchSize = 2000; // records in one request

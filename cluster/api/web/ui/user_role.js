@@ -1,17 +1,17 @@
 // The form that changes the role of a user.
-import { requestJSON } from './api.js';
 import { dialog, formFooter, notice } from './components.js';
+import { submitAction } from './confirm_action.js';
 import { equivalentCommand } from './controls.js';
 import { h } from './dom.js';
 import { reloadRole } from './rights.js';
 import { announce, redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
 
-const form = { name: '', before: '', role: '', hasRules: false, why: '', busy: false, done: () => {} };
+const form = { name: '', before: '', role: '', why: '', busy: false, done: () => {} };
 
-/** @param {import('./access.js').User} user @param {boolean} hasRules @param {() => void} done */
-export function openRoleForm({ name, role }, hasRules, done) {
-  Object.assign(form, { name, before: role, role, hasRules, why: '', busy: false, done });
+/** @param {import('./access.js').User} user @param {() => void} done */
+export function openRoleForm({ name, role }, done) {
+  Object.assign(form, { name, before: role, role, why: '', busy: false, done });
   showDialog(roleDialog);
 }
 
@@ -21,11 +21,18 @@ async function submit(event) {
   Object.assign(form, { busy: true, why: '' });
   redraw();
   try {
-    await requestJSON('POST', `/eider/v1/people/${encodeURIComponent(form.name)}/role`, { role: form.role });
-    showDialog(null);
-    announce(t.done);
-    await reloadRole();
-    form.done();
+    await submitAction({
+      title: t.changeRoleOf(form.name),
+      button: t.changeRole,
+      method: 'POST',
+      path: `/eider/v1/people/${encodeURIComponent(form.name)}/role`,
+      body: { role: form.role },
+      done: async () => {
+        announce(t.done);
+        await reloadRole();
+        form.done();
+      },
+    });
   } catch (e) {
     form.why = /** @type {Error} */ (e).message;
   }
@@ -58,7 +65,6 @@ const roleDialog = () =>
         ),
       ),
       h('p.muted', null, t.rolesHow[form.role], ' ', t.roleAppliesNow),
-      form.role === 'rules' && !form.hasRules && notice('', t.userWithoutRules(form.name), t.userWithoutRulesHow),
       form.role !== 'admin' && state.session?.who === `person ${form.name}` && notice('', t.ownRole, t.ownRoleHow),
       equivalentCommand(['user', 'set-role', form.name, form.role]),
       formFooter({ why: form.why, busy: form.busy || form.role === form.before }, t.changeRole),

@@ -1,4 +1,5 @@
 // The Zones page, including the search for records.
+import { loadKeys } from './access_lists.js';
 import { confirmAction } from './confirm_action.js';
 import { addRecordToZones } from './add_to_zones.js';
 import { rightsSection } from './account.js';
@@ -13,7 +14,7 @@ import { icon } from './icons.js';
 import { openImport } from './import.js';
 import { asciiIfDifferent } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { badge, timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
+import { badge, timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError, wrapName } from './components.js';
 import { selectControl } from './controls.js';
 import { openNewZone, deletedZones } from './new_zone.js';
 import { afterProgress } from './progress.js';
@@ -73,6 +74,8 @@ const changeZones = (some, words, step, back) =>
     method: 'POST',
     path: '/eider/v1/changes',
     body: { ops: some.map(step) },
+    preview: true,
+    brief: true,
     done: () => {
       picked.clear();
       announce(t.done);
@@ -153,6 +156,7 @@ function bulkActions(some) {
 
 /** Asks for a setting and changes it in all selected zones. @param {Zone[]} some */
 async function openSettingForm(some) {
+  loadKeys();
   const all = /** @type {import('./settings.js').Setting[]} */ (
     (await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings
   );
@@ -223,7 +227,7 @@ const row = (z, i) =>
     h(
       'th',
       { role: 'rowheader', scope: 'row' },
-      h('a', { href: zoneLink(z.name) }, displayName(z.name)),
+      h('a', { href: zoneLink(z.name) }, wrapName(displayName(z.name))),
       asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`),
       z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''),
       z.signed && badge(t.signedMark),
