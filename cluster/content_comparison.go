@@ -77,6 +77,9 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 		previous = comparison.Result{} // other leaders have compared in between
 	}
 	c.previous = comparison.Result{}
+	if waiting := r.node.content.confirmation.Swap(nil); waiting != nil {
+		defer func() { *waiting <- c.previous.Confirms(r.node.id) }()
+	}
 	round := comparisonRound{node: r.node, servers: r.servers()}
 	for _, s := range round.servers {
 		round.members = append(round.members, comparison.Member{ID: string(s.ID), IsVoter: s.Suffrage == raft.Voter})
@@ -199,6 +202,7 @@ func (c *comparisonRound) announce(ctx context.Context, result comparison.Result
 			return
 		}
 		request := contentRequest{Step: stepOutcome, Index: c.index, Outcome: result.Outcomes[m.ID], Repair: m.ID == toRepair, Sum: sum}
+		request.HasDifference = result.HasDifference()
 		if request.Outcome == comparison.Differs {
 			request.Obstacle = result.Obstacle(*m)
 		}

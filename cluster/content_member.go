@@ -58,6 +58,32 @@ func (s ContentStatus) isRefuted() bool {
 // last comparison. It does not block.
 func (n *Node) DiffersFromMajority() bool { return n.content.differsSince.Load() != 0 }
 
+// DataDifferences returns a number that grows with each comparison that finds a difference at any
+// node, and with each repair of this one. It does not block.
+func (n *Node) DataDifferences() uint64 { return n.content.differences.Load() }
+
+// ConfirmData requests a comparison. The leader waits for the next one that it starts, and reports
+// whether other voters form a majority with its data. Followers and concurrent calls get false.
+func (n *Node) ConfirmData(ctx context.Context) bool {
+	if !n.IsLeader() {
+		n.content.mu.Lock()
+		defer n.content.mu.Unlock()
+		n.content.due = time.Now()
+		return false
+	}
+	result := make(chan bool, 1)
+	if r := n.running.Load(); r == nil || len(r.servers()) < 2 || !n.content.confirmation.CompareAndSwap(nil, &result) {
+		return false
+	}
+	defer n.content.confirmation.CompareAndSwap(&result, nil)
+	select {
+	case isConfirmed := <-result:
+		return isConfirmed
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // The steps of a comparison.
 const (
 	stepRecord   = "record"   // keep the states from Index on
@@ -72,10 +98,11 @@ type contentRequest struct {
 	Index      uint64 `json:"index"`
 
 	// For stepOutcome.
-	Outcome  comparison.Outcome `json:"outcome,omitempty"`
-	Obstacle string             `json:"obstacle,omitempty"`
-	Repair   bool               `json:"repair,omitempty"` // copy the leader's state at Index
-	Sum      uint64             `json:"sum,omitempty"`    // of that state
+	Outcome       comparison.Outcome `json:"outcome,omitempty"`
+	Obstacle      string             `json:"obstacle,omitempty"`
+	Repair        bool               `json:"repair,omitempty"`     // copy the leader's state at Index
+	Sum           uint64             `json:"sum,omitempty"`        // of that state
+	HasDifference bool               `json:"difference,omitempty"` // at any member
 
 	leader leader // the sender
 }
@@ -107,6 +134,9 @@ type contentMember struct {
 	// did. Otherwise, they are 0. A repair needs the log from the latter on.
 	differsSince, differsAt atomic.Uint64
 
+	differences  atomic.Uint64             // see DataDifferences
+	confirmation atomic.Pointer[chan bool] // of the call of ConfirmData that waits for the next comparison, or nil
+
 	mu     sync.Mutex
 	status ContentStatus
 	due    time.Time
@@ -125,6 +155,9 @@ func (m *contentMember) isDue() bool {
 	sm, ok := m.node.fsm.sm.(comparableStateMachine)
 	if !ok {
 		return false
+	}
+	if m.confirmation.Load() != nil && m.node.IsLeader() {
+		return true
 	}
 	isInDoubt, _ := sm.DataInDoubt()
 	m.mu.Lock()
@@ -229,6 +262,9 @@ func (m *contentMember) stateAt(ctx context.Context, index uint64) (record.Froze
 
 // setOutcome records the result of a comparison, and logs it if it is new.
 func (m *contentMember) setOutcome(result contentRequest) {
+	if result.HasDifference {
+		m.differences.Add(1)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := comparison.Outcome(m.status.Outcome)

@@ -118,7 +118,7 @@ func (m *contentMember) runRepair(r *raftInstance, sm comparableStateMachine, or
 
 func (m *contentMember) finishRepair(order contentRequest, err error) {
 	if err == nil {
-		m.setOutcome(contentRequest{Index: order.Index, Outcome: comparison.Equal})
+		m.setOutcome(contentRequest{Index: order.Index, Outcome: comparison.Equal, HasDifference: true})
 	} else {
 		m.node.log.Error("failed to replace the store by that of the majority", slog.Any("err", err))
 	}

@@ -90,6 +90,20 @@ func (r Result) isMajority(count int) bool {
 	return count > voters/2
 }
 
+// HasDifference reports whether the data of some member is wrong or in doubt.
+func (r Result) HasDifference() bool {
+	for _, outcome := range r.Outcomes {
+		if outcome != Equal {
+			return true
+		}
+	}
+	return false
+}
+
+// Confirms reports whether a member has the data of a majority of several voters. A single voter is
+// always its own majority, which is no evidence.
+func (r Result) Confirms(id string) bool { return r.Outcomes[id] == Equal && len(r.Majority) > 1 }
+
 // Obstacle returns the reason why a member that differs is not repaired automatically, or "" if it
 // only has to wait. The majority can be wrong: if nodes applied different entries, or run different
 // code, only an operator can tell which data is right.

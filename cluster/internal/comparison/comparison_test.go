@@ -31,6 +31,27 @@ func parse(text string) (members []Member) {
 	return members
 }
 
+func TestOnlyOtherVotersConfirmData(t *testing.T) {
+	for _, tt := range []struct {
+		members                    string
+		isConfirmed, hasDifference bool
+	}{
+		{"A A A", true, false},
+		{"A A -", true, false},
+		{"A A B", true, true},
+		{"B A A", false, true},
+		{"A - -", false, false},
+		{"A B", false, true},
+		{"A", false, false},
+		{"A An", false, false},
+		{"A!", false, true},
+	} {
+		if r := Judge(parse(tt.members)); r.Confirms("0") != tt.isConfirmed || r.HasDifference() != tt.hasDifference {
+			t.Errorf("%s: confirmed %t, difference %t", tt.members, r.Confirms("0"), r.HasDifference())
+		}
+	}
+}
+
 func TestOnlyAMajorityOfAllVotersDecides(t *testing.T) {
 	for _, tt := range []struct{ rule, members, want string }{
 		{"all equal", "A A A", "equal,equal,equal"},
