@@ -101,7 +101,7 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 		}
 		printLine(c, "%s", text)
 		if time.Since(z.Repaired) < repairShownFor {
-			printLine(c, "   repaired at %s: signatures were missing, or the NSEC chain was wrong", formatTime(z.Repaired))
+			printLine(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
 		}
 		for _, step := range z.Steps(time.Now()) {
 			printMessage(c, "   %-8s %s", step.Who, step.Text)

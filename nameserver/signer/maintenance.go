@@ -39,6 +39,7 @@ type zoneProgress struct {
 	pass              dnssec.Pass   // the current one
 	foundExpired      bool          // it found expired signatures, so resolvers reject the zone until it is done
 	foundDue          bool          // the current pass found RRsets to sign
+	invalid           invalidSets   // confirmed RRsets to sign again, until a pass finds nothing; steps share the map
 	repaired          int           // number of errors that the passes have repaired since the last report
 	fullySigned       bool          // a complete pass with these settings found nothing to sign
 	dueAt             time.Time     // reference time for expiration; constant until a pass finds nothing due
@@ -123,7 +124,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	case state != p.state:
 		*p = zoneProgress{
 			policy: policy, state: state, appliedIndex: view.Index(),
-			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired,
+			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired, invalid: p.invalid,
 		}
 	}
 	p.settingsVersion = view.Settings()
@@ -166,11 +167,12 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	if age := now.Sub(p.dueAt); age < 0 || age > maxDueAge {
 		p.dueAt = now
 	}
+	params.IsInvalid = p.findInvalid
 	pace := s.currentPace()
 	due, done := p.pass.Step(&params, content, p.dueAt.UnixNano(), pace.rrsets)
 	if len(due) > 0 {
 		p.foundDue, p.foundExpired = true, p.foundExpired || hasExpired(content, due, now)
-		if err := s.signDue(&step{apex: apex, due: due, workers: pace.workers}, content, p); err != nil {
+		if err := s.signDue(&step{apex: apex, due: due, invalid: p.invalid, workers: pace.workers}, content, p); err != nil {
 			p.pass = dnssec.Pass{}
 			return false, err
 		}
@@ -185,6 +187,7 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	if p.fullySigned {
 		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
 		p.signedWith, p.signedUntil = signaturesID(&params), p.nextPass
+		p.invalid = nil
 	}
 	p.foundDue, p.foundExpired = false, false
 	if p.fullySigned && p.repaired > 0 {

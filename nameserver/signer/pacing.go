@@ -55,6 +55,7 @@ type step struct {
 	id      record.RequestID
 	apex    record.Name
 	due     []dnssec.Touched
+	invalid invalidSets
 	workers int
 }
 

@@ -12,24 +12,30 @@ import (
 
 // The pass that renews signatures also repairs a zone: it adds missing signatures and corrects the
 // chain. A new leader starts one for each zone, and revalidation requests one if it finds an error.
-//
-// A signature that fails cryptographic verification is not replaced. The leader's copy of the RRset
-// may be corrupt, and a signature for it would be invalid on all other nodes.
+// It replaces a signature that fails verification only on request (invalid_signatures.go).
 
-// requestPass asks maintainZones for a pass over a zone before the next one is due.
-func (s *Signer) requestPass(apex record.Name) {
+// requestPass asks maintainZones for a pass over a zone before the next one is due. The pass also
+// signs the confirmed RRsets again.
+func (s *Signer) requestPass(apex record.Name, confirmed invalidSets) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.requestedPasses[apex] = true
+	s.requestedPasses[apex] = s.requestedPasses[apex].union(confirmed)
 }
 
-// scheduleRequestedPasses makes the requested passes due. A zone with an unfinished pass needs none:
-// if that pass misses the error, revalidation repeats the request.
+// scheduleRequestedPasses makes the requested passes due. A zone with an unfinished pass needs
+// another only for confirmed RRsets: if that pass misses other errors, revalidation repeats the request.
 func (s *Signer) scheduleRequestedPasses(progress map[record.Name]*zoneProgress) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for apex := range s.requestedPasses {
-		if p := progress[apex]; p != nil && p.fullySigned {
+	for apex, confirmed := range s.requestedPasses {
+		p := progress[apex]
+		if p == nil {
+			continue
+		}
+		if len(confirmed) > 0 {
+			p.invalid, p.foundDue, p.signedWith = p.invalid.union(confirmed), true, ""
+		}
+		if p.fullySigned {
 			p.fullySigned, p.signedWith, p.nextPass = false, "", time.Time{}
 		}
 	}

@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -26,8 +27,8 @@ const (
 	// afterwards as a multiple of it. Together they limit the load to one hundredth of a CPU.
 	revalidationTime        = 10 * time.Millisecond
 	revalidationPauseFactor = 99
-	// revalidationInterval is the shortest interval between two passes over all zones, and
-	// invalidZoneInterval between two passes over zones with known errors.
+	// revalidationInterval is the interval between two passes over all zones, unless verify_every is
+	// shorter, and invalidZoneInterval between two passes over zones with known errors.
 	revalidationInterval = 10 * time.Minute
 	invalidZoneInterval  = 10 * time.Second
 )
@@ -43,6 +44,7 @@ type revalidation struct {
 	moreProblems int                 // number of further errors
 	requested    bool                // a pass of the signer was requested for the current zone
 	next         time.Time           // earliest start of the next pass
+	differences  uint64              // Options.Differences at the start of the pass
 }
 
 // revalidateZones validates the signed zones until the Signer is closed.
@@ -63,7 +65,11 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	view := s.options.View()
 	defer view.Close()
 	if len(r.zones) == 0 {
-		if time.Now().Before(r.next) {
+		before := r.differences
+		if s.options.Differences != nil {
+			r.differences = s.options.Differences()
+		}
+		if time.Now().Before(r.next) && r.differences == before {
 			return false
 		}
 		r.start(s, view)
@@ -80,11 +86,12 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	}
 	type version struct{ content, serial uint32 }
 	check := validator.Zone{
-		Content: view.Content(cfg.zone.ID),
-		Apex:    apex,
-		Now:     s.nowOrLocal().UnixNano(),
-		DS:      parentDS(view, apex),
-		Lost:    hasBrokenDS(view),
+		Content:   view.Content(cfg.zone.ID),
+		Apex:      apex,
+		Now:       s.nowOrLocal().UnixNano(),
+		DS:        parentDS(view, apex),
+		Lost:      hasBrokenDS(view),
+		OnInvalid: func(set record.Set) { s.queueInvalidSet(apex, set) },
 	}
 	good, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
 	s.revalidated.Add(uint64(good))
@@ -100,7 +107,7 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	}
 	if !r.requested && s.options.Leading() && slices.ContainsFunc(problems, isDamage) {
 		r.requested = true
-		s.requestPass(apex)
+		s.requestPass(apex, nil)
 	}
 	if done {
 		if len(r.problems) == 0 && s.alarms.clear(alarmInvalid, apex) {
@@ -118,7 +125,8 @@ func isDamage(p validator.Problem) bool { return p.Kind != validator.KindTime &&
 // start begins a pass with the first zone.
 func (r *revalidation) start(s *Signer, view *store.View) {
 	if !r.invalidOnly {
-		r.zones, r.next = s.listSignedZones(view), time.Now().Add(revalidationInterval)
+		interval := min(cmp.Or(s.options.VerifyEvery, revalidationInterval), revalidationInterval)
+		r.zones, r.next = s.listSignedZones(view), time.Now().Add(interval)
 		return
 	}
 	r.next = time.Now().Add(invalidZoneInterval)
@@ -139,7 +147,7 @@ func (r *revalidation) start(s *Signer, view *store.View) {
 
 // nextZone continues with the next zone.
 func (r *revalidation) nextZone() {
-	*r = revalidation{invalidOnly: r.invalidOnly, zones: r.zones[1:], next: r.next}
+	*r = revalidation{invalidOnly: r.invalidOnly, zones: r.zones[1:], next: r.next, differences: r.differences}
 }
 
 // reportProblems raises an alarm about the errors found in a zone so far.
@@ -152,7 +160,8 @@ func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
 	case first.Kind == validator.KindTime: // the data is intact
 		text += clockAdvice(s.nowOrLocal())
 	default:
-		text += "The leader repairs missing signatures and the NSEC chain; `eider dnssec status` shows when it did. "
+		text += "The leader repairs missing signatures and the NSEC chain, and invalid signatures if other voters have the same data; " +
+			"`eider dnssec status` shows when it did. "
 		text += fmt.Sprintf("If the error remains on one node and all others are healthy, "+
 			"move its data directory away and start it again; if it remains on all, sign the whole zone again: "+
 			"repeat its setting dnssec, which `%s` shows, with another validity such as validity=62d",

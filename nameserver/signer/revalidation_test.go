@@ -43,7 +43,7 @@ func (n *node) applyTampered(op record.Op, edit func(ops []record.Op) []record.O
 	}
 	n.index++
 	for _, res := range n.store.Apply([]store.Entry{
-		{Index: n.index, Term: 1, Time: now, Level: 4, Changes: append([][]byte{encoded}, more...)},
+		{Index: n.index, Term: 1, Time: now, Level: n.level, Changes: append([][]byte{encoded}, more...)},
 	})[0] {
 		if res.Status == record.Refused {
 			n.t.Fatal(res.Reason)

@@ -230,6 +230,9 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 	params := signingParams(z, z.Apex, policy, &state, &keys)
 	var due []dnssec.Touched
 	due, params.Workers = st.of(z.Apex)
+	if len(due) > 0 {
+		params.IsInvalid = st.invalid.contains
+	}
 	isLoad, signed := s.loadState(z.ID, &params)
 	var more []record.Op
 	switch {

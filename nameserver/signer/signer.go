@@ -53,6 +53,15 @@ type Options struct {
 	// NotBefore is a time that has certainly passed. Nothing is signed with an earlier one.
 	NotBefore time.Time
 
+	// VerifyEvery, if set, limits the interval between two revalidations of all zones.
+	VerifyEvery time.Duration
+	// Differences, if set, returns a number that changes when some node turns out to have wrong data.
+	// That node may have signed the data, so all zones are revalidated. It must not block.
+	Differences func() uint64
+	// ConfirmData requests a new comparison of data, and reports whether this node is the leader and
+	// equals a majority. If it is nil, invalid signatures are not replaced.
+	ConfirmData func(ctx context.Context) bool
+
 	// Plan is the former name of Preview.
 	//
 	// Deprecated: use Preview.
@@ -71,6 +80,8 @@ type Signer struct {
 	clocksCompared     chan struct{}                // closed when signatures no longer wait for that comparison
 	markClocksCompared func()                       // closes clocksCompared
 	compareNow         chan struct{}                // see Replan
+
+	foundInvalid chan struct{} // wakes confirmInvalidSets
 
 	signatureCount     atomic.Uint64 // created since the start
 	signingTime        atomic.Int64  // spent on them, in nanoseconds
@@ -92,9 +103,10 @@ type Signer struct {
 	mu                 sync.Mutex
 	loads              map[record.LoadID]*loadProgress // open loads that are being signed
 	zoneScans          map[record.Name]zoneScan
-	requestedPasses    map[record.Name]bool // zones in which revalidation has found an error
-	signedZones        []record.Zone        // cached list of the zones with a policy
-	signedZonesVersion uint64               // store.View.Settings when signedZones was read
+	requestedPasses    map[record.Name]invalidSets // zones in which revalidation has found an error, with the confirmed RRsets
+	unconfirmed        map[record.Name]invalidSets // waiting for Options.ConfirmData
+	signedZones        []record.Zone               // cached list of the zones with a policy
+	signedZonesVersion uint64                      // store.View.Settings when signedZones was read
 	signedZonesRead    bool
 }
 
@@ -111,7 +123,9 @@ func Open(o Options) *Signer {
 		keyring:         keyring{sealer: o.Secret},
 		loads:           make(map[record.LoadID]*loadProgress),
 		zoneScans:       make(map[record.Name]zoneScan),
-		requestedPasses: make(map[record.Name]bool),
+		requestedPasses: make(map[record.Name]invalidSets),
+		unconfirmed:     make(map[record.Name]invalidSets),
+		foundInvalid:    make(chan struct{}, 1),
 		clocksCompared:  make(chan struct{}),
 		compareNow:      make(chan struct{}, 1),
 	}
@@ -132,6 +146,7 @@ func Open(o Options) *Signer {
 	}
 	s.running.Go(func() { scheduling.Lead(s.ctx, s.options.Leading, s.syncParentDS) })
 	s.running.Go(s.revalidateZones)
+	s.running.Go(s.confirmInvalidSets)
 	return s
 }
 

@@ -58,6 +58,9 @@ type Zone struct {
 	// Late accepts existing signatures regardless of their validity period, for changes that cannot
 	// wait until all due signatures are renewed.
 	Late bool
+	// IsInvalid, if set, reports whether an RRset is known to have a signature that fails
+	// verification. Such an RRset is due.
+	IsInvalid func(record.Set) bool
 	// Workers is the number of goroutines that create signatures; 0 leaves half of the CPUs to
 	// queries.
 	Workers int

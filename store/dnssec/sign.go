@@ -329,6 +329,9 @@ func (s *signing) sign(key []byte, owner record.Name, ts record.TypeSet, keys []
 // isCurrent reports whether an RRset has a signature from each of keys, none that is due, and none
 // from an inactive key. It does not verify the signatures.
 func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
+	if s.zone.IsInvalid != nil && s.zone.IsInvalid(set) {
+		return false
+	}
 	var signedBy uint64
 	it := set.Sigs()
 	for it.Next() {

@@ -33,6 +33,18 @@ func (n *Node) newSigner() *signer.Signer {
 		Log:       n.log,
 		Offline:   n.settings.offline,
 		NotBefore: earliestTime,
+
+		VerifyEvery: n.settings.Config.Limits.VerifyEvery,
+		Differences: func() uint64 {
+			if c := n.proposer.get(); c != nil {
+				return c.DataDifferences()
+			}
+			return 0
+		},
+		ConfirmData: func(ctx context.Context) bool {
+			c := n.proposer.get()
+			return c != nil && c.ConfirmData(ctx)
+		},
 	})
 }
 

@@ -34,6 +34,7 @@ type signedSet struct {
 	t        record.Type
 	set      record.Set
 	fresh    bool // newly signed, so it is verified even with Zone.Verified
+	failed   bool // a signature failed cryptographic verification
 	valid    int
 	problems []Problem
 
@@ -96,6 +97,9 @@ func (c *checker) verifyQueued() {
 		s := &c.sets[i]
 		c.valid += s.valid
 		c.problems = append(c.problems, s.problems...)
+		if s.failed && c.OnInvalid != nil {
+			c.OnInvalid(s.set)
+		}
 		if c.external != nil {
 			c.collectExternal(s)
 		}
@@ -142,6 +146,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 		case !known && slices.Contains(c.algorithms, algorithm): // signatures of a new algorithm precede its key (RFC 6781 section 4.1.4)
 			s.report(" has a signature from key %d, which the zone does not publish", tag)
 		case known && !valid:
+			s.failed = true
 			s.report(msgInvalidSignature, tag)
 		}
 	}

@@ -30,6 +30,9 @@ type Zone struct {
 	DS [][]byte
 	// Lost, if set, reports whether the DS RRset of a delegation matches no key of the child zone.
 	Lost func(owner record.Name, ds record.Set) bool
+	// OnInvalid, if set, is called for each RRset with a signature that fails cryptographic
+	// verification.
+	OnInvalid func(record.Set)
 	// Verified skips cryptographic verification and the validity period for existing signatures,
 	// which were verified when they were created.
 	Verified bool

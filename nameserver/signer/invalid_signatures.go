@@ -1,0 +1,85 @@
+package signer
+
+import (
+	"crypto/sha256"
+	"log/slog"
+	"maps"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// If a signature fails verification at the leader, either an earlier leader has signed corrupt data,
+// or the copy of this one is corrupt. In the second case, a new signature would be invalid on all
+// other nodes. So the leader replaces it only if a later comparison confirms its data, and only while
+// the RRset is unchanged.
+
+// maxUnconfirmedSets limits the RRsets of a zone that wait for one comparison. The next
+// revalidation finds the others again.
+const maxUnconfirmedSets = 10_000
+
+// invalidSets holds the digests of RRsets with an invalid signature. A digest covers the records and
+// the signatures.
+type invalidSets map[[sha256.Size]byte]bool
+
+func (v invalidSets) contains(set record.Set) bool { return len(v) > 0 && v[sha256.Sum256(set)] }
+
+// union returns a new map with the RRsets of both.
+func (v invalidSets) union(other invalidSets) invalidSets {
+	all := invalidSets{}
+	maps.Copy(all, v)
+	maps.Copy(all, other)
+	return all
+}
+
+// queueInvalidSet passes an RRset with an invalid signature to confirmInvalidSets. Followers do
+// so, too: the comparison exposes a leader whose corrupt data matches the signature.
+func (s *Signer) queueInvalidSet(apex record.Name, set record.Set) {
+	if s.options.ConfirmData == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.unconfirmed[apex] == nil {
+		s.unconfirmed[apex] = invalidSets{}
+	}
+	if len(s.unconfirmed[apex]) < maxUnconfirmedSets {
+		s.unconfirmed[apex][sha256.Sum256(set)] = true
+	}
+	select {
+	case s.foundInvalid <- struct{}{}:
+	default:
+	}
+}
+
+// confirmInvalidSets requests passes for the queued RRsets that a comparison confirms, until the
+// Signer is closed. It drops the others, which revalidation queues again.
+func (s *Signer) confirmInvalidSets() {
+	for {
+		select {
+		case <-s.foundInvalid:
+		case <-s.ctx.Done():
+			return
+		}
+		s.mu.Lock()
+		found := s.unconfirmed
+		s.unconfirmed = make(map[record.Name]invalidSets)
+		s.mu.Unlock()
+		if len(found) == 0 || !s.options.ConfirmData(s.ctx) {
+			continue
+		}
+		for apex, sets := range found {
+			s.options.Log.Info("majority confirmed the data of RRsets with invalid signatures",
+				slog.String("zone", apex.String()), slog.Int("rrsets", len(sets)))
+			s.requestPass(apex, sets)
+		}
+	}
+}
+
+// findInvalid reports whether an RRset is in p.invalid. If so, the pass counts as a repair.
+func (p *zoneProgress) findInvalid(set record.Set) bool {
+	if !p.invalid.contains(set) {
+		return false
+	}
+	p.repaired = max(p.repaired, len(p.invalid))
+	return true
+}
