@@ -62,6 +62,7 @@ type Log struct {
 	nextIndex  uint64 // expected index of the next entry; 0: any
 	nextOffset int64  // offset of the next record
 	writeErr   error  // error of a write; until the directory is reopened, all writes fail
+	checked    uint64 // last index at the previous CheckPaths
 	buffer     []byte
 	spare      spareSegment
 
