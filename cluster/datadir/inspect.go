@@ -86,8 +86,11 @@ func (in *inspector) inspectFiles(clean bool) error {
 	if idErr == nil && id.DiscardReason != "" {
 		return in.quarantineSuperseded(id.DiscardReason)
 	}
-	if dir := ReadOnlyDir(in.dir, in.raftDir); idErr == nil && id.Admitted && dir != "" {
-		in.result.Cluster, in.result.ReadOnly = id.Cluster, dir
+	if dir := ReadOnlyDir(in.dir, in.raftDir); idErr == nil && dir != "" {
+		in.result.ReadOnly = dir
+		if id.Admitted {
+			in.result.Cluster = id.Cluster
+		}
 		return nil
 	}
 	if err := in.checkRaftDirChange(id); err != nil {
