@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -62,10 +63,11 @@ func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, sin
 	}
 	var result proposeResult
 	if err == nil {
-		n.progress.recordLeaderCall(target.id, true)
+		n.progress.withForwarding(target.id, func(f *progress.Forwarding) { f.RecordCall(time.Now(), true) })
 		result, err = parseForwardResult(response, count)
 	}
 	if err != nil { // the leader may have processed the request
+		n.progress.withForwarding(target.id, (*progress.Forwarding).RecordLostChange)
 		result = failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
 		result.Unsure = count
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -49,8 +50,9 @@ type memberManager struct {
 
 // pollResult is the latest status of a node.
 type pollResult struct {
-	status Status
-	since  time.Time // start of the period for which it has kept up; zero: it does not
+	status  Status
+	since   time.Time // start of the period for which it has kept up; zero: it does not
+	stalled time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
 
 func newMembers(n *Node) *memberManager {
@@ -251,9 +253,25 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]Status
 		case poll.since.IsZero():
 			poll.since = time.Now()
 		}
+		if before := m.polled[id]; st.LastIndex < m.previousIndex && st.LastIndex == before.status.LastIndex {
+			poll.stalled = cmp.Or(before.stalled, time.Now())
+		}
 		m.polled[id] = poll
 	}
 	m.previousIndex = last
+}
+
+// stalledSeconds returns Status.StalledSeconds.
+func (m *memberManager) stalledSeconds() map[string]int {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	seconds := map[string]int{}
+	for id, poll := range m.polled {
+		if !poll.stalled.IsZero() {
+			seconds[id] = int(time.Since(poll.stalled).Seconds())
+		}
+	}
+	return seconds
 }
 
 // recordUnreachable updates since when nodes have been unreachable. The caller holds m.stateMu.

@@ -41,7 +41,7 @@ type Node struct {
 	port          *port.Port
 	calls         *port.ClientPool
 	snapshotCalls *port.ClientPool // sends snapshots on separate connections, so that other calls do not wait
-	probeCalls    *port.ClientPool // sends callProbe, which must not wait behind large messages
+	probeCalls    *port.ClientPool // sends probes, which must neither wait behind other calls nor block them
 	members       *memberManager
 	content       *contentMember
 	progress      progressTracker

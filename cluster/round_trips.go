@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
@@ -22,6 +23,8 @@ const (
 	remeasureDelay = time.Second
 	// measureTimeout limits a measurement. The first one may wait for handshakes.
 	measureTimeout = 10 * time.Second
+	// probeSize exceeds the size of a jumbo frame, in bytes.
+	probeSize = 10 << 10
 	// electionRoundTrips is the number of round trips that an election may take: a pre-vote and a
 	// vote, each up to twice as long as usual.
 	electionRoundTrips = 4
@@ -92,18 +95,31 @@ func (r *raftInstance) measurePeer(s raft.Server) {
 	var calls sync.WaitGroup
 	sendAppend := func() { r.trans.Measure(s) }
 	calls.Go(sendAppend)
-	calls.Go(func() {
-		ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
-		defer cancel()
-		_, err := r.node.queryLeaderSilence(ctx, string(s.Address))
-		if _, leader := r.raft.LeaderWithID(); leader == s.ID {
-			r.node.progress.recordLeaderCall(string(leader), err == nil || port.IsRemote(err, port.ErrUnknownCall))
+	calls.Go(func() { r.callPeer(s, r.node.calls, 0, (*progress.Forwarding).RecordCall) })
+	r.ifLeader(s, func(f *progress.Forwarding) {
+		if f.NeedsProbe() { // on another connection, since a lost packet blocks the changes behind it
+			calls.Go(func() { r.callPeer(s, r.node.probeCalls, probeSize, (*progress.Forwarding).RecordProbe) })
 		}
 	})
 	sendAppend()
 	calls.Wait()
 	if r.ctx.Err() == nil {
 		sendAppend()
+	}
+}
+
+// callPeer sends a call with a padding that all releases ignore, and records the outcome if s is the leader.
+func (r *raftInstance) callPeer(s raft.Server, pool *port.ClientPool, padding int, record func(*progress.Forwarding, time.Time, bool)) {
+	ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
+	defer cancel()
+	_, err := pool.Call(ctx, string(s.Address), callLeaderSilence, make([]byte, padding))
+	responded := err == nil || port.IsRemote(err, port.ErrUnknownCall)
+	r.ifLeader(s, func(f *progress.Forwarding) { record(f, time.Now(), responded) })
+}
+
+func (r *raftInstance) ifLeader(s raft.Server, use func(*progress.Forwarding)) {
+	if _, leader := r.raft.LeaderWithID(); leader == s.ID {
+		r.node.progress.withForwarding(string(leader), use)
 	}
 }
 

@@ -29,8 +29,8 @@ type progressTracker struct {
 	mu           sync.Mutex
 	staleness    progress.Staleness
 	leader       progress.Leader
-	calledLeader string // the leader that failedCalls refers to
-	failedCalls  progress.Streak
+	calledLeader string // the leader that forwarding refers to
+	forwarding   progress.Forwarding
 }
 
 // Staleness is equivalent to Status().Staleness() but much cheaper.
@@ -60,7 +60,7 @@ func (t *progressTracker) observe() observation {
 		o.delays = Delays{
 			BehindSeconds: int(behind.Seconds()), StuckSeconds: int(stuck.Seconds()), CommitSeconds: int(o.waiting.Seconds()),
 			SlowSyncMS:    t.node.latencies.slowSync(now).Milliseconds(),
-			CannotForward: t.calledLeader == string(leader) && t.failedCalls.IsLasting(now),
+			CannotForward: t.calledLeader == string(leader) && t.forwarding.IsFailing(now),
 		}
 	}
 	o.asOf = t.staleness.AsOf
@@ -93,14 +93,14 @@ func (t *progressTracker) expect(index uint64) {
 	t.staleness.Expect(time.Now(), index)
 }
 
-// recordLeaderCall records whether the leader responded on the connection that forwards changes.
-func (t *progressTracker) recordLeaderCall(leader string, responded bool) {
+// withForwarding passes the state of the path to a leader to use. Another leader starts with a new state.
+func (t *progressTracker) withForwarding(leader string, use func(*progress.Forwarding)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if leader != t.calledLeader {
-		t.calledLeader, t.failedCalls = leader, progress.Streak{}
+		t.calledLeader, t.forwarding = leader, progress.Forwarding{}
 	}
-	t.failedCalls.Record(time.Now(), !responded)
+	use(&t.forwarding)
 }
 
 // position reads the commit index first, so that the other fields include the committed entries.

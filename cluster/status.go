@@ -71,6 +71,9 @@ type Status struct {
 
 	Delays Delays `json:"delays,omitzero"`
 
+	// StalledSeconds contains, on the leader, the nodes that lack entries, with the time since their log last grew.
+	StalledSeconds map[string]int `json:"stalled_seconds,omitempty"`
+
 	LeftBehind uint64 `json:"left_behind,omitempty"` // epoch of a recovery that took place without this disk; 0: none known
 
 	Diverged uint64 `json:"diverged,omitempty"` // first index at which its state is known to differ from that of the other nodes; 0: none
@@ -174,6 +177,7 @@ func (n *Node) status() Status {
 	s.Queued, s.LogBytes, s.Degraded = r.batcher.QueuedChanges(), r.logs.Bytes.Load(), r.logs.Degraded()
 	s.LogStore = r.logs.KeptIn()
 	if state == raft.Leader {
+		s.StalledSeconds = n.members.stalledSeconds()
 		s.Asking = n.members.waitingToJoin()
 	}
 	s.LogSlowest = r.logs.Slowest().String()

@@ -1,6 +1,9 @@
 package monitor
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+)
 
 const (
 	// maxBehindSeconds is the tolerated time for which a node lacks committed entries.
@@ -10,6 +13,23 @@ const (
 
 	nextCheckPath = "check whether large packets pass between the hosts (MTU, tunnels), then their disks and load"
 )
+
+// addStalledFollowers adds the nodes whose log does not grow by the leader's polls. Only those of older
+// releases need this: they do not measure their own progress.
+func (l *problemList) addStalledFollowers(nodes []NodeStatus) {
+	stalled := map[string]int{}
+	for i := range nodes {
+		maps.Copy(stalled, nodes[i].StalledSeconds)
+	}
+	for i := range nodes {
+		n := &nodes[i]
+		isReported := n.Delays.BehindSeconds > 0 || n.Lag > maxLag || n.Error != ""
+		if seconds := stalled[n.ID]; seconds >= maxBehindSeconds && n.Lag > 0 && !isReported {
+			l.addAtNode(codeNodeBehind, n, fmt.Sprintf("it lacks committed changes, and its log has not grown for %d s", seconds),
+				"unless it is receiving a snapshot, "+nextCheckPath)
+		}
+	}
+}
 
 // addDelays adds the failures of replication that cause no error.
 func (l *problemList) addDelays(n *NodeStatus) {
@@ -26,7 +46,7 @@ func (l *problemList) addDelays(n *NodeStatus) {
 	if d.CannotForward {
 		l.addAtNode(codeForwardingFailed, n,
 			fmt.Sprintf("the leader, node %s, does not respond to its requests, so changes fail at node %s", n.Leader, n.ID),
-			"check the firewall in front of the leader's raft_loc, or run `sudo eider cluster transfer-leader` on its host")
+			"check the firewall and the MTU on the path to the leader's raft_loc, or run `sudo eider cluster transfer-leader` on its host")
 	}
 	switch {
 	case d.StuckSeconds >= maxBehindSeconds:

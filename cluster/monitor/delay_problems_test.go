@@ -29,3 +29,24 @@ func TestLastingDelaysNameTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderReportsAStalledFollowerThatCannotReportItself(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule     string
+		seconds  int
+		follower NodeStatus
+		want     int
+	}{
+		{"an older release", 30, NodeStatus{ID: "b", Lag: 4}, 1},
+		{"a short stall", 29, NodeStatus{ID: "b", Lag: 4}, 0},
+		{"the entries are not committed", 30, NodeStatus{ID: "b"}, 0},
+		{"it measures its own progress", 30, NodeStatus{ID: "b", Lag: 4, Delays: cluster.Delays{BehindSeconds: 30}}, 0},
+	} {
+		var l problemList
+		l.addStalledFollowers([]NodeStatus{StatusOf(cluster.Status{ID: "a", StalledSeconds: map[string]int{"b": tt.seconds}}), tt.follower})
+		if len(l) != tt.want || len(l) > 0 && l[0].Node != "b" {
+			t.Errorf("%s: %q", tt.rule, Texts(l))
+		}
+	}
+}

@@ -44,6 +44,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	}
 	l.addUnreachable(st)
 	l.addQuorum(st)
+	l.addStalledFollowers(st.Nodes)
 	l.addSecretMismatches(st)
 	for i := range st.Nodes {
 		l.addNode(&st.Nodes[i])

@@ -86,6 +86,10 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 	default:
 		next := "bring the other nodes back, and the cluster continues; " +
 			"only if their disks are lost for good, run `eider cluster recover`, which can lose the last changes"
+		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable }) {
+			next = "all nodes are running, so solve their other problems; if most voters have lost their logs and stay joining, " +
+				"run `eider cluster recover`, which can lose the last changes"
+		}
 		if areOthersRunning {
 			next = "other nodes are running, so do not recover the cluster; " +
 				"solve the other problems, then run `eider cluster wait --leader`"

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,5 +28,14 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 		if got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now()); got[0].Code != tt.want.name {
 			t.Errorf("%s: %q", tt.rule, Texts(got))
 		}
+	}
+}
+
+func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
+	t.Parallel()
+	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: "follower", Term: 2, Voters: 1, NonVoters: 1}}
+	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, time.Now())[0]
+	if got.Code != codeNoQuorum.name || !strings.HasPrefix(got.Next, "all nodes are running") {
+		t.Errorf("%+v", got)
 	}
 }

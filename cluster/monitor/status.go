@@ -62,6 +62,9 @@ type NodeStatus struct {
 	Delays  cluster.Delays        `json:"delays,omitzero"`
 	Content cluster.ContentStatus `json:"content,omitzero"` // zero: not compared since the start
 
+	// StalledSeconds contains, on the leader, the nodes that lack entries, with the time since their log last grew.
+	StalledSeconds map[string]int `json:"stalled_seconds,omitempty"`
+
 	Rcodes     map[string]float64 `json:"rcodes,omitempty"`              // responses per second, by rcode
 	LatencyP50 float64            `json:"latency_p50_seconds,omitempty"` // processing time of a sample of the queries of the last minute
 	LatencyP99 float64            `json:"latency_p99_seconds,omitempty"`
@@ -196,36 +199,37 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 // StatusOf returns the part of a node's status that package cluster provides.
 func StatusOf(st cluster.Status) NodeStatus {
 	out := NodeStatus{
-		ID:           st.ID,
-		Role:         st.State,
-		Leader:       st.Leader,
-		Voter:        st.Voter,
-		ToVote:       st.ToVote,
-		Witness:      st.Witness,
-		Epoch:        st.Epoch,
-		Voters:       st.Voters,
-		NonVoters:    st.NonVoters,
-		RaftAddr:     st.Address,
-		Error:        st.Reason,
-		Troubles:     st.Troubles,
-		Term:         st.Term,
-		Commit:       st.Commit,
-		Applied:      st.Applied,
-		Checkpointed: min(st.Durable, st.Applied),
-		LogFirst:     st.FirstIndex,
-		LogLast:      st.LastIndex,
-		LogStore:     st.LogStore,
-		Staleness:    -1,
-		Delays:       st.Delays,
-		Content:      st.Content,
-		SetAside:     st.Aside,
-		Level:        st.Level,
-		ClusterLevel: st.ClusterLevel,
-		Diverged:     st.Diverged,
-		LeftBehind:   st.LeftBehind,
-		Upgrade:      st.Upgrade,
-		Left:         st.Left,
-		Asking:       st.Asking,
+		ID:             st.ID,
+		Role:           st.State,
+		Leader:         st.Leader,
+		Voter:          st.Voter,
+		ToVote:         st.ToVote,
+		Witness:        st.Witness,
+		Epoch:          st.Epoch,
+		Voters:         st.Voters,
+		NonVoters:      st.NonVoters,
+		RaftAddr:       st.Address,
+		Error:          st.Reason,
+		Troubles:       st.Troubles,
+		Term:           st.Term,
+		Commit:         st.Commit,
+		Applied:        st.Applied,
+		Checkpointed:   min(st.Durable, st.Applied),
+		LogFirst:       st.FirstIndex,
+		LogLast:        st.LastIndex,
+		LogStore:       st.LogStore,
+		Staleness:      -1,
+		Delays:         st.Delays,
+		StalledSeconds: st.StalledSeconds,
+		Content:        st.Content,
+		SetAside:       st.Aside,
+		Level:          st.Level,
+		ClusterLevel:   st.ClusterLevel,
+		Diverged:       st.Diverged,
+		LeftBehind:     st.LeftBehind,
+		Upgrade:        st.Upgrade,
+		Left:           st.Left,
+		Asking:         st.Asking,
 	}
 	out.HoldsLostChanges = st.HoldsLostChanges
 	if d, ok := st.Staleness(); ok {

@@ -125,6 +125,7 @@ var faultKinds = []faultKind{
 
 	lasting(faultKind{name: "mtu-follower", run: dropLargeToFollower}),
 	lasting(faultKind{name: "mtu-leader", run: dropLargeFromLeader}),
+	lasting(faultKind{name: "mtu-forward", run: dropLargeToLeader}),
 	lasting(faultKind{name: "closed-leader", run: closeLeader}),
 	lasting(faultKind{name: "part-long", run: isolate}),
 	lasting(faultKind{name: "blocked-log", run: blockLog}),

@@ -65,6 +65,17 @@ func dropLargeFromLeader(f *injection) {
 	f.s.mesh.Heal()
 }
 
+// dropLargeToLeader lets only small packets pass from a follower to the leader, so that the follower
+// can forward only small changes.
+func dropLargeToLeader(f *injection) {
+	n, leader := f.follower(), f.leader()
+	f.log("drops large packets from %s to leader %s", n.ID, leader.ID)
+	f.s.mesh.DropLarge(n.index, leader.index)
+	f.log("sends a large change: %v", f.s.observer.change(n, "large", largeChange))
+	f.holdUntilJudged()
+	f.s.mesh.Heal()
+}
+
 // closeLeader blocks the connections to the leader, but not those that it dials.
 func closeLeader(f *injection) {
 	n := f.leader()

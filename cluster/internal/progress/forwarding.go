@@ -1,0 +1,31 @@
+package progress
+
+import "time"
+
+// Forwarding decides whether the changes of a follower reach the leader. A response to a small call
+// does not prove that, since a path may drop only large packets.
+type Forwarding struct {
+	calls, probes Streak
+	isInDoubt     bool
+}
+
+// RecordCall records whether the leader responded on the connection that forwards changes.
+func (f *Forwarding) RecordCall(now time.Time, responded bool) { f.calls.Record(now, !responded) }
+
+// RecordLostChange records that a forwarded change got no response. This alone is no failure of the
+// path: its client may have left, or the leader may wait for a quorum.
+func (f *Forwarding) RecordLostChange() { f.isInDoubt = true }
+
+// NeedsProbe reports whether the follower should send a large message to the leader.
+func (f *Forwarding) NeedsProbe() bool { return f.isInDoubt }
+
+// RecordProbe records whether the leader responded to such a message.
+func (f *Forwarding) RecordProbe(now time.Time, responded bool) {
+	f.probes.Record(now, !responded)
+	f.isInDoubt = !responded
+}
+
+// IsFailing reports whether the failure should be reported.
+func (f *Forwarding) IsFailing(now time.Time) bool {
+	return f.calls.IsLasting(now) || f.probes.IsLasting(now)
+}
