@@ -7,7 +7,8 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-const nextEmptyNode = "on its host, run `sudo systemctl stop eider`, move the data directory away for analysis, and start the node"
+const nextEmptyNode = "on its host, once `sudo eider cluster wait --can-stop` succeeds, run `sudo systemctl stop eider`, " +
+	"move the data directory away for analysis, and start the node"
 
 // addContent adds the problem of a node whose data may be wrong.
 func (l *problemList) addContent(n *NodeStatus) {

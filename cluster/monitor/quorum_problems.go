@@ -68,8 +68,11 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			stopped++
 		}
 		if leader != "" && n.Leader == "" && n.Voters > 0 {
-			l.addAtNode(codeNoLeader, n,
-				fmt.Sprintf("it has no contact with the leader %s, so it serves old data and refuses changes", leader),
+			cause := "it has no contact with the leader " + leader
+			if leader == n.ID { // the others name it until their timeouts end
+				cause = "it has lost its leadership"
+			}
+			l.addAtNode(codeNoLeader, n, cause+", so it serves old data and refuses changes",
 				"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
 		}
 	}
@@ -94,11 +97,12 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			next = "other nodes are running, so do not recover the cluster; " +
 				"solve the other problems, then run `eider cluster wait --leader`"
 		}
-		l.add(codeNoQuorum, Problem{
-			Cause: fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused; queries are still answered",
-				st.Asked, responding, voters, voters/2+1),
-			Next: next,
-		})
+		cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
+			st.Asked, responding, voters, voters/2+1)
+		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {
+			cause += "; queries are still answered"
+		}
+		l.add(codeNoQuorum, Problem{Cause: cause, Next: next})
 	}
 }
 
