@@ -220,6 +220,8 @@ func TestLongForms(t *testing.T) {
 			p.typeInto("[data-setting="+setting+"] [name=address]", primaryHost)
 			p.typeInto("[data-setting="+setting+"] [name=port]", port)
 		}
+		p.click("Save settings")
+		p.waitForWarning("becomes a secondary zone")
 		save("consumed.test", "* catalog consumer", "* template 127.0.0.1@1")
 		p.check(eidertest.Until("the member zone", func() bool { return strings.Contains(runEider(t, c, "zone", "list"), "listed.test") }))
 	})

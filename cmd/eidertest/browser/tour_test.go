@@ -192,7 +192,7 @@ func TestLongTour(t *testing.T) {
 		{name: "zones", hash: "#/zones", want: "No zones yet"},
 		{name: "migrate", action: click("Migrate from another server"), want: "eider import /etc/bind/named.conf --dry-run"},
 		{name: "views", hash: "#/views", want: "No views yet"},
-		{name: "history", hash: "#/history", want: "No changes yet"},
+		{name: "history", hash: "#/history", want: "User alice added"},
 		{name: "access", hash: "#/access", want: "for API clients"},
 		{name: "nodes", hash: "#/nodes", want: "voter"},
 	})

@@ -61,9 +61,8 @@ function filterQuery() {
 async function loadPage(apex, before) {
   const filter = filterQuery();
   try {
-    const got = await get(
-      `${apex ? `${zonePath(apex)}/history` : '/eider/v1/changes'}?all=1&brief=1&limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`,
-    );
+    const path = apex ? `${zonePath(apex)}/history` : '/eider/v1/changes';
+    const got = await get(`${path}?all=1&brief=1&limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`);
     if (list.of !== apex || filter !== filterQuery()) return;
     Object.assign(list, { entries: before ? [...list.entries, ...got.changes] : got.changes, next: got.next ?? 0, done: true, why: '' });
   } catch (e) {

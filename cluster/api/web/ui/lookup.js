@@ -105,7 +105,7 @@ function responseSection(group) {
 
 /** Names the access rules behind a REFUSED. @param {{text: string}} refusal */
 export const refusingRules = ({ text }) =>
-  h('p.notice', { key: 'refusal' }, withCode(sentence(text)), ' ', isAdmin() && h('a', { href: '#/access' }, t.openPlace.access));
+  h('p.notice', { key: 'refusal' }, withCode(sentence(text)), '. ', isAdmin() && h('a.button', { href: '#/access' }, t.openPlace.access));
 
 /** @param {Result} result */
 function resultSections({ name, type, nodes, refusal }) {

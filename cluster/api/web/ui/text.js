@@ -796,7 +796,7 @@ export const t = {
     settings: 'Open settings',
     zones: 'Open zones',
     history: 'Open history',
-    access: 'Open access',
+    access: 'Open access page',
     nodes: 'Open nodes',
     statistics: 'Open statistics',
   },
