@@ -66,7 +66,7 @@ func TestLongReadableText(t *testing.T) {
 		p.inspect("search-disabled")
 	})
 	p.step("the history", home+"/history", func() {
-		p.click("büro.müller.example TXT")
+		p.click("büro TXT")
 		p.waitForText(`"Köln"`)
 	})
 	p.step("the text editor", home, func() {
