@@ -103,13 +103,20 @@ func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, 
 		if err != nil {
 			return tokens.Session{}, err
 		}
-		return userSession(m.users.SetPasswordWithCode(ctx, secret, in.Password, in.Code))
+		return userSession(m.users.SetPasswordWithCode(withAuthor(ctx, "invitation"), secret, in.Password, in.Code))
 	case in.Name != "" && in.Fresh != "" && m.users != nil:
-		return userSession(m.users.ChangePasswordWithCode(ctx, in.Name, in.Password, in.Fresh, in.Code))
+		return userSession(m.users.ChangePasswordWithCode(withAuthor(ctx, userPrefix+in.Name), in.Name, in.Password, in.Fresh, in.Code))
 	case in.Name != "" && m.users != nil:
 		return userSession(m.users.SignIn(ctx, in.Name, in.Password, in.Code))
 	}
 	return tokens.Session{}, errNoSignInMethod
+}
+
+// withAuthor names a caller who has no session yet in the history.
+func withAuthor(ctx context.Context, author string) context.Context {
+	caller := operator.CallerOf(ctx)
+	caller.Who = author
+	return operator.WithCaller(ctx, caller)
 }
 
 func userSession(user tokens.User, err error) (tokens.Session, error) {

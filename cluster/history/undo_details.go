@@ -73,7 +73,9 @@ func withDetails(a record.Attribution) record.Attribution {
 	}
 	if details := decodeDetails(a.Details).String(); details != "" {
 		name := "undo " + undoneName(a.Undoes)
-		a.Reason = name + " " + details + strings.TrimPrefix(a.Reason, name)
+		// The author's own reason comes first, since the details end with that of the undone change.
+		own := strings.TrimPrefix(strings.TrimPrefix(a.Reason, name), ": ")
+		a.Reason = record.JoinReasons(own, name+" "+details)
 	}
 	a.Details = ""
 	return a

@@ -44,8 +44,10 @@ func changesCommand() *cli.Command {
 }
 
 func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) error {
+	var listed uint32
 	err := printStream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
 		func(w io.Writer, e history.ChangeEntry) error {
+			listed++
 			if e.Event == nil {
 				return printZoneChange(c, w, e, true)
 			}
@@ -56,6 +58,9 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 	case err != nil:
 	case f.All:
 		warnNoEvents(ctx, c, node)
+		if listed == f.Limit && listed > 0 && !c.IsSet("limit") {
+			printNotice(c, "these are only the newest entries; add --since 7d or --limit 0 for earlier ones")
+		}
 	case isTerminal(unescaped(c.App.Writer)) && !c.Bool("json"):
 		hintAtEvents(ctx, c, node, f)
 	}

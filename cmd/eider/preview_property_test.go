@@ -285,7 +285,8 @@ func (p *previewTest) resultOf(text []byte) string {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	p.must(decoder.Decode(&members))
-	for _, name := range []string{"index", "change", "seconds", "dry_run", "preview", "diff", "rrsets", "effects", "warnings", "overrides"} {
+	ignored := []string{"index", "change", "seconds", "dry_run", "preview", "diff", "rrsets", "effects", "warnings", "overrides"}
+	for _, name := range ignored {
 		delete(members, name)
 	}
 	if len(members) == 0 {
