@@ -73,9 +73,9 @@ func withDetails(a record.Attribution) record.Attribution {
 	}
 	if details := decodeDetails(a.Details).String(); details != "" {
 		name := "undo " + undoneName(a.Undoes)
-		// The author's own reason comes first, since the details end with that of the undone change.
-		own := strings.TrimPrefix(strings.TrimPrefix(a.Reason, name), ": ")
-		a.Reason = record.JoinReasons(own, name+" "+details)
+		// The details end with the author of the undone change, to whom the note would seem to belong.
+		sudo, reason := cutSudoNote(strings.TrimPrefix(a.Reason, name))
+		a.Reason = record.JoinReasons(sudo, name+" "+details+reason)
 	}
 	a.Details = ""
 	return a

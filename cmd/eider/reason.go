@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -48,7 +49,7 @@ func addReason(name string, cmd *cli.Command) {
 // of the reason, which has no effect on owners and confirmations.
 func sudoNote() string {
 	if name := os.Getenv("SUDO_USER"); name != "" && name != "root" {
-		return "sudo by " + record.Author(name) + " (unverified)"
+		return history.SudoNote(name)
 	}
 	return ""
 }
