@@ -13,11 +13,11 @@ type eventView interface {
 }
 
 // Timeline is like List, but with f.All it includes the events for which describe does not return nil.
-// describe also applies f.Zone.
+// describe also applies f.Zone and f.Name.
 func Timeline(view View, f Filter, describe func(*store.Event) *Event) (iter.Seq[ChangeEntry], error) {
 	changes, err := List(view, f)
 	source, hasEvents := view.(eventView)
-	wantsEvents := f.All && f.Name == "" && f.Type == 0
+	wantsEvents := f.All && f.Type == 0
 	if err != nil || !hasEvents || !wantsEvents {
 		return changes, err
 	}

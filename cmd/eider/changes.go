@@ -30,7 +30,7 @@ func changesCommand() *cli.Command {
 		readFlags(stringFlag("since", "start `TIME`: an age (90m, 24h, 7d) or a date (2026-12-20, 2026-12-20T03:00:00Z)"),
 			stringFlag("until", "end `TIME`, in the same format"),
 			zoneNameFlag("only changes of `ZONE`"),
-			stringFlag("name", "only changes of records at `NAME`"),
+			stringFlag("name", "only changes of records at `NAME`; with --all, also of the zone with that name"),
 			stringFlag("type", "only changes of records of `TYPE`"),
 			stringFlag("by", "only changes by users whose name contains `TEXT`"),
 			&cli.UintFlag{

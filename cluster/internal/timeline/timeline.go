@@ -44,7 +44,8 @@ func List(view history.View, f history.Filter, role tokens.Role) (iter.Seq[histo
 	return history.Timeline(view, f, func(e *store.Event) *history.Event {
 		k, known := kindOf(e)
 		isVisible := role == tokens.Admin || role == tokens.Read && k.isPublic
-		if !known || !isVisible || !concerns(e, f.Zone) {
+		matches := concerns(e, f.Zone) && concerns(e, f.Name)
+		if !known || !isVisible || !matches {
 			return nil
 		}
 		return k.event(e)

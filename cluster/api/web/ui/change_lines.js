@@ -71,7 +71,7 @@ export function changeLines(list) {
 const maxBrief = 80; // characters of a value
 
 /** Omits the middle of a long value. @param {string} text */
-export const shorten = (text) => (text.length > maxBrief ? `${text.slice(0, maxBrief / 2)}\u2026${text.slice(-maxBrief / 2)}` : text);
+export const shorten = (text, max = maxBrief) => (text.length > max ? `${text.slice(0, max / 2)}\u2026${text.slice(-max / 2)}` : text);
 
 /**
  * The served records of a small change in one line, such as "www A 192.0.2.1 → 192.0.2.2"; empty if

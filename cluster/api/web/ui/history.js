@@ -104,7 +104,11 @@ function reload() {
 /** @param {Event} event */
 function summarizeEvent({ kind, name, action, before = '', after = '' }) {
   const subject = [t.eventKinds[kind] ?? kind, name, t.eventActions[action] ?? action].filter(Boolean).join(' ');
-  const values = [before, after].filter(Boolean).map(shorten).join(' \u2192 ');
+  const maxValue = 200; // characters; enough for a usual access rule
+  const values = [before, after]
+    .filter(Boolean)
+    .map((v) => shorten(v, maxValue))
+    .join(' \u2192 ');
   return values ? `${subject}: ${values}` : subject;
 }
 

@@ -663,7 +663,7 @@ export const t = {
     tokens: 'All nodes refuse this token from now on.',
     people: 'The user is signed out on all nodes.',
     keys: 'Messages signed with this key are refused. A key that a rule or a zone uses cannot be removed.',
-    rules: 'Access that only this rule grants is refused from now on.',
+    rules: 'The rule no longer applies.',
   },
   /** @type {Record<string, string>} */
   roles: { admin: 'administrator', read: 'read-only', metrics: 'metrics only', rules: 'limited by access rules' },
