@@ -27,6 +27,7 @@ var runbooks = map[string]string{
 	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
 	"contexts: When a node fails":       "TestCommandsSkipAPausedLeader",
+	"contexts: When a node is replaced": "TestManualMembers",
 	"contexts: the usual output":        "TestDelayedAttemptHasNoEffect",
 	"contexts: `the change was applied": "TestLostResponses",
 	"contexts: `not done`":              "TestKillTwoOfThree",
