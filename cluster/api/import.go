@@ -40,6 +40,16 @@ type importResult struct {
 	Warnings []importWarning `json:"warnings"`
 }
 
+// addReportWarnings adds the warnings about the change to those about the file, which hide them in JSON.
+func (r *importResult) addReportWarnings() {
+	inFile := r.Warnings
+	for _, w := range r.Report.Warnings {
+		if !slices.ContainsFunc(inFile, func(known importWarning) bool { return known.Text == w.Text }) {
+			r.Warnings = append(r.Warnings, importWarning{Text: w.Text, Subject: w.Subject})
+		}
+	}
+}
+
 // importWarning is a problem in a zone file that does not prevent its import.
 type importWarning struct {
 	Line   int    `json:"line"` // starts at 1; 0 for the entire file
@@ -156,11 +166,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 		if response.ChangeResult, err = c.DryRun(view, change.Pre, attempt); err != nil {
 			return err
 		}
-		for _, w := range response.Report.Warnings {
-			if !slices.ContainsFunc(warnings, func(inFile importWarning) bool { return inFile.Text == w.Text }) {
-				response.Warnings = append(response.Warnings, importWarning{Text: w.Text, Subject: w.Subject})
-			}
-		}
+		response.addReportWarnings()
 		return c.WriteJSON(http.StatusOK, response)
 	}
 	options, err := c.ChangeOptions()
@@ -173,6 +179,8 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 		return err
 	}
 	response.ChangeResult, response.Whole = c.NewChangeResult(res, c.Backend.Different(res)), whole
+	response.Report.Warnings = c.Warnings()
+	response.addReportWarnings()
 	return c.WriteJSON(http.StatusOK, response)
 }
 

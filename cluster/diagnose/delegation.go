@@ -66,12 +66,31 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 			fmt.Sprintf("the parent zone %s has no NS records for it: add them with %s",
 				parentZone.Apex, suggest.Command("eider zone edit %v", parent)))
 	}
-	if occluded := occludedRRset(view, parentZone, zone.Apex); occluded != "" {
-		problems = append(problems,
-			fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with %s",
-				occluded, parentZone.Apex, suggest.Command("eider zone edit %v", parent)))
+	if hidden := HiddenRecords(view, zone.Apex); hidden != "" {
+		problems = append(problems, hidden)
 	}
 	return problems
+}
+
+// HiddenRecords describes the records that a zone hides in its parent zone, or returns "".
+func HiddenRecords(view operator.Reader, apex record.Name) string {
+	if apex == record.Root {
+		return ""
+	}
+	parent, ok := view.ZoneOf(apex.Parent())
+	if !ok {
+		return ""
+	}
+	sets, verb := occludedRRsets(view, parent, apex), "are"
+	switch len(sets) {
+	case 0:
+		return ""
+	case 1:
+		verb = "is"
+	}
+	return fmt.Sprintf("%s in the parent zone %s %s hidden by the zone %s: move the records with %s",
+		strings.Join(sets, ", "), parent.Apex, verb, apex,
+		suggest.Command("eider zone edit %v", strings.TrimSuffix(parent.Apex.String(), ".")))
 }
 
 // rdataOf returns the rdata of an RRset, or nil if it does not exist.
@@ -79,9 +98,10 @@ func rdataOf(view operator.Reader, zone record.Zone, owner record.Name, t record
 	return slices.Clone(draft.RRsetIn(view, zone.ID, owner, t).Data)
 }
 
-// occludedRRset returns the first RRset of the parent zone that is at or below the zone cut and not
-// part of the delegation, or "".
-func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) string {
+// occludedRRsets names the first RRsets of the parent zone that are at or below the zone cut and not
+// part of the delegation.
+func occludedRRsets(view operator.Reader, parent record.Zone, cut record.Name) (sets []string) {
+	const maxNamed = 5
 	for set := range view.RRsets(parent.ID, cut) {
 		if !set.Owner.In(cut) {
 			break
@@ -94,9 +114,12 @@ func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) st
 				continue
 			}
 		}
-		return fmt.Sprintf("%s %s", strings.TrimSuffix(set.Owner.String(), "."), zonefile.TypeString(set.Type))
+		if len(sets) == maxNamed {
+			return append(sets, "and more")
+		}
+		sets = append(sets, strings.TrimSuffix(set.Owner.String(), ".")+" "+zonefile.TypeString(set.Type))
 	}
-	return ""
+	return sets
 }
 
 func isNameServer(servers [][]byte, name record.Name) bool {

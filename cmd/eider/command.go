@@ -11,7 +11,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -155,9 +154,7 @@ func clientCommand[In any](
 		if err != nil {
 			return err
 		}
-		return withNode(c, func(ctx context.Context, node *client.Client) error {
-			ctx = operator.WithWarnings(ctx)
-			defer printCollected(ctx, c)
+		return withNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 			return request(ctx, c, node, in)
 		})
 	})

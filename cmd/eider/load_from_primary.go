@@ -30,7 +30,7 @@ func loadFromPrimary(c *cli.Context) error {
 			return usageErrorf(c, "--key: %w", err)
 		}
 	}
-	return withNode(c, func(ctx context.Context, node *client.Client) error {
+	return withNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 		start := time.Now()
 		conn := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
 		if primary.Key != "" {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -58,7 +60,7 @@ func checkedInputs() []checkedInput {
 		create("https://example.net/", true, "is a URL", ""),
 		{"zone create n.example --ns 192.0.2.1", step("create-zone", "n.example", `,"servers":["192.0.2.1"]`), true, "is an address", ""},
 		{"zone create n.example --ns ns1", step("create-zone", "n.example", `,"servers":["ns1"]`), true, "top-level name", ""},
-		create("mail."+guardedZone, false, "is hidden by this zone", ""),
+		create("mail."+guardedZone, false, "hidden by the zone", ""),
 
 		{"key add k", `POST keys {"name":"k","algorithm":"hmac-sha256"}`, false, "", "k."},
 		{"key add schlüssel", `POST keys {"name":"schlüssel","algorithm":"hmac-sha256"}`, false, "", `schl\195\188ssel.`},
@@ -121,6 +123,33 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 	}
 	checkCatalogNote(byCLI)
 	checkRawNames(byAPI)
+	checkHiddenRecords(byCLI, peer.LocalAddr().String())
+}
+
+// Each way to add a child zone names the records of the parent zone that it hides.
+func checkHiddenRecords(p *previewTest, primary string) {
+	const text = "@ 60 SOA a.invalid. b.invalid. 1 7200 900 1209600 60\n@ 60 NS a.invalid.\n"
+	file := filepath.Join(p.t.TempDir(), "child")
+	p.must(os.WriteFile(file, []byte(text), 0o600))
+	p.mustRun("zone create parent.example")
+	for i, tt := range []struct {
+		send  func(string, bool) checked
+		input string
+	}{
+		{p.checkCommand, "zone create CHILD primaries=" + primary},
+		{p.checkCommand, "zone load CHILD=" + file},
+		{p.checkRequest, "POST zones/CHILD/import " + text},
+	} {
+		child := fmt.Sprintf("c%d.parent.example", i)
+		p.mustRun("record add a." + child + " A 192.0.2.1")
+		p.mustRun("record add b." + child + " A 192.0.2.1")
+		for _, isDryRun := range []bool{true, false} {
+			got := tt.send(strings.Replace(tt.input, "CHILD", child, 1), isDryRun)
+			if want := "a." + child + " A, b." + child + " A in the parent"; strings.Count(fmt.Sprint(got.warnings), want) != 1 {
+				p.t.Errorf("%s (dry run: %v): %q", tt.input, isDryRun, got)
+			}
+		}
+	}
 }
 
 // Records of a producer catalog are accepted with a note, and its NS records without one.

@@ -11,6 +11,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// withNodeAndWarnings is like withNode, and prints the node's warnings about the changes at the end.
+func withNodeAndWarnings(c *cli.Context, do func(context.Context, *client.Client) error) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
+		ctx = operator.WithWarnings(ctx)
+		defer printCollected(ctx, c)
+		return do(ctx, node)
+	})
+}
+
 // printCollected prints the warnings and hints about the changes that were made with ctx.
 func printCollected(ctx context.Context, c *cli.Context) {
 	warnings, hints := operator.WarningsOf(ctx).Texts()

@@ -58,7 +58,7 @@ func loadZones(c *cli.Context) error {
 		printNotice(c, "zone load: note: comments and disabled records are not loaded; "+
 			"to restore them, use a backup: eider restore --zone ZONE FILE")
 	}
-	return withNode(c, func(ctx context.Context, node *client.Client) error {
+	return withNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 		defer reportNoLeader(ctx, c, node)()
 		var told error
 		var loaded []zoneSerial

@@ -56,7 +56,7 @@ func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, a
 		run.Notes = append(run.Notes, out.Note)
 	}
 	out.DryRun, out.Index, out.Report = true, view.Index(), run.Report()
-	out.Warnings = append(out.Warnings, c.warnings()...)
+	out.Warnings = append(out.Warnings, c.Warnings()...)
 	out.Overrides = withoutCommands(out.Overrides)
 	return res, out, nil
 }

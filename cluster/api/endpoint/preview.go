@@ -78,7 +78,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 // WriteResult responds with the result of a change and its differences.
 func (c *Call) WriteResult(res record.Result) error {
 	out := c.NewChangeResult(res, c.appliedEntries(res))
-	out.Warnings = c.warnings()
+	out.Warnings = c.Warnings()
 	return c.WriteJSON(http.StatusOK, out)
 }
 

@@ -22,8 +22,8 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 	return ctx
 }
 
-// warnings returns the warnings and hints about the changes so far.
-func (c *Call) warnings() (list []effects.Warning) {
+// Warnings returns the warnings and hints about the changes so far.
+func (c *Call) Warnings() (list []effects.Warning) {
 	for _, text := range slices.Concat(operator.WarningsOf(c.R.Context()).Texts()) {
 		list = append(list, effects.Warning{Text: text})
 	}
@@ -36,7 +36,7 @@ const maxJoinedWarnings = 3
 // WriteWarnings adds the warnings to the header of a response that is not a ChangeResult.
 func (c *Call) WriteWarnings() {
 	operator.WarningsOf(c.R.Context()).WriteHeader(c.W.Header())
-	list := c.warnings()
+	list := c.Warnings()
 	for _, w := range slices.Backward(list[:min(len(list), maxJoinedWarnings)]) {
 		c.SetWarning(w.Text)
 	}
@@ -68,6 +68,6 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 		return err
 	}
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
-	out.Warnings = c.warnings()
+	out.Warnings = c.Warnings()
 	return c.WriteJSON(http.StatusOK, out)
 }

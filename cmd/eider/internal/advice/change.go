@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -14,12 +15,20 @@ import (
 func Concerns(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		switch op.Kind {
-		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
+		case record.OpZoneDelete, record.OpZoneSetting:
 			return true
 		default:
-			return isRuleOp(&op) || isIdentityOp(&op)
+			return mayAddZone(&op) || isRuleOp(&op) || isIdentityOp(&op)
 		}
 	})
+}
+
+func mayAddZone(op *record.Op) bool {
+	switch op.Kind {
+	case record.OpZoneCreate, record.OpZoneUndelete, record.OpZoneImport, record.OpLoadCommit:
+		return op.Owner.Valid()
+	}
+	return false
 }
 
 func isRuleOp(op *record.Op) bool {
@@ -31,6 +40,7 @@ type Change struct {
 	ops         []record.Op
 	rules       []ruleChange
 	identities  []identityChange
+	added       []record.Name // zones that did not exist
 	secondaries []record.Name // primary zones with records that get primaries
 }
 
@@ -42,6 +52,10 @@ func Before(view *store.View, c *record.Change) *Change {
 	out := &Change{ops: c.Ops}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
+		case mayAddZone(op):
+			if _, exists := view.FindZone(op.Owner); !exists {
+				out.added = append(out.added, op.Owner)
+			}
 		case isIdentityOp(op):
 			out.identities = append(out.identities, newIdentityChange(view, op))
 		case isRuleOp(op):
@@ -71,6 +85,11 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	defer ChangedZones(ctx, s, c.ops, status) // last, since warnings beyond a limit are omitted
 	if status != record.OK {
 		return
+	}
+	for _, apex := range c.added {
+		if hidden := diagnose.HiddenRecords(s.View, apex); hidden != "" && s.HasZone(apex) {
+			warnf(ctx, "%s", hidden)
+		}
 	}
 	for _, apex := range c.secondaries {
 		if s.View.ZoneSetting(apex, record.ZoneSecondary) != nil {

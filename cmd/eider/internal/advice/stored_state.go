@@ -72,7 +72,8 @@ func (s Stored) NotifyTargets(apex record.Name) []notify.Target {
 // DelegationProblems implements State.
 func (s Stored) DelegationProblems(apex record.Name) []string {
 	if zone, ok := s.View.FindZone(apex); ok {
-		return diagnose.DelegationProblems(s.View, zone)
+		hidden := diagnose.HiddenRecords(s.View, apex) // Change.Warn reports it as a warning
+		return slices.DeleteFunc(diagnose.DelegationProblems(s.View, zone), func(problem string) bool { return problem == hidden })
 	}
 	return nil
 }
