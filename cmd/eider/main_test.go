@@ -48,6 +48,16 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+// await repeats a command until its output contains a text: await TEXT eider ARGS...
+func await(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: await TEXT COMMAND [ARGS]")
+	}
+	ts.Check(eidertest.Until("the output contains "+args[0], func() bool {
+		return ts.Exec(args[1], args[2:]...) == nil && strings.Contains(ts.ReadFile("stdout"), args[0])
+	}))
+}
+
 // status runs a command and checks its exit status: status N eider ARGS...
 func status(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {

@@ -20,7 +20,7 @@ func TestNodeScripts(t *testing.T) {
 		Dir:                 "testdata/node",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"status": status, "json": checkJSON},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"status": status, "json": checkJSON, "await": await},
 		Setup:               nodeForScript,
 	})
 }
