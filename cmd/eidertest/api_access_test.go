@@ -3,6 +3,8 @@ package eidertest_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // Tokens, users, keys and access rules can be created, listed and removed over HTTP on any node.
@@ -59,8 +61,8 @@ func TestAccessOverHTTP(t *testing.T) {
 			t.Errorf("%s: %s %s: %d %s, want %d %s", tt.rule, tt.method, tt.path, status, text, tt.status, tt.want)
 		}
 	}
-	logs := c.Nodes[0].Log() + c.Nodes[1].Log() + c.Nodes[2].Log()
-	if !strings.Contains(logs, `who="token robot"`) || !strings.Contains(logs, "person 1 alice") {
-		t.Errorf("the audit log does not name the creator of the user:\n%s", tail(logs, 3000))
-	}
+	must(t, eidertest.Until("the audit log names the creator of the user", func() bool {
+		log := c.Nodes[0].Log() + c.Nodes[1].Log() + c.Nodes[2].Log()
+		return strings.Contains(log, `who="token robot"`) && strings.Contains(log, "person 1 alice")
+	}))
 }

@@ -161,6 +161,7 @@ func TestBackupWithFutureTimestamp(t *testing.T) {
 		}
 		return err == nil && len(seen) > 2 && len(names) == 2 && slices.Contains(names, future)
 	}))
+	waitLog(t, c.Nodes[0], "time in the future")
 	if n := strings.Count(c.Nodes[0].Log(), "time in the future"); n != 1 {
 		t.Errorf("the warning was logged %d times, want once", n)
 	}

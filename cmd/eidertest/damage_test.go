@@ -43,7 +43,7 @@ func TestDamagedLog(t *testing.T) {
 		response, err := node.Line("ADD: three.zone.test A 192.0.2.3")
 		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
 	}))
-	if !strings.Contains(node.Log(), "file moved to quarantine") {
+	if !logs(node, "file moved to quarantine") {
 		t.Errorf("the quarantine is not logged:\n%s", tail(node.Log(), 2000))
 	}
 	if quarantined, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*")); err != nil || len(quarantined) != 1 {

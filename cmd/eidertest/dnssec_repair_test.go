@@ -132,7 +132,9 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 		}))
 		run(t, c, "dnssec", "check", apex)
 	}
-	if n := strings.Count(node.Log(), "repairing a signed zone"); n != 2 {
+	repairs := func() int { return strings.Count(node.Log(), "repairing a signed zone") }
+	must(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
+	if n := repairs(); n != 2 {
 		t.Errorf("the log has %d repairs, want 2", n)
 	}
 	if out := run(t, c, "cluster", "upgrade"); !strings.Contains(out, "each node can go back") {

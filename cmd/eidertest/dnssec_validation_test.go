@@ -282,8 +282,8 @@ func TestLargeIXFRWithBrokenSteps(t *testing.T) {
 	}
 	primary.publish(s.brokenVersion(13, first...), s.sign(14))
 	waitServedSerial(t, c.Nodes[0], s.apex, 14)
-	if log := c.Nodes[0].Log(); !strings.Contains(log, "serial 13 in between is invalid") {
-		t.Errorf("the broken step did not cause a whole transfer:\n%s", log)
+	if !logs(c.Nodes[0], "serial 13 in between is invalid") {
+		t.Error("the broken step did not cause a whole transfer")
 	}
 }
 

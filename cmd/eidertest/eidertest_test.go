@@ -154,6 +154,12 @@ func skipIfSigned(t *testing.T, why string) {
 	}
 }
 
+// logs reports whether a node logs a text. It waits, because a line may be written after the
+// response to the request that caused it.
+func logs(n *eidertest.Node, text string) bool {
+	return eidertest.Until(text, func() bool { return strings.Contains(n.Log(), text) }) == nil
+}
+
 func tail(s string, n int) string { return s[max(0, len(s)-n):] }
 
 type digest struct {

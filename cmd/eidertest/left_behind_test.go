@@ -104,7 +104,7 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	must(t, eidertest.Until("three nodes are voters again", func() bool { return voterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
 	waitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 ||
-		!strings.Contains(absent.Log(), "rejoining the recovered cluster with the existing checkpoint") {
+		!logs(absent, "rejoining the recovered cluster with the existing checkpoint") {
 		t.Errorf("the node did not keep its data:\n%s", tail(absent.Log(), 2000))
 	}
 	must(t, eidertest.Until("the node is ready", func() bool {
@@ -149,7 +149,7 @@ func TestLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 		waitData(t, n, "left0.zone.test.", dns.TypeA)
 		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 ||
 			len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 ||
-			!strings.Contains(n.Log(), "not part of the recovered history") {
+			!logs(n, "not part of the recovered history") {
 			t.Errorf("node %s did not move its files to quarantine:\n%s", n.ID, tail(n.Log(), 3000))
 		}
 		must(t, eidertest.Until("the node is ready", func() bool {

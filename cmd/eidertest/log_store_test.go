@@ -149,7 +149,7 @@ func TestRaftDir(t *testing.T) {
 			must(t, node.Start())
 			waitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 			waitWritable(t, node, "ADD: two.zone.test A 192.0.2.2")
-			if !strings.Contains(node.Log(), "log lost") {
+			if !logs(node, "log lost") {
 				t.Errorf("the node did not detect the loss of its log:\n%s", tail(node.Log(), 2000))
 			}
 			wantLogStore(t, node, kind)

@@ -72,8 +72,8 @@ func TestOpenIDProviders(t *testing.T) {
 		if at, _, _ := newRedirectClient(t).get(n, openIDSignInPath); !strings.HasPrefix(at.Fragment, "refused=") {
 			t.Errorf("%s: a user without a role signed in: %s", name, at)
 		}
-		if log := strings.ReplaceAll(n.Log(), `\"`, `"`); !strings.Contains(log, claims.Log) {
-			t.Errorf("%s: the log lacks %q:\n%s", name, claims.Log, tail(log, 1000))
+		if !logsUnescaped(n, claims.Log) {
+			t.Errorf("%s: the log lacks %q:\n%s", name, claims.Log, tail(n.Log(), 1000))
 		}
 	}
 
@@ -83,12 +83,16 @@ func TestOpenIDProviders(t *testing.T) {
 	run(t, c, "config", "reload", "-n", "0")
 	newRedirectClient(t).get(n, openIDSignInPath)
 	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
-	log := strings.ReplaceAll(n.Log(), `\"`, `"`)
 	for _, m := range regexp.MustCompile("(?m)(?:^\\| |logs )`([^`]+)`").FindAllStringSubmatch(section, -1) {
-		if !strings.Contains(log, m[1]) {
-			t.Errorf("docs/openid.md quotes %s, which is not in the log:\n%s", m[1], tail(log, 2000))
+		if !logsUnescaped(n, m[1]) {
+			t.Errorf("docs/openid.md quotes %s, which is not in the log:\n%s", m[1], tail(n.Log(), 2000))
 		}
 	}
+}
+
+// logsUnescaped waits for a text in the log, in which quotation marks may be escaped.
+func logsUnescaped(n *eidertest.Node, text string) bool {
+	return eidertest.Until(text, func() bool { return strings.Contains(strings.ReplaceAll(n.Log(), `\"`, `"`), text) }) == nil
 }
 
 // Behind a reverse proxy that terminates TLS, links and the redirect URI of the provider use the

@@ -135,8 +135,9 @@ func TestOpenIDSignIn(t *testing.T) {
 	if finalURL, _, _ := v.get(n, callback); finalURL.Fragment != "refused=late" {
 		t.Errorf("the callback can be replayed: %s", finalURL)
 	}
-	if log := n.Log(); strings.Contains(log, p.Secret) || !strings.Contains(log, "no group of this user has a role") {
-		t.Errorf("the log contains the secret or lacks the reason:\n%s", log)
+	waitLog(t, n, "no group of this user has a role")
+	if log := n.Log(); strings.Contains(log, p.Secret) {
+		t.Errorf("the log contains the secret:\n%s", log)
 	}
 }
 

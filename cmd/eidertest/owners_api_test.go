@@ -130,9 +130,8 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 			t.Errorf("%s has %v, want %v", name, got, want)
 		}
 	}
-	log := c.Nodes[0].Log()
-	if !strings.Contains(log, "WRITER owner=token:k8s limited") || !strings.Contains(log, "has records of others") {
-		t.Errorf("the audit log does not report the conflicts:\n%s", tail(log, 3000))
+	if !logs(c.Nodes[0], "WRITER owner=token:k8s limited") || !logs(c.Nodes[0], "has records of others") {
+		t.Error("the audit log does not report the conflicts")
 	}
 
 	// Undoing a removal returns the record to its owner.

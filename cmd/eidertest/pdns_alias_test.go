@@ -54,7 +54,7 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. "+
 			"as TYPE65401; set outgoing-axfr-expand-alias=yes there")
 	}))
-	if !strings.Contains(c.Nodes[0].Log(), "name without address in a transferred zone") {
+	if !logs(c.Nodes[0], "name without address in a transferred zone") {
 		t.Error("the log does not mention the name without an address")
 	}
 }
