@@ -22,7 +22,7 @@ func TestEdit(t *testing.T) {
 		{"success is not retried", []Result{{Status: OK}}, nil, nil, 1, OK, ""},
 		{"UNCHANGED is not an error", []Result{{Status: Unchanged}}, nil, nil, 1, Unchanged, ""},
 		{"two conflicts", []Result{conflict, conflict, {Status: OK}}, nil, nil, 3, OK, ""},
-		{"endless conflicts", []Result{conflict}, nil, nil, editTries, 0, "cannot change things: too many concurrent changes"},
+		{"endless conflicts", []Result{conflict}, nil, nil, MaxAttempts, 0, "cannot change things: too many concurrent changes"},
 		{"refused by a rule", []Result{{Status: Refused, Cause: CauseRule, Reason: "a rule"}}, nil, nil, 1, Refused, "a rule"},
 		{"proposing fails", []Result{{}}, lost, nil, 1, 0, "lost"},
 		{"planning fails", []Result{{}}, nil, lost, 0, 0, "lost"},
