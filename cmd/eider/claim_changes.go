@@ -9,14 +9,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxClaimChanges is the number of changes that claimChanges proposes at once.
+// maxClaimChanges is the number of changes that OwnershipChanges proposes at once.
 const maxClaimChanges = 64
 
 var errSharedLevel = errors.New("records that were added under a rule with --shared get no owner, since the cluster is below " +
 	"feature level 7; finish the upgrade and repeat the command")
 
-// claimChanges collects the changes that give existing records the claims of a backup or a dump.
-type claimChanges struct {
+// OwnershipChanges collects the changes that give existing records the owners and leases of a backup
+// or a dump.
+type OwnershipChanges struct {
 	level uint16    // feature level of the cluster
 	now   time.Time // start of the leases below record.AttributesLevel
 
@@ -24,20 +25,21 @@ type claimChanges struct {
 	err                 error
 }
 
-func newClaimChanges(level uint16, now time.Time) *claimChanges {
-	return &claimChanges{level: level, now: now, permanent: writerChanges{}, assigned: writerChanges{}}
+// NewOwnershipChanges returns an empty collection for a cluster at a feature level.
+func NewOwnershipChanges(level uint16, now time.Time) *OwnershipChanges {
+	return &OwnershipChanges{level: level, now: now, permanent: writerChanges{}, assigned: writerChanges{}}
 }
 
-// claimedRecord is a record of the cluster with its current claim.
-type claimedRecord struct {
-	zone, name record.Name
-	t          record.Type
-	ttl        uint32 // only needed below record.AttributesLevel
+// OwnedRecord is a record of the cluster with its current claim.
+type OwnedRecord struct {
+	Zone, Name record.Name
+	Type       record.Type
+	TTL        uint32 // only needed below record.AttributesLevel
 	record.Claim
 }
 
-// listedClaim returns the claim of a listed record.
-func listedClaim(rec *history.Record, rdata []byte) record.Claim {
+// ListedOwnership returns the claim of a listed record.
+func ListedOwnership(rec *history.Record, rdata []byte) record.Claim {
 	c := record.Claim{RData: rdata, Owner: rec.OwnerID, Shared: rec.Shared}
 	if !rec.Expires.IsZero() {
 		c.Expires = rec.Expires.Unix()
@@ -45,13 +47,13 @@ func listedClaim(rec *history.Record, rdata []byte) record.Claim {
 	return c
 }
 
-// add plans to give a record the claim wanted. It shortens no lease.
-func (p *claimChanges) add(rec *claimedRecord, wanted record.Claim) {
+// Add plans to give a record the claim wanted. It shortens no lease.
+func (p *OwnershipChanges) Add(rec *OwnedRecord, wanted record.Claim) {
 	wanted = wanted.Restored(rec.Claim)
 	switch {
 	case wanted.SameTerms(rec.Claim) && wanted.Expires == rec.Expires:
 	case p.level >= record.AttributesLevel:
-		p.assigned.add(record.Writer{ID: wanted.Owner}, record.SetClaim(rec.zone, rec.name, rec.t, wanted))
+		p.assigned.add(record.Writer{ID: wanted.Owner}, record.SetClaim(rec.Zone, rec.Name, rec.Type, wanted))
 	case wanted.Shared: // its owner would get a right to the name
 		p.err = errSharedLevel
 	default:
@@ -59,11 +61,11 @@ func (p *claimChanges) add(rec *claimedRecord, wanted record.Claim) {
 	}
 }
 
-// addAgain is add for clusters without record.SetClaim: the owner adds the record again.
-func (p *claimChanges) addAgain(rec *claimedRecord, wanted record.Claim) {
+// addAgain is Add for clusters without record.SetClaim: the owner adds the record again.
+func (p *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
 	op := record.Op{
-		Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: rec.zone,
-		Owner: rec.name, Type: rec.t, TTL: rec.ttl, Data: [][]byte{rec.RData},
+		Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: rec.Zone,
+		Owner: rec.Name, Type: rec.Type, TTL: rec.TTL, Data: [][]byte{rec.RData},
 	}
 	if wanted.Expires == 0 && rec.Expires != 0 {
 		p.permanent.add(record.Writer{ID: rec.Owner}, op)
@@ -78,8 +80,11 @@ func (p *claimChanges) addAgain(rec *claimedRecord, wanted record.Claim) {
 	}
 }
 
-// apply proposes the changes. After a refusal, it continues with the other owners.
-func (p *claimChanges) apply(propose func([]record.Change) ([]record.Result, error)) error {
+// Fail sets the error that Apply returns after it has proposed the changes.
+func (p *OwnershipChanges) Fail(err error) { p.err = err }
+
+// Apply proposes the changes. After a refusal, it continues with the other owners.
+func (p *OwnershipChanges) Apply(propose func([]record.Change) ([]record.Result, error)) error {
 	for changes := range slices.Chunk(append(p.permanent.changes(), p.assigned.changes()...), maxClaimChanges) {
 		results, err := propose(changes)
 		if err != nil {

@@ -287,7 +287,7 @@ var allowedImports = map[string][]string{
 	},
 
 	"cmd/eider": {
-		"cmd/eider/internal/advice",
+		"cmd/eider/internal/advice", "cmd/eider/internal/geoip",
 		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks",
 		"cluster/client", "cluster/config", "nameserver/gss",
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
@@ -306,6 +306,7 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
 		"store/slots", "zonefile",
 	},
+	"cmd/eider/internal/geoip": {"cluster/client", "nameserver/countries"},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
 		"nameserver/countries", "store", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",

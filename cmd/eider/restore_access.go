@@ -12,9 +12,9 @@ import (
 )
 
 // accessOptions returns the options for restoring keys and access rules before the zones.
-func (r *restorer) accessOptions() access.RestoreOptions {
+func (r *Restorer) accessOptions() access.RestoreOptions {
 	return access.RestoreOptions{
-		Exact: r.c.Bool("exact"), KeysInUse: true, WorkingKeys: r.workingKeys,
+		Exact: r.opts.Exact, KeysInUse: true, WorkingKeys: r.workingKeys,
 		InBackup:  func(apex record.Name) bool { return r.savedZones[apex.Lower()] != nil },
 		IsPending: func(apex record.Name) bool { return !r.earlyZones[apex.Lower()] || r.failedZones[apex.Lower()] },
 	}
@@ -26,7 +26,7 @@ func (r *restorer) accessOptions() access.RestoreOptions {
 // If they do not fit next to the rules of the backup, these zones become early zones: they are
 // replaced or deleted before the rules are restored, which is safe since the backup does not
 // restrict them.
-func (r *restorer) checkAccessLimits(current *store.View) error {
+func (r *Restorer) checkAccessLimits(current *store.View) error {
 	if _, err := access.PlanRestore(current, r.view, r.accessOptions()); err == nil {
 		return nil
 	}
@@ -46,18 +46,18 @@ func (r *restorer) checkAccessLimits(current *store.View) error {
 }
 
 // restoreAccess restores keys and access rules, except for the removals that finishAccess makes.
-func (r *restorer) restoreAccess(ctx context.Context) error {
+func (r *Restorer) restoreAccess(ctx context.Context) error {
 	return r.applyPlan(ctx, "keys and access rules", func(current *store.View) ([]record.Change, error) {
 		plan, err := access.PlanRestore(current, r.view, r.accessOptions())
 		if err != nil {
 			return nil, err
 		}
 		r.isAccessDeferred = plan.Deferred
-		if r.c.Bool("exact") {
+		if r.opts.Exact {
 			return plan.Changes, nil
 		}
 		for i := range plan.Removed { // before the change, so that an interruption cannot suppress it
-			printNotice(r.c,
+			r.out.Noticef(
 				"restore: warning: an access rule that is not in the backup will be removed; to add it again: %s",
 				suggest.Command("eider acl add %v", audit.RuleOptions(&plan.Removed[i])))
 		}
@@ -67,7 +67,7 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 
 // finishAccess lifts the query restrictions that the backup does not have, and removes the keys
 // that --exact does not keep. A zone that could not be restored or deleted stays restricted.
-func (r *restorer) finishAccess(ctx context.Context) error {
+func (r *Restorer) finishAccess(ctx context.Context) error {
 	if !r.isAccessDeferred {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (r *restorer) finishAccess(ctx context.Context) error {
 // inspectRestrictions plans the access rules of a copy. It warns of other zones that only some
 // clients may query in the backup, but all clients in the cluster: --zone does not restore access
 // rules.
-func (r *restorer) inspectRestrictions(ctx context.Context) error {
+func (r *Restorer) inspectRestrictions(ctx context.Context) error {
 	rules, err := r.node.Rules(ctx)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (r *restorer) inspectRestrictions(ctx context.Context) error {
 			return r.planCopy(ctx, zone, rules) // it is the only zone
 		}
 		if restrictsQueries(saved, zone.originalName) && !restrictsQueries(rules, zone.Apex) {
-			printNotice(r.c, "restore: warning: all clients may query zone %s, although the backup restricts its queries; "+
+			r.out.Noticef("restore: warning: all clients may query zone %s, although the backup restricts its queries; "+
 				"to restrict them: %s", zone.Apex, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
 		}
 	}

@@ -11,26 +11,14 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/record"
 )
 
-// confirm asks a user at a terminal before existing zones are replaced or deleted.
-func (r *restorer) confirm(ctx context.Context) error {
-	c := r.c
+// confirmRestore asks a user at a terminal before existing zones are replaced or deleted.
+func confirmRestore(ctx context.Context, c *cli.Context, r *Restorer, node *client.Client) error {
 	if !mayAsk(c) {
 		return nil
 	}
-	var replaced, deleted []string
-	_, err := r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
-		apex, err := record.ParseName(z.Zone)
-		switch zone := r.savedZones[apex.Lower()]; {
-		case zone != nil && !zone.isCopy(): // a copy replaces nothing
-			replaced = append(replaced, z.Zone)
-		case zone == nil && c.Bool("exact"):
-			deleted = append(deleted, z.Zone)
-		}
-		return err
-	})
+	replaced, deleted, err := r.AffectedZones(ctx, node)
 	if err != nil {
 		return err
 	}
@@ -45,7 +33,7 @@ func (r *restorer) confirm(ctx context.Context) error {
 		return nil
 	}
 	fmt.Fprintf(promptWriter(c), "eider: the backup of %s will %s; --dry-run shows the differences\n",
-		r.file.Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
+		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
 	if promptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {
 		return errors.New("nothing was changed, since the restore was not confirmed")
 	}

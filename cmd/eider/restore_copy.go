@@ -20,7 +20,7 @@ import (
 func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
 
 // reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
-func (r *restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
+func (r *Restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
 	switch {
 	case !zone.isCopy() && string(saved) != reverse.Exclude:
 		return saved
@@ -32,9 +32,9 @@ func (r *restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
 
 // planCopy selects the access rules for a copy: the query restrictions that the original has in the
 // cluster, or otherwise in the backup. Rules that already restrict the new name apply instead.
-func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
+func (r *Restorer) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
 	if r.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
-		printNotice(r.c, "restore: warning: zones with reverse=auto will use the addresses of %s; "+
+		r.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
 			"to prevent this, finish the upgrade and run: %s",
 			zone.Apex, suggest.Command("eider zone set %v reverse=%v", zone.Apex, reverse.Exclude))
 	}
@@ -49,7 +49,7 @@ func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access
 		return nil
 	}
 	if restrictsQueries(rules, zone.Apex) {
-		printNotice(r.c, "restore: zone %s gets no access rules of %s, since it already has rules for queries",
+		r.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
 			zone.Apex, zone.originalName)
 		return nil
 	}
@@ -84,7 +84,7 @@ func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []ac
 }
 
 // restrictCopy adds the access rules that planCopy has selected.
-func (r *restorer) restrictCopy(ctx context.Context) error {
+func (r *Restorer) restrictCopy(ctx context.Context) error {
 	for i := range r.copyRules {
 		rule := &r.copyRules[i]
 		err := r.retryWithoutLeader(ctx, func() error {
@@ -95,10 +95,10 @@ func (r *restorer) restrictCopy(ctx context.Context) error {
 			return fmt.Errorf("access rules of zone %s: %w", rule.Zone, err)
 		}
 		verb := "added"
-		if dryRunOf(r.c) != nil {
+		if r.opts.DryRun {
 			verb = "would add"
 		}
-		printNotice(r.c, "restore: %s an access rule for the copy: %s", verb, audit.RuleText(rule))
+		r.out.Noticef("restore: %s an access rule for the copy: %s", verb, audit.RuleText(rule))
 	}
 	return nil
 }

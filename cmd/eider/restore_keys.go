@@ -9,10 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -24,15 +22,12 @@ import (
 // that have a DS record would reject a signed zone without its keys. A restore therefore checks
 // first whether the cluster can decrypt them.
 
-// withoutKeys is the flag to restore without the secret file.
-const withoutKeys = "without-keys"
-
 // previewLevel is the first feature level at which all nodes can preview changes.
 const previewLevel = 4
 
 // checkKeys returns an error if the cluster could not sign a zone that was signed. With
 // --without-keys it records these zones in keysUnreadable instead.
-func (r *restorer) checkKeys(ctx context.Context) error {
+func (r *Restorer) checkKeys(ctx context.Context) error {
 	var signed []*savedZone
 	for _, zone := range r.zones {
 		if r.signingOps(zone.Apex) != nil {
@@ -46,19 +41,19 @@ func (r *restorer) checkKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.c.Bool(withoutKeys) {
+	if r.opts.WithoutKeys {
 		return nil
 	}
 	if why != "" {
 		return fmt.Errorf("nothing was changed: zone %s; without valid signatures, resolvers would reject it. "+
-			"If that file is lost, --%s restores such zones with their old signatures, which are not renewed", why, withoutKeys)
+			"If that file is lost, --without-keys restores such zones with their old signatures, which are not renewed", why)
 	}
 	return r.checkSameSecret(ctx)
 }
 
 // findUnreadableKeys records the zones whose keys cannot be decrypted, and returns the reason for
 // the first one. It previews many zones at once.
-func (r *restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
+func (r *Restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
 	for len(zones) > 0 {
 		var ops []record.Op
 		n, size := 0, 0
@@ -83,7 +78,7 @@ func (r *restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (
 				if why == "" {
 					why = zones[i].Apex.String() + " was signed, but cannot be signed here: " + reason
 				}
-				if !r.c.Bool(withoutKeys) {
+				if !r.opts.WithoutKeys {
 					return why, nil
 				}
 			}
@@ -94,7 +89,7 @@ func (r *restorer) findUnreadableKeys(ctx context.Context, zones []*savedZone) (
 }
 
 // keyTestOps returns operations that create a zone with only its keys.
-func (r *restorer) keyTestOps(zone *savedZone) (ops []record.Op) {
+func (r *Restorer) keyTestOps(zone *savedZone) (ops []record.Op) {
 	if r.currentZones[zone.Apex.Lower()] != nil {
 		ops = append(ops, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex})
 	}
@@ -104,7 +99,7 @@ func (r *restorer) keyTestOps(zone *savedZone) (ops []record.Op) {
 
 // previewKeyError returns the reason if a change would be refused because of keys that cannot be
 // decrypted. It ignores other reasons, which may depend on the missing content.
-func (r *restorer) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
+func (r *Restorer) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
 	var res record.Result
 	err = r.retryWithoutLeader(ctx, func() (err error) {
 		res, err = r.node.Preview(ctx, record.Change{Ops: ops})
@@ -115,7 +110,7 @@ func (r *restorer) previewKeyError(ctx context.Context, ops []record.Op) (why st
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected
 // node: each may become the leader, which signs zones.
-func (r *restorer) checkSameSecret(ctx context.Context) error {
+func (r *Restorer) checkSameSecret(ctx context.Context) error {
 	st, err := r.node.Cluster(ctx)
 	if err != nil {
 		return err
@@ -143,7 +138,7 @@ func (r *restorer) checkSameSecret(ctx context.Context) error {
 // inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
 // working keys that they must not replace. The others become usable once the secret file is
 // installed.
-func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
+func (r *Restorer) inspectTSIGKeys(ctx context.Context) error {
 	theirs := access.KeysFingerprint(r.view)
 	if theirs == "" {
 		return nil
@@ -163,7 +158,7 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	printNotice(r.c, "restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them "+
+	r.out.Noticef("restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them " +
 		"will fail: copy the secret_file of the original cluster to every node. No restart is needed")
 	for _, key := range keys {
 		name, err := record.ParseName(key.Name)
@@ -172,8 +167,8 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 		}
 		r.keepWorkingKey(name)
 	}
-	if len(r.workingKeys) > 0 && !r.c.Bool("exact") {
-		printNotice(r.c, "restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; "+
+	if len(r.workingKeys) > 0 && !r.opts.Exact {
+		r.out.Noticef("restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; " +
 			"before you replace the secret_file, save the keys that you still need with `eider key export`")
 	}
 	return nil
@@ -181,7 +176,7 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
-func (r *restorer) findForeignKeys(ctx context.Context, current *store.View) error {
+func (r *Restorer) findForeignKeys(ctx context.Context, current *store.View) error {
 	if r.level < previewLevel {
 		return nil
 	}
@@ -203,24 +198,10 @@ func (r *restorer) findForeignKeys(ctx context.Context, current *store.View) err
 
 // keepWorkingKey prevents that the key of the backup with this name, if any, replaces the current
 // one.
-func (r *restorer) keepWorkingKey(name record.Name) {
+func (r *Restorer) keepWorkingKey(name record.Name) {
 	r.workingKeys = append(r.workingKeys, name.Lower())
 	if access.HasKey(r.view, name) {
-		printNotice(r.c, "restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
+		r.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
 			"to get the key of the backup, repeat the restore after you have replaced the secret_file", name)
 	}
-}
-
-// retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
-func (r *restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
-	err := do()
-	for end := time.Now().Add(r.patience); errors.Is(err, operator.ErrNoLeader) &&
-		time.Now().Before(end) && ctx.Err() == nil; {
-		select {
-		case <-time.After(leaderRetryInterval):
-		case <-ctx.Done():
-		}
-		err = do()
-	}
-	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // findUnusableKeytabs returns the keytab entries that the node cannot decrypt, if the backup has any.
-func (r *restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
+func (r *Restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
 	if !gss.HasKeytab(r.view) {
 		return nil, nil
 	}
@@ -19,17 +19,17 @@ func (r *restorer) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntr
 }
 
 // warnOfUnusableKeytabs warns if restored keytab entries need another secret.
-func (r *restorer) warnOfUnusableKeytabs(ctx context.Context) error {
+func (r *Restorer) warnOfUnusableKeytabs(ctx context.Context) error {
 	unusable, err := r.findUnusableKeytabs(ctx)
 	for _, e := range unusable {
-		printNotice(r.c, "restore: warning: the node cannot decrypt the keytab entry %s kvno %d, so tickets for it will fail: "+
+		r.out.Noticef("restore: warning: the node cannot decrypt the keytab entry %s kvno %d, so tickets for it will fail: "+
 			"copy the secret_file of the original cluster to every node, or import that keytab again", e.Principal, e.Version)
 	}
 	return err
 }
 
 // removeExtraKeytabs removes the keytab entries that are not in the backup.
-func (r *restorer) removeExtraKeytabs(ctx context.Context) error {
+func (r *Restorer) removeExtraKeytabs(ctx context.Context) error {
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 )
 
 // readClocks compares the clocks of the nodes: that of the host of the command may be wrong.
-func (r *restorer) readClocks(ctx context.Context) error {
+func (r *Restorer) readClocks(ctx context.Context) error {
 	begin := time.Now()
 	st, err := r.node.Cluster(ctx)
 	if err != nil {
@@ -34,7 +34,7 @@ func (r *restorer) readClocks(ctx context.Context) error {
 }
 
 // hasLeases reports whether a zone is restored with any lease.
-func (r *restorer) hasLeases(zone *savedZone) bool {
+func (r *Restorer) hasLeases(zone *savedZone) bool {
 	if !r.restoresClaims(zone) {
 		return false
 	}
@@ -55,7 +55,7 @@ func (r *restorer) hasLeases(zone *savedZone) bool {
 }
 
 // startGracePeriod gives clients time to renew the leases that have ended since the backup.
-func (r *restorer) startGracePeriod(ctx context.Context) error {
+func (r *Restorer) startGracePeriod(ctx context.Context) error {
 	if !slices.ContainsFunc(r.zones, r.hasLeases) {
 		return nil
 	}
@@ -70,14 +70,14 @@ type recordID struct {
 }
 
 // recordIDOf returns the ID of a record with the data of its saved claim, whose case a load restores.
-func recordIDOf(rec *claimedRecord, saved record.Claim) recordID {
-	return recordID{rec.zone.Lower(), rrsetID{rec.name.Lower(), rec.t}, string(saved.RData)}
+func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
+	return recordID{rec.Zone.Lower(), rrsetID{rec.Name.Lower(), rec.Type}, string(saved.RData)}
 }
 
 // findLeaseEnds stores the end that each existing record with a lease in the backup gets: a later
 // one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
 // without a lease, and removes those that the backup has disabled.
-func (r *restorer) findLeaseEnds(ctx context.Context) error {
+func (r *Restorer) findLeaseEnds(ctx context.Context) error {
 	r.leaseEnds, r.deferredLeases = map[recordID]int64{}, map[recordID]bool{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
@@ -88,7 +88,7 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 			return err
 		}
 		permanent := 0
-		err = r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
+		err = r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 			switch {
 			case saved.Expires == 0:
 			case rec.Expires == 0 && saved.Owner == rec.Owner && !isUnfinished:
@@ -102,7 +102,7 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 			return err
 		}
 		if permanent > 0 {
-			printNotice(r.c, "restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
+			r.out.Noticef("restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
 				zone.Apex, operator.Count(permanent, "record"))
 		}
 	}
@@ -111,7 +111,7 @@ func (r *restorer) findLeaseEnds(ctx context.Context) error {
 
 // awaitsSavedKeys reports whether an interrupted restore has loaded a zone with its signatures, but not
 // its private keys. Such a load cannot defer records, so some may still lack their leases.
-func (r *restorer) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
+func (r *Restorer) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
 	if r.mayOmitRecords(zone) || !r.isSignedHere(zone) {
 		return false, nil
 	}
@@ -141,7 +141,7 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // leasesForContent returns the ops that give the unowned records which the load adds their leases in
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
-func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
+func (r *Restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
 		return nil
 	}
@@ -168,13 +168,13 @@ func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 
 // mayOmitRecords reports whether the load of a zone may lack records. It must not if the zone gets
 // the signatures and the NSEC chain of the backup.
-func (r *restorer) mayOmitRecords(zone *savedZone) bool {
+func (r *Restorer) mayOmitRecords(zone *savedZone) bool {
 	here := r.currentZones[zone.Apex.Lower()]
 	return here != nil && here.isSigned || !r.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.
-func (r *restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func (r *Restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	if len(r.deferredLeases) == 0 {
 		return sets
 	}
@@ -192,7 +192,7 @@ func (r *restorer) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.R
 }
 
 // addDeferredLeases adds the records that the loads have omitted, each in one change with its lease.
-func (r *restorer) addDeferredLeases(ctx context.Context) error {
+func (r *Restorer) addDeferredLeases(ctx context.Context) error {
 	if len(r.deferredLeases) == 0 {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // savedLists returns the lists of a step that have entries in the backup.
-func (r *restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
+func (r *Restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 	for kind := range slots.Kinds() {
 		if kind.Restore == step && len(maps.Collect(kind.Values(r.view))) > 0 {
 			lists = append(lists, kind)
@@ -20,13 +20,13 @@ func (r *restorer) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 }
 
 // restoreLists restores the lists of a step.
-func (r *restorer) restoreLists(ctx context.Context, step slots.RestoreStep) error {
+func (r *Restorer) restoreLists(ctx context.Context, step slots.RestoreStep) error {
 	for _, kind := range r.savedLists(step) {
 		var failures []error
 		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
-			plan := kind.PlanRestore(current, r.view, !r.isWhole() || step == slots.WithCredentials)
+			plan := kind.PlanRestore(current, r.view, !r.isWhole || step == slots.WithCredentials)
 			for _, warning := range plan.Warnings {
-				printNotice(r.c, "restore: warning: %s", warning)
+				r.out.Noticef("restore: warning: %s", warning)
 			}
 			failures = plan.Errors
 			return plan.Changes, nil
@@ -39,7 +39,7 @@ func (r *restorer) restoreLists(ctx context.Context, step slots.RestoreStep) err
 		}
 		for _, err := range failures {
 			r.failures++
-			printNotice(r.c, "restore: %v", err)
+			r.out.Noticef("restore: %v", err)
 		}
 	}
 	return nil

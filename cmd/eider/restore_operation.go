@@ -17,7 +17,7 @@ import (
 
 // restoreOverrides restores drained addresses, and those that were set up or down. The leader then
 // updates the names of their pools.
-func (r *restorer) restoreOverrides(ctx context.Context) error {
+func (r *Restorer) restoreOverrides(ctx context.Context) error {
 	saved := statediff.OverridesIn(r.view, r.clocks.Now().Latest)
 	if len(saved) == 0 {
 		return nil
@@ -40,9 +40,9 @@ func (r *restorer) restoreOverrides(ctx context.Context) error {
 
 // restoreCleanup restores the automatic removal of failed nodes. A cluster in which it was turned
 // off cannot be distinguished from one in which it was never set.
-func (r *restorer) restoreCleanup(ctx context.Context) error {
+func (r *Restorer) restoreCleanup(ctx context.Context) error {
 	delay := cluster.MembersIn(r.view.Setting).Cleanup
-	if delay == 0 || dryRunOf(r.c) != nil { // a sandbox has no members; see finalState
+	if delay == 0 || r.opts.DryRun { // a sandbox has no members; see finalState
 		return nil
 	}
 	current, err := r.currentState(ctx)
@@ -55,9 +55,9 @@ func (r *restorer) restoreCleanup(ctx context.Context) error {
 	})
 	if err != nil {
 		r.failures++
-		printNotice(r.c, "restore: %v; to set it later: %s", err, suggest.Command("eider cluster cleanup %v", delay))
+		r.out.Noticef("restore: %v; to set it later: %s", err, suggest.Command("eider cluster cleanup %v", delay))
 	} else if !r.isTest {
-		printNotice(r.c, "restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
+		r.out.Noticef("restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
 			"to turn it off: eider cluster cleanup off", delay)
 	}
 	return nil

@@ -14,12 +14,12 @@ import (
 
 // restoresClaims reports whether a zone gets owners and leases. A copy gets none, since the owners
 // do not maintain it.
-func (r *restorer) restoresClaims(zone *savedZone) bool {
+func (r *Restorer) restoresClaims(zone *savedZone) bool {
 	return !zone.isCopy() && r.setting(zone, record.ZoneSecondary) == nil
 }
 
 // restoreOwners gives the restored records the owners and leases that they have in the backup.
-func (r *restorer) restoreOwners(ctx context.Context) (err error) {
+func (r *Restorer) restoreOwners(ctx context.Context) (err error) {
 	r.discardCurrent() // the zones have changed, and the node must have applied that
 	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return err
@@ -37,21 +37,21 @@ func (r *restorer) restoreOwners(ctx context.Context) (err error) {
 	}
 	for _, zone := range r.zones {
 		if zone.isCopy() && r.view.HasClaims(zone.originalName) {
-			printNotice(r.c, "the copy %s has no owners or leases: all its records are permanent", zone.Apex)
+			r.out.Noticef("the copy %s has no owners or leases: all its records are permanent", zone.Apex)
 		}
 		if !r.restoresClaims(zone) || !hasClaims[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
 			continue
 		}
 		if err := r.restoreClaims(ctx, zone); err != nil { // a token may not restore owners, but everything else
 			r.failures++
-			printNotice(r.c, "restore: owners and leases of zone %s: %v", zone.Apex, err)
+			r.out.Noticef("restore: owners and leases of zone %s: %v", zone.Apex, err)
 		}
 	}
 	return nil
 }
 
 // savedClaims returns the claims of an RRset in the backup.
-func (r *restorer) savedClaims(zone *savedZone, name record.Name, t record.Type) record.Claims {
+func (r *Restorer) savedClaims(zone *savedZone, name record.Name, t record.Type) record.Claims {
 	if zone.deletedVersion != nil {
 		return r.view.KeptClaimsOf(zone.deletedVersion, name, t)
 	}
@@ -60,13 +60,13 @@ func (r *restorer) savedClaims(zone *savedZone, name record.Name, t record.Type)
 
 // savedClaim returns the claim of a served record in the backup. ok is false if the backup does not
 // have the record.
-func (r *restorer) savedClaim(zone *savedZone, name record.Name, t record.Type, rdata []byte) (claim record.Claim, ok bool) {
+func (r *Restorer) savedClaim(zone *savedZone, name record.Name, t record.Type, rdata []byte) (claim record.Claim, ok bool) {
 	return r.savedClaims(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(r.view, zone.ID, name, t).Data, rdata)
 }
 
 // claimableRRsets iterates over the served and then the disabled records of a zone in the backup
 // that can have claims.
-func (r *restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
+func (r *Restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		visit := func(set record.RRset) bool {
 			return !record.Claimable(set.Type, set.Owner.Equal(zone.Apex)) || yield(set)
@@ -86,7 +86,7 @@ func (r *restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 
 // eachSavedRecord calls fn for each current record of a zone that the backup has, with its claim in
 // the backup. Others were added since, for example by reverse=auto or a DHCP server.
-func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *claimedRecord, saved record.Claim)) error {
+func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *OwnedRecord, saved record.Claim)) error {
 	if r.level < record.AttributesLevel {
 		return r.eachSavedServedRecord(ctx, zone, fn)
 	}
@@ -107,7 +107,7 @@ func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
-				fn(&claimedRecord{zone: zone.Apex, name: set.Owner, t: set.Type, Claim: claims.Of(set.Type, d)}, saved.Of(set.Type, d))
+				fn(&OwnedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: claims.Of(set.Type, d)}, saved.Of(set.Type, d))
 			}
 		}
 	}
@@ -115,14 +115,14 @@ func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 }
 
 // eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no claims.
-func (r *restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*claimedRecord, record.Claim)) error {
+func (r *Restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
 		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}
 		if saved, ok := r.savedClaim(zone, rr.Owner, rr.Type, rr.Data); ok {
-			fn(&claimedRecord{zone.Apex, rr.Owner, rr.Type, rec.TTL, listedClaim(&rec, rr.Data)}, saved)
+			fn(&OwnedRecord{zone.Apex, rr.Owner, rr.Type, rec.TTL, ListedOwnership(&rec, rr.Data)}, saved)
 		}
 		return nil
 	})
@@ -131,18 +131,18 @@ func (r *restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, f
 
 // restoreClaims changes the claims of a zone that differ from the backup. It shortens no lease. A
 // lease that has ended since the backup ends again after the grace period.
-func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
-	changes := newClaimChanges(r.level, r.clocks.Now().Earliest)
-	err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
+func (r *Restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
+	changes := NewOwnershipChanges(r.level, r.clocks.Now().Earliest)
+	err := r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 		if end, ok := r.leaseEnds[recordIDOf(rec, saved)]; ok {
 			saved.Expires = max(end, rec.Expires)
 		}
-		changes.add(rec, saved)
+		changes.Add(rec, saved)
 	})
 	if err != nil {
 		return err
 	}
-	return changes.apply(func(list []record.Change) (results []record.Result, err error) {
+	return changes.Apply(func(list []record.Change) (results []record.Result, err error) {
 		err = r.retryWithoutLeader(ctx, func() (err error) {
 			results, err = r.forceProposer().Propose(ctx, list)
 			return err

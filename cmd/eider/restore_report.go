@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -18,28 +17,33 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// restoreReport is the result of a restore, and the last object of --json.
-type restoreReport struct {
+// Report is the result of a restore, and the last object of --json.
+type Report struct {
 	File        string                 `json:"file"`
 	Status      string                 `json:"status"`           // OK or ERROR
 	Changes     []statediff.Difference `json:"changes,omitzero"` // of a dry run
-	NotRestored []omission             `json:"not_restored"`
-	UnusedRules []unusedRule           `json:"unused_rules"`
+	NotRestored []Omission             `json:"not_restored"`
+	UnusedRules []UnusedRule           `json:"unused_rules"`
 }
 
-// omission is an item of the backup that the cluster lacks after the restore, or has with another
+// Failed reports whether any step has failed. Output has received the reasons.
+func (r *Report) Failed() bool { return r.Status != "OK" }
+
+// Omission is an item of the backup that the cluster lacks after the restore, or has with another
 // value.
-type omission struct {
+type Omission struct {
 	statediff.Difference
 	Reason string `json:"reason,omitempty"` // empty if the item should have been restored
 }
 
-// unusedRule is an access rule for a key, token or user that does not exist.
-type unusedRule struct {
+// UnusedRule is an access rule for a key, token or user that does not exist.
+type UnusedRule struct {
 	ID      int    `json:"id"`
 	Rule    string `json:"rule"`
 	Missing string `json:"missing"` // for example "token certbot"
 }
+
+const secondaryIsKept = "a secondary zone keeps the records of its primary"
 
 // neverRestored contains the reasons for the kinds of items that no restore brings back.
 var neverRestored = map[statediff.Kind]string{
@@ -55,52 +59,8 @@ var neverRestored = map[statediff.Kind]string{
 	statediff.Members:        "the cluster keeps its own",
 }
 
-// restoreAndReport runs `eider restore`.
-func (r *restorer) restoreAndReport(ctx context.Context) error {
-	dry := dryRunOf(r.c)
-	if dry != nil {
-		dry.listsDifferences = true
-	}
-	if err := r.confirm(ctx); err != nil {
-		return err
-	}
-	if err := r.inspectCluster(ctx); err != nil {
-		return err
-	}
-	var before statediff.State
-	if dry != nil { // keeps the copy that inspectCluster has made
-		file, view := r.currentFile, r.currentView
-		defer file.Close()
-		defer view.Close()
-		before, r.currentFile, r.currentView = statediff.StateOf(view), nil, nil
-	}
-	if err := r.run(ctx); err != nil {
-		return err
-	}
-	after, err := r.finalState(ctx)
-	if err != nil {
-		err = fmt.Errorf("the restore has ended, but its result cannot be compared with the backup: %w", err)
-		if dry != nil || r.failures > 0 {
-			return err
-		}
-		printWarning(r.c, "%v", err)
-		return nil
-	}
-	report := r.report(after)
-	if dry != nil {
-		report.Changes = slices.DeleteFunc(statediff.Compare(before, after, r.startTime), func(d statediff.Difference) bool {
-			return neverRestored[d.Kind] != "" && d.Kind != statediff.Digests
-		})
-		report.Changes = append([]statediff.Difference{}, report.Changes...) // an empty list is not omitted
-	}
-	if err := r.printReport(&report); err != nil || r.failures == 0 {
-		return err
-	}
-	return quietError{}
-}
-
 // finalState returns the state of the cluster after the restore.
-func (r *restorer) finalState(ctx context.Context) (state statediff.State, err error) {
+func (r *Restorer) finalState(ctx context.Context) (state statediff.State, err error) {
 	r.discardCurrent()
 	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return state, err
@@ -110,21 +70,21 @@ func (r *restorer) finalState(ctx context.Context) (state statediff.State, err e
 		return state, err
 	}
 	state = statediff.StateOf(view)
-	if dryRunOf(r.c) != nil && r.isWhole() { // see restoreCleanup
+	if r.opts.DryRun && r.isWhole { // see restoreCleanup
 		state.Members.Cleanup = cmp.Or(state.Members.Cleanup, cluster.MembersIn(r.view.Setting).Cleanup)
 	}
 	return state, nil
 }
 
 // report compares the backup with the state after the restore.
-func (r *restorer) report(after statediff.State) restoreReport {
-	report := restoreReport{File: r.c.Args().First(), Status: "OK", NotRestored: []omission{}, UnusedRules: []unusedRule{}}
+func (r *Restorer) report(after statediff.State) Report {
+	report := Report{File: r.path, Status: "OK", NotRestored: []Omission{}, UnusedRules: []UnusedRule{}}
 	if r.failures > 0 {
 		report.Status = "ERROR"
 	}
 	var differences []statediff.Difference
 	saved := statediff.StateOf(r.view)
-	if r.isWhole() {
+	if r.isWhole {
 		differences = statediff.Compare(saved, after, r.clocks.Now().Latest)
 		report.UnusedRules = unusedRules(after.View)
 	} else {
@@ -138,25 +98,37 @@ func (r *restorer) report(after statediff.State) restoreReport {
 	}
 	for _, d := range differences {
 		if d.Change != statediff.Added {
-			report.NotRestored = append(report.NotRestored, omission{d, r.reasonFor(d)})
+			report.NotRestored = append(report.NotRestored, Omission{d, r.reasonFor(d)})
 		} else if r.staysSigned(d) {
 			d.Change, d.Name = statediff.Changed, "dnssec=off"
-			report.NotRestored = append(report.NotRestored, omission{d, "the zone stays signed, since its parent may have a DS record"})
+			report.NotRestored = append(report.NotRestored, Omission{d, "the zone stays signed, since its parent may have a DS record"})
 		}
 	}
 	return report
 }
 
+// dryRunChanges returns the differences that a restore has made, without those that every restore
+// makes. The result is not nil, since JSON would omit it.
+func (r *Restorer) dryRunChanges(before, after statediff.State) []statediff.Difference {
+	changes := []statediff.Difference{}
+	for _, d := range statediff.Compare(before, after, r.startTime) {
+		if neverRestored[d.Kind] == "" || d.Kind == statediff.Digests {
+			changes = append(changes, d)
+		}
+	}
+	return changes
+}
+
 // staysSigned reports whether an added item is the DNSSEC setting of a zone that is unsigned in the
 // backup.
-func (r *restorer) staysSigned(d statediff.Difference) bool {
+func (r *Restorer) staysSigned(d statediff.Difference) bool {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
 	key, _, _ := strings.Cut(d.Name, "=")
 	return d.Kind == statediff.Settings && key == "dnssec" && r.view.ZoneSetting(apex, record.ZoneDNSSEC) == nil
 }
 
 // reasonFor returns the reason why an item was not restored, or "" if it should have been.
-func (r *restorer) reasonFor(d statediff.Difference) string {
+func (r *Restorer) reasonFor(d statediff.Difference) string {
 	if reason := neverRestored[d.Kind]; reason != "" {
 		return reason
 	}
@@ -181,15 +153,15 @@ func (r *restorer) reasonFor(d statediff.Difference) string {
 			return "they are temporary"
 		case (kind.Restore == slots.WithCredentials || kind.First == record.SettingKeytab) && d.Change == statediff.Changed:
 			return "the cluster keeps its own of the same name"
-		case kind.Restore == slots.WithCredentials && !r.withCredentials:
-			return "to restore them, use --" + flagWithCredentials
+		case kind.Restore == slots.WithCredentials && !r.opts.WithCredentials:
+			return "to restore them, use --with-credentials"
 		}
 	}
 	return ""
 }
 
 // reasonInZone is reasonFor for an item within a zone.
-func (r *restorer) reasonInZone(d statediff.Difference) string {
+func (r *Restorer) reasonInZone(d statediff.Difference) string {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
 	here := r.currentZones[apex.Lower()]
 	key, _, _ := strings.Cut(d.Name, "=")
@@ -200,16 +172,16 @@ func (r *restorer) reasonInZone(d statediff.Difference) string {
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"
 	case d.Kind == statediff.Records && here != nil && here.keepsContent && r.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
-		return "a secondary zone keeps the records of its primary"
+		return secondaryIsKept
 	}
 	return ""
 }
 
 // unusedRules returns the access rules whose key, token or user does not exist.
-func unusedRules(view *store.View) []unusedRule {
+func unusedRules(view *store.View) []UnusedRule {
 	keys := slots.KindOf(record.SettingKeys).Entries(view)
 	tokenNames, users := slots.KindOf(record.SettingToken).Entries(view), slots.KindOf(record.SettingUser).Entries(view)
-	unused := []unusedRule{}
+	unused := []UnusedRule{}
 	for _, rule := range access.RulesIn(view) {
 		var missing string
 		switch {
@@ -222,64 +194,7 @@ func unusedRules(view *store.View) []unusedRule {
 		default:
 			continue
 		}
-		unused = append(unused, unusedRule{rule.ID, audit.RuleText(&rule), missing})
+		unused = append(unused, UnusedRule{rule.ID, audit.RuleText(&rule), missing})
 	}
 	return unused
-}
-
-// printReport prints the changes of a dry run to standard output, and the rest to standard error.
-func (r *restorer) printReport(report *restoreReport) error {
-	if r.c.Bool("json") {
-		return writeJSON(r.c, report)
-	}
-	signs := map[statediff.Change]string{statediff.Removed: "-", statediff.Added: "+", statediff.Changed: "~"}
-	for _, d := range report.Changes {
-		if d.Kind == statediff.Records {
-			printLine(r.c, "%s %s", signs[d.Change], d.Name)
-		} else {
-			printLine(r.c, "%s %s: %s", signs[d.Change], describeKind(d), d.Name)
-		}
-	}
-	r.printOmissions(report.NotRestored)
-	for _, rule := range report.UnusedRules {
-		printNotice(r.c, "%s does not exist, but has access rule %d: %s", rule.Missing, rule.ID, rule.Rule)
-	}
-	return nil
-}
-
-// printOmissions prints one line for the items with the same kind, zone and reason.
-func (r *restorer) printOmissions(list []omission) {
-	type group struct{ kind, reason string }
-	var order []group
-	names := map[group][]string{}
-	for _, o := range list {
-		g := group{describeKind(o.Difference), o.Reason}
-		if names[g] == nil {
-			order = append(order, g)
-		}
-		names[g] = append(names[g], o.Name)
-	}
-	for _, g := range order {
-		text := fmt.Sprintf("not restored: %s (%s)", g.kind, listSome(names[g]))
-		if g.reason != "" {
-			text += "; " + g.reason
-		}
-		printNotice(r.c, "%s", text)
-	}
-}
-
-func describeKind(d statediff.Difference) string {
-	if d.Zone == "" {
-		return string(d.Kind)
-	}
-	return fmt.Sprintf("%s of %s", d.Kind, d.Zone)
-}
-
-// listSome lists the first names, and the number of others.
-func listSome(names []string) string {
-	const most = 10
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }

@@ -14,7 +14,7 @@ import (
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state
 // of secondary zones is kept if they exist. Catalog memberships follow in a second pass, after all
 // catalogs exist.
-func (r *restorer) restoreZoneSettings(ctx context.Context) error {
+func (r *Restorer) restoreZoneSettings(ctx context.Context) error {
 	settings := zoneconfig.RestoredSettings()
 	for _, members := range [2]bool{false, true} {
 		for _, zone := range r.zones {
@@ -54,11 +54,11 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 }
 
 // maySetGuards reports whether the credentials allow to change guards.
-func (r *restorer) maySetGuards() bool { return !r.node.UsesToken() }
+func (r *Restorer) maySetGuards() bool { return !r.node.UsesToken() }
 
 // reportGuards counts each zone whose guard differs from the backup as a failure. It is used if the
 // credentials do not allow to change guards.
-func (r *restorer) reportGuards(context.Context) error {
+func (r *Restorer) reportGuards(context.Context) error {
 	for _, zone := range r.zones {
 		want := ""
 		if guard, err := record.DecodeGuard(r.setting(zone, record.ZoneGuard)); err == nil {
@@ -66,7 +66,7 @@ func (r *restorer) reportGuards(context.Context) error {
 		}
 		if want != r.currentGuard(zone) {
 			r.failures++
-			printNotice(r.c, "restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: %s",
+			r.out.Noticef("restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: %s",
 				zone.Apex, operator.ErrUserRequired, suggest.Command("eider zone set %v guard=%v", zone.Apex, want))
 		}
 	}
@@ -76,7 +76,7 @@ func (r *restorer) reportGuards(context.Context) error {
 // settingsForContent returns the settings to change together with the content of a zone, so that
 // this change is accepted, sent to the right secondaries and signed, and so that the content is
 // never without its guard or the query restrictions of a catalog.
-func (r *restorer) settingsForContent(apex record.Name) []record.Op {
+func (r *Restorer) settingsForContent(apex record.Name) []record.Op {
 	zone := r.savedZones[apex.Lower()]
 	var ops []record.Op
 	if here := r.currentZones[apex.Lower()]; here != nil && here.becameSecondary {

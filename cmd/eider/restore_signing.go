@@ -18,7 +18,7 @@ import (
 // change that publishes the content: without current signatures, resolvers with a DS record would
 // reject the zone. A zone that is already signed here keeps its current keys, which resolvers have
 // cached.
-func (r *restorer) signingOps(apex record.Name) (ops []record.Op) {
+func (r *Restorer) signingOps(apex record.Name) (ops []record.Op) {
 	zone := r.savedZones[apex.Lower()]
 	policy := r.setting(zone, record.ZoneDNSSEC)
 	if here := r.currentZones[apex.Lower()]; policy == nil || here != nil && here.isSigned || r.keysUnreadable[apex.Lower()] {
@@ -43,7 +43,7 @@ func (r *restorer) signingOps(apex record.Name) (ops []record.Op) {
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
 // the parent zone may refer.
-func (r *restorer) warnOtherZoneKeys(ctx context.Context) error {
+func (r *Restorer) warnOtherZoneKeys(ctx context.Context) error {
 	for _, zone := range r.zones {
 		here := r.currentZones[zone.Apex.Lower()]
 		if here == nil || !here.isSigned || r.setting(zone, record.ZoneDNSSEC) == nil {
@@ -64,7 +64,7 @@ func (r *restorer) warnOtherZoneKeys(ctx context.Context) error {
 			}
 		}
 		if len(missing) > 0 {
-			printNotice(r.c, "restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
+			r.out.Noticef("restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
 				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+
 				"resolvers reject the zone: replace the DS records, or run `%s` and repeat the restore",
 				zone.Apex, formatKeyTags(kept), formatKeyTags(missing), suggest.Command("eider zone delete --force %v", zone.Apex))
@@ -75,7 +75,7 @@ func (r *restorer) warnOtherZoneKeys(ctx context.Context) error {
 
 // savedKSKs returns the DNSKEY rdata of the KSKs and CSKs of a zone in the backup, except for those
 // of other signers.
-func (r *restorer) savedKSKs(zone *savedZone) (keys [][]byte) {
+func (r *Restorer) savedKSKs(zone *savedZone) (keys [][]byte) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		dnskey, private, ok := record.SplitZoneKey(r.setting(zone, n))
 		if ok && len(private) > 0 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
@@ -96,7 +96,7 @@ func formatKeyTags(keys [][]byte) string {
 
 // restoreSigning restores the DNSSEC settings, and keys that could not be restored with the
 // content.
-func (r *restorer) restoreSigning(ctx context.Context) error {
+func (r *Restorer) restoreSigning(ctx context.Context) error {
 	for _, zone := range r.zones {
 		policy := r.setting(zone, record.ZoneDNSSEC)
 		if policy == nil {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,31 +13,20 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/geoip"
 	"github.com/eider-dns/eider/nameserver/countries"
 )
-
-const countriesRoute = "/eider/v1/countries"
 
 // uploadTimeout limits the time to copy a database to all nodes.
 const uploadTimeout = 2 * time.Minute
 
 // warnNoGeoIP prints a warning if a view by country has no GeoIP database.
 func warnNoGeoIP(ctx context.Context, c *cli.Context, node *client.Client) error {
-	has, err := hasGeoIP(ctx, node)
+	has, err := geoip.IsInstalled(ctx, node)
 	if err == nil && !has {
 		printWarning(c, "without a GeoIP database, views by country have no clients; to install one: eider view geoip FILE.mmdb")
 	}
 	return err
-}
-
-// hasGeoIP reports whether the cluster has a GeoIP database.
-func hasGeoIP(ctx context.Context, node *client.Client) (bool, error) {
-	_, err := client.Call[countries.Summary](ctx, node, http.MethodGet, countriesRoute, nil)
-	var said *client.RequestError
-	if errors.As(err, &said) && said.Status == http.StatusNotFound {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // parseGeoIPFile returns the path of a GeoIP database, "" to show or remove the current one.
@@ -51,7 +39,7 @@ func parseGeoIPFile(c *cli.Context) (string, error) {
 
 func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path string) (err error) {
 	if c.Bool("remove") {
-		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, countriesRoute, nil)
+		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, geoip.Route, nil)
 		return printQuietOutcome(c, err)
 	}
 	method, database := http.MethodGet, []byte(nil)
@@ -61,7 +49,7 @@ func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path 
 			return err
 		}
 	}
-	resp, err := node.Request(ctx, method, countriesRoute, database)
+	resp, err := node.Request(ctx, method, geoip.Route, database)
 	if err != nil {
 		return err
 	}

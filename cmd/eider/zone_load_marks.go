@@ -51,7 +51,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 	if err != nil {
 		return err
 	}
-	changes, permanent := newClaimChanges(level, time.Now()), 0
+	changes, permanent := NewOwnershipChanges(level, time.Now()), 0
 	newRecords := sync.OnceValues(func() (func(history.Record) bool, error) { return addedByLoad(ctx, node, loaded) })
 	_, err = node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
 		name, _ := record.ParseName(rec.Owner) // was formatted from a name
@@ -59,7 +59,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 		if rr == nil {
 			return nil
 		}
-		current := listedClaim(&rec, rr.Data)
+		current := ListedOwnership(&rec, rr.Data)
 		wanted := record.Claim{
 			RData:   rr.Data,
 			Owner:   rr.Mark.Owner,
@@ -70,13 +70,13 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 			switch isNew, err := newRecords(); {
 			case err != nil:
 				wanted.Expires = 0
-				changes.err = fmt.Errorf("leases were not restored, since the records that the load has added are unknown: %w", err)
+				changes.Fail(fmt.Errorf("leases were not restored, since the records that the load has added are unknown: %w", err))
 			case !isNew(rec):
 				wanted.Expires = 0
 				permanent++
 			}
 		}
-		changes.add(&claimedRecord{loaded.Zone, rr.Owner, rr.Type, rec.TTL, current}, wanted)
+		changes.Add(&OwnedRecord{Zone: loaded.Zone, Name: rr.Owner, Type: rr.Type, TTL: rec.TTL, Claim: current}, wanted)
 		return nil
 	})
 	if err != nil {
@@ -85,7 +85,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 	if permanent > 0 {
 		printNotice(c, "%s: records that the file marks as leased stay permanent, as they were before the load: %d", loaded.Zone, permanent)
 	}
-	return changes.apply(func(list []record.Change) ([]record.Result, error) {
+	return changes.Apply(func(list []record.Change) ([]record.Result, error) {
 		return changeOptions(c).WrapProposer(node).Propose(ctx, list)
 	})
 }

@@ -273,7 +273,7 @@ func inheritClaims(ctx context.Context, node *client.Client, d *draft.Diff) (ops
 		if len(r.claims) == 0 {
 			listed = append(listed, r)
 		}
-		r.claims = append(r.claims, listedClaim(&rec, nil))
+		r.claims = append(r.claims, ListedOwnership(&rec, nil))
 		return nil
 	})
 	if err != nil {

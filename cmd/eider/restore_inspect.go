@@ -1,0 +1,129 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// currentZone is the current state of a zone that is to be restored.
+type currentZone struct {
+	serial          uint32
+	isSigned        bool // signed by this cluster
+	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
+	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
+	isSecondary     bool
+	awaitsTransfer  bool   // a secondary without data, which gets that of the backup
+	guard           string // in the format of `zone set`; empty if there is none
+}
+
+// inspectCluster reads the current state of the zones and checks whether the backup can be
+// restored. It changes nothing.
+func (r *Restorer) inspectCluster(ctx context.Context) error {
+	var here []record.Name
+	_, err := r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		if err == nil && r.savedZones[apex.Lower()] != nil {
+			here = append(here, apex)
+		}
+		return err
+	})
+	for _, apex := range here {
+		if err != nil {
+			return err
+		}
+		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
+			return fmt.Errorf("--as: zone %s already exists; nothing was changed. If it is the copy from an interrupted restore, "+
+				"delete it with `%s` and repeat the command", apex, suggest.Command("eider zone delete %v", apex))
+		}
+		var now client.ZoneDetail
+		now, err = r.node.Zone(ctx, apex)
+		r.currentZones[apex.Lower()] = r.compareZone(&now, r.savedZones[apex.Lower()])
+	}
+	if err != nil {
+		return err
+	}
+	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
+		return err
+	}
+	if _, err := r.currentState(ctx); err != nil {
+		return err
+	}
+	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
+	if err := r.readClocks(ctx); err != nil {
+		return err
+	}
+	if err := r.checkKeys(ctx); err != nil {
+		return err
+	}
+	if err := r.checkLimits(ctx); err != nil {
+		return err
+	}
+	if !r.isWhole {
+		return r.inspectRestrictions(ctx)
+	}
+	if r.isTest { // it has no keys to keep; see Verify
+		return nil
+	}
+	return r.inspectTSIGKeys(ctx)
+}
+
+// checkLimits returns an error if the entries that zones depend on, such as views and access rules,
+// do not fit next to those that remain.
+func (r *Restorer) checkLimits(ctx context.Context) error {
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+	for _, kind := range r.savedLists(slots.BeforeZones) {
+		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.view, !r.isWhole).Errors...))
+	}
+	if err == nil && r.isWhole {
+		err = r.checkAccessLimits(current)
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	return nil
+}
+
+func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *currentZone {
+	set := make(map[string]string)
+	for _, s := range now.Settings {
+		if s.Set {
+			set[s.Key] = s.Value
+		}
+	}
+	isSecondary, wasSecondary := set["primaries"] != "", r.setting(zone, record.ZoneSecondary) != nil
+	// A new secondary zone has serial 0 even before the node has marked it as expired.
+	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
+	isProducer := !isSecondary && set["catalog"] == record.CatalogProducer
+	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", guard: set["guard"]}
+	here.isSecondary, here.becameSecondary = isSecondary, isSecondary && !wasSecondary
+	if isSecondary && wasSecondary {
+		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
+		here.keepsContent = !here.awaitsTransfer
+	} else {
+		here.keepsContent = isProducer && r.isCatalogProducer(zone)
+	}
+	return here
+}
+
+// keepsContent reports whether the content of an existing zone is not restored.
+func (r *Restorer) keepsContent(zone *savedZone) bool {
+	here := r.currentZones[zone.Apex.Lower()]
+	return here != nil && here.keepsContent
+}
+
+// currentGuard returns the guard of a zone before the restore; empty if it had none.
+func (r *Restorer) currentGuard(zone *savedZone) string {
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil {
+		return here.guard
+	}
+	return ""
+}

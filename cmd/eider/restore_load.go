@@ -1,0 +1,129 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// loadZones restores the content of the early zones, or of the others.
+func (r *Restorer) loadZones(ctx context.Context, early bool) error {
+	loader := draft.Loader{
+		Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.opts.Patience},
+	}
+	if !r.isTest {
+		loader.Signing = r.out.Signing
+	}
+	for _, zone := range slices.Clone(r.zones) {
+		here := r.currentZones[zone.Apex.Lower()]
+		switch {
+		case r.earlyZones[zone.Apex.Lower()] != early:
+			continue
+		case here == nil && r.neverTransferred(zone): // loading it would make it answer queries before it is a secondary
+			if err := r.createSecondary(ctx, zone); err != nil {
+				return err
+			}
+			continue
+		case here != nil && here.keepsContent:
+			if here.isSecondary && !r.isTest {
+				r.out.Kept(zone.Apex, here.serial, secondaryIsKept)
+			}
+			continue
+		}
+		isLoaded, err := r.hasSavedVersion(ctx, zone)
+		z := r.draftZone(zone)
+		switch {
+		case err != nil:
+		case isLoaded:
+			z.Result = record.Result{Status: record.Unchanged, Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}
+			err = z.Done(z)
+		default:
+			err = loader.Load(ctx, z, r.zoneContent(zone))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return loader.Flush(ctx)
+}
+
+// draftZone returns the new state of a zone. It has no preconditions, since a restore discards all
+// changes after the backup.
+func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
+	flags := record.OpLenient
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer || r.becomesSecondary(zone) {
+		flags |= record.OpPulled // the zone gets the serial of its primary
+	}
+	return &draft.Zone{
+		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + r.path),
+		More: append(r.settingsForContent(zone.Apex), r.leasesForContent(zone)...),
+		Done: func(z *draft.Zone) error {
+			o := zoneload.LoadedZone(zoneload.Source{Path: r.path}, z)
+			if o.Err != nil {
+				r.failures++
+				r.failedZones[zone.Apex.Lower()] = true
+				r.zones = slices.DeleteFunc(r.zones, func(z *savedZone) bool { return z == zone }) // skip the remaining steps
+			} else {
+				o.Note = cmp.Or(o.Note, r.remainingSteps(zone))
+			}
+			switch {
+			case r.isTest && o.Err != nil:
+				r.out.Noticef("restore: %v", o.Err)
+			case r.isTest:
+			case o.Err == nil && r.isCatalogProducer(zone):
+				r.loadedCatalogs[zone.Apex.Lower()] = o
+			default:
+				r.out.Loaded(o)
+			}
+			return nil
+		},
+	}
+}
+
+// createSecondary restores a secondary zone that was never transferred, and reports it like a load.
+func (r *Restorer) createSecondary(ctx context.Context, zone *savedZone) error {
+	res, err := r.proposeChange(ctx, record.Change{Ops: secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary))})
+	if err != nil {
+		return fmt.Errorf("zone %s: %w", zone.Apex, err)
+	}
+	r.currentZones[zone.Apex.Lower()] = &currentZone{keepsContent: true} // it may be transferred immediately
+	z := r.draftZone(zone)
+	z.Result = res
+	return z.Done(z)
+}
+
+// removeExtraZones deletes the zones that are not in the backup: the early ones, or the others.
+func (r *Restorer) removeExtraZones(ctx context.Context, early bool) error {
+	var extra []record.Name
+	_, err := r.node.Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		if err == nil && r.savedZones[apex.Lower()] == nil && r.earlyZones[apex.Lower()] == early {
+			extra = append(extra, apex)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	// Members must leave a catalog before it can be deleted.
+	for _, op := range [2]record.Op{{Kind: record.OpZoneSetting, Type: record.ZoneMember}, {Kind: record.OpZoneDelete}} {
+		for _, apex := range extra {
+			op.Owner = apex
+			before := r.failures
+			if err := r.propose(ctx, "removal of zone "+apex.String(), []record.Op{op}); err != nil {
+				return err
+			}
+			if r.failures > before {
+				r.failedZones[apex.Lower()] = true
+			}
+		}
+	}
+	return nil
+}

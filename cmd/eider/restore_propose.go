@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// maxSettingsData is the maximum size of the settings in one change, in bytes. It is far below
+// record.MaxChange.
+const maxSettingsData = 64 << 10
+
+// leaderRetryInterval is the interval between attempts while there is no leader.
+const leaderRetryInterval = 200 * time.Millisecond
+
+// maxPlanAttempts is the number of times that settings are planned if others change them
+// concurrently.
+const maxPlanAttempts = 5
+
+// forceProposer overrides the guards of zones: a restore is meant to replace their content.
+func (r *Restorer) forceProposer() operator.Proposer {
+	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
+}
+
+// propose proposes a change and prints a refusal; what describes the change.
+func (r *Restorer) propose(ctx context.Context, what string, ops []record.Op) error {
+	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	if res.Status == record.Refused {
+		r.failures++
+		r.out.Noticef("restore: %s: %s", what, res.Reason)
+	}
+	return nil
+}
+
+// proposeChange proposes a change. It retries for up to --retry-for if there is no leader.
+func (r *Restorer) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
+	var results []record.Result
+	err := r.retryWithoutLeader(ctx, func() (err error) {
+		results, err = r.forceProposer().Propose(ctx, []record.Change{change})
+		return err
+	})
+	switch {
+	case err != nil:
+		return record.Result{}, err
+	case len(results) != 1:
+		return record.Result{}, operator.ErrNoResult
+	}
+	return results[0], nil
+}
+
+// retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
+func (r *Restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
+	err := do()
+	for end := time.Now().Add(r.opts.Patience); errors.Is(err, operator.ErrNoLeader) &&
+		time.Now().Before(end) && ctx.Err() == nil; {
+		select {
+		case <-time.After(leaderRetryInterval):
+		case <-ctx.Done():
+		}
+		err = do()
+	}
+	return err
+}
+
+// planFunc returns the changes that restore some settings. Their preconditions require current.
+type planFunc func(current *store.View) ([]record.Change, error)
+
+// applyPlan proposes the changes of plan one after the other. After a concurrent change, it plans
+// again. what describes the settings.
+func (r *Restorer) applyPlan(ctx context.Context, what string, plan planFunc) error {
+	for attempt := 1; ; attempt++ {
+		current, err := r.currentState(ctx)
+		if err != nil {
+			return err
+		}
+		changes, err := plan(current)
+		var res record.Result
+		for i := 0; i < len(changes) && err == nil && res.Status != record.Refused; i++ {
+			res, err = r.proposeChange(ctx, changes[i])
+		}
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", what, err)
+		case res.Status != record.Refused:
+			return nil
+		case res.Cause != record.CauseSetting || attempt == maxPlanAttempts:
+			return fmt.Errorf("%s: %s", what, res.Reason)
+		}
+		r.discardCurrent()
+	}
+}
+
+// chunkOps splits ops into parts that fit into one change each.
+func chunkOps(ops []record.Op) iter.Seq[[]record.Op] {
+	return func(yield func([]record.Op) bool) {
+		for rest := ops; len(rest) > 0; {
+			n := chunkLen(rest)
+			if !yield(rest[:n:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// chunkLen returns the number of ops in the first part of chunkOps. It keeps the two ops that
+// disable a served record together.
+func chunkLen(ops []record.Op) (n int) {
+	disables := func(n int) bool { return ops[n-1].Kind == record.OpRemove && ops[n].Kind == record.OpNote }
+	for size := 0; n < len(ops) && (size < maxSettingsData || disables(n)); n++ {
+		size += opSize(&ops[n])
+	}
+	return n
+}
+
+// opSize returns an upper estimate of the encoded size of an op in bytes.
+func opSize(op *record.Op) int {
+	const fixedFields = 16
+	size := fixedFields + len(op.Zone) + len(op.Owner)
+	for _, d := range op.Data {
+		size += len(d)
+	}
+	return size
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// SelectAll selects the whole backup: its zones, and also keys, access rules and other lists.
+func (r *Restorer) SelectAll() {
+	r.isWhole = true
+	for zone := range r.view.Zones() {
+		r.addZone(&savedZone{Zone: zone, originalName: zone.Apex})
+	}
+}
+
+// HasZone reports whether Select would find a zone.
+func (r *Restorer) HasZone(apex record.Name) bool {
+	_, found := findSavedZone(r.view, apex)
+	return found
+}
+
+// Select adds a zone to the selection. It may have been deleted before the backup was made.
+func (r *Restorer) Select(apex record.Name) error {
+	zone, found := findSavedZone(r.view, apex)
+	if !found {
+		return fmt.Errorf("the backup has no zone %s%s", apex, suggestZones(r.view, apex))
+	}
+	if r.savedZones[apex.Lower()] == nil {
+		r.addZone(&zone)
+	}
+	return nil
+}
+
+// Rename sets the new name of the only selected zone.
+func (r *Restorer) Rename(apex record.Name) {
+	r.zones[0].Apex = apex
+	r.savedZones = map[record.Name]*savedZone{apex.Lower(): r.zones[0]}
+}
+
+func (r *Restorer) addZone(zone *savedZone) {
+	r.zones = append(r.zones, zone)
+	r.savedZones[zone.Apex.Lower()] = zone
+}
+
+// AffectedZones returns the existing zones that Run would replace and delete.
+func (r *Restorer) AffectedZones(ctx context.Context, node *client.Client) (replaced, deleted []string, err error) {
+	r.node = node
+	_, err = r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		switch zone := r.savedZones[apex.Lower()]; {
+		case zone != nil && !zone.isCopy(): // a copy replaces nothing
+			replaced = append(replaced, z.Zone)
+		case zone == nil && r.opts.Exact:
+			deleted = append(deleted, z.Zone)
+		}
+		return err
+	})
+	return replaced, deleted, err
+}
+
+// findSavedZone returns a zone of the backup, or the last deleted one with that name.
+func findSavedZone(view *store.View, apex record.Name) (savedZone, bool) {
+	if zone, ok := view.FindZone(apex); ok {
+		return savedZone{Zone: zone, originalName: zone.Apex}, true
+	}
+	for _, k := range slices.Backward(view.KeptOf(apex)) {
+		if k.Deleted {
+			return savedZone{Zone: k.Zone, originalName: k.Apex, deletedVersion: &k}, true
+		}
+	}
+	return savedZone{}, false
+}
+
+// maxSuggestions is the maximum number of zones suggested for an unknown name.
+const maxSuggestions = 5
+
+// suggestZones returns the end of an error message with the zones of the backup that the user may
+// have meant.
+func suggestZones(view *store.View, apex record.Name) string {
+	type near struct {
+		name  string
+		steps int
+	}
+	var all []near
+	want, n := apex.Lower().String(), 0
+	for zone := range view.Zones() {
+		n++
+		name := zone.Apex.Lower().String()
+		steps := operator.EditDistance(want, name)
+		if zone.Apex.In(apex) || apex.In(zone.Apex) && zone.Apex != record.Root {
+			steps = 0
+		}
+		if steps <= max(2, len(want)/4) {
+			all = append(all, near{name, steps})
+		}
+	}
+	if len(all) == 0 {
+		return fmt.Sprintf(", and no similar name among its %s", operator.Count(n, "zone"))
+	}
+	slices.SortFunc(all, func(a, b near) int { return cmp.Or(cmp.Compare(a.steps, b.steps), strings.Compare(a.name, b.name)) })
+	var names []string
+	for _, a := range all[:min(len(all), maxSuggestions)] {
+		names = append(names, a.name)
+	}
+	return "; similar names: " + strings.Join(names, ", ")
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/gss"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// HasEncryptedKeys reports whether the backup has TSIG keys, a keytab or signed zones.
+func (r *Restorer) HasEncryptedKeys() bool {
+	isSigned := func(zone *savedZone) bool { return r.setting(zone, record.ZoneDNSSEC) != nil }
+	return access.KeyCount(r.view) > 0 || gss.HasKeytab(r.view) || slices.ContainsFunc(r.zones, isSigned)
+}
+
+// Verify is like Run for an empty, temporary node. It reports no progress, and counts each key that
+// the node cannot decrypt as a failure. secretFile names the secret of the node in messages.
+func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile string) (report Report, err error) {
+	r.node, r.isTest = node, true
+	if err := r.inspectCluster(ctx); err != nil {
+		return report, err
+	}
+	if err := r.runSteps(ctx); err != nil {
+		return report, err
+	}
+	keys, err := r.node.Keys(ctx)
+	if err != nil {
+		return report, err
+	}
+	for _, key := range keys {
+		if !key.Usable && !r.opts.WithoutKeys {
+			r.failures++
+			r.out.Noticef("backup verify: %s does not decrypt the TSIG key %s", secretFile, key.Name)
+		}
+	}
+	unusable, err := r.findUnusableKeytabs(ctx)
+	if err != nil {
+		return report, err
+	}
+	if len(unusable) > 0 && !r.opts.WithoutKeys {
+		r.failures++
+		r.out.Noticef("backup verify: %s does not decrypt the keytab of %s", secretFile, unusable[0].Principal)
+	}
+	after, err := r.finalState(ctx)
+	if err != nil {
+		return report, err
+	}
+	return r.report(after), nil
+}
