@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
@@ -24,8 +25,8 @@ const exitUntested = 3
 // testedBackup is the output of `backup verify --deep --json`.
 type testedBackup struct {
 	backupSummary
-	Status      string     `json:"status"` // OK or ERROR
-	NotRestored []Omission `json:"not_restored"`
+	Status      string             `json:"status"` // OK or ERROR
+	NotRestored []restore.Omission `json:"not_restored"`
 }
 
 // verifyDeeply runs `eider backup verify --deep`.
@@ -37,8 +38,8 @@ func verifyDeeply(c *cli.Context) error {
 	if err != nil {
 		return untested(c, "cannot create temporary files: %v; set TMPDIR to a writable directory", err)
 	}
-	opts := Options{WithCredentials: true, WithoutKeys: c.Bool(withoutKeys), Patience: restorePatience}
-	err = withRestorer(c, opts, func(r *Restorer) error { return testBackup(c, r) })
+	opts := restore.Options{WithCredentials: true, WithoutKeys: c.Bool(withoutKeys), Patience: restorePatience}
+	err = withRestorer(c, opts, func(r *restore.Restorer) error { return testBackup(c, r) })
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return untested(c, "%s has too little free space; set TMPDIR to a directory with more", os.TempDir())
 	}
@@ -61,7 +62,7 @@ func lacksSpace(file *backup.File) bool {
 }
 
 // testBackup restores the backup into a temporary node, and prints the result.
-func testBackup(c *cli.Context, r *Restorer) error {
+func testBackup(c *cli.Context, r *restore.Restorer) error {
 	secretFile := c.String(flagSecretFile)
 	if secretFile != "" {
 		if err := access.CheckSecretForNode(secretFile); err != nil {
@@ -99,9 +100,9 @@ func testBackup(c *cli.Context, r *Restorer) error {
 }
 
 // printTestResult prints the summary of the backup, or the items that should have been restored.
-func printTestResult(c *cli.Context, file *backup.File, report *Report) (err error) {
+func printTestResult(c *cli.Context, file *backup.File, report *restore.Report) (err error) {
 	out := testedBackup{summarizeBackup(file), "OK", report.NotRestored}
-	lost := slices.DeleteFunc(slices.Clone(report.NotRestored), func(o Omission) bool { return o.Reason != "" })
+	lost := slices.DeleteFunc(slices.Clone(report.NotRestored), func(o restore.Omission) bool { return o.Reason != "" })
 	if len(lost) > 0 || report.Failed() {
 		out.Status, err = "ERROR", errors.New("the backup cannot be restored completely")
 	}

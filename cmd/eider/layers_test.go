@@ -287,7 +287,7 @@ var allowedImports = map[string][]string{
 	},
 
 	"cmd/eider": {
-		"cmd/eider/internal/advice", "cmd/eider/internal/geoip",
+		"cmd/eider/internal/advice", "cmd/eider/internal/geoip", "cmd/eider/internal/restore",
 		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks",
 		"cluster/client", "cluster/config", "nameserver/gss",
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
@@ -307,6 +307,12 @@ var allowedImports = map[string][]string{
 		"store/slots", "zonefile",
 	},
 	"cmd/eider/internal/geoip": {"cluster/client", "nameserver/countries"},
+	"cmd/eider/internal/restore": {
+		"cluster", "cluster/audit", "cluster/client", "cluster/history", "cluster/leases", "cluster/operator", "cluster/tokens",
+		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/internal/geoip", "cmd/eider/internal/statediff", "nameserver/access",
+		"nameserver/countries", "nameserver/gss", "nameserver/reverse", "nameserver/secondary", "nameserver/signer", "store",
+		"store/backup", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",
+	},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
 		"nameserver/countries", "store", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",

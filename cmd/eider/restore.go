@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -63,11 +64,11 @@ func restoreBackup(c *cli.Context) error {
 	if dry != nil {
 		dry.listsDifferences = true
 	}
-	opts := Options{
+	opts := restore.Options{
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
 		DryRun: dry != nil, Patience: c.Duration(flagRetryFor),
 	}
-	return withRestorer(c, opts, func(r *Restorer) error {
+	return withRestorer(c, opts, func(r *restore.Restorer) error {
 		return withNode(c, func(ctx context.Context, node *client.Client) error {
 			if err := confirmRestore(ctx, c, r, node); err != nil {
 				return err
@@ -86,9 +87,9 @@ func restoreBackup(c *cli.Context) error {
 
 // withRestorer opens the backup that the argument names, selects its zones, and calls do. It then
 // removes all temporary copies.
-func withRestorer(c *cli.Context, opts Options, do func(*Restorer) error) error {
+func withRestorer(c *cli.Context, opts restore.Options, do func(*restore.Restorer) error) error {
 	defer surviveLostTerminal(c)()
-	r, err := Open(c.Args().First(), opts, restoreOutput(c))
+	r, err := restore.Open(c.Args().First(), opts, restoreOutput(c))
 	if err != nil {
 		return err
 	}
@@ -100,7 +101,7 @@ func withRestorer(c *cli.Context, opts Options, do func(*Restorer) error) error 
 }
 
 // selectSavedZones applies --zone and --as.
-func selectSavedZones(c *cli.Context, r *Restorer) error {
+func selectSavedZones(c *cli.Context, r *restore.Restorer) error {
 	names, as := c.StringSlice("zone"), c.String("as")
 	switch {
 	case len(names) > 0 && c.Bool("exact"):

@@ -11,10 +11,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 )
 
 // confirmRestore asks a user at a terminal before existing zones are replaced or deleted.
-func confirmRestore(ctx context.Context, c *cli.Context, r *Restorer, node *client.Client) error {
+func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, node *client.Client) error {
 	if !mayAsk(c) {
 		return nil
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // restoreOutput returns the functions that print the progress of a restore.
-func restoreOutput(c *cli.Context) Output {
-	return Output{
+func restoreOutput(c *cli.Context) restore.Output {
+	return restore.Output{
 		Noticef: func(format string, a ...any) { printNotice(c, format, a...) },
 		Loaded:  func(loaded zoneload.Loaded) { printLoaded(c, loaded) },
 		Signing: signingProgress(c),
@@ -27,7 +28,7 @@ func restoreOutput(c *cli.Context) Output {
 
 // printRestoreReport prints the changes of a dry run to standard output, and the rest to standard
 // error.
-func printRestoreReport(c *cli.Context, report *Report) error {
+func printRestoreReport(c *cli.Context, report *restore.Report) error {
 	if c.Bool("json") {
 		return writeJSON(c, report)
 	}
@@ -47,7 +48,7 @@ func printRestoreReport(c *cli.Context, report *Report) error {
 }
 
 // printOmissions prints one line for the items with the same kind, zone and reason.
-func printOmissions(c *cli.Context, list []Omission) {
+func printOmissions(c *cli.Context, list []restore.Omission) {
 	type group struct{ kind, reason string }
 	var order []group
 	names := map[group][]string{}

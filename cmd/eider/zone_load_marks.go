@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -51,7 +52,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 	if err != nil {
 		return err
 	}
-	changes, permanent := NewOwnershipChanges(level, time.Now()), 0
+	changes, permanent := restore.NewOwnershipChanges(level, time.Now()), 0
 	newRecords := sync.OnceValues(func() (func(history.Record) bool, error) { return addedByLoad(ctx, node, loaded) })
 	_, err = node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
 		name, _ := record.ParseName(rec.Owner) // was formatted from a name
@@ -59,7 +60,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 		if rr == nil {
 			return nil
 		}
-		current := ListedOwnership(&rec, rr.Data)
+		current := restore.ListedOwnership(&rec, rr.Data)
 		wanted := record.Claim{
 			RData:   rr.Data,
 			Owner:   rr.Mark.Owner,
@@ -76,7 +77,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 				permanent++
 			}
 		}
-		changes.Add(&OwnedRecord{Zone: loaded.Zone, Name: rr.Owner, Type: rr.Type, TTL: rec.TTL, Claim: current}, wanted)
+		changes.Add(&restore.OwnedRecord{Zone: loaded.Zone, Name: rr.Owner, Type: rr.Type, TTL: rec.TTL, Claim: current}, wanted)
 		return nil
 	})
 	if err != nil {

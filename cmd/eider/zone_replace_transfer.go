@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -273,7 +274,7 @@ func inheritClaims(ctx context.Context, node *client.Client, d *draft.Diff) (ops
 		if len(r.claims) == 0 {
 			listed = append(listed, r)
 		}
-		r.claims = append(r.claims, ListedOwnership(&rec, nil))
+		r.claims = append(r.claims, restore.ListedOwnership(&rec, nil))
 		return nil
 	})
 	if err != nil {

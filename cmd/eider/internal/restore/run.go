@@ -1,4 +1,5 @@
-package main
+// Package restore restores a backup into a running cluster. Restorer.Run has the steps in order.
+package restore
 
 import (
 	"context"
