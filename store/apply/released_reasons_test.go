@@ -43,7 +43,7 @@ func TestReasonsFitTheirArguments(t *testing.T) {
 				t.Fatal(err)
 			}
 			files = append(files, file)
-			if filepath.Base(path) != "reason_texts.go" {
+			if filepath.Base(path) != "reason_numbers.go" {
 				continue
 			}
 			for _, spec := range file.Decls[0].(*ast.GenDecl).Specs {

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// ReasonNumber identifies a message about a change (reason_texts.go).
+// ReasonNumber identifies a message about a change (reason_numbers.go, reason_texts.go).
 type ReasonNumber uint16
 
 // Cause returns the cause of refusals for this reason.

@@ -62,3 +62,12 @@ func SetReasonText(t *testing.T, n ReasonNumber, text string) {
 	reasons[n].text = text
 	t.Cleanup(func() { reasons[n].text = old })
 }
+
+// A reason that two subjects list leaves a gap at the end.
+func TestEachReasonHasOneText(t *testing.T) {
+	for n := 1; n < len(reasons); n++ {
+		if reasons[n].text == "" {
+			t.Errorf("reason %d has no text", n)
+		}
+	}
+}

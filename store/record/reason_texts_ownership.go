@@ -1,0 +1,62 @@
+package record
+
+// ownershipTexts has the reasons about owners, leases, comments and disabled records.
+var ownershipTexts = map[ReasonNumber]reasonText{
+	ReasonBadNote:     {CauseFormat, nil, "cannot apply %v: it needs a type and comments, and allows no flags"},
+	ReasonBadComments: {CauseFormat, nil, "cannot store the comments of %v %v: %v"},
+	ReasonNoteSize: {
+		CauseRule, nil, "cannot store the comments and disabled records of %v %v: they have %v bytes, at most %v are allowed",
+	},
+	ReasonBadDisabled:  {CauseRule, nil, "cannot disable records of %v %v: %v"},
+	ReasonCommentCount: {CauseNone, ErrEncoding, "invalid encoding: the number of comments is wrong"},
+	ReasonNoteLong:     {CauseNone, ErrEncoding, "invalid comments and disabled records: they have %v bytes, at most %v are allowed"},
+	ReasonCommentsLong: {CauseNone, nil, "the comments have %v bytes, at most %v are allowed for an RRset"},
+	ReasonOwnerID:      {CauseFormat, nil, "invalid owner %q: use at most %v printable ASCII characters without spaces"},
+	ReasonLeaseLong:    {CauseRule, nil, "invalid lease of %v seconds: at most %v are allowed"},
+	ReasonLeaseType: {
+		CauseRule, nil, "cannot give %v %v a lease: the SOA, the NS records of the apex, DNSSEC records and records of views are permanent",
+	},
+	ReasonLeaseGuard: {
+		CauseGuard, nil, "cannot give %v %v a lease: the record is permanent, and zone %v has a guard; to override the guard, use --force",
+	},
+	ReasonLeaseLoad: {CauseRule, nil, "cannot load %v with a lease: add leased records in smaller changes"},
+	ReasonLoadedClaims: {
+		CauseRule, nil, "cannot load %v with an owner: it adds more than %v RRsets; load it without an owner, or in several steps",
+	},
+	ReasonOtherOwner: {
+		CauseGuard, nil, "cannot change %v %v: the record belongs to %q; make the change as that owner, or override the owner with --force",
+	},
+	ReasonLimitedOp: {CauseOwner, nil, "cannot apply %v of %v: the writer is limited to its own records"},
+	ReasonConflict: {
+		CauseOwner, nil,
+		"cannot change %v: the name has records of others, and %q is limited to its own records; " +
+			"use another name, or transfer the records with: eider owner set",
+	},
+	ReasonConflictComment: {
+		CauseOwner, nil,
+		"cannot change the comments of %v %v: the RRset has records of others, and %q is limited to its own records; " +
+			"leave out the comments",
+	},
+	ReasonConflictRecord: {
+		CauseOwner, nil,
+		"cannot change %v %v: the RRset has records of others, the request names one of them, and %q is limited to its own records; " +
+			"leave out that record, or transfer it with: eider owner set",
+	},
+	ReasonLeasesOnly: {
+		CauseGuard, nil,
+		"cannot leave %[4]v with leased records only: zone %[1]v has the guard %[2]q, set by %[3]q; " +
+			"keep a permanent record, or override the guard with --force",
+	},
+	ReasonLeaseTrial: {
+		CauseRule, nil,
+		"cannot give %v %v a lease in a change with confirmation: the undo would not make the record permanent again; " +
+			"give it the lease in a separate change",
+	},
+	ReasonLimitedDisable: {
+		CauseRule, nil,
+		"cannot disable all records of %v %v: disabled records have no owner, and %q is limited to its own records; remove them instead",
+	},
+	ReasonTypeDenied: {
+		CauseOwner, nil, "cannot change %[1]v: no access rule allows %[2]q to write %[3]v records; add one with --type %[3]v",
+	},
+}
