@@ -50,7 +50,7 @@ type pendingEntries struct {
 
 // propose proposes an entry.
 func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, added [][]byte) {
-	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: 1, Changes: slices.Concat(changes, added)}
+	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: record.Level1, Changes: slices.Concat(changes, added)}
 	for _, c := range logEntry.Changes { // the lowest level required, so that older releases can apply it
 		logEntry.Level = max(logEntry.Level, min(record.Level(c), b.level))
 	}

@@ -17,13 +17,6 @@ import (
 // any value of reverse for auto, or apply the lines after a BEGIN that they have refused. A request
 // with such an option is therefore only sent to a node that knows it.
 
-// The feature levels of the first releases that know these options.
-const (
-	confirmLevel         = 5 // also any other option of BEGIN
-	partialOverrideLevel = 7
-	tokenRotationLevel   = 8
-)
-
 // requirement is the newest option of a request. The zero value stands for none.
 type requirement struct {
 	option string // for messages
@@ -33,13 +26,13 @@ type requirement struct {
 func optionsRequirement(o operator.ChangeOptions) requirement {
 	switch {
 	case o.ForceOnly != 0:
-		return requirement{"force=" + operator.OverrideName(o.ForceOnly), partialOverrideLevel}
+		return requirement{"force=" + operator.OverrideName(o.ForceOnly), record.PartialOverrideLevel}
 	case o.Owner != "":
 		return requirement{"owners", record.OwnerLevel}
 	case o.Expires != 0:
 		return requirement{"leases", record.OwnerLevel}
 	case o.Confirm != 0:
-		return requirement{"changes that need confirmation", confirmLevel}
+		return requirement{"changes that need confirmation", record.ConfirmLevel}
 	}
 	return requirement{}
 }
@@ -50,7 +43,7 @@ func requestRequirement(method, path string) requirement {
 	q, _ := url.ParseQuery(rawQuery) // the node reports invalid parameters
 	switch {
 	case method == http.MethodPost && strings.HasPrefix(path, "/eider/v1/tokens/") && strings.HasSuffix(path, "/rotate"):
-		return requirement{"the rotation of tokens", tokenRotationLevel} // its status 404 would suggest a wrong name
+		return requirement{"the rotation of tokens", record.TokenRotationLevel} // its status 404 would suggest a wrong name
 	case !isRead(method):
 		options, _ := operator.ParseChangeOptions(q)
 		return optionsRequirement(options)
@@ -73,14 +66,14 @@ func linesRequirement(lines []string) requirement {
 	if r := optionsRequirement(options); r.level > 0 {
 		return r
 	}
-	return requirement{fmt.Sprintf("the option %q", words), confirmLevel}
+	return requirement{fmt.Sprintf("the option %q", words), record.ConfirmLevel}
 }
 
 // changesRequirement returns the requirement of changes that their encoding does not state, or that
 // an older node would report as an invalid encoding.
 func changesRequirement(changes []record.Change) (r requirement) {
 	for i := range changes {
-		if only := changes[i].Overrides(); operator.OverrideName(only) != "" && r.level < partialOverrideLevel {
+		if only := changes[i].Overrides(); operator.OverrideName(only) != "" && r.level < record.PartialOverrideLevel {
 			r = optionsRequirement(operator.ChangeOptions{ForceOnly: only})
 		}
 		for j := range changes[i].Ops {

@@ -17,7 +17,7 @@ import (
 const (
 	frameHeaderSize = 8 + 1
 	// maxRequest is the maximum size of a request: a change of record.MaxValidatedChange, or many
-	// small ones. Releases up to ff0ed9c0 accept 1 MiB.
+	// small ones. Releases up to 0.4.0 accept 1 MiB.
 	maxRequest = 4 << 20
 	// maxResponse is the maximum size of a response: the longest results of all changes in a
 	// request.

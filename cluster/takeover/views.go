@@ -12,11 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// The API route for views, and the feature level that they require.
-const (
-	viewsRoute = "/eider/v1/views"
-	viewsLevel = 5
-)
+const viewsRoute = "/eider/v1/views"
 
 // viewTask is the import state of one view.
 type viewTask struct {
@@ -48,10 +44,10 @@ func (t *Importer) compareViews(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if level < viewsLevel {
+		if level < record.ViewsLevel {
 			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; "+
 				"upgrade all nodes, then run `eider cluster upgrade finish`",
-				viewsLevel, max(level, 1))
+				record.ViewsLevel, max(level, 1))
 		} else if existing, err = client.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func (c *Certificate) Mark() []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(c.NotBefore.Unix())), c.Serial...)
 }
 
-// CertificateFromMark is the inverse of Mark. Sessions of releases up to ff0ed9c0 have no mark, and
+// CertificateFromMark is the inverse of Mark. Sessions of releases up to 0.4.0 have no mark, and
 // end with any revocation for their operator.
 func CertificateFromMark(operator string, mark []byte) Certificate {
 	const timeSize = 8

@@ -9,12 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
 
 const (
-	// rotationLevel is the feature level of rotated tokens. Earlier releases know only the newest secret.
-	rotationLevel = 8
 	// maxOldSecrets is the maximum number of replaced secrets of a token that stay valid. With only one,
 	// repeating a rotation whose response was lost would end the secret that is in use.
 	maxOldSecrets = 4
@@ -32,7 +31,7 @@ type oldSecret struct {
 func tokenLevel(value []byte) uint16 {
 	var t Token
 	if json.Unmarshal(value, &t) == nil && !t.Rotated.IsZero() {
-		return rotationLevel
+		return record.TokenRotationLevel
 	}
 	return 0
 }
@@ -93,7 +92,7 @@ func (s *Store) Rotate(ctx context.Context, name string, keep time.Duration, lif
 		switch {
 		case !ok:
 			return &NotFoundError{name}
-		case slots.IsBelowLevel(e, rotationLevel):
+		case slots.IsBelowLevel(e, record.TokenRotationLevel):
 			return errRotationLevel
 		}
 		life := t.Lifetime()

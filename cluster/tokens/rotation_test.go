@@ -15,7 +15,7 @@ type beforeRotationLevel struct{ Reader }
 
 func (v beforeRotationLevel) Setting(id record.Setting) []byte {
 	if id == record.SettingLevel {
-		return []byte{0, rotationLevel - 1}
+		return []byte{0, record.TokenRotationLevel - 1}
 	}
 	return v.Reader.Setting(id)
 }
@@ -45,7 +45,7 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 	defer current.Close()
 	defer saved.Close()
 	changes := tokenList.PlanRestore(current, saved, true).Changes
-	if _, err := target.Propose(t.Context(), changes); err != nil || changes[0].Level != rotationLevel {
+	if _, err := target.Propose(t.Context(), changes); err != nil || changes[0].Level != record.TokenRotationLevel {
 		t.Errorf("restore at level %d: %v", changes[0].Level, err)
 	}
 	for secret, expires := range map[Secret]time.Time{old: done.Token.PreviousExpires, done.Secret: {}} {

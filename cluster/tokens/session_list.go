@@ -32,7 +32,7 @@ type ListedSession struct {
 var sessionList = slots.Declare(slots.List[ListedSession]{
 	Kind: slots.Kind{
 		Name: "session", Plural: "sessions", First: record.SettingSession, Limit: record.MaxSessions,
-		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: 1, Restore: slots.WithCredentials,
+		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: record.Level1, Restore: slots.WithCredentials,
 	},
 	Key: sessionKey, Describe: describeSession, Merge: mergeSessions,
 })

@@ -34,7 +34,7 @@ type Session struct {
 	Nonce  []byte   `json:"i,omitempty"` // distinguishes sessions of a user that started in the same second
 
 	// Started orders the sessions of an identity, in Unix nanoseconds. It is 0 in sessions of
-	// releases up to ff0ed9c0.
+	// releases up to 0.4.0.
 	Started int64 `json:"s,omitempty"`
 }
 

@@ -129,7 +129,8 @@ type storedToken struct {
 var tokenList = slots.Declare(slots.List[storedToken]{
 	Kind: slots.Kind{
 		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials, ReleasedLimit: record.MaxTokens,
-		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: 1, ValueLevel: tokenLevel, Restore: slots.WithCredentials,
+		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: record.Level1, ValueLevel: tokenLevel,
+		Restore: slots.WithCredentials,
 	},
 	Key:   func(t storedToken) string { return t.Name },
 	Terms: storedToken.hashes,

@@ -69,7 +69,7 @@ type storedUser struct {
 var userList = slots.Declare(slots.List[storedUser]{
 	Kind: slots.Kind{
 		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxCredentials, ReleasedLimit: record.MaxUsers,
-		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Level: 4, Restore: slots.WithCredentials,
+		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Level: record.Level4, Restore: slots.WithCredentials,
 	},
 	Key:      func(u storedUser) string { return u.Name },
 	Terms:    userTerms,

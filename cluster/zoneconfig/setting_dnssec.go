@@ -9,14 +9,15 @@ import (
 
 // dnssecSetting is the signing policy of a zone.
 var dnssecSetting = zoneSetting{
-	key: "dnssec", number: record.ZoneDNSSEC, level: 4, restore: withSigning, defaultText: "off", emptyValue: "off",
+	key: "dnssec", number: record.ZoneDNSSEC, level: record.Level4, restore: withSigning, defaultText: "off", emptyValue: "off",
 	help:  signer.PolicyHelp,
 	parse: parseWith(signer.ParsePolicy, signer.Policy.Encode), format: formatWith(signer.DecodePolicy, signer.Policy.String),
 }
 
 // validationSetting is the policy for new versions of a zone that another server signs.
 var validationSetting = zoneSetting{
-	key: "dnssec-validation", number: record.ZoneValidation, level: 6, restore: restored, defaultText: "off", help: validation.PolicyHelp,
+	key: "dnssec-validation", number: record.ZoneValidation, level: record.Level6,
+	restore: restored, defaultText: "off", help: validation.PolicyHelp,
 	parse: func(text string) ([]byte, error) {
 		p, err := validation.ParsePolicy(text)
 		if p == validation.Off {
@@ -29,7 +30,7 @@ var validationSetting = zoneSetting{
 
 // parentSetting configures where the DS records of a signed zone are queried.
 var parentSetting = zoneSetting{
-	key: "parent", number: record.ZoneParent, level: 2, restore: restored,
+	key: "parent", number: record.ZoneParent, level: record.Level2, restore: restored,
 	defaultText: "the parent zone, if it is on this cluster", help: signer.ParentHelp,
 	parse: func(text string) ([]byte, error) {
 		if text == "off" {

@@ -16,7 +16,7 @@ import (
 var primariesSetting = zoneSetting{
 	key:         "primaries",
 	number:      record.ZoneSecondary,
-	level:       2,
+	level:       record.Level2,
 	restore:     restored,
 	defaultText: "none",
 	help: "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, " +
@@ -29,7 +29,7 @@ var primariesSetting = zoneSetting{
 // Zone settings for catalog zones (RFC 9432).
 var (
 	catalogSetting = zoneSetting{
-		key: "catalog", number: record.ZoneCatalog, level: 2, restore: restored, defaultText: "none",
+		key: "catalog", number: record.ZoneCatalog, level: record.Level2, restore: restored, defaultText: "none",
 		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); " +
 			"consumer: create and delete the zones listed in a catalog transferred from a primary",
 		parse: func(text string) ([]byte, error) {
@@ -42,7 +42,7 @@ var (
 		format: formatText,
 	}
 	memberSetting = zoneSetting{
-		key: "member", number: record.ZoneMember, level: 2, restore: restored, defaultText: "none",
+		key: "member", number: record.ZoneMember, level: record.Level2, restore: restored, defaultText: "none",
 		help: "CATALOG[,GROUP]: list the zone in this catalog of the cluster, in this group",
 		parse: func(text string) ([]byte, error) {
 			apex, group, _ := strings.Cut(text, ",")
@@ -62,12 +62,12 @@ var (
 		}),
 	}
 	templateSetting = zoneSetting{
-		key: "template", number: record.ZoneTemplate, level: 2, restore: restored, defaultText: "the catalog's own primaries",
+		key: "template", number: record.ZoneTemplate, level: record.Level2, restore: restored, defaultText: "the catalog's own primaries",
 		help:  "primaries of the member zones of a consumed catalog; same format as primaries",
 		parse: primariesSetting.parse, format: primariesSetting.format,
 	}
 	originSetting = zoneSetting{
-		key: "from", number: record.ZoneOrigin, level: 2, restore: restored, defaultText: "not created by a catalog",
+		key: "from", number: record.ZoneOrigin, level: record.Level2, restore: restored, defaultText: "not created by a catalog",
 		help: "read-only: the catalog that created the zone, its label and its group; from= detaches the zone from the catalog",
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")

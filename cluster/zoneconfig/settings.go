@@ -71,7 +71,7 @@ func formatText(value []byte) string { return string(value) }
 // zoneSettings contains the settings of `eider zone set` in display order.
 var zoneSettings = []zoneSetting{
 	{
-		key: "serial", number: record.ZoneSerialPolicy, level: 2, restore: copied, defaultText: string(record.SerialIncrement),
+		key: "serial", number: record.ZoneSerialPolicy, level: record.Level2, restore: copied, defaultText: string(record.SerialIncrement),
 		help: "how serials are incremented: increment, unixtime or dateserial (YYYYMMDDnn); they never decrease",
 		parse: func(text string) ([]byte, error) {
 			p, err := record.ParseSerialPolicy(text)
@@ -80,17 +80,17 @@ var zoneSettings = []zoneSetting{
 		format: formatText,
 	},
 	{
-		key: "journal", number: record.ZoneJournal, level: 2, restore: copied, help: journalHelp, defaultText: defaultJournal,
+		key: "journal", number: record.ZoneJournal, level: record.Level2, restore: copied, help: journalHelp, defaultText: defaultJournal,
 		parse: parseJournal, format: formatJournal,
 	},
 	{
-		key: "notify", number: record.ZoneNotify, level: 2, restore: copied, defaultText: "the zone's name servers",
+		key: "notify", number: record.ZoneNotify, level: record.Level2, restore: copied, defaultText: "the zone's name servers",
 		help: "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; " +
 			"only:ADDR,... to notify only these; off to notify none",
 		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
 	},
 	{
-		key: "zonemd", number: record.ZoneZONEMD, level: 2, restore: copied, defaultText: "off",
+		key: "zonemd", number: record.ZoneZONEMD, level: record.Level2, restore: copied, defaultText: "off",
 		help: fmt.Sprintf("digest of the zone (RFC 8976), updated with each change: sha384, sha512 or off; "+
 			"for zones with up to %d records, including signatures",
 			store.MaxZONEMDRecords),
@@ -105,7 +105,7 @@ var zoneSettings = []zoneSetting{
 	},
 	guardSetting,
 	{
-		key: "reverse", number: record.ZoneReverse, level: 6, restore: restored, defaultText: "off",
+		key: "reverse", number: record.ZoneReverse, level: record.Level6, restore: restored, defaultText: "off",
 		help: "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are; " +
 			"exclude: the addresses of this forward zone get no PTR records",
 		parse: reverse.ParseSetting, format: formatText, valueLevels: map[string]uint16{reverse.Exclude: reverse.ExcludeLevel},

@@ -21,8 +21,8 @@ import (
 
 // older builds a binary that supports only feature level 1.
 var older = []edit{
-	{ourModule, "cluster/cluster.go", fmt.Sprintf("const FeatureLevel = %d", cluster.FeatureLevel), "const FeatureLevel = 1"},
-	{ourModule, "checkpoint/checkpoint.go", fmt.Sprintf("const Level = %d", checkpoint.Level), "const Level = 1"},
+	{ourModule, "cluster/cluster.go", fmt.Sprintf("FeatureLevel = record.Level%d", cluster.FeatureLevel), "FeatureLevel = record.Level1"},
+	{ourModule, "checkpoint/checkpoint.go", fmt.Sprintf("const Level = record.Level%d", checkpoint.Level), "const Level = record.Level1"},
 }
 
 // Nodes are upgraded one by one, and downgraded before the feature level is raised, under a load of

@@ -32,7 +32,7 @@ const tokenFile = "api.token"
 
 const featureZonePath = "/api/v1/servers/localhost/zones/made.test."
 
-// writeLaterFeatures uses the features that f4d0e8bb introduced: generated addresses, also in a
+// writeLaterFeatures uses the features that 0.3.0 introduced: generated addresses, also in a
 // signed zone, views, guards, comments and disabled records. It returns false if the release is
 // older.
 func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
@@ -73,7 +73,7 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 }
 
 // writeOwnersAndTrials adds a record with an owner, a confirmed and an undone change, unless the
-// release is older than ff0ed9c0.
+// release is older than 0.4.0.
 func writeOwnersAndTrials(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	if _, err := c.Run("record", "add", "synced.made.test", "A", "192.0.2.60", "--owner", "git", "-c", c.Config); err != nil {

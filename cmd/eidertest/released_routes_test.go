@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// releasedRoutes lists requests to the admin socket, in order, each with the response of f154247:
+// releasedRoutes lists requests to the admin socket, in order, each with the response of 0.2.0:
 //
 //	> METHOD PATH BODY
 //	STATUS CONTENT-TYPE

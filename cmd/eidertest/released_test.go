@@ -274,7 +274,7 @@ func TestReleasedDataDir(t *testing.T) {
 	}
 }
 
-// checkReleasedDeletedZone restores the deleted zone of a release; 28f9352 retains none. It uses the
+// checkReleasedDeletedZone restores the deleted zone of a release; 0.1.0 retains none. It uses the
 // store without a node, which would discard the zone 30 days after the archive was written.
 func checkReleasedDeletedZone(t *testing.T, commit string) {
 	c := newCluster(t, 1, nil)

@@ -93,7 +93,7 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 }
 
 // During an upgrade, an externally signed secondary zone stays identical on all nodes, whichever
-// release is the leader. f4d0e8bb refuses most signatures that cover NS, so the zone catches up
+// release is the leader. 0.3.0 refuses most signatures that cover NS, so the zone catches up
 // only after the upgrade.
 func TestSignedZoneDuringUpgrade(t *testing.T) {
 	skipIfShort(t)

@@ -7,7 +7,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// 28f9352 does not retain deleted zones. Until the upgrade from it is finished, `zone delete` warns
+// 0.1.0 does not retain deleted zones. Until the upgrade from it is finished, `zone delete` warns
 // that the zone cannot be restored. No message suggests that finishing the upgrade restores it.
 func TestDeleteDuringUpgrade(t *testing.T) {
 	skipIfShort(t)

@@ -38,7 +38,7 @@ func restartWithBinary(t *testing.T, c *eidertest.Cluster, node *eidertest.Node,
 	run(t, c, "cluster", "wait", "--all", "-n", node.ID)
 }
 
-// Release f4d0e8bb accepts a record that ff0ed9c0 mistakes for a feature of level 6. This release
+// Release 0.3.0 accepts a record that 0.4.0 mistakes for a feature of level 6. This release
 // applies it if an older leader has committed it, and refuses it as leader.
 func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 	t.Parallel()

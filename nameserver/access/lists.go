@@ -13,7 +13,7 @@ var counter = slots.Counter{Setting: record.SettingAccess, Lists: 2, Extra: 8}
 var keyList = slots.Declare(slots.List[sealedKey]{
 	Kind: slots.Kind{
 		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
-		Counter: counter, Level: 1, Restore: slots.WithZones,
+		Counter: counter, Level: record.Level1, Restore: slots.WithZones,
 	},
 	Key:    func(k sealedKey) string { return k.Name },
 	Decode: decodeKey,
@@ -21,7 +21,7 @@ var keyList = slots.Declare(slots.List[sealedKey]{
 
 var ruleList = slots.Declare(slots.List[Rule]{Kind: slots.Kind{
 	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
-	Counter: counter, Position: 1, Level: 1, ValueLevel: ruleLevel, Restore: slots.WithZones,
+	Counter: counter, Position: 1, Level: record.Level1, ValueLevel: ruleLevel, Restore: slots.WithZones,
 }})
 
 // ruleLevel returns the feature level of a rule that the releases cannot parse. They ignore such a

@@ -15,7 +15,7 @@ const Auto = record.ReverseAuto
 // It needs the feature level ExcludeLevel.
 const (
 	Exclude      = "exclude"
-	ExcludeLevel = 7
+	ExcludeLevel = record.ReverseExcludeLevel
 )
 
 // ParseSetting returns the value of record.ZoneReverse for its text. It is nil for "off".

@@ -31,7 +31,7 @@ func UndecryptableKeyReason(res record.Result) string {
 	case res.Cause != record.CauseRule || !strings.Contains(res.Reason, UndecryptableKeyText):
 		return ""
 	}
-	// Releases up to ff0ed9c0 send only a text, which ends with advice about the leader.
+	// Releases up to 0.4.0 send only a text, which ends with advice about the leader.
 	reason, _, _ := strings.Cut(res.Reason, "; the leader needs")
 	reason, _, _ = strings.Cut(reason, "; the node that leads needs")
 	return reason

@@ -30,7 +30,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		b.index, b.time = e.Index, e.Time
 		b.setCluster(e.Cluster)
 		b.level = max(b.level, e.Level)
-		if b.level >= level4 {
+		if b.level >= record.Level4 {
 			b.format = max(b.format, formatAt(b.level))
 			b.expireRetained()
 		}
@@ -100,7 +100,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
 	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
 	ch.overridden = c.Overrides()
-	if ch.maintenance || ch.overridden != 0 && b.level < level7 {
+	if ch.maintenance || ch.overridden != 0 && b.level < record.Level7 {
 		ch.overridden = record.OverrideAll
 	}
 	within := c.ConfirmWithin()
@@ -142,7 +142,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 
 // applyOps applies the ops of a change in order, until one is refused.
 func (b *batchState) applyOps(ops []record.Op) (err error) {
-	if b.ch.writer.Limited && b.level >= level7 {
+	if b.ch.writer.Limited && b.level >= record.Level7 {
 		return b.applyLimitedOps(ops)
 	}
 	for i := 0; i < len(ops) && err == nil; i++ {
@@ -243,7 +243,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
-	isPartialOverride := b.level >= level7 && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
+	isPartialOverride := b.level >= record.Level7 && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
 	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
 	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.Flags != 0 || !hasValidTTL || !hasValidData {

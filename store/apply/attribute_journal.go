@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -20,7 +21,7 @@ const maxAttributeJournal = MaxJournal / 4
 // addWrittenAttributes adds the attributes that the change has modified in a zone to d.
 func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	isAttribute := func(u undo) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
-	if b.level < level7 || !slices.ContainsFunc(b.ch.undo, isAttribute) {
+	if b.level < record.Level7 || !slices.ContainsFunc(b.ch.undo, isAttribute) {
 		return
 	}
 	if id := b.notesID(z); id != 0 {
@@ -146,7 +147,7 @@ func (b *batchState) isAttributeDiff(zone uint32, seq uint64) bool {
 // numberPart links d, which gets the sequence number seq, to the previous diffs of the same change.
 // An undo finds all of them by these links, or notices that one was dropped.
 func (b *batchState) numberPart(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
-	if b.level < level7 || b.independent {
+	if b.level < record.Level7 || b.independent {
 		return d
 	}
 	ch := &b.ch

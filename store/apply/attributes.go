@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// From level7 on, a record is one value with its attributes. Ops write records, claims and notes
+// From level 7 on, a record is one value with its attributes. Ops write records, claims and notes
 // separately. At the end of a change, settleAttributes makes them agree, and checks the owners
 // against the net effect.
 
@@ -62,7 +62,7 @@ func storedIn(root *tree.Node, content, notes uint32, name []byte, t record.Type
 	return &storedRRset{name, t, names.SetIn(root, content, name, t), journal.AttributesIn(root, notes, name, t)}
 }
 
-// settleAttributes is checkOwners from level7 on.
+// settleAttributes is checkOwners from level 7 on.
 func (b *batchState) settleAttributes(z *zoneState) error {
 	if b.notesID(z) == 0 {
 		return nil

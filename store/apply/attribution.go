@@ -6,7 +6,7 @@ import (
 )
 
 // attribution is what the history stores about the current change: fields, or one text for a change
-// below level7. The version of the change decides, since a node that lags may still propose a text.
+// below level 7. The version of the change decides, since a node that lags may still propose a text.
 type attribution struct {
 	inFields bool
 	fields   record.Attribution
@@ -14,7 +14,7 @@ type attribution struct {
 }
 
 func attributionOf(c *record.Change) attribution {
-	if c.Level >= level7 {
+	if c.Level >= record.Level7 {
 		return attribution{inFields: true, fields: c.Attribution()}
 	}
 	return attribution{text: c.By}

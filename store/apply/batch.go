@@ -121,7 +121,7 @@ type refusal struct {
 	status record.Status // Refused, or Unchanged for OpIfAbsent
 	zone   record.Name   // with Unchanged: the existing zone
 	serial uint32
-	reason error // a record.Reason, or an error that only releases up to f4d0e8bb store
+	reason error // a record.Reason, or an error that only releases up to 0.3.0 store
 }
 
 func (r *refusal) Error() string { return r.reason.Error() }
@@ -155,12 +155,12 @@ func (b *batchState) result(err error) record.Result {
 	return res
 }
 
-// reason returns a reason as results contain it: as text below level6, else coded.
+// reason returns a reason as results contain it: as text below level 6, else coded.
 func (b *batchState) reason(cause error) (text, coded string) {
 	switch {
 	case cause == nil:
 		return "", ""
-	case b.level < level6:
+	case b.level < record.Level6:
 		return releasedText(b.level, cause), ""
 	}
 	return "", record.EncodeReason(cause)

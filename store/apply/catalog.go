@@ -111,7 +111,7 @@ func (b *batchState) joinCatalog(apex record.Name, apexKey, value []byte) ([]byt
 	if next.Catalog.Equal(apex) {
 		return nil, refuse(record.ReasonCatalogOfItself, apex)
 	}
-	if b.level >= level6 {
+	if b.level >= record.Level6 {
 		return b.joinOrMove(apex, apexKey, old, next)
 	}
 	next.ID, next.From, next.Step = "", "", 0

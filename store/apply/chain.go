@@ -47,9 +47,9 @@ func (b *batchState) extendChain(e *Entry, results []record.Result) {
 	b.chain.Add(e.Index, binary.BigEndian.Uint64(b.hashed))
 }
 
-// appendCoded appends a coded reason. Below level6, there are none.
+// appendCoded appends a coded reason. Below level 6, there are none.
 func (b *batchState) appendCoded(dst []byte, coded string) []byte {
-	if b.level < level6 {
+	if b.level < record.Level6 {
 		return dst
 	}
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(coded))), coded...)

@@ -34,7 +34,7 @@ type changeState struct {
 	preconditions []record.Precondition
 	writer        record.Writer
 	limited       *limitedPlan // of a limited writer
-	conflicts     conflicts    // the same below level7
+	conflicts     conflicts    // the same below level 7
 	replacedName  record.Name  // of the last OpReplaceRRset
 	replacedType  record.Type
 	noted         bool // the current op has record.OpNoted, so it enables the disabled records that it adds
@@ -192,7 +192,7 @@ func (b *batchState) rollback() {
 // revertWrites reverts writes, the last one first.
 func (b *batchState) revertWrites(undos []undo) {
 	b.noClaims = false
-	if b.level >= level7 { // the writes may have removed the last source
+	if b.level >= record.Level7 { // the writes may have removed the last source
 		b.sources = sourcesUnknown
 	}
 	for i := len(undos) - 1; i >= 0; i-- {

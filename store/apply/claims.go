@@ -25,7 +25,7 @@ func (b *batchState) anyClaims() bool {
 	if !b.noClaims {
 		var c tree.Cursor
 		space := [1]byte{layout.Claim}
-		b.noClaims = b.level < level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
+		b.noClaims = b.level < record.Level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
 	return !b.noClaims
 }
@@ -120,7 +120,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if op.Kind == record.OpReplaceRRset {
 		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
 	}
-	setsTTL := b.level >= level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
+	setsTTL := b.level >= record.Level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
 	if (b.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
 	}
@@ -150,7 +150,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 		return err
 	}
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
-	mayChangeTTL := b.overrides(record.OverrideOwners) && b.level < level7
+	mayChangeTTL := b.overrides(record.OverrideOwners) && b.level < record.Level7
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
@@ -166,13 +166,13 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 }
 
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
-// apply when a lease ends. Below level7, it does so in an unconfirmed change, whose undo would not
+// apply when a lease ends. Below level 7, it does so in an unconfirmed change, whose undo would not
 // revert it.
 func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
 	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
-	case b.ch.unconfirmed && b.level < level7:
+	case b.ch.unconfirmed && b.level < record.Level7:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
 	case b.guardOf(s.z.apexKey) != nil:
 		return b.violateLeaseGuard(s, op.Owner)
@@ -223,7 +223,7 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 // spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
 // letter case of their names.
 func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
-	if b.level < level7 || !b.anyClaims() || tg.transferred || b.overrides(record.OverrideOwners) {
+	if b.level < record.Level7 || !b.anyClaims() || tg.transferred || b.overrides(record.OverrideOwners) {
 		return tg.data
 	}
 	s := claimedSet{tg.z, tg.name, tg.t}
@@ -295,7 +295,7 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 	if z.deleted || z.isLoad {
 		return nil
 	}
-	if b.level >= level7 {
+	if b.level >= record.Level7 {
 		if err := b.settleAttributes(z); err != nil {
 			return err
 		}
@@ -418,7 +418,7 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := claimedSet{z, name, t}
-			if !p.Has && t.IsAddressSource() && b.level >= level7 {
+			if !p.Has && t.IsAddressSource() && b.level >= record.Level7 {
 				if err := b.claimFormerlyGenerated(s); err != nil {
 					return err
 				}
@@ -491,7 +491,7 @@ func (b *batchState) expireLeases(op *record.Op) error {
 		return err
 	}
 	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
-	if b.level >= level7 {
+	if b.level >= record.Level7 {
 		if err := b.updateNote(&removal); err != nil { // leases of disabled records end, too
 			return err
 		}

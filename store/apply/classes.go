@@ -6,7 +6,7 @@ import (
 )
 
 // classifier returns the classifier for the records of a zone. Its results must only have an effect
-// from level7 on.
+// from level 7 on.
 func (b *batchState) classifier(z *zoneState) record.Classifier {
 	c := record.NewClassifier(currentZones{b}, z.apex)
 	content := &zoneState{id: z.id} // looking up a zone may move z

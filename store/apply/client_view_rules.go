@@ -38,7 +38,7 @@ func writesOf(z *zoneState, undos []undo) (writes []undo) {
 
 // checkViews refuses a change that makes the content of a view invalid.
 func (b *batchState) checkViews(z *zoneState, writes []undo) error {
-	if b.level < level6 || z.deleted || z.isLoad || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	if b.level < record.Level6 || z.deleted || z.isLoad || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	if z.created {
@@ -159,7 +159,7 @@ func (b *batchState) anyBelowInView(z *zoneState, name []byte, view string) bool
 // must have the same types for all clients, since they share one NSEC or NSEC3 chain.
 func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 	space := byte(layout.InView)
-	if b.level >= level6 {
+	if b.level >= record.Level6 {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
 	if z.deleted || z.isLoad || b.signing || !b.clusterSigns(z.apexKey) || !scan.HasSets(b.tree.Root, space, z.id) {
@@ -204,7 +204,7 @@ func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
 		return nil
 	}
 	owner, _ := record.NameFromKey(name)
-	if sources && b.level >= level6 {
+	if sources && b.level >= record.Level6 {
 		if err := b.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
@@ -243,7 +243,7 @@ func (b *batchState) checkViewSourceServed(z *zoneState, owner record.Name, name
 // awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
 // POOL or ALIAS may generate one.
 func (b *batchState) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
-	return b.level >= level6 && t.Address() && names.SetIn(b.tree.Root, z.id, name, t) == nil && b.mayHaveAddress(z, name, t)
+	return b.level >= record.Level6 && t.Address() && names.SetIn(b.tree.Root, z.id, name, t) == nil && b.mayHaveAddress(z, name, t)
 }
 
 // mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or

@@ -32,7 +32,8 @@ func (b *batchState) setViewRecords(tg target) error {
 		tg.data = withViewTTLs(tg.data, b.setBeforeChange(&tg))
 	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
-	if len(next) == 0 && len(existing) == 0 || b.level >= level7 && !tg.replace && lacksAll(next, tg.data) { // a TTL for absent records
+	if len(next) == 0 && len(existing) == 0 || b.level >= record.Level7 && !tg.replace && lacksAll(next, tg.data) {
+		// a TTL for absent records
 		b.ch.absentTargets++
 		return nil
 	}
@@ -141,8 +142,8 @@ func (b *batchState) checkViewRecords(tg *target) error {
 	switch {
 	case tg.update || tg.transferred:
 		return refuse(record.ReasonLocalType, tg.t)
-	case b.level < level5:
-		return refuse(record.ReasonNeedsLevel, tg.t, level5)
+	case b.level < record.Level5:
+		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
 	case !tg.z.isLoad && b.isExternallySigned(tg.z):
 		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
 	}
@@ -224,7 +225,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // whether any has changed. Unchanged ones keep their signatures.
 //
 // In a signed zone, a name has the same types for all clients. A POOL or an ALIAS in a view
-// therefore only generates addresses of types that exist outside of views. From level6 on, this
+// therefore only generates addresses of types that exist outside of views. From level 6 on, this
 // also applies to addresses written by users if the addresses outside of views are generated.
 func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
 	prefix := layout.AppendInView(nil, z.id, name, "")
@@ -339,7 +340,7 @@ func (b *batchState) generateForView(
 	m, known := addresses.Generate(b.source(z, v.View, v.Type, v.RData), b.observed)
 	switch {
 	case known:
-	case b.level < level6:
+	case b.level < record.Level6:
 		return
 	default: // the target of the ALIAS has not been resolved for this view yet
 		m.Common = b.addressesInView(z, name, v.View)
@@ -350,7 +351,7 @@ func (b *batchState) generateForView(
 	data := m.RData()
 	put(v, record.TypeA, data[0])
 	put(v, record.TypeAAAA, data[1])
-	if len(m.Common) == 0 && b.level >= level6 {
+	if len(m.Common) == 0 && b.level >= record.Level6 {
 		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
 	}
 }

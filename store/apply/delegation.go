@@ -19,7 +19,7 @@ import (
 // zone. It only removes records for keys of the cluster, and only if the signer manages them
 // (record.ZoneParent). It adds a warning about others.
 func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
-	if b.level < level4 || len(apexKey) == 0 {
+	if b.level < record.Level4 || len(apexKey) == 0 {
 		return
 	}
 	ref, found := names.ZoneIn(b.tree.Root, record.ParentKey(apexKey))
@@ -59,7 +59,7 @@ func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
 // another server. Additional DS records for future keys are fine.
 func (b *batchState) warnAboutDS(op *record.Op) {
 	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if op.Type != record.TypeDS || !addsRecords || b.level < level5 || b.ch.warning != nil {
+	if op.Type != record.TypeDS || !addsRecords || b.level < record.Level5 || b.ch.warning != nil {
 		return
 	}
 	b.warnAboutDSOf(op.Owner)
@@ -71,7 +71,7 @@ func (b *batchState) warnAboutChildren(ops []record.Op) {
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if b.level < level7 || !z.created && !undeletes || z.deleted || z.isLoad || z.transferred {
+		if b.level < record.Level7 || !z.created && !undeletes || z.deleted || z.isLoad || z.transferred {
 			continue
 		}
 		for key := range (scan.Reader{Root: b.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {

@@ -18,7 +18,7 @@ type externalVersion struct {
 // records. Restores and rollbacks are lenient, so they remain possible.
 func (b *batchState) checkExternalSigner(z *zoneState) error {
 	v := z.external
-	if b.level < level7 || z.deleted || z.isLoad || !v.arrived && !v.reverseSet {
+	if b.level < record.Level7 || z.deleted || z.isLoad || !v.arrived && !v.reverseSet {
 		return nil
 	}
 	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)

@@ -137,7 +137,7 @@ func (b *batchState) finishZone(z *zoneState) bool {
 	if digested {
 		b.writeDigest(z, serial, algorithm)
 	}
-	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= level5 && b.changedSignedZone(z.apexKey) != nil
+	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= record.Level5 && b.changedSignedZone(z.apexKey) != nil
 	d := &b.diff
 	d.Reset()
 	d.From, d.To, d.Signed = z.serial, serial, signed

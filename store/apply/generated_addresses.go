@@ -31,7 +31,7 @@ const (
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
 func (b *batchState) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && b.level >= level6
+	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && b.level >= record.Level6
 }
 
 // sourceAt returns the POOL or ALIAS of a name; t is 0 if there is none. The set is valid until the
@@ -90,7 +90,7 @@ func (b *batchState) checkGenerated(tg *target, op *record.Op) error {
 			return nil // it is removed, too
 		}
 	case t == record.TypeNS && len(tg.data) > 0:
-		b.reproducesOldBug = tg.t == record.TypeRRSIG // f4d0e8bb reads signatures as servers, too, and may panic
+		b.reproducesOldBug = tg.t == record.TypeRRSIG // 0.3.0 reads signatures as servers, too, and may panic
 		err := b.checkNameServers(tg)
 		b.reproducesOldBug = false
 		return err
@@ -132,8 +132,8 @@ func (b *batchState) setSource(tg target) error {
 	if tg.update || tg.transferred {
 		return refuse(record.ReasonLocalType, tg.t)
 	}
-	if b.level < level5 {
-		return refuse(record.ReasonNeedsLevel, tg.t, level5)
+	if b.level < record.Level5 {
+		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
 	}
 	if err := b.checkSource(&tg); err != nil {
 		return err
@@ -142,7 +142,7 @@ func (b *batchState) setSource(tg target) error {
 	if err := b.writeRRset(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
-	if tg.keepTTL && b.level >= level7 {
+	if tg.keepTTL && b.level >= record.Level7 {
 		_, set := b.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
@@ -181,7 +181,7 @@ func (b *batchState) checkSource(tg *target) error {
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
 	isRestored := b.ch.restoring && tg.lenient && b.level >= record.UndoLevel
-	allowOccluded := z.isLoad && b.level >= level6 || isRestored
+	allowOccluded := z.isLoad && b.level >= record.Level6 || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(b.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
@@ -269,7 +269,7 @@ func (b *batchState) generateAddresses(z *zoneState, owner record.Name, name []b
 // ensureNameExists makes a name with a POOL or an ALIAS exist while it has no address
 // (record.TypeNoAddress).
 func (b *batchState) ensureNameExists(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
-	if b.level < level6 {
+	if b.level < record.Level6 {
 		return nil
 	}
 	for _, family := range addresses.Types {
@@ -307,7 +307,7 @@ func (b *batchState) deleteGenerated(z *zoneState, name []byte, t record.Type) {
 // removeGenerated removes the addresses of a POOL or an ALIAS that an op has removed.
 func (b *batchState) removeGenerated(tg *target) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA, record.TypeNoAddress} {
-		if t.Address() || b.level >= level6 {
+		if t.Address() || b.level >= record.Level6 {
 			b.deleteGenerated(tg.z, tg.name, t)
 		}
 	}
@@ -360,7 +360,7 @@ func (b *batchState) generateShares(z *zoneState, owner record.Name, name []byte
 // coveredType returns the covered type that decides whether signatures may exist next to a POOL or
 // an ALIAS. It returns 0 if they need no check.
 func (b *batchState) coveredType(signatures [][]byte) record.Type {
-	if b.level < level6 {
+	if b.level < record.Level6 {
 		covered := record.Covered(signatures[0])
 		if covered == record.TypeNS && b.acceptsNSSignatureFirst() {
 			return 0
@@ -376,13 +376,13 @@ func (b *batchState) coveredType(signatures [][]byte) record.Type {
 }
 
 // acceptsNSSignatureFirst reports whether the cluster accepts an RRSIG op whose first signature
-// covers NS. Releases before feature level 5 do. Release f4d0e8bb refuses such an op at any level
+// covers NS. Releases before feature level 5 do. Release 0.3.0 refuses such an op at any level
 // (record.Change.AppendProposal). Once all nodes run that release or a later one, the leader begins
 // the upgrade to level 5, and from then on the op is refused until level 6.
 //
-// No rule suits both while nodes of f4d0e8bb and of an earlier release are in one cluster.
+// No rule suits both while nodes of 0.3.0 and of an earlier release are in one cluster.
 func (b *batchState) acceptsNSSignatureFirst() bool {
 	level, _ := b.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
 	_, upgrading := b.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
-	return len(level) == 2 && binary.BigEndian.Uint16(level) < level5 && !upgrading
+	return len(level) == 2 && binary.BigEndian.Uint16(level) < record.Level5 && !upgrading
 }

@@ -62,7 +62,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 // generate, or ends leases. Guards protect against deletions and do not apply to such a change:
 // they would keep the addresses of failed servers and stale records in responses.
 func (b *batchState) isMaintenance(c *record.Change) bool {
-	return b.level >= level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+	return b.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
 	})
 }

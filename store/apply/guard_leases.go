@@ -38,7 +38,7 @@ type zoneLeases struct {
 
 // leasesOf returns the leases of a zone, or nil if they do not affect the count of removals.
 func (b *batchState) leasesOf(z *zoneState) *zoneLeases {
-	if b.level < level7 || b.notesID(z) == 0 {
+	if b.level < record.Level7 || b.notesID(z) == 0 {
 		return nil
 	}
 	l := &zoneLeases{b: b, z: z, notesID: b.notesID(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}

@@ -76,7 +76,8 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		if err == nil && z.edited {
 			err = b.checkGuard(z, ch.undo[ch.opStart:])
 		}
-		if err == nil && z.edited && b.level >= level6 && b.sources != noSources { // otherwise one invalid op would refuse all others
+		if err == nil && z.edited && b.level >= record.Level6 && b.sources != noSources {
+			// In finish, one invalid op would refuse all others.
 			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.opStart:]))
 		}
 		if err == nil {

@@ -56,7 +56,7 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 	if size > uint64(bounds.Bytes) {
 		b.dropJournal(zone) // older diffs are useless without it
 		b.setJournalHead(zone, journal.Head{})
-		if b.level >= level4 {
+		if b.level >= record.Level4 {
 			b.counters.NextDiff++ // the missing sequence number tells Since that a diff was dropped
 		}
 		return
@@ -130,7 +130,7 @@ func (b *batchState) trimJournal(z *zoneState) {
 	b.setJournalHead(z.id, h)
 }
 
-// appendStart adds the beginning of new content, with its author, to the journal below level4. The
+// appendStart adds the beginning of new content, with its author, to the journal below level 4. The
 // first release does so for changes with an author.
 func (b *batchState) appendStart(z *zoneState) {
 	if b.by.text == "" {

@@ -18,7 +18,7 @@ var maxCompared = 10_000
 // continueJournal continues the journal of a zone in the content that this change has created. It
 // adds a diff from the previous content, or a new start if there is no such diff (Journal).
 func (b *batchState) continueJournal(z *zoneState) {
-	if b.level < level4 {
+	if b.level < record.Level4 {
 		b.appendStart(z)
 		return
 	}
@@ -31,7 +31,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 	}
 	comparable := z.previousContent != 0 && record.SerialLess(z.previousSerial, z.serial) && b.compareContents(z)
 	var previous journal.AttributeSource
-	if b.level >= level7 && z.previousContent != 0 {
+	if b.level >= record.Level7 && z.previousContent != 0 {
 		previous = b.previousAttributes(z)
 		comparable = comparable && b.compareAttributes(previous, z)
 	}
@@ -50,7 +50,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 		b.dropContent(z.previousContent)
 	default:
 		k := codec.Retained{ID: z.previousContent, Serial: z.previousSerial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex}
-		if b.level >= level7 {
+		if b.level >= record.Level7 {
 			k.Settings = b.copyAttributes(previous)
 		}
 		b.retain(z.apexKey, k)
@@ -68,7 +68,7 @@ func (b *batchState) compareAttributes(previous journal.AttributeSource, z *zone
 // the journal, the content counts as new.
 func (b *batchState) diffSinceRollback(z *zoneState) {
 	d := &b.diff
-	if b.level >= level7 && !b.compareAttributes(retainedAttributes(b.stateBefore(), z, z.id), z) {
+	if b.level >= record.Level7 && !b.compareAttributes(retainedAttributes(b.stateBefore(), z, z.id), z) {
 		d.Attributes, d.Like = nil, 0
 		return
 	}
@@ -105,7 +105,7 @@ func (b *batchState) moveJournal(from, to uint32) {
 		b.moveDiffs(layout.Journal, from, to)
 		b.setJournalHead(to, h)
 	}
-	if b.level < level7 {
+	if b.level < record.Level7 {
 		return
 	}
 	if h := b.attributeHead(from); h != (journal.AttributeHead{}) {

@@ -13,7 +13,7 @@ import (
 )
 
 // The leader writes automatic PTR records and the DS records of child zones with ordinary ops. From
-// level7 on, loads keep them, and the records of users replace automatic PTR records.
+// level 7 on, loads keep them, and the records of users replace automatic PTR records.
 
 // The commit of a load that was signed in steps must sign the RRsets that it keeps, within the
 // limit for one entry. The leader generates further ones again. With NSEC3, each empty non-terminal
@@ -26,7 +26,7 @@ const (
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
 func (b *batchState) keepGenerated(z *zoneState) error {
-	if b.level < level7 || !z.loaded || !z.replacesPrevious || z.deleted || z.transferred {
+	if b.level < record.Level7 || !z.loaded || !z.replacesPrevious || z.deleted || z.transferred {
 		return nil
 	}
 	k := generatedKeeper{b: b, z: z, classifier: b.classifier(z), room: math.MaxInt}
@@ -124,7 +124,7 @@ func (b *batchState) claimedPTRs(z *zoneState, name []byte) (sets []claimedSet) 
 // op writes. Equal records stay; the op gives them to its writer.
 func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
 	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if b.level < level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
+	if b.level < record.Level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
 		return
 	}
 	if b.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !b.mayHaveClaims(op) {

@@ -12,7 +12,7 @@ import (
 // again as they were, so that they do not count as modified. Clients refresh a lease this way, which
 // must not change the serial (RFC 9664 section 5.3). Call it after collectTouched.
 func (b *batchState) keepSignatures() {
-	if b.level < level7 || b.counters.Signed == 0 {
+	if b.level < record.Level7 || b.counters.Signed == 0 {
 		return
 	}
 	b.ch.touched = slices.DeleteFunc(b.ch.touched, func(u undo) bool {

@@ -214,7 +214,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		return refuse(record.ReasonLoadNS, load.apex)
 	}
 	if err := b.checkSourcesSigned(&load, soa); err != nil && !b.restoresKeys(load.apex) {
-		if b.level < level6 {
+		if b.level < record.Level6 {
 			return err
 		}
 		b.savepoint()
@@ -225,7 +225,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	numbers, _ := record.ParseSOA(soa.First())
 	serial := numbers.Serial
 	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
-	needsOwnSerial := b.level >= level7 && arrived && b.externallySigned(load.apexKey, soa) // its signature covers the serial
+	needsOwnSerial := b.level >= record.Level7 && arrived && b.externallySigned(load.apexKey, soa) // its signature covers the serial
 	repeated := needsOwnSerial && serial == last && b.repeatsLastVersion(&load, last)
 	switch transferred := op.Flags&record.OpPulled != 0; {
 	case repeated && exists:
@@ -249,12 +249,12 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		changed:        true,
 	}
 	switch old := b.zoneAt(load.apexKey); {
-	case old != nil && b.level >= level4:
+	case old != nil && b.level >= record.Level4:
 		b.replaceContent(&next, old)
 	case old != nil:
 		b.dropContent(old.id)
 		old.deleted, old.hidden = true, true
-	case b.level >= level4 && tombstone:
+	case b.level >= record.Level4 && tombstone:
 		b.continueDeleted(&next)
 	}
 	next.recordOrigin(op.Flags)

@@ -45,7 +45,7 @@ func (b *batchState) loadSets(op *record.Op) error {
 // appendToLoad applies an OpLoadSets if its RRsets are valid, sorted and after all others of the
 // load. Otherwise it does nothing and returns false.
 func (b *batchState) appendToLoad(z *zoneState, op *record.Op) bool {
-	if len(op.Data) == 0 || b.level < level4 || z.loadInfo.Flags&record.OpSigner != 0 || b.hasOrphanSignatures(z) {
+	if len(op.Data) == 0 || b.level < record.Level4 || z.loadInfo.Flags&record.OpSigner != 0 || b.hasOrphanSignatures(z) {
 		return false
 	}
 	in, records, hasSources := &b.importing, 0, scan.HasSets(b.tree.Root, layout.Maker, z.id)

@@ -121,13 +121,13 @@ func formatAt(level uint16) byte {
 	switch {
 	case level >= record.EventLevel:
 		return file.FormatEvents
-	case level >= level7:
+	case level >= record.Level7:
 		return file.FormatAttributed
-	case level >= level5:
+	case level >= record.Level5:
 		return file.FormatMade
-	case level >= level4:
+	case level >= record.Level4:
 		return file.FormatKept
-	case level > 1:
+	case level >= record.Level2:
 		return file.FormatSettings
 	}
 	return file.FormatFirst

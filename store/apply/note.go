@@ -83,15 +83,15 @@ func (b *batchState) setNote(op *record.Op) error {
 // like records that it adds.
 func (b *batchState) claimDisabled(s claimedSet, op *record.Op) error {
 	w := &b.ch.writer
-	if b.level < level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
+	if b.level < record.Level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil
 	}
 	return b.claimRecords(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readClaims(s))
 }
 
-// disabledRecords returns the disabled records of an RRset that can have claims: none below level7.
+// disabledRecords returns the disabled records of an RRset that can have claims: none below level 7.
 func (b *batchState) disabledRecords(s claimedSet) [][]byte {
-	if b.level < level7 {
+	if b.level < record.Level7 {
 		return nil
 	}
 	return b.readNote(b.notesID(s.z), s.name, s.t).Disabled
@@ -99,7 +99,7 @@ func (b *batchState) disabledRecords(s claimedSet) [][]byte {
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
 func (b *batchState) ttlOfDisabled(tg *target) uint32 {
-	if b.level < level7 || tg.z.isLoad || tg.transferred {
+	if b.level < record.Level7 || tg.z.isLoad || tg.transferred {
 		return tg.ttl
 	}
 	if id := b.notesID(tg.z); id != 0 {
@@ -113,7 +113,7 @@ func (b *batchState) ttlOfDisabled(tg *target) uint32 {
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
 func (b *batchState) removesOnlyDisabled(op *record.Op) bool {
-	if b.level < level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !b.excludedBySource(op.Type) {
+	if b.level < record.Level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !b.excludedBySource(op.Type) {
 		return false
 	}
 	s, err := b.resolveSet(op)
@@ -192,7 +192,7 @@ func (b *batchState) dropNotes(apex record.Name) error {
 		b.ch.absentTargets++
 		return nil
 	}
-	if b.level >= level7 { // one by one, so that the history has them
+	if b.level >= record.Level7 { // one by one, so that the history has them
 		for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
 			z.annotated, b.ch.changed = true, b.delete(key)
 			b.ch.removed++

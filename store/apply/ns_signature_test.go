@@ -81,8 +81,8 @@ func TestSignatureCoveringNSDuringUpgrade(t *testing.T) {
 		settings []record.Op
 		want     record.Status
 	}{
-		{"some nodes run f154247", []record.Op{level(4)}, record.OK},
-		{"all nodes run f4d0e8bb or later", []record.Op{level(4), upgrading}, record.Refused},
+		{"some nodes run 0.2.0", []record.Op{level(4)}, record.OK},
+		{"all nodes run 0.3.0 or later", []record.Op{level(4), upgrading}, record.Refused},
 		{"the upgrade to feature level 5 is finished", []record.Op{level(5)}, record.Refused},
 		{"the upgrade to feature level 6 is finished", []record.Op{level(6)}, record.OK},
 	} {

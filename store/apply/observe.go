@@ -22,7 +22,7 @@ func (b *batchState) observe(op *record.Op) error {
 	}
 	subject, was, is := record.Subject(op.Data[0]), op.Data[1], op.Data[2]
 	_, _, target, err := subject.Split()
-	if b.level >= level6 {
+	if b.level >= record.Level6 {
 		if alias, _, ok := subject.Alias(); ok {
 			target, err = alias, nil
 		}
@@ -32,7 +32,7 @@ func (b *batchState) observe(op *record.Op) error {
 	}
 	if len(is) > 0 {
 		o, err := record.DecodeObservation(is)
-		denied := b.level >= level6 && o.State == record.Down // the audience may not query the target
+		denied := b.level >= record.Level6 && o.State == record.Down // the audience may not query the target
 		if err != nil || (o.State == 0) != (target != "") && !(denied && target != "") {
 			return refuse(record.ReasonBadObservation, subject, err)
 		}

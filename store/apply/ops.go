@@ -157,7 +157,7 @@ func (b *batchState) findForWrite(tg *target) (set record.Set, had, orphan bool)
 // setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
 // it. Otherwise, removing the last record and adding another one would reset the TTL.
 func (b *batchState) setBeforeChange(tg *target) record.Set {
-	if b.level < level7 || b.ch.removed == 0 || tg.z.isLoad || tg.transferred {
+	if b.level < record.Level7 || b.ch.removed == 0 || tg.z.isLoad || tg.transferred {
 		return nil
 	}
 	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)

@@ -1,7 +1,10 @@
 package apply
 
-import "github.com/eider-dns/eider/store/tree"
+import (
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
 
 // NewEmptyPreview returns a preview on a state without zones and settings, at the latest feature
 // level.
-func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, level7, 0) }
+func NewEmptyPreview() *Preview { return NewPreview(tree.New().Root, 0, 0, record.Level7, 0) }

@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// releasedTexts are the messages of releases up to f4d0e8bb, whose nodes store them as replicated
-// state. Below level6, this release must produce the same bytes. NEVER CHANGE THEM.
+// releasedTexts are the messages of releases up to 0.3.0, whose nodes store them as replicated
+// state. Below level 6, this release must produce the same bytes. NEVER CHANGE THEM.
 var releasedTexts = [...]string{
 	record.ReasonInternal:       "%s",
 	record.ReasonOpWithoutOwner: "%v names no owner",
@@ -323,7 +323,7 @@ var releasedTexts = [...]string{
 	record.ReasonInvalid:         "invalid value",
 }
 
-// textsBeforeKept are those of the first release, for feature levels below level4.
+// textsBeforeKept are those of the first release, for feature levels below level 4.
 var textsBeforeKept = map[record.ReasonNumber]string{
 	record.ReasonApexCNAME:    "%v has other data; a CNAME must stand alone",
 	record.ReasonCNAMEBeside:  "%v has other data; a CNAME must stand alone",
@@ -338,7 +338,7 @@ func releasedText(level uint16, cause error) string {
 		return cause.Error()
 	}
 	text := releasedTexts[r.Number]
-	if first, ok := textsBeforeKept[r.Number]; ok && level < level4 {
+	if first, ok := textsBeforeKept[r.Number]; ok && level < record.Level4 {
 		text = first
 	}
 	args := slices.Clone(r.Args)

@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Nodes of releases up to f4d0e8bb store these texts. If this test fails, restore the text that was
+// Nodes of releases up to 0.3.0 store these texts. If this test fails, restore the text that was
 // changed.
 func TestReleasedTextsAreUnchanged(t *testing.T) {
 	h := sha256.New()

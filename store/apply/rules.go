@@ -9,30 +9,6 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Feature levels from which on the state machine behaves differently. Below them, releases without
-// the difference may apply the same entries.
-const (
-	// level3: catalogs with members cannot be deleted, an outdated ZONEMD record is removed, and none
-	// is generated for a zone with many bytes.
-	level3 = iota + 3
-	// level4: names in rdata keep their case, deleted zones are retained, and DS records of deleted
-	// zones are removed.
-	level4
-	// level5: POOL, ALIAS and VIEW are supported, and changes that need confirmation. A serial jump
-	// also exceeds the serials of the current day and hour, not only those after the last known
-	// one. The journal contains the signatures that are removed when signing ends. A zone that is
-	// restored without its previous signatures starts a new history. Later changes in the entry
-	// that ends signing count as changes of a signed zone.
-	level5
-	// level6: results hold numbers of reasons instead of texts, and the bugs of releases up to
-	// f4d0e8bb are corrected.
-	level6
-	// level7: the history stores the attribution of a change in fields.
-	level7
-	// level8: dnssec=off leaves an unsigned zone unchanged.
-	level8
-)
-
 // Limits of the state machine; package record describes them.
 const (
 	MaxSetRecords = record.MaxSetRecords
@@ -158,13 +134,13 @@ func (b *batchState) checkNeighbors(tg *target) error {
 }
 
 // checkRData returns rdata as it is stored, valid until the next change. It keeps the case of
-// names. Below level4, it returns a lower-case copy, since releases that only support that may
+// names. Below level 4, it returns a lower-case copy, since releases that only support that may
 // apply the same entries.
 func (b *batchState) checkRData(t record.Type, data [][]byte) ([][]byte, error) {
 	out := b.rdata[:0]
 	for _, c := range data {
 		var err error
-		if b.level < level4 {
+		if b.level < record.Level4 {
 			c = b.ch.save(c)
 			err = record.CanonicalRData(t, c)
 		} else {

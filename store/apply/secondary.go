@@ -78,7 +78,7 @@ func (b *batchState) setSecondary(z *zoneState, value []byte) error {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
 	was := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
-	if value != nil && !was && b.level >= level5 && scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	if value != nil && !was && b.level >= record.Level5 && scan.HasSets(b.tree.Root, layout.Maker, z.id) {
 		return refuse(record.ReasonSecondaryLocal, z.apex)
 	}
 	if value == nil || !was {

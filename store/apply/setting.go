@@ -37,7 +37,7 @@ func (b *batchState) setting(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if value != nil && b.level >= level5 && record.IsTrialSetting(op.Type) {
+	if value != nil && b.level >= record.Level5 && record.IsTrialSetting(op.Type) {
 		return refuse(record.ReasonSetTrials)
 	}
 	b.key = codec.AppendSettingKey(b.key[:0], op.Type)

@@ -20,7 +20,7 @@ var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Byt
 
 // hasUnconfirmed reports whether any change is waiting for confirmation.
 func (b *batchState) hasUnconfirmed() bool {
-	if b.level < level5 {
+	if b.level < record.Level5 {
 		return false
 	}
 	var c tree.Cursor
@@ -71,7 +71,7 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	if b.by.inFields {
 		t.By, t.Author = record.Shorten(b.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
 	}
-	t.Limited = b.level >= level7 && b.ch.writer.Limited
+	t.Limited = b.level >= record.Level7 && b.ch.writer.Limited
 	var done [][]byte
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
@@ -127,7 +127,7 @@ func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.Tria
 	if err != nil {
 		return out, false, err
 	}
-	if had && has && b.level == level6 {
+	if had && has && b.level == record.Level6 {
 		out.Notes = b.notesSince(z, before)
 	}
 	out.Attributes = z.hasAttributeDiff

@@ -56,7 +56,7 @@ func (b *batchState) encodeSettings(apexKey []byte) (out []byte) {
 // serial. Call savepoint before.
 func (b *batchState) restoreContent(id uint32) {
 	restores := func(space byte) bool {
-		return layout.HoldsSet(space) || space == layout.InView && b.level >= level6
+		return layout.HoldsSet(space) || space == layout.InView && b.level >= record.Level6
 	}
 	for _, u := range slices.Backward(b.ch.undo) {
 		switch {
@@ -116,7 +116,7 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	var signedRoot *tree.Node
 	if k.Signed && !b.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
 		signedRoot = b.removeSignatures(k.ID, apexKey)
-		if b.level < level5 {
+		if b.level < record.Level5 {
 			signedRoot = nil
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // hasNothingToUnsign reports whether a value of ZoneDNSSEC disables signing in a zone without keys
 // and signatures. Storing it would cost one serial, and its removal by the leader another.
 func (b *batchState) hasNothingToUnsign(z *zoneState, value []byte) bool {
-	if b.level < level8 || b.clusterSigns(z.apexKey) {
+	if b.level < record.Level8 || b.clusterSigns(z.apexKey) {
 		return false
 	}
 	var policy struct{ Off, Force bool } // see signer.Policy; Force also removes the DS RRset from the parent zone

@@ -66,7 +66,7 @@ func (b *batchState) createZone(op *record.Op, apex record.Name) error {
 		b.put(layout.AppendSet(b.key[:0], layout.RRset, id, apexKey, set.Type), b.val)
 	}
 	next := zoneState{id: id, apex: apex, apexKey: apexKey, previousSerial: last, serial: serial, created: true, changed: true}
-	if b.level >= level4 && tombstone {
+	if b.level >= record.Level4 && tombstone {
 		b.continueDeleted(&next)
 	}
 	b.setZone(next)
@@ -80,7 +80,7 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 		b.ch.absentTargets++
 		return nil
 	}
-	if b.level >= level3 && b.producedCatalog(z.apex) != nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()) {
+	if b.level >= record.Level3 && b.producedCatalog(z.apex) != nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()) {
 		return refuse(record.ReasonCatalogDelete, z.apex)
 	}
 	if err := b.checkDeletion(z); err != nil {
@@ -98,7 +98,7 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 		b.signingScope.delete(z.apex, b.zoneSettingValue(apexKey, record.ZoneDNSSEC), b.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
 	b.savepoint()
-	if b.level >= level4 {
+	if b.level >= record.Level4 {
 		b.retainDeleted(z, last)
 	} else {
 		b.dropContent(z.id)
@@ -183,7 +183,7 @@ func (b *batchState) writeZone(z *zoneState) {
 // needsSerialJump reports whether the next serial of a zone must jump ahead, past serials that lost
 // changes may have used (record.ZoneLeap).
 func (b *batchState) needsSerialJump(apexKey []byte) bool {
-	return b.level >= level3 && b.zoneSettingValue(apexKey, record.ZoneLeap) != nil && b.assignsSerials(apexKey)
+	return b.level >= record.Level3 && b.zoneSettingValue(apexKey, record.ZoneLeap) != nil && b.assignsSerials(apexKey)
 }
 
 // nextSerial returns the given serial if it is later than last, else the next one according to the
@@ -199,7 +199,7 @@ func (b *batchState) nextSerial(apexKey []byte, last, given uint32, signed bool)
 		return policy.Next(last, b.time)
 	}
 	b.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
-	if b.level >= level5 {
+	if b.level >= record.Level5 {
 		last = policy.Next(last, b.time) // lost changes may have used serials of the current day
 	}
 	if jump := policy.Leap(last, b.time); !record.SerialLess(jump, given) && !(signed && later) {

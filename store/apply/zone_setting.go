@@ -103,13 +103,13 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if op.Type == record.ZoneNotes && b.level >= level4 {
+	if op.Type == record.ZoneNotes && b.level >= record.Level4 {
 		return refuse(record.ReasonSetNotes)
 	}
 	if op.Type == record.ZoneRemovals {
 		return refuse(record.ReasonSetRemovals)
 	}
-	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && b.level >= level4 {
+	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && b.level >= record.Level4 {
 		return refuse(record.ReasonSignerSetting, uint16(op.Type))
 	}
 	if err := checkZoneSetting(op.Type, value); err != nil {

@@ -53,7 +53,7 @@ func (b *batchState) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	if set != nil && b.clusterSigns(z.apexKey) {
 		return true // the signer generates a new one
 	}
-	if set == nil || b.level < level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
+	if set == nil || b.level < record.Level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
 		names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		return false
 	}
@@ -111,7 +111,7 @@ func (b *batchState) digestData(z *zoneState, serial uint32, a zonemd.Algorithm)
 		for _, d := range set.Data {
 			size += len(d)
 		}
-		large := b.level >= level3 && size > MaxZONEMDOctets
+		large := b.level >= record.Level3 && size > MaxZONEMDOctets
 		if !large {
 			h.Add(set)
 		}

@@ -6,9 +6,6 @@ import (
 	"slices"
 )
 
-// AttributesLevel is the feature level from which on the history stores the attributes of records.
-const AttributesLevel = version7
-
 // Attributes holds everything that is stored with an RRset except its served records. From
 // AttributesLevel on, a record is either served or disabled, and has its claim in both states.
 type Attributes struct {

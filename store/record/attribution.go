@@ -7,10 +7,6 @@ import (
 	"unicode/utf8"
 )
 
-// AttributionLevel is the feature level from which on an Attribution is stored in fields. Below it,
-// the history stores a single text (released_attribution.go).
-const AttributionLevel = version7
-
 // MaxBy is the maximum length of an author in bytes, enough for a key name and an address.
 const MaxBy = 255
 
@@ -176,3 +172,9 @@ func isPrintableASCII(s string) bool {
 	}
 	return true
 }
+
+// SignerAuthor is the author of the changes that the signer proposes on its own schedule.
+const SignerAuthor = "signer"
+
+// MaxDetails is the maximum length of Change.Details in bytes.
+const MaxDetails = 4096

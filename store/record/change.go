@@ -282,7 +282,7 @@ const (
 	// SettingSessions is the version counter of sessions.
 	SettingSessions Setting = 12
 	// SettingGrace is the time before which no lease ends, as encoded by cluster/leases. Releases up
-	// to ff0ed9c0 store and ignore it.
+	// to 0.4.0 store and ignore it.
 	SettingGrace Setting = 13
 	// SettingRevocations is the version counter of revoked operator certificates.
 	SettingRevocations Setting = 14
@@ -316,7 +316,7 @@ const (
 	// current one, and one that is being uploaded.
 	SettingMapParts Setting = 0x9000
 	// SettingSession is the first of MaxSessions settings, each of which describes a browser
-	// session (cluster/tokens). Releases up to f4d0e8bb store and ignore them.
+	// session (cluster/tokens). Releases up to 0.3.0 store and ignore them.
 	SettingSession Setting = 0xA000
 	// SettingRevocation is the first of MaxRevocations settings, each of which revokes certificates of
 	// an operator (cluster/tokens).

@@ -1,9 +1,5 @@
 package record
 
-// KeepGeneratedLevel is the feature level from which on a load keeps generated records, and makes
-// the PTR records that it contains manual records.
-const KeepGeneratedLevel = version7
-
 // Class determines who changes a record. Each record has exactly one.
 type Class uint8
 

@@ -47,8 +47,8 @@ func (c *Change) checkLimits() error {
 	if a := c.Attribution(); !a.isValidInChange() {
 		return fmt.Errorf("invalid reason %.40q of a change: longer than %d bytes or not UTF-8", c.Reason, MaxChangeReason)
 	}
-	if c.Level > latestVersion {
-		return fmt.Errorf("a change needs feature level %d, this release supports up to %d", c.Level, latestVersion)
+	if c.Level > latestLevel {
+		return fmt.Errorf("a change needs feature level %d, this release supports up to %d", c.Level, latestLevel)
 	}
 	for i := range c.Pre {
 		if err := checkDataLimits(c.Pre[i].Data); err != nil {
@@ -88,10 +88,10 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	dst = append(dst, byte(version))
 	dst = append(dst, c.ID[:]...)
 	switch {
-	case version >= version7:
+	case version >= Level7:
 		a := c.Attribution()
 		dst = a.Append(dst)
-	case version >= version2:
+	case version >= Level2:
 		dst = append(append(dst, byte(len(c.By))), c.By...)
 	}
 	dst = binary.BigEndian.AppendUint16(dst, c.preconditionCount())
@@ -261,7 +261,7 @@ func (r *reader) data() [][]byte {
 func (r *reader) attribution(c *Change, version byte) {
 	switch {
 	case r.err != nil:
-	case version >= version7:
+	case version >= Level7:
 		a, rest, ok := CutAttribution(r.b)
 		ok = ok && (a.Details == "" || version >= UndoLevel)
 		c.Details = a.Details
@@ -269,7 +269,7 @@ func (r *reader) attribution(c *Change, version byte) {
 			r.fail("the author or the reason of a change is invalid")
 		}
 		c.Level, c.By, c.Reason, c.Undoes, c.Partly, r.b = uint16(version), a.Author, a.Reason, a.Undoes, a.Partly, rest
-	case version >= version2:
+	case version >= Level2:
 		c.By = string(r.next(int(r.u8())))
 		if !validAuthor(c.By) {
 			r.fail("the author of a change is not printable")
@@ -296,8 +296,8 @@ func DecodeChange(b []byte) (Change, error) {
 	}
 	r := reader{b: b}
 	version := r.u8()
-	if version < version1 || version > latestVersion {
-		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, latestVersion))
+	if version < Level1 || version > latestLevel {
+		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, latestLevel))
 	}
 	copy(c.ID[:], r.next(len(c.ID)))
 	r.attribution(&c, version)
@@ -307,7 +307,7 @@ func DecodeChange(b []byte) (Change, error) {
 	for ; pre > 0 && r.err == nil; pre-- {
 		c.Pre = append(c.Pre, r.precondition())
 	}
-	if version >= version7 && !c.hasValidPreconditions() {
+	if version >= Level7 && !c.hasValidPreconditions() {
 		r.fail("independent ops with preconditions on zones")
 	}
 	ops := int(r.u16())
@@ -334,7 +334,7 @@ func DecodeChange(b []byte) (Change, error) {
 	if r.err == nil && size > c.maxSize() {
 		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), c.maxSize()))
 	}
-	if r.err == nil && version <= version6 {
+	if r.err == nil && version <= Level6 {
 		r.checkReleasedVersion(&c, version)
 	}
 	if r.err != nil {

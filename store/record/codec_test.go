@@ -120,7 +120,7 @@ func TestChangeVersions(t *testing.T) {
 		}
 	}
 	b, _ := fullChange.AppendBinary(nil)
-	newer := append([]byte{version2}, b[1:1+len(RequestID{})]...)
+	newer := append([]byte{Level2}, b[1:1+len(RequestID{})]...)
 	newer = append(append(newer, 0), b[1+len(RequestID{}):]...)
 	if _, err := DecodeChange(newer); !errors.Is(err, ErrEncoding) {
 		t.Errorf("a non-canonical encoding was accepted: %v", err)
@@ -147,7 +147,7 @@ func TestChangeLimits(t *testing.T) {
 		{"a long reason", Change{Reason: strings.Repeat("x", MaxChangeReason+1)}},
 		{"a reason that is not UTF-8", Change{Reason: "B\xfcro"}},
 		{"an invalid ID of an undone change", Change{Undoes: "yesterday"}},
-		{"a future level", Change{Level: latestVersion + 1}},
+		{"a future level", Change{Level: latestLevel + 1}},
 		{"over MaxOps", Change{Ops: make([]Op, MaxOps+1)}},
 		{"over MaxEach", Change{Each: true, Ops: make([]Op, MaxEach+1)}},
 		{"independent ops with a precondition on a zone", Change{Each: true, Pre: fullChange.Pre}},
@@ -241,7 +241,7 @@ func FuzzDecodeChange(f *testing.F) {
 		if seen != len(c.Ops) {
 			t.Fatalf("%x: HasOp reads %d ops", data, seen)
 		}
-		c.By, c.Reason, c.Undoes, c.Level = "", "", "", version7
+		c.By, c.Reason, c.Undoes, c.Level = "", "", "", Level7
 		if bare, _ := c.AppendBinary(nil); c.Size() != len(bare)-1 { // an empty attribution has one byte
 			t.Fatalf("%x has size %d, want %d", data, c.Size(), len(bare)-1)
 		}

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// GrantLevel is the feature level that Grants require.
-const GrantLevel = version7
-
 // Grant holds the terms that access rules set for one op of a limited writer.
 type Grant struct {
 	Shared bool         // the op may add records next to those of others

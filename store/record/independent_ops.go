@@ -12,10 +12,6 @@ import (
 const (
 	// MaxEach is the maximum number of ops in a change with Each.
 	MaxEach = 1024
-	// EachLevel is the feature level that Each requires.
-	EachLevel = version4
-	// ConditionalEachLevel is the feature level that Each with preconditions requires.
-	ConditionalEachLevel = version7
 )
 
 // eachMark is added to the number of preconditions in a change with Each. No other change has that
@@ -32,7 +28,7 @@ func (c *Change) preconditionCount() uint16 {
 
 // cutEachMark is the inverse of preconditionCount for a change in the given version.
 func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
-	if version >= version4 && count == eachMark || version >= ConditionalEachLevel && count > eachMark {
+	if version >= Level4 && count == eachMark || version >= ConditionalEachLevel && count > eachMark {
 		return count - eachMark, true
 	}
 	return count, false

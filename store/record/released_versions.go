@@ -9,8 +9,8 @@ import (
 
 // This file is frozen. It holds the rules by which releases derive the version of a change from its
 // content, up to version 6. Their decoders refuse any other version, so a node that used other
-// rules would diverge from them. Versions up to 5 follow release f4d0e8bb, and version 6 follows
-// ff0ed9c0. Later versions are stated by the proposer (Change.Level), and have no such rules.
+// rules would diverge from them. Versions up to 5 follow release 0.3.0, and version 6 follows
+// 0.4.0. Later versions are stated by the proposer (Change.Level), and have no such rules.
 
 // The last kinds of ops and preconditions that these releases know.
 const (
@@ -24,35 +24,35 @@ const (
 // checkReleasedVersion fails unless the release that defines a version would decode c with it.
 func (r *reader) checkReleasedVersion(c *Change, version byte) {
 	expected := c.versionAt5()
-	if version == version6 || c.hasKindAfter(lastOp5, lastPre5) {
+	if version == Level6 || c.hasKindAfter(lastOp5, lastPre5) {
 		expected = c.versionAt6()
 	}
 	switch {
 	case version != expected:
 		r.fail(fmt.Sprintf("change version %d where %d would do", version, expected))
-	case version < version6 && c.hasKindAfter(lastOp5, lastPre5), c.hasKindAfter(lastOp6, lastPre6):
+	case version < Level6 && c.hasKindAfter(lastOp5, lastPre5), c.hasKindAfter(lastOp6, lastPre6):
 		r.fail(fmt.Sprintf("change version %d with an op or a precondition of a later version", version))
 	}
 }
 
-// IsDisputed reports whether the releases disagree about an encoded change: f4d0e8bb applies it, and
-// ff0ed9c0 refuses it. Such a change must not enter the log.
+// IsDisputed reports whether the releases disagree about an encoded change: 0.3.0 applies it, and
+// 0.4.0 refuses it. Such a change must not enter the log.
 func IsDisputed(encoded []byte) bool {
-	if Level(encoded) > version5 {
+	if Level(encoded) > Level5 {
 		return false
 	}
 	c, err := DecodeChange(encoded)
-	return err == nil && c.versionAt6() == version6
+	return err == nil && c.versionAt6() == Level6
 }
 
 // agreedLevel returns the lowest feature level at which all releases decode c in the given version.
 // It can exceed the version, which does not reflect every kind of op and flag.
 func (c *Change) agreedLevel(version uint16) uint16 {
 	switch {
-	case version < version6 && c.hasKindAfter(lastOp5, lastPre5):
-		return version7
+	case version < Level6 && c.hasKindAfter(lastOp5, lastPre5):
+		return Level7
 	case c.hasKindAfter(lastOp4, lastPre5), slices.ContainsFunc(c.Ops, func(o Op) bool { return o.Flags&OpWhole != 0 }):
-		return max(version, version5)
+		return max(version, Level5)
 	}
 	return version
 }
@@ -62,26 +62,26 @@ func (c *Change) hasKindAfter(op OpKind, pre PreKind) bool {
 		slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.Kind > pre })
 }
 
-// versionAt6 returns the version of c according to ff0ed9c0.
+// versionAt6 returns the version of c according to 0.4.0.
 func (c *Change) versionAt6() byte {
 	if !c.Each && (c.requiresValidationPolicy() || c.hasKindAfter(lastOp5, lastPre5)) {
-		return version6
+		return Level6
 	}
 	for i := range c.Ops {
 		if o := &c.Ops[i]; (!c.Each || o.hasLocalType()) && o.needsVersion6() {
-			return version6
+			return Level6
 		}
 	}
 	return c.versionAt5()
 }
 
-// needsVersion6 reports whether ff0ed9c0 requires version 6 for an op that f4d0e8bb knows.
+// needsVersion6 reports whether 0.4.0 requires version 6 for an op that 0.3.0 knows.
 func (o *Op) needsVersion6() bool {
 	switch {
 	case o.Kind == OpZoneSetting:
 		return len(o.Data) > 0 && (o.Type == ZoneReverse || o.Type == ZoneValidation || o.Type == ZoneValidated)
 	case o.Kind == OpSetting && o.Type == SettingLevel:
-		return o.raisedLevel() >= version6 && o.Flags&(OpNoted|OpSigner) == 0
+		return o.raisedLevel() >= Level6 && o.Flags&(OpNoted|OpSigner) == 0
 	case o.Kind == OpSetting:
 		return isRuleSetting(o.Type) && o.valueContains(`,"own":true`)
 	case o.hasLocalType(): // meant for the check of a POOL, but it matches any record of a view
@@ -90,17 +90,17 @@ func (o *Op) needsVersion6() bool {
 	return false
 }
 
-// versionAt5 returns the version of c according to f4d0e8bb.
+// versionAt5 returns the version of c according to 0.3.0.
 func (c *Change) versionAt5() byte {
 	if c.Each {
 		if slices.ContainsFunc(c.Ops, func(o Op) bool { return o.hasLocalType() }) {
-			return version5
+			return Level5
 		}
-		return version4
+		return Level4
 	}
-	version := byte(version1)
+	version := byte(Level1)
 	if c.By != "" || slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.Kind >= PreZoneSettingIs }) {
-		version = version2
+		version = Level2
 	}
 	for i := range c.Ops {
 		version = max(version, c.Ops[i].versionAt5())
@@ -108,34 +108,34 @@ func (c *Change) versionAt5() byte {
 	return version
 }
 
-// versionAt5 returns the version of o according to f4d0e8bb. The first rule that matches decides.
+// versionAt5 returns the version of o according to 0.3.0. The first rule that matches decides.
 func (o *Op) versionAt5() byte {
 	isSetting, isZoneSetting := o.Kind == OpSetting, o.Kind == OpZoneSetting
 	switch {
 	case o.Kind >= OpOverrule, o.hasLocalType(), isZoneSetting && o.Type == ZoneGuard:
-		return version5
+		return Level5
 	case isSetting && (IsTrialSetting(o.Type) || isViewSetting(o.Type) || o.setsRestrictedUser()):
-		return version5
+		return Level5
 	case o.Kind >= OpZoneUndelete, o.Flags&(OpNoted|OpSigner) != 0:
-		return version4
+		return Level4
 	case isZoneSetting && (o.Type == ZoneDNSSEC || o.Type == ZonePrimarySerial):
-		return version4
+		return Level4
 	case isSetting && (o.Type == SettingUsers || isUserSetting(o.Type)):
-		return version4
+		return Level4
 	case isSetting && o.setsLocalTypeRule():
-		return version5
+		return Level5
 	case isSetting && o.setsRestrictedToken():
-		return version4
+		return Level4
 	case isSetting && o.Type == SettingLeap:
-		return version3
-	case o.raisedLevel() >= version3:
-		return byte(min(o.raisedLevel(), version5))
+		return Level3
+	case o.raisedLevel() >= Level3:
+		return byte(min(o.raisedLevel(), Level5))
 	case isZoneSetting && o.setsPrimaryWithTLS():
-		return version3
+		return Level3
 	case o.Kind >= OpZoneSetting, o.Flags&OpPulled != 0:
-		return version2
+		return Level2
 	}
-	return version1
+	return Level1
 }
 
 // raisedLevel returns the feature level that o sets, or 0.

@@ -5,9 +5,6 @@ import (
 	"encoding/binary"
 )
 
-// RRsetDigestLevel is the feature level that PreRRsetDigest requires.
-const RRsetDigestLevel = version7
-
 // RRsetDigest identifies all that a user sees of an RRset: its sorted records, their TTL, owners
 // and comments, which of them have a lease, and the disabled records. The end of a lease and the
 // serial of an SOA are not included, since they advance without an edit. The result is part of log

@@ -5,10 +5,6 @@ import (
 	"time"
 )
 
-// KerberosLevel is the feature level that keytabs, security contexts and access rules for principals
-// require.
-const KerberosLevel = version7
-
 // Limits of security contexts. The state machine depends on them.
 const (
 	// MaxContexts is the maximum number of stored contexts.

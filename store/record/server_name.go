@@ -21,7 +21,7 @@ func WithServerName(owner Name, t Type, data []byte) []byte {
 }
 
 // StoredForms returns the rdata that may be stored for a record written by a user, since releases
-// up to f4d0e8bb did not add a server name.
+// up to 0.3.0 did not add a server name.
 func StoredForms(owner Name, t Type, data []byte) [][]byte {
 	named := WithServerName(owner, t, data)
 	bare := editCheck(t, data, func(c *Check) {

@@ -29,9 +29,9 @@ func (r *reader) skipToOps() (ops int, each bool) {
 	version := r.u8()
 	r.next(len(RequestID{}))
 	switch {
-	case version >= version7:
+	case version >= Level7:
 		_, r.b, _ = splitAttribution(r.b)
-	case version >= version2:
+	case version >= Level2:
 		r.next(int(r.u8()))
 	}
 	pre, each := cutEachMark(r.u16(), version)

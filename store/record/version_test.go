@@ -11,7 +11,7 @@ func textInView(text string) Op {
 	return Op{Kind: OpAdd, Owner: MustName("cfg.example.test"), Type: TypeView, Data: [][]byte{v.RDataOf()}}
 }
 
-// Releases encode this change in different versions. Both decode, and only that of ff0ed9c0 may be
+// Releases encode this change in different versions. Both decode, and only that of 0.4.0 may be
 // proposed.
 func TestTextThatLooksLikeACheck(t *testing.T) {
 	c := Change{By: "ann", Ops: []Op{textInView("v=app1 redirects=off")}}

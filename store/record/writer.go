@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// OwnerLevel is the feature level that owners and leases require.
-const OwnerLevel = version6
-
 // MaxLease is the longest lease.
 const MaxLease = 10 * 365 * 24 * time.Hour
 

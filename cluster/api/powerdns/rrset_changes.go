@@ -85,11 +85,8 @@ var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected
 // there are none, and changes only mention them if the client does.
 func supportsAnnotations(state operator.Reader) bool {
 	level := state.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= annotationsLevel
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.CommentsLevel
 }
-
-// annotationsLevel is the feature level that introduced comments and disabled records.
-const annotationsLevel = 4
 
 // rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come
 // first: a CNAME can then replace other records of its name.

@@ -10,9 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// redirectsLevel is the feature level that health checks with redirects require.
-const redirectsLevel = 6
-
 // luaRecord combines the LUA records for A and AAAA of one name.
 type luaRecord struct {
 	luaAnswer
@@ -101,7 +98,7 @@ func (r *reader) endZone(d *domain) {
 				continue
 			}
 			if c.check.Redirects > 0 {
-				r.plan.RequireLevel(redirectsLevel, "health checks that follow redirects")
+				r.plan.RequireLevel(record.RedirectsLevel, "health checks that follow redirects")
 			}
 			for _, other := range others[name] {
 				r.spool.commentOut(other.at)

@@ -40,10 +40,6 @@ type aliasView struct {
 
 var _ alias.Audiences = aliasView{}
 
-// levelAudiences is the first feature level at which the addresses of an ALIAS can differ by client
-// view and by the access rules of a zone.
-const levelAudiences = 6
-
 // refreshTargets updates v.known if the view has other ALIAS records, and returns it.
 func (v aliasView) refreshTargets() *targets {
 	before := v.known.view
@@ -70,7 +66,7 @@ func (v aliasView) refreshTargets() *targets {
 	}
 	slices.Sort(v.known.names)
 	v.known.names = slices.Compact(v.known.names)
-	if v.Level() >= levelAudiences {
+	if v.Level() >= record.AliasAudiencesLevel {
 		v.known.aliases = []alias.Alias{}
 		for u, zones := range uses {
 			v.known.aliases = append(v.known.aliases, alias.Alias{Target: u.target, View: u.view, Zones: zones})

@@ -13,8 +13,6 @@ const (
 	// deletedZonesInterval is the interval at which the leader updates the limits for deleted
 	// zones, removes expired ones, and continues pending serial jumps.
 	deletedZonesInterval = 10 * time.Second
-	// deletedZonesLevel is the first feature level that retains deleted zones.
-	deletedZonesLevel = 4
 )
 
 // keepDeletedZones applies the leader's configuration for deleted zones to the cluster, for one term.
@@ -40,7 +38,7 @@ func (n *Node) keepDeletedZones(term context.Context) {
 func (n *Node) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	view := n.store.View()
 	defer view.Close()
-	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < deletedZonesLevel {
+	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.UndeleteLevel {
 		return op, false
 	}
 	limits := n.settings.Config.Limits

@@ -1,4 +1,0 @@
-package record
-
-// ClockGapsLevel is the feature level from which the leader stores SettingClockGaps.
-const ClockGapsLevel = version8

@@ -1,0 +1,131 @@
+package record
+
+// The feature levels. Nodes of different releases apply the same entries during an upgrade, so the
+// state machine changes its behavior only from a new level on. A level is also the version of the
+// encoded changes that require it (version.go).
+const (
+	// Level1 has records, zones, loads and the settings of the cluster.
+	Level1 = 1
+	// Level2 adds Change.By, and ops and preconditions from OpZoneSetting on.
+	Level2 = 2
+	// Level3 (release 0.1.0) adds serial jumps and transfers over TLS. Catalogs with members cannot
+	// be deleted, an outdated ZONEMD record is removed, and none is generated for a zone with many
+	// bytes.
+	Level3 = 3
+	// Level4 (0.2.0) adds comments, signing and Change.Each. Names in rdata keep their case,
+	// deleted zones are retained, and their DS records are removed.
+	Level4 = 4
+	// Level5 (0.3.0) adds guards, unconfirmed changes, POOL, ALIAS and views. A serial jump also
+	// exceeds the serials of the current day and hour, not only those after the last known one. The
+	// journal contains the signatures that are removed when signing ends. A zone that is restored
+	// without its previous signatures starts a new history. Later changes in the entry that ends
+	// signing count as changes of a signed zone.
+	Level5 = 5
+	// Level6 (0.4.0) adds owners, leases and validation. Results hold numbers of reasons instead of
+	// texts, and the bugs of earlier releases are corrected.
+	Level6 = 6
+	// Level7 (0.5.0) replaces Change.By with an Attribution, and adds preconditions to Change.Each.
+	// A record is one value with its attributes.
+	Level7 = 7
+	// Level8 (1.0.0) adds Attribution.Details and events. dnssec=off leaves an unsigned zone unchanged.
+	Level8 = 8
+
+	latestLevel = Level8
+)
+
+// Features of level 4.
+const (
+	// EachLevel is the feature level that Each requires.
+	EachLevel = Level4
+	// CommentsLevel is the feature level that comments and disabled records require.
+	CommentsLevel = Level4
+	// UndeleteLevel is the feature level from which deleted zones are retained.
+	UndeleteLevel = Level4
+	// PreviewLevel is the feature level from which all nodes can preview changes.
+	PreviewLevel = Level4
+)
+
+// Features of level 5.
+const (
+	// FactorLevel is the feature level that users with a second factor require.
+	FactorLevel = Level5
+	// ConfirmLevel is the feature level that unconfirmed changes require, like any other option of
+	// BEGIN.
+	ConfirmLevel = Level5
+	// ViewsLevel is the feature level that views require.
+	ViewsLevel = Level5
+)
+
+// Features of level 6.
+const (
+	// CorrectedLevel is the feature level from which on the state machine no longer reproduces the bugs
+	// of earlier releases.
+	CorrectedLevel = Level6
+	// ValidationLevel is the feature level that ZoneValidation requires.
+	ValidationLevel = Level6
+	// OwnerLevel is the feature level that owners and leases require.
+	OwnerLevel = Level6
+	// RedirectsLevel is the feature level that health checks with redirects require.
+	RedirectsLevel = Level6
+	// AliasAudiencesLevel is the feature level from which the addresses of an ALIAS can differ by
+	// view and by the access rules of a zone.
+	AliasAudiencesLevel = Level6
+)
+
+// Features of level 7.
+const (
+	// ConditionalEachLevel is the feature level that Each with preconditions requires.
+	ConditionalEachLevel = Level7
+	// AttributesLevel is the feature level from which on the history stores the attributes of records.
+	AttributesLevel = Level7
+	// AttributionLevel is the feature level from which on an Attribution is stored in fields. Below it,
+	// the history stores a single text (released_attribution.go).
+	AttributionLevel = Level7
+	// KeepGeneratedLevel is the feature level from which on a load keeps generated records, and makes
+	// the PTR records that it contains manual records.
+	KeepGeneratedLevel = Level7
+	// GrantLevel is the feature level that Grants require.
+	GrantLevel = Level7
+	// RRsetDigestLevel is the feature level that PreRRsetDigest requires.
+	RRsetDigestLevel = Level7
+	// KerberosLevel is the feature level that keytabs, security contexts and access rules for
+	// principals require.
+	KerberosLevel = Level7
+	// FirstStatedLevel is the lowest value of Change.Level. Lower levels follow from the content.
+	FirstStatedLevel = Level7
+	// SessionLimitLevel is the feature level from which nodes observe the "not before" times in the
+	// list of sessions, which replace the entries of ended sessions.
+	SessionLimitLevel = Level7
+	// CredentialsLevel is the feature level from which nodes read MaxCredentials slots of each
+	// list, and access rules that list several zones or compare the name of a token.
+	CredentialsLevel = Level7
+	// RevocationLevel is the feature level from which all nodes reject revoked operator certificates.
+	RevocationLevel = Level7
+	// PartialOverrideLevel is the feature level from which a change can override only owners or
+	// only guards.
+	PartialOverrideLevel = Level7
+	// ReverseExcludeLevel is the feature level that reverse=exclude requires.
+	ReverseExcludeLevel = Level7
+)
+
+// Features of level 8.
+const (
+	// ClockGapsLevel is the feature level from which the leader stores SettingClockGaps.
+	ClockGapsLevel = Level8
+	// EventLevel is the feature level from which the history records changes of settings, access and
+	// members. Nodes that support it also accept a reason with every request.
+	EventLevel = Level8
+	// ChangeNumberLevel is the feature level from which a Result has the number of its change.
+	ChangeNumberLevel = Level8
+	// SignedRestoreLevel is the feature level from which a load that restores the keys of a zone keeps
+	// its signatures next to a POOL, an ALIAS or a VIEW, and can be signed in steps while it is open.
+	SignedRestoreLevel = Level8
+	// UndoLevel is the feature level from which on the history stores the description of an undo apart
+	// from its reason (Attribution.Details), and a new serial does not fail NamesUnchanged.
+	UndoLevel = Level8
+	// TokenRotationLevel is the feature level of rotated tokens. Earlier releases know only the
+	// newest secret.
+	TokenRotationLevel = Level8
+	// AccessSandboxLevel is the feature level of the first release whose sandbox has tokens and users.
+	AccessSandboxLevel = Level8
+)
