@@ -52,8 +52,8 @@ func addA(owner string, n int) record.Change {
 	}}}
 }
 
-// After a failed fold, all changes stay dirty, and the next fold writes them.
-func TestFailedFoldLosesNothing(t *testing.T) {
+// After a failed checkpoint, all changes stay dirty, and the next checkpoint writes them.
+func TestFailedCheckpointLosesNothing(t *testing.T) {
 	s := open(t)
 	s.Apply([]Entry{{Index: 1, Term: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
 	if err := s.Fold(LogPosition{}); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-func noteOp(t *testing.T, owner string, comments []record.Comment, disabled ...byte) record.Op {
+func commentOp(t *testing.T, owner string, comments []record.Comment, disabled ...byte) record.Op {
 	t.Helper()
 	var data [][]byte
 	for _, n := range disabled {
@@ -23,8 +23,8 @@ func noteOp(t *testing.T, owner string, comments []record.Comment, disabled ...b
 	return op
 }
 
-// notesText returns all notes of a zone in one line.
-func notesText(v *store.View, apex string) string {
+// commentsText returns all comments and disabled records of a zone in one line.
+func commentsText(v *store.View, apex string) string {
 	var b strings.Builder
 	for n := range v.Notes(name(apex), "") {
 		fmt.Fprintf(&b, "%v %v", n.Owner, n.Type)
@@ -39,8 +39,8 @@ func notesText(v *store.View, apex string) string {
 	return b.String()
 }
 
-// Only ops on notes change them. They change neither serials nor journals.
-func TestNotesOfRRsets(t *testing.T) {
+// Only ops on comments and disabled records change them. They change neither serials nor journals.
+func TestCommentsOfRRsets(t *testing.T) {
 	www := name("www.example.org.")
 	op := func(kind record.OpKind, flags uint8, data ...byte) record.Op {
 		op := record.Op{Kind: kind, Flags: flags, Owner: www, Type: record.TypeA, TTL: 60}
@@ -58,19 +58,19 @@ func TestNotesOfRRsets(t *testing.T) {
 		want string
 	}{
 		{
-			"new comments keep disabled records", noteOp(t, "www.example.org.", []record.Comment{{Text: "y", Time: 6}}),
+			"new comments keep disabled records", commentOp(t, "www.example.org.", []record.Comment{{Text: "y", Time: 6}}),
 			`www.example.org. A "y" by "" at 6 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
 		},
 		{
-			"a comment without a time gets that of the entry", noteOp(t, "www.example.org.", []record.Comment{{Text: "y"}}),
+			"a comment without a time gets that of the entry", commentOp(t, "www.example.org.", []record.Comment{{Text: "y"}}),
 			`www.example.org. A "y" by "" at 3 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
 		},
 		{
-			"an empty list removes the comments", noteOp(t, "www.example.org.", []record.Comment{}),
+			"an empty list removes the comments", commentOp(t, "www.example.org.", []record.Comment{}),
 			`www.example.org. A ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
 		},
 		{
-			"further records are disabled", noteOp(t, "www.example.org.", nil, 8, 9),
+			"further records are disabled", commentOp(t, "www.example.org.", nil, 8, 9),
 			`www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8] ttl 60 [192 0 2 9]; `,
 		},
 		{"replaced by a client without support for notes", op(record.OpReplaceRRset, 0, 7), both},
@@ -85,10 +85,10 @@ func TestNotesOfRRsets(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
 			s.Must(newZone(t, record.OpZoneCreate, "example.org.", 5))
-			s.Must(op(record.OpAdd, 0, 1), noteOp(t, "www.example.org.", said, 7, 8))
+			s.Must(op(record.OpAdd, 0, 1), commentOp(t, "www.example.org.", said, 7, 8))
 			before := s.View()
 			defer before.Close()
-			if got := notesText(before, "example.org."); got != both {
+			if got := commentsText(before, "example.org."); got != both {
 				t.Fatalf("kept are %s", got)
 			}
 			z, _ := before.FindZone(name("example.org."))
@@ -98,7 +98,7 @@ func TestNotesOfRRsets(t *testing.T) {
 			s.Must(tt.op)
 			v := s.View()
 			defer v.Close()
-			if got := notesText(v, "example.org."); got != tt.want {
+			if got := commentsText(v, "example.org."); got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)
 			}
 			if after, _ := v.FindZone(z.Apex); tt.op.Kind == record.OpNote && after.Serial != z.Serial {
@@ -109,10 +109,10 @@ func TestNotesOfRRsets(t *testing.T) {
 }
 
 // Notes stay when the content of a zone is replaced. They are deleted and restored with the zone.
-func TestNotesStayWithTheZone(t *testing.T) {
+func TestCommentsStayWithTheZone(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	s.Must(noteOp(t, "odd.example.org.", []record.Comment{{Text: "x", Time: 5}}, 7))
+	s.Must(commentOp(t, "odd.example.org.", []record.Comment{{Text: "x", Time: 5}}, 7))
 	const want = `odd.example.org. A "x" by "" at 5 ttl 60 [192 0 2 7]; `
 	apex := name("example.org.")
 	for _, tt := range []struct {
@@ -139,7 +139,7 @@ func TestNotesStayWithTheZone(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := s.View()
-		if got := notesText(v, "example.org."); got != tt.want {
+		if got := commentsText(v, "example.org."); got != tt.want {
 			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
 		}
 		if err := store.CheckKept(v); err != nil {
@@ -149,12 +149,12 @@ func TestNotesStayWithTheZone(t *testing.T) {
 	}
 }
 
-// Invalid notes and those that exceed the limits are refused.
-func TestNotesAreBounded(t *testing.T) {
+// Invalid comments and disabled records and those that exceed the limits are refused.
+func TestCommentsAreBounded(t *testing.T) {
 	s := storetest.Open(t)
 	s.Must(newZone(t, record.OpZoneCreate, "example.org.", 5))
 	long := record.Comment{Text: strings.Repeat("x", record.MaxNote-100)}
-	s.Must(noteOp(t, "www.example.org.", []record.Comment{long}))
+	s.Must(commentOp(t, "www.example.org.", []record.Comment{long}))
 	many := make([]byte, 100)
 	for i := range many {
 		many[i] = byte(i)
@@ -163,7 +163,7 @@ func TestNotesAreBounded(t *testing.T) {
 		rule, want string
 		op         record.Op
 	}{
-		{"together too large", "at most 16384 are kept", noteOp(t, "www.example.org.", nil, many...)},
+		{"together too large", "at most 16384 are kept", commentOp(t, "www.example.org.", nil, many...)},
 		{
 			"invalid comments", "more comments",
 			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}},

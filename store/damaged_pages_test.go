@@ -13,10 +13,10 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// After any damage to any page of the file of a running store, a fold returns, possibly with
+// After any damage to any page of the file of a running store, a checkpoint returns, possibly with
 // ErrDamaged, and a rewritten file is complete. For some damage, bbolt panics, and panics again
 // during the rollback while it holds its locks.
-func TestDamagedPagesDuringFold(t *testing.T) {
+func TestDamagedPagesDuringCheckpoint(t *testing.T) {
 	made := storetest.Open(t)
 	made.LoadText(exampleZone)
 	if err := made.Fold(store.LogPosition{}); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // bbolt does not use the disk of the options for writes. A read-only file descriptor simulates a
 // disk that accepts no writes.
-func TestFoldIntoReadOnlyFile(t *testing.T) {
+func TestCheckpointIntoReadOnlyFile(t *testing.T) {
 	s := open(t)
 	applyOne(t, s, createZone("a.test."))
 	if err := s.Fold(LogPosition{}); err != nil {

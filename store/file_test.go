@@ -71,7 +71,7 @@ func TestSnapshotLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-func TestFoldWritesPosition(t *testing.T) {
+func TestCheckpointWritesPosition(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
 	s.SetConfiguration(40, 2, []byte("conf 40"))
@@ -141,7 +141,7 @@ func TestReplaceWhileQueriesGoOn(t *testing.T) {
 	to.Must(storetest.Add(t, "y.example.org 60 A 192.0.2.1")...)
 }
 
-// Replaced content is removed from memory at once, and from the file by several folds.
+// Replaced content is removed from memory at once, and from the file by several checkpoints.
 func TestGarbageIsPurgedInSteps(t *testing.T) {
 	s := storetest.Open(t)
 	big := exampleZone + "$GENERATE 1-30000 h$ A 192.0.2.1\n"

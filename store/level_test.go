@@ -7,7 +7,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The state keeps the highest feature level of all entries, across folds, restarts and snapshots.
+// The state keeps the highest feature level of all entries, across checkpoints, restarts and snapshots.
 // It never decreases.
 func TestLevelStaysWithTheState(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store.db")

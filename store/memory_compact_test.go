@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/view"
 )
 
-// Compaction has no visible effects on readers, folds and changes between its steps. Afterwards,
+// Compaction has no visible effects on readers, checkpoints and changes between its steps. Afterwards,
 // all memory has moved.
 func TestCompactBesideApply(t *testing.T) {
 	const names, changes = 20_000, 900 // an RRset holds 1000

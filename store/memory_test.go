@@ -73,7 +73,7 @@ func TestMemoryOfAName(t *testing.T) {
 	before := heap()
 	look := func(when string) {
 		t.Helper()
-		if err := s.Fold(LogPosition{}); err != nil { // otherwise the store also keeps the last folded state
+		if err := s.Fold(LogPosition{}); err != nil { // otherwise the store also keeps the last checkpointed state
 			t.Fatal(err)
 		}
 		s.background.Wait() // for the index of the load

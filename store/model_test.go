@@ -216,7 +216,7 @@ func drawOp(t *rapid.T) record.Op {
 	return op
 }
 
-// machine is a store with random crashes, folds and restarts.
+// machine is a store with random crashes, checkpoints and restarts.
 type machine struct {
 	path string
 	s    *store.Store
@@ -293,7 +293,7 @@ func TestStoreAgainstModel(t *testing.T) {
 			m.serial[zone] = 10
 			m.patch(zone, record.RRset{Owner: name(zone), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(name("ns0.test."))}}, true)
 		}
-		reopen := func() { // a crash: changes that were not folded are applied again
+		reopen := func() { // a crash: changes that were not checkpointed are applied again
 			rough.s.Close()
 			rough = openRough(t, rough.path, large)
 			rough.s.Apply(log)

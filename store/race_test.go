@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Queries, folds and snapshots run concurrently with Apply and Load. Each view shows a single
+// Queries, checkpoints and snapshots run concurrently with Apply and Load. Each view shows a single
 // state: the serials of the zone and its SOA match the last added record.
 func TestReadersBesideApply(t *testing.T) {
 	first := open(t)

@@ -53,8 +53,9 @@ func held(t *testing.T, s *Store) (map[string]string, Meta) {
 	return all, m
 }
 
-// A rewritten file has the same content as one updated by folds, and later folds continue with it.
-func TestRewrittenFileEqualsFolds(t *testing.T) {
+// A rewritten file has the same content as one updated by checkpoints, and later checkpoints
+// continue with it.
+func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 	t.Parallel()
 	a, b := open(t), open(t)
 	rnd := rand.New(rand.NewPCG(3, 5))
@@ -74,14 +75,14 @@ func TestRewrittenFileEqualsFolds(t *testing.T) {
 		e := []Entry{{Index: a.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{encode(t, c)}}}
 		a.Apply(e)
 		b.Apply(e)
-		fold := func() error { return b.Fold(LogPosition{}) }
+		checkpoint := func() error { return b.Fold(LogPosition{}) }
 		if rnd.IntN(2) == 0 {
-			fold = func() error { return b.Rewrite(func(string) {}) }
+			checkpoint = func() error { return b.Rewrite(func(string) {}) }
 		}
 		if err := a.Fold(LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
-		if err := fold(); err != nil {
+		if err := checkpoint(); err != nil {
 			t.Fatal(err)
 		}
 		want, wantMeta := held(t, a)
@@ -93,12 +94,12 @@ func TestRewrittenFileEqualsFolds(t *testing.T) {
 	}
 }
 
-// A fold rewrites the file if much has changed, and only then. Readers continue with the old file.
-// If no new file can be created, the fold updates the old one.
-func TestLargeFoldRewritesFile(t *testing.T) {
+// A checkpoint rewrites the file if much has changed, and only then. Readers continue with the old
+// file. If no new file can be created, the checkpoint updates the old one.
+func TestLargeCheckpointRewritesFile(t *testing.T) {
 	t.Parallel()
 	s := open(t)
-	fold := func() (anew bool) {
+	checkpoint := func() (anew bool) {
 		t.Helper()
 		before, err := os.Stat(s.path)
 		if err != nil {
@@ -124,7 +125,7 @@ func TestLargeFoldRewritesFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill(t, s, 40_000)
-	if !fold() {
+	if !checkpoint() {
 		t.Error("a load into an empty store was written into the old file")
 	}
 	if _, ok := old.Zone(record.MustName("example.org.").Key()); ok {
@@ -132,7 +133,7 @@ func TestLargeFoldRewritesFile(t *testing.T) {
 	}
 	old.End()
 	add("one.example.org.")
-	if fold() {
+	if checkpoint() {
 		t.Error("the file was rewritten for one record")
 	}
 	if err := s.Scrub(context.Background()); err != nil {
@@ -142,7 +143,7 @@ func TestLargeFoldRewritesFile(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(s.path+rewriteSuffix, "in the way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if fold() {
+	if checkpoint() {
 		t.Error("the file was rewritten although no new one can be created")
 	}
 	held(t, s)

@@ -48,7 +48,7 @@ type Copy = file.Copy
 type Options struct {
 	// NoSync disables syncs after checkpoints, for tests and benchmarks.
 	NoSync bool
-	// LowMemory keeps the pages of the file out of the resident set, which makes folds slower.
+	// LowMemory keeps the pages of the file out of the resident set, which makes checkpoints slower.
 	LowMemory bool
 	// ReadOnly opens an existing file without write access. Checkpoints of changes then fail.
 	ReadOnly bool

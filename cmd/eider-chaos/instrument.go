@@ -23,8 +23,14 @@ var points = []struct {
 	signed  bool // reached during a key rollover
 	edits   []edit
 }{
-	{name: "fold-before", edits: pointBefore("store/file/checkpoint.go", "\tif err := f.commit(run.write); err != nil {", "fold-before")},
-	{name: "fold-after", edits: pointBefore("store/file/checkpoint.go", "\tf.folded, f.sum = to.Root, run.meta.Sum", "fold-after")},
+	{
+		name:  "fold-before",
+		edits: pointBefore("store/file/checkpoint.go", "\tif err := f.commit(run.write); err != nil {", "fold-before"),
+	},
+	{
+		name:  "fold-after",
+		edits: pointBefore("store/file/checkpoint.go", "\tf.checkpointed, f.sum = to.Root, run.meta.Sum", "fold-after"),
+	},
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
 	{name: "commit-raft.db"},

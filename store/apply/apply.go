@@ -106,7 +106,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	within := c.ConfirmWithin()
 	ch.unconfirmed = within > 0
 	if ch.unconfirmed {
-		b.by.setTrial(record.TrialID(c.ID))
+		b.by.setUnconfirmed(record.TrialID(c.ID))
 	}
 	if len(b.unsignable) > 0 || within > 0 {
 		b.savepoint() // otherwise rollback could not revert the writes of finish
@@ -171,22 +171,22 @@ func (b *batchState) applyOp(op *record.Op) error {
 	}
 	if op.Flags&record.OpNoted != 0 && op.Kind.ChangesRecords() {
 		if b.removesOnlyDisabled(op) {
-			return b.updateNote(op)
+			return b.updateDisabled(op)
 		}
 		plain := *op
 		plain.Flags &^= record.OpNoted
-		b.ch.noted = true
+		b.ch.enablesDisabled = true
 		err := b.applyOp(&plain)
-		b.ch.noted = false
+		b.ch.enablesDisabled = false
 		if err != nil {
 			return err
 		}
-		return b.updateNote(op)
+		return b.updateDisabled(op)
 	}
 	b.replaceAutomaticPTRs(op)
 	switch op.Kind {
 	case record.OpAdd:
-		return b.writeWithClaims(op, b.addRecords)
+		return b.writeWithOwnership(op, b.addRecords)
 	case record.OpRemove:
 		return b.remove(op)
 	case record.OpRemoveRRset:
@@ -194,7 +194,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 	case record.OpRemoveName:
 		return b.removeName(op)
 	case record.OpReplaceRRset:
-		return b.writeWithClaims(op, b.replaceRRset)
+		return b.writeWithOwnership(op, b.replaceRRset)
 	case record.OpZoneCreate:
 		return b.zoneCreate(op)
 	case record.OpZoneEnsure:
@@ -220,7 +220,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 	case record.OpZoneReturn:
 		return b.zoneRollback(op)
 	case record.OpNote:
-		return b.setNote(op)
+		return b.setCommentsAndDisabled(op)
 	case record.OpSign:
 		return b.sign(op)
 	case record.OpTouch:

@@ -24,7 +24,7 @@ func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	if b.level < record.Level7 || !slices.ContainsFunc(b.ch.undo, isAttribute) {
 		return
 	}
-	if id := b.notesID(z); id != 0 {
+	if id := b.attributesID(z); id != 0 {
 		for _, was := range b.writtenRRsets(z) {
 			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(b.tree.Root, id, was.name, was.t), b.ch.restoring)
 		}

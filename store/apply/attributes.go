@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// From level 7 on, a record is one value with its attributes. Ops write records, claims and notes
+// From level 7 on, a record is one value with its attributes. Ops write records and attributes
 // separately. At the end of a change, settleAttributes makes them agree, and checks the owners
 // against the net effect.
 
@@ -57,14 +57,14 @@ func (s *decodedRRset) servesWritten() bool {
 
 func (s *decodedRRset) hasRecords() bool { return len(s.served)+len(s.Note.Disabled) > 0 }
 
-// storedIn returns an RRset of some content, with its attributes under a notes ID.
-func storedIn(root *tree.Node, content, notes uint32, name []byte, t record.Type) *storedRRset {
-	return &storedRRset{name, t, names.SetIn(root, content, name, t), journal.AttributesIn(root, notes, name, t)}
+// storedIn returns an RRset of some content, with its attributes under an attributes ID.
+func storedIn(root *tree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
+	return &storedRRset{name, t, names.SetIn(root, content, name, t), journal.AttributesIn(root, attributesID, name, t)}
 }
 
 // settleAttributes is checkOwners from level 7 on.
 func (b *batchState) settleAttributes(z *zoneState) error {
-	if b.notesID(z) == 0 {
+	if b.attributesID(z) == 0 {
 		return nil
 	}
 	previous := b.writtenRRsets
@@ -76,7 +76,7 @@ func (b *batchState) settleAttributes(z *zoneState) error {
 			return err
 		}
 	}
-	if !b.anyClaims() {
+	if !b.anyOwnership() {
 		return nil
 	}
 	return b.checkPermanentRecords(z)
@@ -85,11 +85,11 @@ func (b *batchState) settleAttributes(z *zoneState) error {
 // writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
 // written, or the op if the ops are independent.
 func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
-	notes, sets := b.notesID(z), map[string]*storedRRset{}
+	attributesID, sets := b.attributesID(z), map[string]*storedRRset{}
 	find := func(name []byte, t record.Type) *storedRRset {
 		key := string(record.AppendTypeKey(slices.Clip(name), t))
 		if sets[key] == nil {
-			sets[key] = storedIn(b.tree.Root, z.id, notes, name, t)
+			sets[key] = storedIn(b.tree.Root, z.id, attributesID, name, t)
 			sets[key].detach()
 		}
 		return sets[key]
@@ -98,9 +98,9 @@ func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
 		id, name, t, ok := layout.SplitSet(u.key)
 		switch {
 		case !ok:
-		case u.key[0] == layout.Claim && id == notes:
+		case u.key[0] == layout.Claim && id == attributesID:
 			find(name, t).Claims = u.old
-		case u.key[0] == layout.Note && id == notes:
+		case u.key[0] == layout.Note && id == attributesID:
 			find(name, t).Note = u.old
 		case u.key[0] == layout.Of(t) && id == z.id:
 			find(name, t).set = u.old
@@ -127,7 +127,7 @@ func (s *storedRRset) detach() {
 func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 	var before journal.AttributeSource // nothing is protected in a zone that did not exist
 	var content uint32
-	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
+	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.attributesID(z)}
 	before.Root = current.Root
 	if z.replacesPrevious {
 		before, content = b.previousAttributes(z), z.previousContent
@@ -150,7 +150,7 @@ func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
 // other owners.
 func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
-	s, id := claimedSet{z, previous.name, previous.t}, b.notesID(z)
+	s, id := rrsetRef{z, previous.name, previous.t}, b.attributesID(z)
 	current := storedIn(b.tree.Root, z.id, id, s.name, s.t)
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
 		return nil
@@ -186,14 +186,14 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		}
 	}
 	if len(is.Claims) != len(stored.Claims) {
-		if err := b.writeClaims(s, stored.Claims, is.Claims); err != nil {
+		if err := b.writeOwnership(s, stored.Claims, is.Claims); err != nil {
 			return err
 		}
 	}
 	if is.Note.Equal(&stored.Note) {
 		return nil
 	}
-	return b.writeNote(id, s.ownerName(), s.name, s.t, &is.Note)
+	return b.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &is.Note)
 }
 
 // leasesDisabledRecord reports whether a permanent record that is or was disabled has got a lease.

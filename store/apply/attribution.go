@@ -28,7 +28,7 @@ func (a *attribution) setOwner(id record.OwnerID) {
 	}
 }
 
-func (a *attribution) setTrial(id string) {
+func (a *attribution) setUnconfirmed(id string) {
 	if a.inFields {
 		a.fields.Trial = id
 	} else {

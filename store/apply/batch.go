@@ -90,7 +90,7 @@ type batchState struct {
 	zoneSettings            cachedSettings
 	guard                   cachedGuard
 	sources                 sourcePresence
-	noClaims                bool // see anyClaims
+	noOwnership             bool // see anyOwnership
 	importing               importState
 	rdata, setData, setSigs [][]byte // scratch
 }
@@ -99,7 +99,7 @@ type batchState struct {
 func (b *batchState) reset(m *Machine, at *file.Meta, excluded exclusions) *batchState {
 	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters,
 		excluded, 0, false, sourcesUnknown
-	b.chain, b.format, b.level, b.noClaims = at.Chain, at.Format, at.Level, false
+	b.chain, b.format, b.level, b.noOwnership = at.Chain, at.Format, at.Level, false
 	return b
 }
 

@@ -30,7 +30,7 @@ func chainOf(s *store.Store) string {
 	return string(b)
 }
 
-// The hash chain only depends on the entries, not on batches, folds, restarts and snapshots.
+// The hash chain only depends on the entries, not on batches, checkpoints, restarts and snapshots.
 func TestChainDependsOnEntries(t *testing.T) {
 	entries := chainEntries(t, 600)
 	one := storetest.Open(t)

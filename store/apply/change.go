@@ -30,14 +30,14 @@ type changeState struct {
 	diffs        uint64 // number of diffs of the change so far
 	lastDiffZone uint32 // content ID of the last one
 
-	ops           []record.Op
-	preconditions []record.Precondition
-	writer        record.Writer
-	limited       *limitedPlan // of a limited writer
-	conflicts     conflicts    // the same below level 7
-	replacedName  record.Name  // of the last OpReplaceRRset
-	replacedType  record.Type
-	noted         bool // the current op has record.OpNoted, so it enables the disabled records that it adds
+	ops             []record.Op
+	preconditions   []record.Precondition
+	writer          record.Writer
+	limited         *limitedPlan // of a limited writer
+	conflicts       conflicts    // the same below level 7
+	replacedName    record.Name  // of the last OpReplaceRRset
+	replacedType    record.Type
+	enablesDisabled bool // the current op has record.OpNoted, so it enables the disabled records that it adds
 
 	overridden record.Override // protections that do not apply (record.OpOverrule)
 
@@ -191,7 +191,7 @@ func (b *batchState) rollback() {
 
 // revertWrites reverts writes, the last one first.
 func (b *batchState) revertWrites(undos []undo) {
-	b.noClaims = false
+	b.noOwnership = false
 	if b.level >= record.Level7 { // the writes may have removed the last source
 		b.sources = sourcesUnknown
 	}
@@ -229,7 +229,7 @@ type zoneState struct {
 	checkNS          bool // an NS record was removed from the apex
 	transferred      bool // by ops with OpPulled
 	edited           bool // by other ops
-	annotated        bool // ops have written its notes or claims directly
+	annotated        bool // ops have written its attributes directly
 	hasAttributeDiff bool // only its attributes have changed, and the history has a diff for that
 	trimJournal      bool // the limits of its journal were set
 	needsSerial      bool // it gets a new serial even without changed records

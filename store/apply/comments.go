@@ -17,14 +17,14 @@ import (
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
 
-// notesID returns the content id of the notes and claims of a zone, or 0.
-func (b *batchState) notesID(z *zoneState) uint32 {
+// attributesID returns the content id of the attributes of a zone, or 0.
+func (b *batchState) attributesID(z *zoneState) uint32 {
 	return codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
 }
 
-// ensureNotesID is like notesID, but allocates an id for a zone without one.
-func (b *batchState) ensureNotesID(z *zoneState) (id uint32, err error) {
-	id = b.notesID(z)
+// ensureAttributesID is like attributesID, but allocates an id for a zone without one.
+func (b *batchState) ensureAttributesID(z *zoneState) (id uint32, err error) {
+	id = b.attributesID(z)
 	if id != 0 {
 		return id, nil
 	}
@@ -34,10 +34,10 @@ func (b *batchState) ensureNotesID(z *zoneState) (id uint32, err error) {
 	return id, err
 }
 
-// setNote applies OpNote.
-func (b *batchState) setNote(op *record.Op) error {
+// setCommentsAndDisabled applies OpNote.
+func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
 	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
-		return b.dropNotes(op.Owner)
+		return b.dropComments(op.Owner)
 	}
 	if op.Type.Meta() && !op.Type.Local() || len(op.Data) == 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
@@ -54,11 +54,11 @@ func (b *batchState) setNote(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	id, err := b.ensureNotesID(z)
+	id, err := b.ensureAttributesID(z)
 	if err != nil {
 		return err
 	}
-	n := b.readNote(id, b.name, op.Type)
+	n := b.readCommentsAndDisabled(id, b.name, op.Type)
 	if len(op.Data[0]) > 0 {
 		if n.Comments, err = record.DecodeComments(op.Data[0]); err != nil {
 			return refuse(record.ReasonBadComments, op.Owner, op.Type, err)
@@ -73,28 +73,29 @@ func (b *batchState) setNote(op *record.Op) error {
 		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
 	}
 	z.annotated = true
-	if err := b.writeNote(id, op.Owner, b.name, op.Type, &n); err != nil || len(disabled) == 0 {
+	if err := b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n); err != nil || len(disabled) == 0 {
 		return err
 	}
-	return b.claimDisabled(claimedSet{z, op.Owner.Key(), op.Type}, op)
+	return b.ownDisabled(rrsetRef{z, op.Owner.Key(), op.Type}, op)
 }
 
-// claimDisabled gives the records that an OpNote disables the owner and the lease of the writer,
+// ownDisabled gives the records that an OpNote disables the owner and the lease of the writer,
 // like records that it adds.
-func (b *batchState) claimDisabled(s claimedSet, op *record.Op) error {
+func (b *batchState) ownDisabled(s rrsetRef, op *record.Op) error {
 	w := &b.ch.writer
 	if b.level < record.Level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil
 	}
-	return b.claimRecords(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readClaims(s))
+	return b.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readOwnership(s))
 }
 
-// disabledRecords returns the disabled records of an RRset that can have claims: none below level 7.
-func (b *batchState) disabledRecords(s claimedSet) [][]byte {
+// disabledRecords returns the disabled records of an RRset that can have owners or leases: none
+// below level 7.
+func (b *batchState) disabledRecords(s rrsetRef) [][]byte {
 	if b.level < record.Level7 {
 		return nil
 	}
-	return b.readNote(b.notesID(s.z), s.name, s.t).Disabled
+	return b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled
 }
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
@@ -102,9 +103,9 @@ func (b *batchState) ttlOfDisabled(tg *target) uint32 {
 	if b.level < record.Level7 || tg.z.isLoad || tg.transferred {
 		return tg.ttl
 	}
-	if id := b.notesID(tg.z); id != 0 {
-		if note := b.readNote(id, tg.name, tg.t); len(note.Disabled) > 0 {
-			return note.TTL
+	if id := b.attributesID(tg.z); id != 0 {
+		if stored := b.readCommentsAndDisabled(id, tg.name, tg.t); len(stored.Disabled) > 0 {
+			return stored.TTL
 		}
 	}
 	return tg.ttl
@@ -124,14 +125,14 @@ func (b *batchState) removesOnlyDisabled(op *record.Op) bool {
 	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, b.disabledRecords(s))) == 0
 }
 
-// updateNote applies the flag OpNoted after an op.
-func (b *batchState) updateNote(op *record.Op) error {
+// updateDisabled applies the flag OpNoted after an op.
+func (b *batchState) updateDisabled(op *record.Op) error {
 	b.name = op.Owner.AppendKey(b.name[:0])
 	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
 	if err != nil {
 		return err
 	}
-	id := b.notesID(z)
+	id := b.attributesID(z)
 	if id == 0 {
 		return nil
 	}
@@ -140,7 +141,7 @@ func (b *batchState) updateNote(op *record.Op) error {
 		return nil // most RRsets have none, or only comments
 	}
 	z.annotated = true
-	n := b.readNote(id, b.name, op.Type)
+	n := b.readCommentsAndDisabled(id, b.name, op.Type)
 	switch op.Kind {
 	case record.OpRemoveRRset:
 		n = record.Note{}
@@ -149,19 +150,20 @@ func (b *batchState) updateNote(op *record.Op) error {
 	case record.OpAdd, record.OpRemove:
 		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
 	}
-	return b.writeNote(id, op.Owner, b.name, op.Type, &n)
+	return b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n)
 }
 
-// readNote returns the note of an RRset.
-func (b *batchState) readNote(id uint32, name []byte, t record.Type) record.Note {
+// readCommentsAndDisabled returns the comments and disabled records of an RRset.
+func (b *batchState) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
 	b.key = layout.AppendSet(b.key[:0], layout.Note, id, name, t)
 	val, _ := b.tree.Get(b.key)
 	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
 	return n
 }
 
-// writeNote stores the comments and disabled records of an RRset, or deletes them if n is empty.
-func (b *batchState) writeNote(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
+// writeCommentsAndDisabled stores the comments and disabled records of an RRset, or deletes them if
+// n is empty.
+func (b *batchState) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
 	if len(n.Disabled) == 0 {
 		n.TTL = 0
 	}
@@ -181,13 +183,13 @@ func (b *batchState) writeNote(id uint32, owner record.Name, name []byte, t reco
 	return nil
 }
 
-// dropNotes removes all notes of a zone.
-func (b *batchState) dropNotes(apex record.Name) error {
+// dropComments removes all comments and disabled records of a zone.
+func (b *batchState) dropComments(apex record.Name) error {
 	z := b.zoneAt(apex.AppendKey(b.name[:0]))
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, apex)
 	}
-	id := b.notesID(z)
+	id := b.attributesID(z)
 	if id == 0 {
 		b.ch.absentTargets++
 		return nil
@@ -201,8 +203,8 @@ func (b *batchState) dropNotes(apex record.Name) error {
 	}
 	b.savepoint()
 	var c tree.Cursor
-	if claims := layout.AppendID(nil, layout.Claim, id); c.Seek(b.tree.Root, claims) && c.HasPrefix(claims) {
-		b.deleteSpace(layout.Note, id) // the claims keep the id
+	if ownerships := layout.AppendID(nil, layout.Claim, id); c.Seek(b.tree.Root, ownerships) && c.HasPrefix(ownerships) {
+		b.deleteSpace(layout.Note, id) // the ownerships keep the id
 	} else {
 		b.dropContent(id)
 		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))

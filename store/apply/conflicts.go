@@ -33,7 +33,7 @@ func (plan *limitedPlan) firstConflict() *record.Conflict {
 }
 
 // conflictDetail returns the detail of the conflict of an op with records of others.
-func (b *batchState) conflictDetail(s claimedSet, p *limitedOp) record.ConflictDetail {
+func (b *batchState) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
 	served, disabled := b.othersIn(s)
 	data := addedData(p.Op)
 	if p.Kind == record.OpRemove {

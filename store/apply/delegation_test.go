@@ -25,7 +25,7 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 	for _, tt := range []struct {
 		rule  string
 		op    record.Op
-		noted bool
+		warns bool
 	}{
 		{"for no key", ds(record.OpAdd, "kid.test.", coming), true},
 		{"for a key, too", ds(record.OpAdd, "kid.test.", good), false},
@@ -34,7 +34,7 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 		{"with an algorithm that no resolver supports", ds(record.OpReplaceRRset, "kid.test.", []byte{0, 1, 99, 2, 1}), false},
 		{"for a zone elsewhere", ds(record.OpAdd, "elsewhere.test.", coming), false},
 	} {
-		if res := s.Must(tt.op, record.Overrule()); strings.Contains(res.Reason, "eider record remove kid.test. DS") != tt.noted {
+		if res := s.Must(tt.op, record.Overrule()); strings.Contains(res.Reason, "eider record remove kid.test. DS") != tt.warns {
 			t.Errorf("%s: %+v", tt.rule, res)
 		}
 	}

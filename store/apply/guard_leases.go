@@ -28,21 +28,21 @@ func leasedHash(sum uint64) uint64 { return ^sum }
 
 // zoneLeases reads the leases of a zone before and after a change.
 type zoneLeases struct {
-	b        *batchState
-	z        *zoneState
-	notesID  uint32
-	written  [][]byte          // keys of the claims that the change has written, in that order
-	previous map[string][]byte // their values before the change
-	replaced map[uint64]bool   // hashes of the permanent RRsets that the change has left leased
+	b            *batchState
+	z            *zoneState
+	attributesID uint32
+	written      [][]byte          // keys of the ownerships that the change has written, in that order
+	previous     map[string][]byte // their values before the change
+	replaced     map[uint64]bool   // hashes of the permanent RRsets that the change has left leased
 }
 
 // leasesOf returns the leases of a zone, or nil if they do not affect the count of removals.
 func (b *batchState) leasesOf(z *zoneState) *zoneLeases {
-	if b.level < record.Level7 || b.notesID(z) == 0 {
+	if b.level < record.Level7 || b.attributesID(z) == 0 {
 		return nil
 	}
-	l := &zoneLeases{b: b, z: z, notesID: b.notesID(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
-	prefix := layout.AppendID(nil, layout.Claim, l.notesID)
+	l := &zoneLeases{b: b, z: z, attributesID: b.attributesID(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
+	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
 	for _, u := range b.ch.undo[b.ch.opStart:] {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
 			l.previous[string(u.key)], l.written = u.old, append(l.written, u.key)
@@ -56,29 +56,29 @@ func (l *zoneLeases) valueNow(key []byte) []byte {
 	return value
 }
 
-func (l *zoneLeases) claimsBefore(key []byte) []byte {
+func (l *zoneLeases) ownershipBefore(key []byte) []byte {
 	if value, written := l.previous[string(key)]; written {
 		return value
 	}
 	return l.valueNow(key)
 }
 
-// permanenceOf returns the state of the RRset with this key and value. valueOf reads claims.
+// permanenceOf returns the state of the RRset with this key and value. valueOf reads ownerships.
 func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key []byte) []byte) permanence {
 	if len(set) == 0 {
 		return rrsetAbsent
 	}
 	_, name, t, _ := layout.SplitSet(key)
-	claimsOf := func(t record.Type) record.Claims {
-		claims, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.notesID, name, t)))
-		return claims
+	ownershipOf := func(t record.Type) record.Claims {
+		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.attributesID, name, t)))
+		return ownerships
 	}
-	if t.Address() && (claimsOf(record.TypePool).FirstExpiry() != 0 || claimsOf(record.TypeAlias).FirstExpiry() != 0) {
+	if t.Address() && (ownershipOf(record.TypePool).FirstExpiry() != 0 || ownershipOf(record.TypeAlias).FirstExpiry() != 0) {
 		return rrsetLeased // generated addresses end with their source
 	}
-	claims := claimsOf(t)
+	ownerships := ownershipOf(t)
 	for it := set.Data(); it.Next(); {
-		if claims.Of(t, it.RData()).Expires == 0 {
+		if ownerships.Of(t, it.RData()).Expires == 0 {
 			return rrsetPermanent
 		}
 	}
@@ -111,8 +111,8 @@ func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 	if z.created {
 		return m
 	}
-	for _, claimKey := range l.written { // the records may be the same as before
-		_, name, t, _ := layout.SplitSet(claimKey)
+	for _, ownershipKey := range l.written { // the records may be the same as before
+		_, name, t, _ := layout.SplitSet(ownershipKey)
 		types := []record.Type{t}
 		if t.IsAddressSource() {
 			types = []record.Type{record.TypeA, record.TypeAAAA}
@@ -127,7 +127,7 @@ func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 
 // compare adds the change of one RRset to m, and returns its new state.
 func (l *zoneLeases) compare(m *rrsetChanges, key []byte, old, current record.Set) permanence {
-	was, is := l.permanenceOf(key, old, l.claimsBefore), l.permanenceOf(key, current, l.valueNow)
+	was, is := l.permanenceOf(key, old, l.ownershipBefore), l.permanenceOf(key, current, l.valueNow)
 	m.anyRemoved = m.anyRemoved || was != rrsetAbsent && is == rrsetAbsent
 	if was == is || !countsAsRemoval(l.z, key) {
 		return is

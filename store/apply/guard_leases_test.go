@@ -36,7 +36,7 @@ func TestLeasedReplacementCountsAsRemoval(t *testing.T) {
 			text += fmt.Sprintf("h%d A 192.0.2.1\n", i)
 		}
 		s.LoadText(text)
-		s.Must(guard(claimedApex, 30))
+		s.Must(guard(ownedApex, 30))
 		accepted := 0
 		for i := range 8 {
 			refused := false
@@ -46,7 +46,7 @@ func TestLeasedReplacementCountsAsRemoval(t *testing.T) {
 				if isLeased {
 					w = record.Writer{Lease: 100, Start: 1000}
 				}
-				res := applyAs(s, w, claimOps(t, fmt.Sprintf(step, fmt.Sprint("h", i))))
+				res := applyAs(s, w, ownerOps(t, fmt.Sprintf(step, fmt.Sprint("h", i))))
 				refused = refused || res.Cause == record.CauseGuard
 			}
 			if !refused {
@@ -63,8 +63,8 @@ func TestLoadThatLeavesLeasedRecordsCountsAsRemoval(t *testing.T) {
 	s := storetest.Open(t)
 	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 7}}})
 	s.Must(loadOps(t, 1, "a 60 A 192.0.2.1", "b 60 A 192.0.2.1")...)
-	s.Must(guard(claimedApex, 30))
-	applyAs(s, record.Writer{Lease: 100, Start: 1000}, claimOps(t, "add a 60 A 192.0.2.2; add b 60 A 192.0.2.2"))
+	s.Must(guard(ownedApex, 30))
+	applyAs(s, record.Writer{Lease: 100, Start: 1000}, ownerOps(t, "add a 60 A 192.0.2.2; add b 60 A 192.0.2.2"))
 	if res := applyAs(s, record.Writer{}, loadOps(t, 2, "a 60 A 192.0.2.2", "b 60 A 192.0.2.2")); res.Cause != record.CauseGuard {
 		t.Errorf("got %v %s", res.Status, res.Reason)
 	}

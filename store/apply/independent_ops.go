@@ -118,7 +118,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	return nil
 }
 
-// changesRRsets reports whether the writes changed any RRset or its claims.
+// changesRRsets reports whether the writes changed any RRset or its ownerships.
 func (b *batchState) changesRRsets(undos []undo) bool {
 	for i := range undos {
 		u := &undos[i]

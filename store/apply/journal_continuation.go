@@ -60,7 +60,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 // compareAttributes adds the difference between some attributes and those of z to b.diff. It
 // returns false if the diff then exceeds the journal.
 func (b *batchState) compareAttributes(previous journal.AttributeSource, z *zoneState) bool {
-	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
+	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.attributesID(z)}
 	return previous.ID|current.ID == 0 || b.diff.CompareAttributes(previous, current, int(b.journalBounds(z.apexKey).Bytes), b.ch.restoring)
 }
 

@@ -45,15 +45,15 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 		k.room = maxKeptWithNSEC
 	}
 	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) { // the zone and those below it
-		k.keep(claimedSet{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
+		k.keep(rrsetRef{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
 	}
 	if !k.classifier.Reverse {
 		return nil
 	}
-	for _, s := range b.claimedPTRs(z, z.apexKey) {
-		claims := b.readClaims(s)
-		k.keep(s, claims)
-		if err := k.takeOver(s, claims); err != nil {
+	for _, s := range b.ownedPTRs(z, z.apexKey) {
+		ownerships := b.readOwnership(s)
+		k.keep(s, ownerships)
+		if err := k.takeOver(s, ownerships); err != nil {
 			return err
 		}
 	}
@@ -70,7 +70,7 @@ type generatedKeeper struct {
 }
 
 // keep copies the generated records of an RRset if they survive the load.
-func (k *generatedKeeper) keep(s claimedSet, claims record.Claims) {
+func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	previous := names.SetIn(k.root, k.z.previousContent, s.name, s.t)
 	if previous == nil || k.room == 0 {
 		return
@@ -80,7 +80,7 @@ func (k *generatedKeeper) keep(s claimedSet, claims record.Claims) {
 	data, ttl := recordsOf(previous)
 	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
 	data = slices.DeleteFunc(data, func(d []byte) bool {
-		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, claims.Of(s.t, d)) != record.ClassGenerated
+		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) != record.ClassGenerated
 	})
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return
@@ -92,13 +92,13 @@ func (k *generatedKeeper) keep(s claimedSet, claims record.Claims) {
 }
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.
-func (k *generatedKeeper) takeOver(s claimedSet, claims record.Claims) error {
+func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
 	if len(loaded) == 0 || k.b.ch.restoring { // an undo states the owners
 		return nil
 	}
-	list, changed := slices.Clone(claims), false
-	for i, c := range claims {
+	list, changed := slices.Clone(ownerships), false
+	for i, c := range ownerships {
 		if record.HasRData(s.t, loaded, c.RData) && k.classifier.ClassOf(s.ownerName(), s.t, c) == record.ClassGenerated {
 			list[i].Owner, changed = k.b.ch.writer.ID, true
 		}
@@ -106,15 +106,15 @@ func (k *generatedKeeper) takeOver(s claimedSet, claims record.Claims) error {
 	if !changed {
 		return nil
 	}
-	return k.b.writeClaims(s, claims, list)
+	return k.b.writeOwnership(s, ownerships, list)
 }
 
-// claimedPTRs returns the PTR RRsets with claims at and below a name.
-func (b *batchState) claimedPTRs(z *zoneState, name []byte) (sets []claimedSet) {
-	prefix := append(layout.AppendID(nil, layout.Claim, b.notesID(z)), name...)
+// ownedPTRs returns the PTR RRsets with owners or leases at and below a name.
+func (b *batchState) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
+	prefix := append(layout.AppendID(nil, layout.Claim, b.attributesID(z)), name...)
 	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 		if _, name, t, _ := layout.SplitSet(key); t == record.TypePTR {
-			sets = append(sets, claimedSet{z, bytes.Clone(name), t})
+			sets = append(sets, rrsetRef{z, bytes.Clone(name), t})
 		}
 	}
 	return sets
@@ -127,7 +127,7 @@ func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
 	if b.level < record.Level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
 		return
 	}
-	if b.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !b.mayHaveClaims(op) {
+	if b.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !b.mayHaveOwnership(op) {
 		return
 	}
 	s, err := b.resolveSet(op)
@@ -138,17 +138,17 @@ func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
 	if !classifier.Reverse {
 		return
 	}
-	sets := []claimedSet{{s.z, s.name, record.TypePTR}}
+	sets := []rrsetRef{{s.z, s.name, record.TypePTR}}
 	switch {
 	case op.Type == record.TypeDNAME:
-		sets = slices.DeleteFunc(b.claimedPTRs(s.z, s.name), func(below claimedSet) bool { return len(below.name) == len(s.name) })
+		sets = slices.DeleteFunc(b.ownedPTRs(s.z, s.name), func(below rrsetRef) bool { return len(below.name) == len(s.name) })
 	case op.Type == record.TypeCNAME && b.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
 		return // the op has no effect next to other types, or replaces a CNAME
 	}
 	for _, s := range sets {
 		name := s.ownerName()
 		var replaced [][]byte
-		for _, c := range b.readClaims(s) {
+		for _, c := range b.readOwnership(s) {
 			isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
 			if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
 				replaced = append(replaced, c.RData)

@@ -26,29 +26,29 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 		{"an equal loaded PTR", 7, false, loadOps(t, 2, "1.n 60 PTR A.test."), []string{"1.n PTR a.test. git", second}},
 		{"a loaded CNAME", 7, false, loadOps(t, 2, "1.n 60 CNAME c.test."), []string{"1.n CNAME c.test. git", second}},
 		{"a loaded DNAME", 7, false, loadOps(t, 2, "n 60 DNAME c.test."), []string{"n DNAME c.test. git"}},
-		{"an added PTR", 7, false, claimOps(t, "add 1.n 60 PTR c.test."), []string{"1.n PTR c.test. git", second}},
-		{"an added PTR below level 7", 6, false, claimOps(t, "add 1.n 60 PTR c.test."), []string{first, "1.n PTR c.test. git", second}},
-		{"an equal added PTR", 7, false, claimOps(t, "add 1.n 60 PTR a.test."), []string{"1.n PTR a.test. git", second}},
-		{"an added CNAME", 7, false, claimOps(t, "add 1.n 60 CNAME c.test."), []string{"1.n CNAME c.test. git", second}},
-		{"an added DNAME", 7, false, claimOps(t, "add n 60 DNAME c.test."), []string{"n DNAME c.test. git"}},
-		{"an added TXT", 7, false, claimOps(t, "add 1.n 60 TXT x"), []string{first, `1.n TXT "x" git`, second}},
+		{"an added PTR", 7, false, ownerOps(t, "add 1.n 60 PTR c.test."), []string{"1.n PTR c.test. git", second}},
+		{"an added PTR below level 7", 6, false, ownerOps(t, "add 1.n 60 PTR c.test."), []string{first, "1.n PTR c.test. git", second}},
+		{"an equal added PTR", 7, false, ownerOps(t, "add 1.n 60 PTR a.test."), []string{"1.n PTR a.test. git", second}},
+		{"an added CNAME", 7, false, ownerOps(t, "add 1.n 60 CNAME c.test."), []string{"1.n CNAME c.test. git", second}},
+		{"an added DNAME", 7, false, ownerOps(t, "add n 60 DNAME c.test."), []string{"n DNAME c.test. git"}},
+		{"an added TXT", 7, false, ownerOps(t, "add 1.n 60 TXT x"), []string{first, `1.n TXT "x" git`, second}},
 	} {
 		s := storetest.Open(t)
 		s.Must(loadOps(t, 1)...)
 		if !tt.off {
 			s.Must(record.Op{
 				Kind:  record.OpZoneSetting,
-				Owner: name(claimedApex),
+				Owner: name(ownedApex),
 				Type:  record.ZoneReverse,
 				Data:  [][]byte{[]byte("auto")},
 			})
 		}
-		applyAs(s, record.Writer{ID: record.OwnerReverse}, claimOps(t, "add 1.n 60 PTR a.test.; add 2.n 60 PTR b.test."))
+		applyAs(s, record.Writer{ID: record.OwnerReverse}, ownerOps(t, "add 1.n 60 PTR a.test.; add 2.n 60 PTR b.test."))
 		change := record.Change{Ops: tt.ops, Level: tt.level}
 		change.SetWriter(record.Writer{ID: "git"})
 		res := s.Apply(change)[0]
 		var got []string
-		for key, r := range claimedRecords(t, s) {
+		for key, r := range ownedRecords(t, s) {
 			if !strings.Contains(key, " NS ") {
 				got = append(got, fmt.Sprint(key, " ", r.owner))
 			}

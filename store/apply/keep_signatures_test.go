@@ -22,16 +22,16 @@ func TestAddingRemovedRecordsAgainKeepsTheSerialOfASignedZone(t *testing.T) {
 	} {
 		s := storetest.Open(t)
 		s.LoadText(exampleZone)
-		s.Must(zoneSet(claimedApex, record.ZoneDNSSEC, "{}"))
-		s.Must(claimOps(t, "add h 60 A 192.0.2.1")...)
-		before := serialOfClaimed(s)
-		res := s.Apply(record.Change{Level: tt.level, Ops: claimOps(t, tt.steps)})[0]
-		if changed := serialOfClaimed(s) != before; changed != tt.changes || res.Status == record.Refused {
+		s.Must(zoneSet(ownedApex, record.ZoneDNSSEC, "{}"))
+		s.Must(ownerOps(t, "add h 60 A 192.0.2.1")...)
+		before := serialOfOwned(s)
+		res := s.Apply(record.Change{Level: tt.level, Ops: ownerOps(t, tt.steps)})[0]
+		if changed := serialOfOwned(s) != before; changed != tt.changes || res.Status == record.Refused {
 			t.Errorf("level %d, %s: %v %s, serial changed: %v", tt.level, tt.steps, res.Status, res.Reason, changed)
 		}
 		v := s.View()
-		z, _ := v.FindZone(name(claimedApex))
-		if v.Get(z.ID, name("h."+claimedApex).Key(), record.TypeA).SigCount() == 0 {
+		z, _ := v.FindZone(name(ownedApex))
+		if v.Get(z.ID, name("h."+ownedApex).Key(), record.TypeA).SigCount() == 0 {
 			t.Errorf("level %d, %s: the RRset has no signature", tt.level, tt.steps)
 		}
 		v.Close()

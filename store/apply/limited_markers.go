@@ -38,7 +38,7 @@ func (b *batchState) linkMarkers(plan *limitedPlan) {
 			continue
 		}
 		// The record was in an earlier request, since external-dns splits large ones.
-		marked := b.inspectName(claimedSet{z: s.z, name: name.Key()})
+		marked := b.inspectName(rrsetRef{z: s.z, name: name.Key()})
 		if other := marked.find(func(f foreignSet) bool { return !f.isZoneData }); other != nil && !marked.hasOwn {
 			marked.conflict = b.newConflict(record.ConflictTaken, &limitedOp{Op: p.Op, name: marked}, other)
 			p.name.partner = marked

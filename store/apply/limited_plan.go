@@ -156,9 +156,9 @@ func (b *batchState) newConflict(kind record.ConflictKind, p *limitedOp, other *
 }
 
 // inspectName returns the state of the name of s.
-func (b *batchState) inspectName(s claimedSet) *limitedName {
+func (b *batchState) inspectName(s rrsetRef) *limitedName {
 	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(b.foreignSets(s, false))}
-	for _, set := range b.claimedSetsAt(s) {
+	for _, set := range b.ownedSetsAt(s) {
 		n.hasOwn = n.hasOwn || len(b.ownRecords(set)) > 0
 		n.isHeld = n.isHeld || b.holdsRRset(set)
 	}
@@ -166,17 +166,17 @@ func (b *batchState) inspectName(s claimedSet) *limitedName {
 }
 
 // holdsRRset reports whether the writer has a record in an RRset that gives it a right to the name.
-func (b *batchState) holdsRRset(s claimedSet) bool {
-	return slices.ContainsFunc(b.readClaims(s), func(c record.Claim) bool { return c.Owner == b.ch.writer.ID && !c.Shared })
+func (b *batchState) holdsRRset(s rrsetRef) bool {
+	return slices.ContainsFunc(b.readOwnership(s), func(c record.Claim) bool { return c.Owner == b.ch.writer.ID && !c.Shared })
 }
 
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
-func (b *batchState) foreignSets(at claimedSet, below bool) iter.Seq[foreignSet] {
+func (b *batchState) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 	return func(yield func(foreignSet) bool) {
 		for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
 			id := at.z.id
 			if space == layout.Note {
-				id = b.notesID(at.z)
+				id = b.attributesID(at.z)
 			}
 			prefix := append(layout.AppendID(nil, space, id), at.name...)
 			start := append(slices.Clone(prefix), 1) // a 0 separates the name from its types
@@ -186,7 +186,7 @@ func (b *batchState) foreignSets(at claimedSet, below bool) iter.Seq[foreignSet]
 			}
 			for key := range (scan.Reader{Root: b.tree.Root}).From(start, prefix) {
 				_, name, t, _ := layout.SplitSet(key)
-				s := claimedSet{at.z, name, t}
+				s := rrsetRef{at.z, name, t}
 				served, disabled := b.othersIn(s)
 				isZoneData := at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
 				if len(served)+len(disabled) > 0 && !yield(foreignSet{s.ownerName(), t, len(served) > 0, isZoneData}) {
@@ -198,7 +198,7 @@ func (b *batchState) foreignSets(at claimedSet, below bool) iter.Seq[foreignSet]
 }
 
 // obstacleTo returns an RRset whose records of others conflict with an op, or nil.
-func (b *batchState) obstacleTo(s claimedSet, p *limitedOp) *foreignSet {
+func (b *batchState) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	n := p.name
 	same := n.find(func(f foreignSet) bool { return f.t == s.t })
 	served, disabled := b.othersIn(s)
@@ -224,7 +224,7 @@ func (b *batchState) obstacleTo(s claimedSet, p *limitedOp) *foreignSet {
 
 // obstacleToAdding is obstacleTo for an op that adds records or comments. same is its RRset if that
 // has records of others. It sets p.joins.
-func (b *batchState) obstacleToAdding(s claimedSet, p *limitedOp, same *foreignSet) *foreignSet {
+func (b *batchState) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreignSet) *foreignSet {
 	n := p.name
 	isIgnored := s.t == record.TypeCNAME && p.Flags&record.OpUpdate != 0 // at the apex; otherwise it is refused
 	if f := n.find(func(f foreignSet) bool { return f.isServed && (!f.isZoneData || isIgnored) && excludes(s.t, f.t) }); f != nil {
@@ -281,6 +281,6 @@ func hasUserComments(op *record.Op) bool {
 	if op.Kind != record.OpNote || len(op.Data[0]) == 0 {
 		return false
 	}
-	comments, _ := record.DecodeComments(op.Data[0]) // setNote reports an error
+	comments, _ := record.DecodeComments(op.Data[0]) // setCommentsAndDisabled reports an error
 	return len((&record.Note{Comments: comments}).UserComments()) > 0
 }

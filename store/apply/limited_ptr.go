@@ -29,9 +29,9 @@ func (b *batchState) replacePTRs(ops []record.Op, grants []record.Grant) (replac
 			continue
 		}
 		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})
-		old := b.readClaims(s)
+		old := b.readOwnership(s)
 		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != b.ch.writer.ID })
-		if err := b.writeClaims(s, old, own); err != nil {
+		if err := b.writeOwnership(s, old, own); err != nil {
 			return nil, err
 		}
 		if err := b.applyOp(op); err != nil {
@@ -42,6 +42,6 @@ func (b *batchState) replacePTRs(ops []record.Op, grants []record.Grant) (replac
 }
 
 // hasReplacedPTRs reports whether replacePTRs has removed an RRset. plan may be nil.
-func (plan *limitedPlan) hasReplacedPTRs(s claimedSet) bool {
+func (plan *limitedPlan) hasReplacedPTRs(s rrsetRef) bool {
 	return plan != nil && s.t == record.TypePTR && slices.Contains(plan.replacedPTRs, zonedName{s.z.id, s.ownerName()})
 }

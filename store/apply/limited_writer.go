@@ -78,22 +78,22 @@ func (b *batchState) applyNarrowed(p *limitedOp) error {
 	if s, err = b.resolveSet(p.Op); err != nil {
 		return err
 	}
-	old := b.readClaims(s)
+	old := b.readOwnership(s)
 	list := slices.Clone(old)
 	for _, d := range record.WithoutRDataFold(s.t, addedData(p.Op), known) {
 		if at, found := list.Search(s.t, d); found {
 			list[at].Shared = true
 		}
 	}
-	return b.writeClaims(s, old, list)
+	return b.writeOwnership(s, old, list)
 }
 
 // narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
 // those of its RRset.
-func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops []record.Op) {
+func (b *batchState) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []record.Op) {
 	op, isFree := *p.Op, len(p.name.foreign) == 0
 	if op.Kind == record.OpRemoveName && !isFree {
-		for _, set := range b.claimedSetsAt(s) {
+		for _, set := range b.ownedSetsAt(s) {
 			if data := b.ownRecords(set); len(data) > 0 && !b.isGenerated(set) {
 				op.Kind, op.Flags, op.Zone, op.Type, op.Data = record.OpRemove, op.Flags&^record.OpNoted, s.z.apex, set.t, data
 				ops = append(ops, op)
@@ -114,7 +114,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 			return nil
 		}
 		if len(disabled) > 0 {
-			op.TTL = b.readNote(b.notesID(s.z), s.name, s.t).TTL
+			op.TTL = b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).TTL
 		}
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
@@ -147,10 +147,10 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 }
 
 // keepSharedTTL makes an op keep the TTL of an RRset with records of others, and warns if it has another.
-func (b *batchState) keepSharedTTL(s claimedSet, op *record.Op) {
+func (b *batchState) keepSharedTTL(s rrsetRef, op *record.Op) {
 	served, ttl := b.recordsIn(s.z.id, s)
 	if len(served) == 0 {
-		ttl = b.readNote(b.notesID(s.z), s.name, s.t).TTL
+		ttl = b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).TTL
 	}
 	if op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && len(addedData(op)) > 0 {
 		b.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
@@ -160,7 +160,7 @@ func (b *batchState) keepSharedTTL(s claimedSet, op *record.Op) {
 
 // servesOwn reports whether an RRset has the records own, or is generated from a POOL or an ALIAS of
 // the writer.
-func (b *batchState) servesOwn(s claimedSet, own [][]byte) bool {
+func (b *batchState) servesOwn(s rrsetRef, own [][]byte) bool {
 	if b.isGenerated(s) {
 		s.t, _ = b.sourceAt(s.z, s.name)
 		own = b.ownRecords(s)
@@ -171,19 +171,19 @@ func (b *batchState) servesOwn(s claimedSet, own [][]byte) bool {
 // disabledRemovals returns the ops that extend a removal by DNS UPDATE to the writer's disabled
 // records, which it cannot address otherwise. Enabled later, an address whose DHCID is gone would
 // lock a DHCP server out of the name.
-func (b *batchState) disabledRemovals(at claimedSet, op *record.Op) (ops []record.Op) {
+func (b *batchState) disabledRemovals(at rrsetRef, op *record.Op) (ops []record.Op) {
 	isRemoval := op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset || op.Kind == record.OpRemoveName
 	if !isRemoval || op.Flags&record.OpUpdate == 0 {
 		return nil
 	}
-	sets := []claimedSet{at}
+	sets := []rrsetRef{at}
 	if op.Kind == record.OpRemoveName {
-		sets = b.claimedSetsAt(at)
+		sets = b.ownedSetsAt(at)
 	}
 	for _, s := range sets {
-		claims := b.readClaims(s)
+		ownerships := b.readOwnership(s)
 		data := slices.DeleteFunc(b.disabledRecords(s), func(d []byte) bool {
-			return claims.Of(s.t, d).Owner != b.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
+			return ownerships.Of(s.t, d).Owner != b.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
 		})
 		if len(data) > 0 {
 			ops = append(ops,
@@ -203,20 +203,20 @@ func (b *batchState) renewName(p *limitedOp) error {
 	w := &b.ch.writer
 	start := b.leaseStart()
 	mayLeasePermanent := b.guardOf(at.z.apexKey) == nil // see checkNewLeases
-	for _, s := range b.claimedSetsAt(at) {
+	for _, s := range b.ownedSetsAt(at) {
 		limit := p.grant.MaxLease(s.t)
 		if limit == 0 {
 			continue
 		}
 		end := start + int64(record.ShorterLease(w.LeaseOf(s.t), limit))
-		old := b.readClaims(s)
+		old := b.readOwnership(s)
 		list := slices.Clone(old)
 		for i := range list {
 			if c := &list[i]; c.Owner == w.ID && (c.Expires != 0 || mayLeasePermanent) {
 				c.Expires, b.ch.limited.renewed = min(max(c.Expires, end), start+int64(limit)), true
 			}
 		}
-		if err := b.writeClaims(s, old, list); err != nil {
+		if err := b.writeOwnership(s, old, list); err != nil {
 			return err
 		}
 	}
@@ -244,24 +244,24 @@ func addedData(op *record.Op) [][]byte {
 
 // ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
 // change, they include those that it has removed.
-func (b *batchState) ownRecords(s claimedSet) [][]byte {
-	return b.readClaims(s).OwnedBy(b.ch.writer.ID)
+func (b *batchState) ownRecords(s rrsetRef) [][]byte {
+	return b.readOwnership(s).OwnedBy(b.ch.writer.ID)
 }
 
 // othersIn returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) othersIn(s claimedSet) (served, disabled [][]byte) {
-	claims := b.readClaims(s)
-	isAvailable := func(d []byte) bool { return claims.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
-	disabled = slices.DeleteFunc(b.readNote(b.notesID(s.z), s.name, s.t).Disabled, isAvailable)
+func (b *batchState) othersIn(s rrsetRef) (served, disabled [][]byte) {
+	ownerships := b.readOwnership(s)
+	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
+	disabled = slices.DeleteFunc(b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled, isAvailable)
 	if !b.isGenerated(s) { // otherwise their POOL or ALIAS decides
 		served, _ = b.recordsIn(s.z.id, s)
 	}
 	return slices.DeleteFunc(served, isAvailable), disabled
 }
 
-// claimedSetsAt returns the RRsets with claims at the name of s.
-func (b *batchState) claimedSetsAt(s claimedSet) (sets []claimedSet) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, b.notesID(s.z)), s.name...), 0)
+// ownedSetsAt returns the RRsets with owners or leases at the name of s.
+func (b *batchState) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, b.attributesID(s.z)), s.name...), 0)
 	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
 		sets = append(sets, s)

@@ -29,17 +29,17 @@ func openSharedZone(t *testing.T) *storetest.Store {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
 	w := record.Writer{ID: limitedID, Start: 1000}
-	applyGranted(s, w, record.Grant{}, claimOps(t, "add h 60 A 192.0.2.1; add h 60 DHCID AAIB"))
-	applyAs(s, record.Writer{}, claimOps(t, `add h 60 TXT admin; add j 60 TXT admin; add c 60 CNAME x.test.; add p 60 POOL 192.0.2.7; `+
+	applyGranted(s, w, record.Grant{}, ownerOps(t, "add h 60 A 192.0.2.1; add h 60 DHCID AAIB"))
+	applyAs(s, record.Writer{}, ownerOps(t, `add h 60 TXT admin; add j 60 TXT admin; add c 60 CNAME x.test.; add p 60 POOL 192.0.2.7; `+
 		`add a-left 60 TXT heritage=external-dns`))
-	applyGranted(s, w, record.Grant{Shared: true}, claimOps(t, "add j 60 TXT own"))
+	applyGranted(s, w, record.Grant{Shared: true}, ownerOps(t, "add j 60 TXT own"))
 	return s
 }
 
 func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
-	type records = map[string]claimedRecord
-	own := claimedRecord{60, limitedID, 0}
-	leased := claimedRecord{60, limitedID, 2100}
+	type records = map[string]ownedRecord
+	own := ownedRecord{60, limitedID, 0}
+	leased := ownedRecord{60, limitedID, 2100}
 	none, shared := record.Grant{}, record.Grant{Shared: true}
 	expires := record.Grant{Leases: []record.LeaseLimit{{Seconds: 100}}}
 	const address, dhcid, free, marker = "h A 192.0.2.1", "h DHCID aaib", "; add n 60 A 192.0.2.9", " 60 TXT heritage=external-dns"
@@ -97,14 +97,14 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := openSharedZone(t)
-			want := claimedRecords(t, s)
+			want := ownedRecords(t, s)
 			maps.Copy(want, tt.want)
-			maps.DeleteFunc(want, func(_ string, r claimedRecord) bool { return r == claimedRecord{} })
-			res := applyGranted(s, record.Writer{ID: limitedID, Start: 2000}, tt.grant, claimOps(t, tt.steps))
+			maps.DeleteFunc(want, func(_ string, r ownedRecord) bool { return r == ownedRecord{} })
+			res := applyGranted(s, record.Writer{ID: limitedID, Start: 2000}, tt.grant, ownerOps(t, tt.steps))
 			if res.HasConflict() != tt.conflict || (res.Status == record.Refused) != (tt.want == nil) {
 				t.Errorf("got %v, cause %d: %s", res.Status, res.Cause, res.Reason)
 			}
-			if got := claimedRecords(t, s); !maps.Equal(got, want) {
+			if got := ownedRecords(t, s); !maps.Equal(got, want) {
 				t.Errorf("got  %v\nwant %v", got, want)
 			}
 		})
@@ -114,11 +114,11 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
 	s := openSharedZone(t)
 	w := record.Writer{ID: limitedID}
-	applyGranted(s, w, record.Grant{}, claimOps(t, "add own 60 CNAME x.test."))
+	applyGranted(s, w, record.Grant{}, ownerOps(t, "add own 60 CNAME x.test."))
 	s.Apply(record.Change{Ops: clientViews("office")})
 	inView := record.InView{View: "office", Type: record.TypeA, TTL: 60, RData: []byte{192, 0, 2, 1}}
 	for name, wantConflict := range map[string]bool{"own": false, "taken": true} {
-		ops := claimOps(t, "replace "+name+" 60 CNAME y.test.")
+		ops := ownerOps(t, "replace "+name+" 60 CNAME y.test.")
 		view := record.Op{Kind: record.OpAdd, Owner: ops[0].Owner, Type: record.TypeView, TTL: 60, Data: [][]byte{inView.RDataOf()}}
 		if res := s.Apply(record.Change{Ops: []record.Op{view}, Level: record.GrantLevel})[0]; res.Status != record.OK {
 			t.Fatalf("adding the record of the view: %+v", res)
@@ -132,10 +132,10 @@ func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
 func TestLimitedWritersCannotRemoveTheAddressesOfTheirPool(t *testing.T) {
 	s := openSharedZone(t)
 	w := record.Writer{ID: limitedID}
-	applyGranted(s, w, record.Grant{}, claimOps(t, "add own 60 POOL 192.0.2.8"))
+	applyGranted(s, w, record.Grant{}, ownerOps(t, "add own 60 POOL 192.0.2.8"))
 	for _, others := range []string{"add other 60 TXT admin", "add own 60 TXT admin"} {
-		applyAs(s, record.Writer{}, claimOps(t, others))
-		if res := applyGranted(s, w, record.Grant{}, claimOps(t, "clear own A")); res.Status != record.Refused {
+		applyAs(s, record.Writer{}, ownerOps(t, others))
+		if res := applyGranted(s, w, record.Grant{}, ownerOps(t, "clear own A")); res.Status != record.Refused {
 			t.Errorf("after %q: %+v, want a refusal", others, res)
 		}
 	}
@@ -143,17 +143,17 @@ func TestLimitedWritersCannotRemoveTheAddressesOfTheirPool(t *testing.T) {
 
 func TestLimitedWritersKeepTheTTLOfDisabledRecords(t *testing.T) {
 	s := openSharedZone(t)
-	add := claimOps(t, "add off 999 A 192.0.2.2")
-	note, err := record.NoteOp("", add[0].Owner, record.TypeA, 30, nil, [][]byte{{192, 0, 2, 1}})
+	add := ownerOps(t, "add off 999 A 192.0.2.2")
+	commentOp, err := record.NoteOp("", add[0].Owner, record.TypeA, 30, nil, [][]byte{{192, 0, 2, 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Must(note)
+	s.Must(commentOp)
 	applyGranted(s, record.Writer{ID: limitedID}, record.Grant{Shared: true}, add)
 	v := s.View()
 	defer v.Close()
-	z, _ := v.ZoneOf(note.Owner)
-	if set := v.Get(z.ID, note.Owner.Key(), record.TypeA); set == nil || set.TTL() != 30 {
+	z, _ := v.ZoneOf(commentOp.Owner)
+	if set := v.Get(z.ID, commentOp.Owner.Key(), record.TypeA); set == nil || set.TTL() != 30 {
 		t.Errorf("the RRset is %v, want the TTL 30", set)
 	}
 }
@@ -165,21 +165,21 @@ func TestRulesLimitRequestedLeases(t *testing.T) {
 		requested      uint32
 		address, dhcid int64
 	}{{500, 2100, 2100}, {30, 2030, 2100}} {
-		applyGranted(s, record.Writer{ID: limitedID, Start: 2000, Lease: tt.requested}, grant, claimOps(t, "add h 60 A 192.0.2.1"))
-		if got := claimedRecords(t, s); got["h A 192.0.2.1"].expires != tt.address || got["h DHCID aaib"].expires != tt.dhcid {
+		applyGranted(s, record.Writer{ID: limitedID, Start: 2000, Lease: tt.requested}, grant, ownerOps(t, "add h 60 A 192.0.2.1"))
+		if got := ownedRecords(t, s); got["h A 192.0.2.1"].expires != tt.address || got["h DHCID aaib"].expires != tt.dhcid {
 			t.Errorf("a lease of %d seconds: %v", tt.requested, got)
 		}
 	}
 }
 
-func TestLimitedWritersLeaveNotesOfOthers(t *testing.T) {
-	apex, host, standby := name(claimedApex), name("h."+claimedApex), []byte{192, 0, 2, 50}
-	note := func(comments ...record.Comment) record.Op {
+func TestLimitedWritersLeaveCommentsOfOthers(t *testing.T) {
+	apex, host, standby := name(ownedApex), name("h."+ownedApex), []byte{192, 0, 2, 50}
+	commentOp := func(comments ...record.Comment) record.Op {
 		op, _ := record.NoteOp(apex, host, record.TypeA, 90, append([]record.Comment{}, comments...), nil)
 		return op
 	}
-	noted := func(steps string) record.Op {
-		op := claimOps(t, steps)[0]
+	withDisabled := func(steps string) record.Op {
+		op := ownerOps(t, steps)[0]
 		op.Flags = record.OpNoted
 		return op
 	}
@@ -187,15 +187,15 @@ func TestLimitedWritersLeaveNotesOfOthers(t *testing.T) {
 		op       record.Op
 		conflict bool
 	}{
-		{noted("replace h 60 A 192.0.2.2"), false},
-		{noted("clear h A"), false},
-		{noted("remove h 60 A 192.0.2.50"), false},
-		{noted("add h 60 A 192.0.2.50"), true},
-		{note(), false},
-		{note(record.Comment{Text: "own"}), true},
+		{withDisabled("replace h 60 A 192.0.2.2"), false},
+		{withDisabled("clear h A"), false},
+		{withDisabled("remove h 60 A 192.0.2.50"), false},
+		{withDisabled("add h 60 A 192.0.2.50"), true},
+		{commentOp(), false},
+		{commentOp(record.Comment{Text: "own"}), true},
 	} {
 		s := openSharedZone(t)
-		disable := note(record.Comment{Text: "standby"})
+		disable := commentOp(record.Comment{Text: "standby"})
 		disable.Data = append(disable.Data, standby)
 		s.Must(disable)
 		res := applyGranted(s, record.Writer{ID: limitedID}, record.Grant{}, []record.Op{tt.op})
@@ -209,7 +209,7 @@ func TestLimitedWritersLeaveNotesOfOthers(t *testing.T) {
 }
 
 func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
-	apex, host, own, standby := name(claimedApex), name("h."+claimedApex), []byte{192, 0, 2, 1}, []byte{192, 0, 2, 50}
+	apex, host, own, standby := name(ownedApex), name("h."+ownedApex), []byte{192, 0, 2, 1}, []byte{192, 0, 2, 50}
 	for _, tt := range []struct {
 		steps    string
 		disabled [][]byte
@@ -225,8 +225,8 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 	} {
 		s := openSharedZone(t)
 		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
-		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(claimOps(t, "clear h A"), disable, record.Overrule())})
-		ops := claimOps(t, tt.steps)
+		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+		ops := ownerOps(t, tt.steps)
 		for i := range ops {
 			ops[i].Flags = record.OpUpdate
 		}
@@ -236,14 +236,14 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 			t.Errorf("%s: %v %s, disabled: %v", tt.steps, res.Status, res.Reason, got)
 		}
 		v.Close()
-		if strings.Contains(tt.steps, "add") && claimedRecords(t, s)["h A 192.0.2.1"].owner != limitedID {
+		if strings.Contains(tt.steps, "add") && ownedRecords(t, s)["h A 192.0.2.1"].owner != limitedID {
 			t.Errorf("%s: the address is not served with its owner", tt.steps)
 		}
 	}
 }
 
 func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
-	apex, host := name(claimedApex), name("h."+claimedApex)
+	apex, host := name(ownedApex), name("h."+ownedApex)
 	for _, tt := range []struct {
 		steps    string
 		flags    uint8
@@ -258,9 +258,9 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 	} {
 		s := openSharedZone(t)
 		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
-		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(claimOps(t, "clear h A"), disable, record.Overrule())})
-		s.Must(claimOps(t, "add h 60 POOL 192.0.2.7")...)
-		ops := claimOps(t, tt.steps)
+		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+		s.Must(ownerOps(t, "add h 60 POOL 192.0.2.7")...)
+		ops := ownerOps(t, tt.steps)
 		ops[0].Flags = tt.flags
 		res := applyGranted(s, record.Writer{ID: limitedID}, record.Grant{}, ops)
 		v := s.View()
@@ -279,37 +279,37 @@ func TestConflictsAreListedUntilTheyAreResolved(t *testing.T) {
 		defer v.Close()
 		var got []string
 		for c := range v.Conflicts(time.Unix(0, 0).Add(now)) {
-			got = append(got, strings.TrimSuffix(c.Name.String(), "."+claimedApex))
+			got = append(got, strings.TrimSuffix(c.Name.String(), "."+ownedApex))
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("after %s: got %q, want %q", after, got, want)
 		}
 	}
 	w := record.Writer{ID: limitedID}
-	applyGranted(s, w, record.Grant{}, claimOps(t, "add www 60 TXT x; add c 60 A 192.0.2.9; add p 60 TXT x"))
+	applyGranted(s, w, record.Grant{}, ownerOps(t, "add www 60 TXT x; add c 60 A 192.0.2.9; add p 60 TXT x"))
 	check("a refusal", 0, "c p www")
 	check("a day", record.ConflictRetention+time.Hour, "")
-	s.Must(claimOps(t, "clear c")...)
+	s.Must(ownerOps(t, "clear c")...)
 	check("removing the records of others", 0, "p www")
-	applyAs(s, record.Writer{ID: limitedID, Reassign: true}, claimOps(t, "add p 60 POOL 192.0.2.7"))
+	applyAs(s, record.Writer{ID: limitedID, Reassign: true}, ownerOps(t, "add p 60 POOL 192.0.2.7"))
 	check("giving them to the writer", 0, "www")
-	applyGranted(s, w, record.Grant{Shared: true}, claimOps(t, "add www 60 TXT x"))
+	applyGranted(s, w, record.Grant{Shared: true}, ownerOps(t, "add www 60 TXT x"))
 	check("sharing the name", 0, "")
 }
 
 func TestConflictsNameARemedyThatWorks(t *testing.T) {
-	comment, _ := record.NoteOp(name(claimedApex), name("j."+claimedApex), record.TypeTXT, 0, []record.Comment{{Text: "x"}}, nil)
+	comment, _ := record.NoteOp(name(ownedApex), name("j."+ownedApex), record.TypeTXT, 0, []record.Comment{{Text: "x"}}, nil)
 	for _, tt := range []struct {
 		rule   string
 		ops    []record.Op
 		detail record.ConflictDetail
 		advice string
 	}{
-		{"a name can be shared", claimOps(t, "add www 60 TXT x"), record.DetailShareable, "use another name"},
-		{"not by a delegation", claimOps(t, "add www 60 NS ns.test."), record.DetailExclusive, "use another name"},
-		{"not with a CNAME", claimOps(t, "add c 60 TXT x"), record.DetailExclusive, "use another name"},
+		{"a name can be shared", ownerOps(t, "add www 60 TXT x"), record.DetailShareable, "use another name"},
+		{"not by a delegation", ownerOps(t, "add www 60 NS ns.test."), record.DetailExclusive, "use another name"},
+		{"not with a CNAME", ownerOps(t, "add c 60 TXT x"), record.DetailExclusive, "use another name"},
 		{"a comment", []record.Op{comment}, record.DetailComment, "leave out the comments"},
-		{"an equal record", claimOps(t, "replace j 60 TXT admin"), record.DetailRecord, "leave out that record"},
+		{"an equal record", ownerOps(t, "replace j 60 TXT admin"), record.DetailRecord, "leave out that record"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := openSharedZone(t)
@@ -340,17 +340,17 @@ func TestLimitedWritersNeverChangeOthers(t *testing.T) {
 			rrset := host + " " + strings.Fields(data)[0]
 			steps = append(steps, pick("add "+line, "add "+line, "replace "+line, "remove "+line, "clear "+rrset, "clear "+host))
 		}
-		ops, id := claimOps(t, strings.Join(steps, ";")), record.OwnerID(pick("", "key:a", "key:b"))
+		ops, id := ownerOps(t, strings.Join(steps, ";")), record.OwnerID(pick("", "key:a", "key:b"))
 		if id == "" {
 			s.Apply(record.Change{Ops: append(ops, record.Overrule())})
 			continue
 		}
 		grant := record.Grant{Shared: rng.IntN(2) == 0, Leases: []record.LeaseLimit{{Seconds: 100}}[:rng.IntN(2)]}
-		before := claimedRecords(t, s)
+		before := ownedRecords(t, s)
 		res := applyGranted(s, record.Writer{ID: id, Start: int64(1000 + i)}, grant, ops)
-		after := claimedRecords(t, s)
-		isOwn := func(key string, r claimedRecord) bool { return !res.HasConflict() && r.owner == id }
-		for _, state := range []map[string]claimedRecord{before, after} {
+		after := ownedRecords(t, s)
+		isOwn := func(key string, r ownedRecord) bool { return !res.HasConflict() && r.owner == id }
+		for _, state := range []map[string]ownedRecord{before, after} {
 			if pool, ok := state[fmt.Sprint(host, " POOL 192.0.2.3")]; ok && pool.owner == id {
 				delete(state, host+" A 192.0.2.3")
 			}

@@ -58,13 +58,13 @@ func (b *batchState) violate(v Violation, n record.ReasonNumber, args ...any) er
 }
 
 // violateOwner is violate for a record of another owner.
-func (b *batchState) violateOwner(s claimedSet, name record.Name, owner record.OwnerID) error {
+func (b *batchState) violateOwner(s rrsetRef, name record.Name, owner record.OwnerID) error {
 	v := Violation{Kind: record.OverrideOwners, Zone: s.z.apex, Name: s.ownerName(), Type: s.t, Owner: owner}
 	return b.violate(v, record.ReasonOtherOwner, name, s.t, owner)
 }
 
 // violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
-func (b *batchState) violateLeaseGuard(s claimedSet, name record.Name) error {
+func (b *batchState) violateLeaseGuard(s rrsetRef, name record.Name) error {
 	v := guardViolation(s.z, b.guardOf(s.z.apexKey).String(), s.ownerName())
 	v.Type = s.t
 	return b.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)

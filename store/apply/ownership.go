@@ -15,46 +15,46 @@ import (
 )
 
 // Claims are the owners and leases of records (record.Writer). They are stored under the content id
-// of the zone's notes. Ops write the claims of the records that they add. Claims of removed records
-// are checked and dropped at the end of the change, when its net effect is known.
+// of the zone's attributes. Ops write the ownerships of the records that they add. Ownerships of
+// removed records are checked and dropped at the end of the change, when its net effect is known.
 
-// anyClaims reports whether any zone has claims, so that other clusters need no lookups. The result
-// must not depend on the previous changes of the batch, which differs between nodes. Only their
-// absence is therefore cached, until a write or its reversal may add one.
-func (b *batchState) anyClaims() bool {
-	if !b.noClaims {
+// anyOwnership reports whether any zone has owners or leases, so that other clusters need no
+// lookups. The result must not depend on the previous changes of the batch, which differs between
+// nodes. Only their absence is therefore cached, until a write or its reversal may add one.
+func (b *batchState) anyOwnership() bool {
+	if !b.noOwnership {
 		var c tree.Cursor
 		space := [1]byte{layout.Claim}
-		b.noClaims = b.level < record.Level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
+		b.noOwnership = b.level < record.Level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
-	return !b.noClaims
+	return !b.noOwnership
 }
 
-// mayHaveClaims reports whether the zone of an op may have claims. It does not allocate.
-func (b *batchState) mayHaveClaims(op *record.Op) bool {
-	if !b.anyClaims() {
+// mayHaveOwnership reports whether the zone of an op may have owners or leases. It does not allocate.
+func (b *batchState) mayHaveOwnership(op *record.Op) bool {
+	if !b.anyOwnership() {
 		return false
 	}
 	b.name = op.Owner.AppendKey(b.name[:0])
 	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
-	return err == nil && b.notesID(z) != 0
+	return err == nil && b.attributesID(z) != 0
 }
 
-// claimedSet identifies an RRset in a zone.
-type claimedSet struct {
+// rrsetRef identifies an RRset in a zone.
+type rrsetRef struct {
 	z    *zoneState
 	name []byte // key
 	t    record.Type
 }
 
-func (s claimedSet) ownerName() record.Name {
+func (s rrsetRef) ownerName() record.Name {
 	name, _ := record.NameFromKey(s.name)
 	return name
 }
 
-// readClaims returns a copy of the claims of an RRset.
-func (b *batchState) readClaims(s claimedSet) record.Claims {
-	id := b.notesID(s.z)
+// readOwnership returns a copy of the ownerships of an RRset.
+func (b *batchState) readOwnership(s rrsetRef) record.Claims {
+	id := b.attributesID(s.z)
 	if id == 0 {
 		return nil
 	}
@@ -63,13 +63,13 @@ func (b *batchState) readClaims(s claimedSet) record.Claims {
 	return list
 }
 
-// writeClaims replaces the claims old of an RRset, and updates the index of leases.
-func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
+// writeOwnership replaces the ownerships old of an RRset, and updates the index of leases.
+func (b *batchState) writeOwnership(s rrsetRef, old, list record.Claims) error {
 	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
 	if len(old)+len(list) == 0 {
 		return nil
 	}
-	id, err := b.ensureNotesID(s.z)
+	id, err := b.ensureAttributesID(s.z)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
 	if len(list) == 0 {
 		b.ch.changed = b.delete(key) || b.ch.changed
 	} else {
-		b.noClaims, b.format = false, max(b.format, file.FormatClaims) // older releases would report the key as damage
+		b.noOwnership, b.format = false, max(b.format, file.FormatClaims) // older releases would report the key as damage
 		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
 	}
 	was, is := old.FirstExpiry(), list.FirstExpiry()
@@ -92,7 +92,7 @@ func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
 
 // recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
 // its TTL.
-func (b *batchState) recordsIn(id uint32, s claimedSet) (data [][]byte, ttl uint32) {
+func (b *batchState) recordsIn(id uint32, s rrsetRef) (data [][]byte, ttl uint32) {
 	return recordsOf(names.SetIn(b.tree.Root, id, s.name, s.t))
 }
 
@@ -108,14 +108,15 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 }
 
 // resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
-func (b *batchState) resolveSet(op *record.Op) (s claimedSet, err error) {
-	s = claimedSet{name: op.Owner.Key(), t: op.Type}
+func (b *batchState) resolveSet(op *record.Op) (s rrsetRef, err error) {
+	s = rrsetRef{name: op.Owner.Key(), t: op.Type}
 	s.z, err = b.zoneFor(op.Zone, op.Owner, s.name, op.Type)
 	return s, err
 }
 
-// writeWithClaims applies OpAdd or OpReplaceRRset with write, and updates the claims of its records.
-func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error) error {
+// writeWithOwnership applies OpAdd or OpReplaceRRset with write, and updates the ownerships of its
+// records.
+func (b *batchState) writeWithOwnership(op *record.Op, write func(*record.Op) error) error {
 	w := &b.ch.writer
 	if op.Kind == record.OpReplaceRRset {
 		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
@@ -124,7 +125,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if (b.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
 	}
-	if *w == (record.Writer{}) && !b.mayHaveClaims(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
+	if *w == (record.Writer{}) && !b.mayHaveOwnership(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
 		return write(op)
 	}
 	s, err := b.resolveSet(op)
@@ -138,7 +139,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 		}
 		return write(op)
 	}
-	old := b.readClaims(s)
+	old := b.readOwnership(s)
 	if w.ID == "" && lease == 0 && len(old) == 0 {
 		return write(op)
 	}
@@ -162,13 +163,13 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if s, err = b.resolveSet(op); err != nil { // the op may have moved the zone
 		return err
 	}
-	return b.claimRecords(s, op, old)
+	return b.assignOwnership(s, op, old)
 }
 
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
 // apply when a lease ends. Below level 7, it does so in an unconfirmed change, whose undo would not
 // revert it.
-func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
+func (b *batchState) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
 	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
@@ -202,12 +203,12 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
 			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
 				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
-				claims, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.notesID(z), key, t)))
-				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(claims) == 0 {
-					claims, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.notesID(z), key, source)))
-					return len(data) > 0 && claims.FirstExpiry() == 0
+				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, t)))
+				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
+					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, source)))
+					return len(data) > 0 && ownerships.FirstExpiry() == 0
 				}
-				return slices.ContainsFunc(data, func(d []byte) bool { return claims.Of(t, d).Expires == 0 })
+				return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(t, d).Expires == 0 })
 			})
 		}
 		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
@@ -223,14 +224,14 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 // spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
 // letter case of their names.
 func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
-	if b.level < record.Level7 || !b.anyClaims() || tg.transferred || b.overrides(record.OverrideOwners) {
+	if b.level < record.Level7 || !b.anyOwnership() || tg.transferred || b.overrides(record.OverrideOwners) {
 		return tg.data
 	}
-	s := claimedSet{tg.z, tg.name, tg.t}
-	claims := b.readClaims(s)
+	s := rrsetRef{tg.z, tg.name, tg.t}
+	ownerships := b.readOwnership(s)
 	served, _ := b.recordsIn(s.z.id, s)
 	others := slices.DeleteFunc(served, func(d []byte) bool {
-		return !claims.Of(s.t, d).Excludes(b.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
+		return !ownerships.Of(s.t, d).Excludes(b.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
 	})
 	if len(others) == 0 {
 		return tg.data
@@ -238,8 +239,8 @@ func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
 	return record.SortRData(s.t, slices.Concat(others, record.WithoutRDataFold(s.t, tg.data, others)))
 }
 
-// claimRecords gives the records of an applied op the owner and the lease of the writer.
-func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims) error {
+// assignOwnership gives the records of an applied op the owner and the lease of the writer.
+func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claims) error {
 	w := &b.ch.writer
 	lease, start := int64(w.LeaseOf(s.t)), b.leaseStart()
 	disabled := b.disabledRecords(s)
@@ -270,7 +271,7 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 			}
 		}
 		enables := record.HasRData(s.t, disabled, d)
-		staysAutomatic := enables && b.ch.noted && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
+		staysAutomatic := enables && b.ch.enablesDisabled && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
 		if !foreign && !staysAutomatic || w.Reassign {
 			c.Owner = w.ID
 		}
@@ -281,15 +282,15 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		case keepsLeases:
 		case !enables:
 			c.Expires = 0
-		case c.Expires != 0 && !b.ch.noted && b.ch.warning == nil:
+		case c.Expires != 0 && !b.ch.enablesDisabled && b.ch.warning == nil:
 			b.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
 		}
 		list = list.With(s.t, c)
 	}
-	return b.writeClaims(s, old, list)
+	return b.writeOwnership(s, old, list)
 }
 
-// checkOwners refuses writes that remove or modify records of other owners, and drops the claims of
+// checkOwners refuses writes that remove or modify records of other owners, and drops the ownerships of
 // removed records. writes are those of the change, or of one op if the ops are independent.
 func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 	if z.deleted || z.isLoad {
@@ -299,10 +300,10 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 		if err := b.settleAttributes(z); err != nil {
 			return err
 		}
-	} else if !b.noClaims && b.notesID(z) != 0 && b.anyClaims() {
-		check := b.checkWrittenClaims
+	} else if !b.noOwnership && b.attributesID(z) != 0 && b.anyOwnership() {
+		check := b.checkWrittenOwnership
 		if z.created {
-			check = b.checkAllClaims
+			check = b.checkAllOwnership
 		}
 		if err := check(z, writes); err != nil {
 			return err
@@ -312,14 +313,14 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 		}
 	}
 	if z.loaded && !z.transferred && !b.ch.restoring {
-		return b.claimLoaded(z)
+		return b.ownLoaded(z)
 	}
 	return nil
 }
 
-// checkWrittenClaims checks the RRsets that were modified, and then those whose claims were: a
+// checkWrittenOwnership checks the RRsets that were modified, and then those whose ownerships were: a
 // record may have been added and removed again.
-func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
+func (b *batchState) checkWrittenOwnership(z *zoneState, writes []undo) error {
 	writes = writesOf(z, writes)
 	for _, u := range writes {
 		if _, name, t, _ := layout.SplitSet(u.key); t.IsAddressSource() { // it may generate the addresses that the name had
@@ -331,7 +332,7 @@ func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
 			}
 		}
 	}
-	prefix := layout.AppendID(nil, layout.Claim, b.notesID(z))
+	prefix := layout.AppendID(nil, layout.Claim, b.attributesID(z))
 	for _, u := range b.ch.undo[b.ch.opStart:] {
 		if bytes.HasPrefix(u.key, prefix) {
 			writes = append(writes, undo{key: u.key})
@@ -339,31 +340,31 @@ func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
 	}
 	for _, u := range writes {
 		_, name, t, _ := layout.SplitSet(u.key)
-		if err := b.checkClaims(claimedSet{z, name, t}, u.old); err != nil {
+		if err := b.checkOwnership(rrsetRef{z, name, t}, u.old); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkAllClaims is checkWrittenClaims for a zone with new content.
-func (b *batchState) checkAllClaims(z *zoneState, _ []undo) error {
-	for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, b.notesID(z))) {
+// checkAllOwnership is checkWrittenOwnership for a zone with new content.
+func (b *batchState) checkAllOwnership(z *zoneState, _ []undo) error {
+	for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, b.attributesID(z))) {
 		_, name, t, _ := layout.SplitSet(key)
 		var previous record.Set
 		if z.replacesPrevious {
 			previous = names.SetIn(b.tree.Root, z.previousContent, name, t)
 		}
-		if err := b.checkClaims(claimedSet{z, name, t}, previous); err != nil {
+		if err := b.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkClaims is checkOwners for one RRset and its value before the change.
-func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
-	old := b.readClaims(s)
+// checkOwnership is checkOwners for one RRset and its value before the change.
+func (b *batchState) checkOwnership(s rrsetRef, previous record.Set) error {
+	old := b.readOwnership(s)
 	if len(old) == 0 {
 		return nil
 	}
@@ -388,21 +389,21 @@ func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
 	if len(list) == len(old) {
 		return nil
 	}
-	return b.writeClaims(s, old, list)
+	return b.writeOwnership(s, old, list)
 }
 
 // isMaintainedDS reports whether an RRset is the DS of a zone that the cluster signs, or has signed
 // until this change. The signer changes it with ordinary ops.
-func (b *batchState) isMaintainedDS(s claimedSet) bool {
+func (b *batchState) isMaintainedDS(s rrsetRef) bool {
 	return s.t == record.TypeDS && (b.clusterSigns(s.name) || b.ch.isRecorded(codec.AppendZoneSettingKey(nil, s.name, record.ZoneDNSSEC)))
 }
 
-// maxLoadedClaims is the maximum number of RRsets that one load gives an owner. Each blocks other
+// maxLoadedOwnerships is the maximum number of RRsets that one load gives an owner. Each blocks other
 // changes for about two microseconds.
-const maxLoadedClaims = 100_000
+const maxLoadedOwnerships = 100_000
 
-// claimLoaded gives the records that a load adds to the zone the owner of the writer.
-func (b *batchState) claimLoaded(z *zoneState) error {
+// ownLoaded gives the records that a load adds to the zone the owner of the writer.
+func (b *batchState) ownLoaded(z *zoneState) error {
 	w := &b.ch.writer
 	if w.Lease|w.KeyLease != 0 {
 		return refuse(record.ReasonLeaseLoad, z.apex)
@@ -417,9 +418,9 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 	for _, space := range [...]byte{layout.RRset, layout.Maker} {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
-			s := claimedSet{z, name, t}
+			s := rrsetRef{z, name, t}
 			if !p.Has && t.IsAddressSource() && b.level >= record.Level7 {
-				if err := b.claimFormerlyGenerated(s); err != nil {
+				if err := b.ownFormerlyGenerated(s); err != nil {
 					return err
 				}
 			}
@@ -433,10 +434,10 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 				continue
 			}
 			count++
-			if count > maxLoadedClaims {
-				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedClaims)
+			if count > maxLoadedOwnerships {
+				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedOwnerships)
 			}
-			err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readClaims(s))
+			err := b.assignOwnership(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readOwnership(s))
 			if err != nil {
 				return err
 			}
@@ -445,15 +446,15 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 	return nil
 }
 
-// claimFormerlyGenerated is claimLoaded for the addresses that replace a POOL or an ALIAS. They are
+// ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They are
 // new even if it generated the same ones.
-func (b *batchState) claimFormerlyGenerated(s claimedSet) error {
+func (b *batchState) ownFormerlyGenerated(s rrsetRef) error {
 	for _, s.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		data, _ := b.recordsIn(s.z.id, s)
 		if len(data) == 0 || b.isGenerated(s) {
 			continue
 		}
-		err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readClaims(s))
+		err := b.assignOwnership(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readOwnership(s))
 		if err != nil {
 			return err
 		}
@@ -462,7 +463,7 @@ func (b *batchState) claimFormerlyGenerated(s claimedSet) error {
 }
 
 // isGenerated reports whether a POOL or an ALIAS generates an RRset.
-func (b *batchState) isGenerated(s claimedSet) bool {
+func (b *batchState) isGenerated(s rrsetRef) bool {
 	return (s.t.Address() || s.t == record.TypeNoAddress) && b.hasSource(s.z, s.name)
 }
 
@@ -476,7 +477,7 @@ func (b *batchState) expireLeases(op *record.Op) error {
 		return err
 	}
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
-	old := b.readClaims(s)
+	old := b.readOwnership(s)
 	var list record.Claims
 	var ended [][]byte
 	for _, c := range old {
@@ -487,12 +488,12 @@ func (b *batchState) expireLeases(op *record.Op) error {
 		}
 	}
 	isSecondary := b.zoneSettingValue(s.z.apexKey, record.ZoneSecondary) != nil // its records now belong to the primary
-	if err := b.writeClaims(s, old, list); err != nil || len(ended) == 0 || isSecondary {
+	if err := b.writeOwnership(s, old, list); err != nil || len(ended) == 0 || isSecondary {
 		return err
 	}
 	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
 	if b.level >= record.Level7 {
-		if err := b.updateNote(&removal); err != nil { // leases of disabled records end, too
+		if err := b.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err
 		}
 		if b.isGenerated(s) {

@@ -16,44 +16,45 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-const claimedApex = "example.org."
+const ownedApex = "example.org."
 
-// claimedRecord is the state of one record.
-type claimedRecord struct {
+// ownedRecord is the state of one record.
+type ownedRecord struct {
 	ttl     uint32
 	owner   record.OwnerID
 	expires int64
 }
 
-// claimedRecords returns the records of the example zone by "name type data", with relative names.
-// It checks that every claim belongs to a record, and that the index of leases matches the claims.
-func claimedRecords(t *testing.T, s *storetest.Store) map[string]claimedRecord {
+// ownedRecords returns the records of the example zone by "name type data", with relative names.
+// It checks that every ownership belongs to a record, and that the index of leases matches the
+// ownerships.
+func ownedRecords(t *testing.T, s *storetest.Store) map[string]ownedRecord {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
 	key := func(owner record.Name, typ record.Type, rdata []byte) string {
 		f := strings.Fields(string(zonefile.AppendRRset(nil, record.RRset{Owner: owner.Lower(), Type: typ, Data: [][]byte{rdata}})))
-		return strings.ToLower(strings.TrimSuffix(f[0], "."+claimedApex)) + " " + f[3] + " " + strings.ToLower(strings.Join(f[4:], " "))
+		return strings.ToLower(strings.TrimSuffix(f[0], "."+ownedApex)) + " " + f[3] + " " + strings.ToLower(strings.Join(f[4:], " "))
 	}
-	out := map[string]claimedRecord{}
-	if z, ok := v.FindZone(name(claimedApex)); ok {
+	out := map[string]ownedRecord{}
+	if z, ok := v.FindZone(name(ownedApex)); ok {
 		for set := range v.RRsets(z.ID, "") {
 			for _, d := range set.Data {
 				if set.Type != record.TypeSOA && set.Type != record.TypeNSEC {
-					out[key(set.Owner, set.Type, d)] = claimedRecord{ttl: set.TTL}
+					out[key(set.Owner, set.Type, d)] = ownedRecord{ttl: set.TTL}
 				}
 			}
 		}
 	}
 	leases := map[string]int64{}
-	for set := range v.Claims(name(claimedApex), "") {
+	for set := range v.Claims(name(ownedApex), "") {
 		for _, c := range set.Claims {
 			k := key(set.Name, set.Type, c.RData)
 			r, exists := out[k]
 			if !exists {
 				t.Fatalf("claim without a record: %s", k)
 			}
-			out[k] = claimedRecord{r.ttl, c.Owner, c.Expires}
+			out[k] = ownedRecord{r.ttl, c.Owner, c.Expires}
 		}
 		if first := set.Claims.FirstExpiry(); first != 0 {
 			leases[fmt.Sprint(set.Name, set.Type)] = first
@@ -70,8 +71,8 @@ func claimedRecords(t *testing.T, s *storetest.Store) map[string]claimedRecord {
 	return out
 }
 
-// claimOps parses steps such as "add h 60 A 192.0.2.1", separated by ";". Names are relative.
-func claimOps(t *testing.T, text string) (ops []record.Op) {
+// ownerOps parses steps such as "add h 60 A 192.0.2.1", separated by ";". Names are relative.
+func ownerOps(t *testing.T, text string) (ops []record.Op) {
 	t.Helper()
 	for step := range strings.SplitSeq(text, ";") {
 		f := strings.Fields(step)
@@ -79,7 +80,7 @@ func claimOps(t *testing.T, text string) (ops []record.Op) {
 			ops = append(ops, record.Overrule())
 			continue
 		}
-		owner := strings.TrimPrefix(f[1]+"."+claimedApex, "@.")
+		owner := strings.TrimPrefix(f[1]+"."+ownedApex, "@.")
 		typ, _ := record.ParseType(f[min(2, len(f)-1)])
 		switch kind := map[string]record.OpKind{"add": record.OpAdd, "remove": record.OpRemove, "replace": record.OpReplaceRRset}[f[0]]; {
 		case kind != 0:
@@ -91,7 +92,7 @@ func claimOps(t *testing.T, text string) (ops []record.Op) {
 		case f[0] == "expire":
 			var at int64
 			_, _ = fmt.Sscan(f[3], &at)
-			ops = append(ops, record.Expire(name(claimedApex), name(owner), typ, time.Unix(at, 0)))
+			ops = append(ops, record.Expire(name(ownedApex), name(owner), typ, time.Unix(at, 0)))
 		default:
 			t.Fatalf("unknown step %q", step)
 		}
@@ -103,14 +104,14 @@ func claimOps(t *testing.T, text string) (ops []record.Op) {
 func loadOps(t *testing.T, id byte, lines ...string) []record.Op {
 	t.Helper()
 	load := record.LoadID{id, 1}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(claimedApex), Load: load}}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(ownedApex), Load: load}}
 	for _, line := range append([]string{"@ 300 SOA ns1.example.org. admin.example.org. 1 1 1 1 1", "@ 300 NS ns1.example.org."},
 		lines...) {
-		op := claimOps(t, "add "+line)[0]
+		op := ownerOps(t, "add "+line)[0]
 		op.Kind, op.Load = record.OpLoadAdd, load
 		ops = append(ops, op)
 	}
-	return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(claimedApex), Load: load})
+	return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(ownedApex), Load: load})
 }
 
 func applyAs(s *storetest.Store, w record.Writer, ops []record.Op) record.Result {
@@ -119,10 +120,10 @@ func applyAs(s *storetest.Store, w record.Writer, ops []record.Op) record.Result
 	return s.Apply(c)[0]
 }
 
-func serialOfClaimed(s *storetest.Store) uint32 {
+func serialOfOwned(s *storetest.Store) uint32 {
 	v := s.View()
 	defer v.Close()
-	z, _ := v.FindZone(name(claimedApex))
+	z, _ := v.FindZone(name(ownedApex))
 	return z.Serial
 }
 
@@ -137,17 +138,17 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		ops    []record.Op
 		status record.Status
 		cause  record.Cause
-		want   map[string]claimedRecord // the differences; zero: removed
+		want   map[string]ownedRecord // the differences; zero: removed
 	}{
 		{
 			"a new record gets the owner", git, "add n 60 A 192.0.2.9", nil, record.OK, 0,
-			map[string]claimedRecord{"n A 192.0.2.9": {60, "git", 0}},
+			map[string]ownedRecord{"n A 192.0.2.9": {60, "git", 0}},
 		},
 		{
 			"a record without an owner is adopted", git, "add www 300 A 192.0.2.10", nil, record.OK, 0,
-			map[string]claimedRecord{"www A 192.0.2.10": {300, "git", 0}},
+			map[string]ownedRecord{"www A 192.0.2.10": {300, "git", 0}},
 		},
-		{"the owner removes its record", git, "clear g", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
+		{"the owner removes its record", git, "clear g", nil, record.OK, 0, map[string]ownedRecord{ofGit: {}}},
 		{"others cannot remove it", record.Writer{}, "add n 60 A 192.0.2.9; clear g", nil, record.Refused, record.CauseGuard, nil},
 		{"others cannot change its TTL", record.Writer{}, "replace g 99 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
 		{"others cannot give it a lease", leased, "add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
@@ -157,9 +158,9 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 			"a record next to it keeps the TTL",
 			record.Writer{},
 			"add g 99 A 192.0.2.9", nil, record.OK, 0,
-			map[string]claimedRecord{"g A 192.0.2.9": {ttl: 60}},
+			map[string]ownedRecord{"g A 192.0.2.9": {ttl: 60}},
 		},
-		{"an override removes it", record.Writer{}, "clear g; force", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
+		{"an override removes it", record.Writer{}, "clear g; force", nil, record.OK, 0, map[string]ownedRecord{ofGit: {}}},
 		{
 			"reassigning needs an override",
 			record.Writer{ID: "new", Reassign: true},
@@ -169,23 +170,23 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 			"a record is released",
 			record.Writer{Reassign: true},
 			"add g 60 A 192.0.2.1; force", nil, record.OK, 0,
-			map[string]claimedRecord{ofGit: {ttl: 60}},
+			map[string]ownedRecord{ofGit: {ttl: 60}},
 		},
 		{
 			"reassigning keeps the lease",
 			record.Writer{ID: "new", Reassign: true},
 			"add l 60 A 192.0.2.3", nil, record.OK, 0,
-			map[string]claimedRecord{lease: {60, "new", 1100}},
+			map[string]ownedRecord{lease: {60, "new", 1100}},
 		},
 		{
 			"automatic records need no override",
 			record.Writer{},
 			"clear p", nil, record.OK, 0,
-			map[string]claimedRecord{"p PTR a.test.": {}},
+			map[string]ownedRecord{"p PTR a.test.": {}},
 		},
 		{
 			"the name servers of the apex get no owner", git, "add @ 300 NS ns2.example.org.", nil, record.OK, 0,
-			map[string]claimedRecord{"example.org. NS ns2.example.org.": {ttl: 300}},
+			map[string]ownedRecord{"example.org. NS ns2.example.org.": {ttl: 300}},
 		},
 		{
 			"a pool cannot replace addresses of others",
@@ -196,99 +197,99 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 
 		{
 			"a limited writer uses a free name", k8s, "add n 60 A 192.0.2.9", nil, record.OK, 0,
-			map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
+			map[string]ownedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
 		},
 		{"it cannot use a name of others", k8s, "add www 60 TXT x", nil, record.Refused, record.CauseOwner, nil},
 		{"it cannot override", k8s, "clear g; force", nil, record.Refused, record.CauseOwner, nil},
 		{
 			"the rest of its request is applied", k8s, "clear www A; add n 60 A 192.0.2.9", nil, record.OK, record.CauseOwner,
-			map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
+			map[string]ownedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}},
 		},
 		{"it cannot remove a record by another spelling", k8s, "remove k 60 MX 10 MAIL.test.", nil, record.Refused, record.CauseOwner, nil},
 		{
 			"it removes only its part of a name", k8s, "clear k", nil, record.OK, 0,
-			map[string]claimedRecord{ofK8s: {}, "k MX 20 own.test.": {}},
+			map[string]ownedRecord{ofK8s: {}, "k MX 20 own.test.": {}},
 		},
-		{"it removes only its part of an RRset", k8s, "clear k MX", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}}},
+		{"it removes only its part of an RRset", k8s, "clear k MX", nil, record.OK, 0, map[string]ownedRecord{"k MX 20 own.test.": {}}},
 		{
 			"it replaces only its part of an RRset", k8s, "replace k 99 MX 30 new.test.", nil, record.OK, 0,
-			map[string]claimedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}},
+			map[string]ownedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}},
 		},
 		{
 			"it replaces its record at a shared name in two ops", k8s, "remove k 60 A 192.0.2.2; add k 99 A 192.0.2.9", nil, record.OK, 0,
-			map[string]claimedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}},
+			map[string]ownedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}},
 		},
 		{"it cannot hide names of others by a delegation", k8s, "add ent 60 NS ns.test.", nil, record.Refused, record.CauseOwner, nil},
 		{
 			"it uses an apex without other records", k8s, "add @ 60 TXT x", nil, record.OK, 0,
-			map[string]claimedRecord{`example.org. TXT "x"`: {60, "key:k8s", 0}},
+			map[string]ownedRecord{`example.org. TXT "x"`: {60, "key:k8s", 0}},
 		},
 		{"it cannot load the zone", k8s, "", loadOps(t, 1), record.Refused, record.CauseOwner, nil},
 		{
 			"it cannot delete the zone", k8s, "",
-			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(claimedApex)}},
+			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(ownedApex)}},
 			record.Refused, record.CauseOwner, nil,
 		},
 
-		{"a lease is renewed", leased, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "", 2050}}},
+		{"a lease is renewed", leased, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]ownedRecord{lease: {60, "", 2050}}},
 		{
 			"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0,
-			map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}},
+			map[string]ownedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}},
 		},
 		{
 			"adding without a lease makes a record permanent",
 			record.Writer{},
 			"add l 60 A 192.0.2.3", nil, record.OK, 0,
-			map[string]claimedRecord{lease: {ttl: 60}},
+			map[string]ownedRecord{lease: {ttl: 60}},
 		},
 		{
 			"replacing the RRset keeps the lease",
 			record.Writer{},
 			"replace l 99 A 192.0.2.3", nil, record.OK, 0,
-			map[string]claimedRecord{lease: {99, "", 1100}},
+			map[string]ownedRecord{lease: {99, "", 1100}},
 		},
 		{
 			"replacing the RRset in several ops keeps the lease",
 			record.Writer{},
 			"replace l 60 A 192.0.2.9; add l 60 A 192.0.2.3", nil, record.OK, 0,
-			map[string]claimedRecord{"l A 192.0.2.9": {ttl: 60}},
+			map[string]ownedRecord{"l A 192.0.2.9": {ttl: 60}},
 		},
 		{
 			"an unconfirmed change cannot lease a permanent record", leased, "",
-			append(claimOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)),
+			append(ownerOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)),
 			record.Refused, record.CauseRule, nil,
 		},
 		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
-		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]claimedRecord{lease: {}}},
+		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]ownedRecord{lease: {}}},
 		{"name servers of the apex get no lease", leased, "add @ 300 NS ns2.example.org.", nil, record.Refused, record.CauseRule, nil},
 		{"a load cannot remove records of others", git, "", loadOps(t, 1, "g 60 A 192.0.2.1"), record.Refused, record.CauseGuard, nil},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
 			s.LoadText(exampleZone)
-			applyAs(s, git, claimOps(t, "add g 60 A 192.0.2.1"))
-			applyAs(s, k8s, claimOps(t, "add k 60 A 192.0.2.2; add k 60 MX 20 own.test."))
-			applyAs(s, record.Writer{}, claimOps(t, "add k 60 MX 10 mail.test."))
-			applyAs(s, record.Writer{Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
-			applyAs(s, record.Writer{ID: record.OwnerReverse}, claimOps(t, "add p 60 PTR a.test."))
-			want := claimedRecords(t, s)
+			applyAs(s, git, ownerOps(t, "add g 60 A 192.0.2.1"))
+			applyAs(s, k8s, ownerOps(t, "add k 60 A 192.0.2.2; add k 60 MX 20 own.test."))
+			applyAs(s, record.Writer{}, ownerOps(t, "add k 60 MX 10 mail.test."))
+			applyAs(s, record.Writer{Lease: 100, Start: 1000}, ownerOps(t, "add l 60 A 192.0.2.3"))
+			applyAs(s, record.Writer{ID: record.OwnerReverse}, ownerOps(t, "add p 60 PTR a.test."))
+			want := ownedRecords(t, s)
 			maps.Copy(want, tt.want)
-			maps.DeleteFunc(want, func(_ string, r claimedRecord) bool { return r == claimedRecord{} })
+			maps.DeleteFunc(want, func(_ string, r ownedRecord) bool { return r == ownedRecord{} })
 			if tt.ops == nil {
-				tt.ops = claimOps(t, tt.steps)
+				tt.ops = ownerOps(t, tt.steps)
 			}
 			res := applyAs(s, tt.writer, tt.ops)
 			if res.Status != tt.status || res.Cause != tt.cause || res.Cause != 0 && res.Reason == "" {
 				t.Errorf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, tt.status, tt.cause)
 			}
-			if got := claimedRecords(t, s); !maps.Equal(got, want) {
+			if got := ownedRecords(t, s); !maps.Equal(got, want) {
 				t.Errorf("got  %v\nwant %v", got, want)
 			}
 		})
 	}
 }
 
-func TestClaimsSurviveLoadsAndDeletion(t *testing.T) {
+func TestOwnershipSurvivesLoadsAndDeletion(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
 	s.Must(record.Op{
@@ -296,37 +297,37 @@ func TestClaimsSurviveLoadsAndDeletion(t *testing.T) {
 		Type: record.SettingKept,
 		Data: [][]byte{record.KeptBounds{Age: 86400, Octets: 1 << 20}.Append(nil)},
 	})
-	applyAs(s, record.Writer{ID: "dhcp", Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
+	applyAs(s, record.Writer{ID: "dhcp", Lease: 100, Start: 1000}, ownerOps(t, "add l 60 A 192.0.2.3"))
 	applyAs(s, record.Writer{ID: "git"}, loadOps(t, 1, "l 60 A 192.0.2.3", "www 300 A 192.0.2.10", "n 60 A 192.0.2.9"))
-	want := map[string]claimedRecord{
+	want := map[string]ownedRecord{
 		"example.org. NS ns1.example.org.": {ttl: 300}, "www A 192.0.2.10": {ttl: 300},
 		"l A 192.0.2.3": {60, "dhcp", 1100}, "n A 192.0.2.9": {60, "git", 0},
 	}
-	check := func(after string, want map[string]claimedRecord) {
+	check := func(after string, want map[string]ownedRecord) {
 		t.Helper()
-		if got := claimedRecords(t, s); !maps.Equal(got, want) {
+		if got := ownedRecords(t, s); !maps.Equal(got, want) {
 			t.Errorf("after %s: got %v, want %v", after, got, want)
 		}
 	}
 	check("a load", want)
-	s.Must(record.Op{Kind: record.OpNote, Owner: name(claimedApex)})
+	s.Must(record.Op{Kind: record.OpNote, Owner: name(ownedApex)})
 	check("removing all comments", want)
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name(claimedApex)})
+	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name(ownedApex)})
 	check("deleting the zone", nil)
-	s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: name(claimedApex)})
+	s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: name(ownedApex)})
 	check("restoring the zone", want)
 }
 
 func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	s.Must(guard(claimedApex, 0, "www A"))
+	s.Must(guard(ownedApex, 0, "www A"))
 	w := record.Writer{Lease: 100, Start: 1000}
-	if res := applyAs(s, w, claimOps(t, "add www 300 A 192.0.2.10")); res.Cause != record.CauseGuard {
+	if res := applyAs(s, w, ownerOps(t, "add www 300 A 192.0.2.10")); res.Cause != record.CauseGuard {
 		t.Errorf("a lease for a permanent record: %v %s", res.Status, res.Reason)
 	}
-	applyAs(s, w, claimOps(t, "add www 300 A 192.0.2.10; force"))
-	if res := applyAs(s, record.Writer{}, claimOps(t, "expire www A 1100")); res.Status != record.OK {
+	applyAs(s, w, ownerOps(t, "add www 300 A 192.0.2.10; force"))
+	if res := applyAs(s, record.Writer{}, ownerOps(t, "expire www A 1100")); res.Status != record.OK {
 		t.Errorf("the end of the lease: %v %s", res.Status, res.Reason)
 	}
 }
@@ -334,21 +335,21 @@ func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
 func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	applyAs(s, record.Writer{}, claimOps(t, "add g 60 A 192.0.2.1"))
-	s.Must(guard(claimedApex, 0, "g A|AAAA"))
+	applyAs(s, record.Writer{}, ownerOps(t, "add g 60 A 192.0.2.1"))
+	s.Must(guard(ownedApex, 0, "g A|AAAA"))
 	leased := record.Writer{Lease: 100, Start: 1000}
 	for _, step := range []struct {
 		writer record.Writer
 		ops    []record.Op
 		status record.Status
 	}{
-		{leased, claimOps(t, "replace g 60 A 192.0.2.2"), record.Refused},
-		{leased, claimOps(t, "clear g A; add g 60 A 192.0.2.1"), record.Refused},
-		{leased, claimOps(t, "add g 60 AAAA 2001:db8::1"), record.OK},
-		{record.Writer{}, claimOps(t, "clear g A"), record.Refused},
+		{leased, ownerOps(t, "replace g 60 A 192.0.2.2"), record.Refused},
+		{leased, ownerOps(t, "clear g A; add g 60 A 192.0.2.1"), record.Refused},
+		{leased, ownerOps(t, "add g 60 AAAA 2001:db8::1"), record.OK},
+		{record.Writer{}, ownerOps(t, "clear g A"), record.Refused},
 		{record.Writer{}, loadOps(t, 1, "g 60 AAAA 2001:db8::1"), record.Refused},
-		{record.Writer{}, claimOps(t, "clear g A; force"), record.OK},
-		{leased, claimOps(t, "replace g 60 AAAA 2001:db8::2"), record.OK}, // it has no permanent record to lose
+		{record.Writer{}, ownerOps(t, "clear g A; force"), record.OK},
+		{leased, ownerOps(t, "replace g 60 AAAA 2001:db8::2"), record.OK}, // it has no permanent record to lose
 	} {
 		res := applyAs(s, step.writer, step.ops)
 		if res.Status != step.status || res.Status == record.Refused && res.Cause != record.CauseGuard {
@@ -357,17 +358,17 @@ func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
 	}
 }
 
-func TestGeneratedAddressesHaveNoClaims(t *testing.T) {
+func TestGeneratedAddressesHaveNoOwnership(t *testing.T) {
 	for _, ops := range [][]record.Op{
-		claimOps(t, "replace l 60 POOL 192.0.2.3"),
-		claimOps(t, "replace l 60 POOL 192.0.2.3 192.0.2.4"),
+		ownerOps(t, "replace l 60 POOL 192.0.2.3"),
+		ownerOps(t, "replace l 60 POOL 192.0.2.3 192.0.2.4"),
 		loadOps(t, 1, "l 60 POOL 192.0.2.3"),
 	} {
 		s := storetest.Open(t)
 		s.LoadText(exampleZone)
-		applyAs(s, record.Writer{Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
+		applyAs(s, record.Writer{Lease: 100, Start: 1000}, ownerOps(t, "add l 60 A 192.0.2.3"))
 		s.Must(ops...)
-		if got := claimedRecords(t, s)["l A 192.0.2.3"]; got != (claimedRecord{ttl: 60}) {
+		if got := ownedRecords(t, s)["l A 192.0.2.3"]; got != (ownedRecord{ttl: 60}) {
 			t.Errorf("%v: the generated address is %+v", ops, got)
 		}
 	}
@@ -376,13 +377,13 @@ func TestGeneratedAddressesHaveNoClaims(t *testing.T) {
 func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
 	for steps, warns := range map[string]bool{
 		"add g 60 A 192.0.2.1":                            true,
 		"replace g 60 A 192.0.2.1":                        true,
 		"replace g 60 A 192.0.2.1; add n 60 TXT x; force": false,
 	} {
-		if res := applyAs(s, record.Writer{}, claimOps(t, steps)); strings.Contains(res.Reason, `belongs to "git"`) != warns {
+		if res := applyAs(s, record.Writer{}, ownerOps(t, steps)); strings.Contains(res.Reason, `belongs to "git"`) != warns {
 			t.Errorf("%s: %v %q", steps, res.Status, res.Reason)
 		}
 	}
@@ -393,13 +394,13 @@ func TestOwnersDoNotProtectTheDSOfSignedChildZones(t *testing.T) {
 	const ds = "300 DS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000"
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add child "+ds))
-	s.LoadText(strings.ReplaceAll(exampleZone, claimedApex, "child."+claimedApex))
-	if res := applyAs(s, record.Writer{}, claimOps(t, "remove child "+ds)); res.Status != record.Refused {
+	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add child "+ds))
+	s.LoadText(strings.ReplaceAll(exampleZone, ownedApex, "child."+ownedApex))
+	if res := applyAs(s, record.Writer{}, ownerOps(t, "remove child "+ds)); res.Status != record.Refused {
 		t.Errorf("unsigned child zone: %v", res.Status)
 	}
-	s.Must(zoneSet("child."+claimedApex, record.ZoneDNSSEC, "{}"))
-	s.Must(claimOps(t, "remove child "+ds)...)
+	s.Must(zoneSet("child."+ownedApex, record.ZoneDNSSEC, "{}"))
+	s.Must(ownerOps(t, "remove child "+ds)...)
 }
 
 func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
@@ -407,50 +408,50 @@ func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
 	s.LoadText(exampleZone)
 	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	disable := func(line string) record.Op {
-		op := claimOps(t, "add "+line)[0]
+		op := ownerOps(t, "add "+line)[0]
 		op.Kind, op.Data = record.OpNote, [][]byte{nil, op.Data[0]}
 		return op
 	}
 	s.Must(disable("off 60 A 192.0.2.1"))
-	replace := claimOps(t, "replace off 60 A 192.0.2.2")
+	replace := ownerOps(t, "replace off 60 A 192.0.2.2")
 	replace[0].Flags = record.OpNoted
 	if res := applyAs(s, k8s, replace); res.Status != record.Refused || res.Cause != record.CauseOwner {
 		t.Errorf("a name with a disabled record: %v %s", res.Status, res.Reason)
 	}
-	res := applyAs(s, k8s, append(claimOps(t, "add k 60 A 192.0.2.2"), disable("k 60 A 192.0.2.3")))
+	res := applyAs(s, k8s, append(ownerOps(t, "add k 60 A 192.0.2.2"), disable("k 60 A 192.0.2.3")))
 	if res.Status != record.OK || res.HasConflict() {
 		t.Errorf("disabling a part of its RRset: %v %s", res.Status, res.Reason)
 	}
-	if res := applyAs(s, k8s, append(claimOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
+	if res := applyAs(s, k8s, append(ownerOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
 		t.Errorf("disabling all of its RRset: %v %s", res.Status, res.Reason)
 	}
 }
 
 // Older releases then refuse the file, instead of reporting damage and discarding it.
-func TestTheFirstClaimRaisesTheFileFormat(t *testing.T) {
+func TestTheFirstOwnerRaisesTheFileFormat(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
 	if got := s.Current().Format; got >= file.FormatClaims {
 		t.Errorf("format without claims: %d", got)
 	}
-	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
 	if got := s.Current().Format; got != file.FormatClaims {
 		t.Errorf("format with a claim: %d", got)
 	}
 }
 
 // Nodes apply the same entries in different batches.
-func TestResultsDoNotDependOnRemovedClaims(t *testing.T) {
-	release := record.Change{Ops: claimOps(t, "clear g; force")}
+func TestResultsDoNotDependOnRemovedOwnership(t *testing.T) {
+	release := record.Change{Ops: ownerOps(t, "clear g; force")}
 	invalid := record.Change{
 		Each: true,
-		Ops:  []record.Op{{Kind: record.OpAdd, Owner: name("n." + claimedApex), Type: record.TypeA, Data: [][]byte{{1}}}},
+		Ops:  []record.Op{{Kind: record.OpAdd, Owner: name("n." + ownedApex), Type: record.TypeA, Data: [][]byte{{1}}}},
 	}
 	var zones [2][]record.ZoneSerial
 	for i := range zones {
 		s := storetest.Open(t)
 		s.LoadText(exampleZone)
-		applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+		applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
 		if i == 0 {
 			zones[i] = s.Apply(release, invalid)[1].Zones
 		} else {
@@ -465,7 +466,7 @@ func TestResultsDoNotDependOnRemovedClaims(t *testing.T) {
 
 // Random writers never change records of others, whatever the kind of change. The serial changes
 // exactly when records do.
-func TestClaimsAgainstModel(t *testing.T) {
+func TestOwnershipAgainstModel(t *testing.T) {
 	writers := []record.Writer{{}, {ID: "git"}, {ID: "key:a", Limited: true}, {ID: "key:b", Limited: true}}
 	for seed := range uint64(6) {
 		rng := rand.New(rand.NewPCG(seed, 46))
@@ -478,7 +479,7 @@ func TestClaimsAgainstModel(t *testing.T) {
 		s.LoadText(exampleZone)
 		signed := seed%3 == 2
 		if signed {
-			s.Must(zoneSet(claimedApex, record.ZoneDNSSEC, "{}"))
+			s.Must(zoneSet(ownedApex, record.ZoneDNSSEC, "{}"))
 		}
 		outcomes := map[string]int{}
 		for i := range 1500 {
@@ -490,7 +491,7 @@ func TestClaimsAgainstModel(t *testing.T) {
 				steps = append(steps,
 					pick("add "+line(), "add "+line(), "replace "+line(), "remove "+line(), "clear "+l[0]+" "+l[2], "clear "+l[0]))
 			}
-			c := record.Change{Ops: claimOps(t, strings.Join(steps, ";"))}
+			c := record.Change{Ops: ownerOps(t, strings.Join(steps, ";"))}
 			expiring, isLoad := "", false
 			switch n := rng.IntN(20); {
 			case n < 4:
@@ -498,7 +499,7 @@ func TestClaimsAgainstModel(t *testing.T) {
 			case n < 7:
 				l := strings.Fields(line())
 				expiring, w = l[0]+" "+l[2]+" ", record.Writer{}
-				c.Ops = claimOps(t, fmt.Sprint("expire ", expiring, now))
+				c.Ops = ownerOps(t, fmt.Sprint("expire ", expiring, now))
 			case n < 9:
 				w, c.Each = record.Writer{}, true
 			case n == 9:
@@ -511,9 +512,9 @@ func TestClaimsAgainstModel(t *testing.T) {
 				c.Ops, isLoad = loadOps(t, byte(i), line(), line()), true
 			}
 			c.SetWriter(w)
-			before, serial := claimedRecords(t, s), serialOfClaimed(s)
+			before, serial := ownedRecords(t, s), serialOfOwned(s)
 			res := s.Apply(c)[0]
-			after := claimedRecords(t, s)
+			after := ownedRecords(t, s)
 			outcomes[fmt.Sprint(res.Status, res.Cause)]++
 			fail := func(rule, key string) {
 				t.Fatalf("seed %d, step %d: %s: %s\n%+v %q: %v %s\nbefore %v\nafter  %v",
@@ -535,10 +536,10 @@ func TestClaimsAgainstModel(t *testing.T) {
 					fail("a new record has another owner", key)
 				}
 			}
-			sameRecords := maps.EqualFunc(before, after, func(a, b claimedRecord) bool { return a.ttl == b.ttl })
+			sameRecords := maps.EqualFunc(before, after, func(a, b ownedRecord) bool { return a.ttl == b.ttl })
 			// Others may change the case.
 			onlyAdds := !slices.ContainsFunc(steps, func(s string) bool { return !strings.HasPrefix(s, "add") })
-			moved := serialOfClaimed(s) != serial
+			moved := serialOfOwned(s) != serial
 			if !sameRecords && !moved || sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1 {
 				fail("the serial follows the records", "")
 			}

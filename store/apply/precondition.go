@@ -65,7 +65,7 @@ func (b *batchState) checkPrecondition(p *record.Precondition) error {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreRRsetDigest:
-		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], b.rrsetDigest(claimedSet{z, p.Owner.Key(), p.Type})) {
+		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], b.rrsetDigest(rrsetRef{z, p.Owner.Key(), p.Type})) {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreNameExists:
@@ -97,8 +97,8 @@ func (b *batchState) checkZone(p *record.Precondition, z *zoneState) error {
 }
 
 // rrsetDigest returns the record.RRsetDigest of an RRset.
-func (b *batchState) rrsetDigest(s claimedSet) []byte {
-	set := storedIn(b.tree.Root, s.z.id, b.notesID(s.z), s.name, s.t).decode()
+func (b *batchState) rrsetDigest(s rrsetRef) []byte {
+	set := storedIn(b.tree.Root, s.z.id, b.attributesID(s.z), s.name, s.t).decode()
 	if s.t.Address() && b.isGenerated(s) {
 		set.served = nil
 	}

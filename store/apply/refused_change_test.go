@@ -13,8 +13,8 @@ func TestRefusedRemovalOfLastPoolKeepsItsAddressesGenerated(t *testing.T) {
 	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 7}}})
 	s.Must(loadOps(t, 1, "a 60 POOL 192.0.2.1")...)
 	results := s.Apply(
-		record.Change{Ops: claimOps(t, "clear a POOL; add b 60 A 192.0.2.2; add @ 60 CNAME other.test.")},
-		record.Change{Ops: claimOps(t, "clear a A")})
+		record.Change{Ops: ownerOps(t, "clear a POOL; add b 60 A 192.0.2.2; add @ 60 CNAME other.test.")},
+		record.Change{Ops: ownerOps(t, "clear a A")})
 	for i, res := range results {
 		if res.Status != record.Refused {
 			t.Errorf("change %d: %v, want a refusal", i, res.Status)

@@ -70,7 +70,7 @@ func (b *batchState) applyLimited(op *record.Op) error {
 
 // narrow returns the ops that have the effect of op on the writer's own records. conflict reports
 // whether op also addresses records or names of others.
-func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
+func (b *batchState) narrow(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
 	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil, true
 	}
@@ -84,7 +84,7 @@ func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, confl
 	}
 	// Until the end of the change, own includes the records that it has removed. The writer can
 	// therefore replace its records in two ops.
-	own := b.readClaims(s).OwnedBy(b.ch.writer.ID)
+	own := b.readOwnership(s).OwnedBy(b.ch.writer.ID)
 	foreign := b.foreignRecords(s)
 	if op.Kind == record.OpNote {
 		if len(own) == 0 || len(foreign) > 0 {
@@ -120,11 +120,11 @@ func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, confl
 }
 
 // removalsOfOwn narrows OpRemoveName at a name that has records of others.
-func (b *batchState) removalsOfOwn(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, b.notesID(s.z)), s.name...), 0)
+func (b *batchState) removalsOfOwn(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, b.attributesID(s.z)), s.name...), 0)
 	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
-		if own := b.readClaims(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
+		if own := b.readOwnership(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
 			ops = append(ops,
 				record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
 		}
@@ -133,14 +133,14 @@ func (b *batchState) removalsOfOwn(s claimedSet, op *record.Op) (ops []record.Op
 }
 
 // foreignRecords returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) foreignRecords(s claimedSet) [][]byte {
+func (b *batchState) foreignRecords(s rrsetRef) [][]byte {
 	if b.isGenerated(s) {
 		return nil // their POOL or ALIAS decides
 	}
-	claims := b.readClaims(s)
+	ownerships := b.readOwnership(s)
 	data, _ := b.recordsIn(s.z.id, s)
 	return slices.DeleteFunc(data, func(d []byte) bool {
-		owner := claims.Of(s.t, d).Owner
+		owner := ownerships.Of(s.t, d).Owner
 		return owner == b.ch.writer.ID || owner == record.OwnerReverse
 	})
 }
@@ -148,11 +148,11 @@ func (b *batchState) foreignRecords(s claimedSet) [][]byte {
 // hasForeignRecords reports whether a name has records that the writer does not own. Disabled
 // records count unless it owns a part of their RRset. With below, it includes the names below it.
 // With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
-func (b *batchState) hasForeignRecords(at claimedSet, below, exceptApex bool) bool {
+func (b *batchState) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
 	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
 		id := at.z.id
 		if space == layout.Note {
-			id = b.notesID(at.z)
+			id = b.attributesID(at.z)
 		}
 		prefix := append(layout.AppendID(nil, space, id), at.name...)
 		if !below {
@@ -160,9 +160,9 @@ func (b *batchState) hasForeignRecords(at claimedSet, below, exceptApex bool) bo
 		}
 		for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 			_, name, t, _ := layout.SplitSet(key)
-			switch s := (claimedSet{at.z, name, t}); {
+			switch s := (rrsetRef{at.z, name, t}); {
 			case space == layout.Note:
-				if record.DisabledIn(val) > 0 && len(b.readClaims(s).OwnedBy(b.ch.writer.ID)) == 0 {
+				if record.DisabledIn(val) > 0 && len(b.readOwnership(s).OwnedBy(b.ch.writer.ID)) == 0 {
 					return true
 				}
 			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):

@@ -20,8 +20,8 @@ import (
 
 // setAttributes applies OpAttributes.
 func (b *batchState) setAttributes(op *record.Op) error {
-	setsOnlyClaims := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !b.ch.writer.Limited
-	if !b.ch.restoring && !setsOnlyClaims || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
+	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !b.ch.writer.Limited
+	if !b.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	s, err := b.resolveSet(op)
@@ -45,19 +45,19 @@ func (b *batchState) setAttributes(op *record.Op) error {
 		}
 	}
 	if !b.ch.restoring {
-		return b.setClaims(s, a.Claims)
+		return b.setOwnership(s, a.Claims)
 	}
 	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
 	return b.restoreAttributes(s, &a, nil)
 }
 
-// setClaims gives records their claims (record.SetClaim), and leaves the rest of the RRset as it is.
-// The end of the change checks their previous owners.
-func (b *batchState) setClaims(s claimedSet, claims record.Claims) error {
-	current := b.readClaims(s)
+// setOwnership gives records their ownerships (record.SetClaim), and leaves the rest of the RRset
+// as it is. The end of the change checks their previous owners.
+func (b *batchState) setOwnership(s rrsetRef, ownerships record.Claims) error {
+	current := b.readOwnership(s)
 	served, _ := b.recordsIn(s.z.id, s)
 	disabled, list := b.disabledRecords(s), slices.Clone(current)
-	for _, c := range claims {
+	for _, c := range ownerships {
 		previous, isServed := current.Of(s.t, c.RData), record.HasRData(s.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
 		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
@@ -76,37 +76,37 @@ func (b *batchState) setClaims(s claimedSet, claims record.Claims) error {
 		c.Expires = min(c.Expires, b.leaseStart()+int64(record.MaxLease/time.Second))
 		list = list.With(s.t, c.Restored(previous))
 	}
-	return b.writeClaims(s, current, list)
+	return b.writeOwnership(s, current, list)
 }
 
 // wasPermanent reports whether a record was served without a lease before the change.
-func (b *batchState) wasPermanent(s claimedSet, rdata []byte) bool {
+func (b *batchState) wasPermanent(s rrsetRef, rdata []byte) bool {
 	if s.z.created {
 		return true
 	}
 	served, _ := recordsOf(b.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
-	claims, _ := record.DecodeClaims(b.valueBefore(layout.AppendSet(nil, layout.Claim, b.notesID(s.z), s.name, s.t)))
-	return record.HasRData(s.t, served, rdata) && claims.Of(s.t, rdata).Expires == 0
+	ownerships, _ := record.DecodeClaims(b.valueBefore(layout.AppendSet(nil, layout.Claim, b.attributesID(s.z), s.name, s.t)))
+	return record.HasRData(s.t, served, rdata) && ownerships.Of(s.t, rdata).Expires == 0
 }
 
-// restoreAttributes replaces the attributes of an RRset, except for the claims in kept.
-func (b *batchState) restoreAttributes(s claimedSet, a *record.Attributes, kept record.Claims) error {
-	current := b.readClaims(s)
+// restoreAttributes replaces the attributes of an RRset, except for the ownerships in kept.
+func (b *batchState) restoreAttributes(s rrsetRef, a *record.Attributes, kept record.Claims) error {
+	current := b.readOwnership(s)
 	for _, c := range a.Claims {
 		kept = kept.With(s.t, c.Restored(current.Of(s.t, c.RData)))
 	}
-	if err := b.writeClaims(s, current, kept); err != nil || a.Note.Empty() && b.notesID(s.z) == 0 {
+	if err := b.writeOwnership(s, current, kept); err != nil || a.Note.Empty() && b.attributesID(s.z) == 0 {
 		return err
 	}
-	id, err := b.ensureNotesID(s.z)
+	id, err := b.ensureAttributesID(s.z)
 	if err != nil {
 		return err
 	}
-	return b.writeNote(id, s.ownerName(), s.name, s.t, &a.Note)
+	return b.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &a.Note)
 }
 
 // returnAttributes gives the records of a retained version their attributes. Other records keep
-// their claims, since later ops may add them again.
+// their ownerships, since later ops may add them again.
 func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
 	versions := b.retainedOf(z.apexKey)
 	at := slices.IndexFunc(versions, func(k codec.Retained) bool { return k.Serial == serial })
@@ -114,11 +114,11 @@ func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
 		return refuse(record.ReasonNoVersion, z.apex, serial)
 	}
 	k, root := &versions[at], b.tree.Freeze()
-	from, to := journal.AttributeSource{Root: root, ID: b.notesID(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
+	from, to := journal.AttributeSource{Root: root, ID: b.attributesID(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
 	for _, key := range journal.DifferingAttributes(from, to) {
 		_, name, t, _ := layout.SplitSet(key)
-		s, past := claimedSet{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
-		kept := slices.DeleteFunc(b.readClaims(s), func(c record.Claim) bool { return past.has(c.RData) })
+		s, past := rrsetRef{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
+		kept := slices.DeleteFunc(b.readOwnership(s), func(c record.Claim) bool { return past.has(c.RData) })
 		if err := b.restoreAttributes(s, &past.Attributes, kept); err != nil {
 			return err
 		}

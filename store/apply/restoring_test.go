@@ -12,12 +12,12 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 	git := record.Writer{ID: "git"}
 	const unowned, leased, foreign, missing = 1, 2, 3, 4
 	for _, tt := range []struct {
-		rule    string
-		writer  record.Writer
-		guarded bool
-		address byte
-		claim   record.Claim
-		status  record.Status
+		rule      string
+		writer    record.Writer
+		guarded   bool
+		address   byte
+		ownership record.Claim
+		status    record.Status
 	}{
 		{"an unowned record gets owner and lease", git, false, unowned, record.Claim{Owner: "git", Expires: 500}, record.OK},
 		{"a lease is not shortened", git, false, leased, record.Claim{Owner: "git", Expires: 500}, record.Unchanged},
@@ -36,27 +36,27 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
 			s.LoadText(exampleZone)
-			applyAs(s, record.Writer{}, claimOps(t, "add h 60 A 192.0.2.1"))
-			applyAs(s, record.Writer{ID: "git", Lease: 100, Start: 1000}, claimOps(t, "add h 60 A 192.0.2.2"))
-			applyAs(s, record.Writer{ID: "other"}, claimOps(t, "add h 60 A 192.0.2.3"))
+			applyAs(s, record.Writer{}, ownerOps(t, "add h 60 A 192.0.2.1"))
+			applyAs(s, record.Writer{ID: "git", Lease: 100, Start: 1000}, ownerOps(t, "add h 60 A 192.0.2.2"))
+			applyAs(s, record.Writer{ID: "other"}, ownerOps(t, "add h 60 A 192.0.2.3"))
 			if tt.guarded {
 				guard := record.Guard{
 					Keeps: []record.RequiredRRset{{Text: "www A", Name: name("www."), Types: []record.Type{record.TypeA}}},
 				}
 				s.Must(record.Op{
 					Kind:  record.OpZoneSetting,
-					Owner: name(claimedApex),
+					Owner: name(ownedApex),
 					Type:  record.ZoneGuard,
 					Data:  [][]byte{guard.Encode()},
 				})
 			}
-			want := claimedRecords(t, s)
+			want := ownedRecords(t, s)
 			if tt.status == record.OK {
-				want["h A 192.0.2.1"] = claimedRecord{60, tt.claim.Owner, tt.claim.Expires}
+				want["h A 192.0.2.1"] = ownedRecord{60, tt.ownership.Owner, tt.ownership.Expires}
 			}
-			tt.claim.RData = []byte{192, 0, 2, tt.address}
-			res := applyAs(s, tt.writer, []record.Op{record.SetClaim(name(claimedApex), name("h."+claimedApex), record.TypeA, tt.claim)})
-			if got := claimedRecords(t, s); res.Status != tt.status || !maps.Equal(got, want) {
+			tt.ownership.RData = []byte{192, 0, 2, tt.address}
+			res := applyAs(s, tt.writer, []record.Op{record.SetClaim(name(ownedApex), name("h."+ownedApex), record.TypeA, tt.ownership)})
+			if got := ownedRecords(t, s); res.Status != tt.status || !maps.Equal(got, want) {
 				t.Errorf("got %v (%s), want %v\nrecords: %v\nwant: %v", res.Status, res.Reason, tt.status, got, want)
 			}
 		})

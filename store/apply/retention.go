@@ -60,9 +60,9 @@ func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 	var fits bool
 	k.Records, k.Bytes, fits = b.measureContent(k.ID, maxBytes)
 	if fits && k.NotesID() != 0 {
-		var notesBytes uint64
-		_, notesBytes, fits = b.measureContent(k.NotesID(), maxBytes-k.Bytes)
-		k.Bytes += notesBytes
+		var commentBytes uint64
+		_, commentBytes, fits = b.measureContent(k.NotesID(), maxBytes-k.Bytes)
+		k.Bytes += commentBytes
 	}
 	if !fits {
 		b.ch.contentLost = true

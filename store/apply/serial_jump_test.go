@@ -10,7 +10,7 @@ import (
 
 // After the end of the history was lost, zones skip all serials that they may have used in it.
 // There are no diffs from these.
-func TestSerialsLeap(t *testing.T) {
+func TestSerialsJump(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	for _, tt := range []struct {
 		rule, policy string
@@ -57,11 +57,11 @@ func TestSerialsLeap(t *testing.T) {
 
 // Secondary zones keep the serials of their primary, and externally signed zones that of their
 // signature. A zone that is deleted and created again counts as the same zone.
-func TestWhereSerialsLeap(t *testing.T) {
+func TestWhereSerialsJump(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	const signed = "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 20270101000000 20260101000000 1 z.test. AAAA\n"
 	apex := record.MustName("z.test.")
-	leap := record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}}
+	jump := record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}}
 	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
 	for _, tt := range []struct {
 		rule string
@@ -70,19 +70,19 @@ func TestWhereSerialsLeap(t *testing.T) {
 	}{
 		{
 			"deleted afterwards and created again",
-			func(s *storetest.Store) { s.Must(leap); s.Must(remove); s.LoadText(zone) }, 4 + 1<<16 + 1,
+			func(s *storetest.Store) { s.Must(jump); s.Must(remove); s.LoadText(zone) }, 4 + 1<<16 + 1,
 		},
-		{"deleted before and created again", func(s *storetest.Store) { s.Must(remove); s.Must(leap); s.LoadText(zone) }, 4 + 1<<16 + 1},
+		{"deleted before and created again", func(s *storetest.Store) { s.Must(remove); s.Must(jump); s.LoadText(zone) }, 4 + 1<<16 + 1},
 		{"signed again under a later serial", func(s *storetest.Store) {
-			s.Must(leap)
+			s.Must(jump)
 			s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1) + signed)
 		}, 9},
 		{"loaded with a later, unsigned serial", func(s *storetest.Store) {
-			s.Must(leap)
+			s.Must(jump)
 			s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1))
 		}, 4 + 1<<16},
 		{"made secondary and transferred", func(s *storetest.Store) {
-			s.Must(leap)
+			s.Must(jump)
 			s.Must(record.Op{
 				Kind:  record.OpZoneSetting,
 				Owner: apex,
@@ -111,7 +111,7 @@ func TestWhereSerialsLeap(t *testing.T) {
 }
 
 // The lost changes may be from the current day, even if the last known serial is old.
-func TestSerialsLeapOverCurrentDay(t *testing.T) {
+func TestSerialsJumpOverCurrentDay(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	const today = 1970010100 // of the clock in storetest
 	for _, tt := range []struct {

@@ -42,7 +42,7 @@ func (b *batchState) setting(op *record.Op) error {
 	}
 	b.key = codec.AppendSettingKey(b.key[:0], op.Type)
 	if b.setOrDelete(b.key, value) && value != nil && op.Type == record.SettingLeap {
-		b.leapSerials()
+		b.jumpSerials()
 	}
 	return nil
 }
@@ -64,9 +64,9 @@ func (b *batchState) setOrDelete(key, value []byte) (changed bool) {
 	return changed
 }
 
-// leapSerials makes the next serial of each zone leap, including deleted ones. Secondary zones keep
+// jumpSerials makes the next serial of each zone jump, including deleted ones. Secondary zones keep
 // the serials of their primaries.
-func (b *batchState) leapSerials() {
+func (b *batchState) jumpSerials() {
 	keys := func(space byte) (list [][]byte) { // collected first, since writes invalidate a cursor
 		var c tree.Cursor
 		for ok := c.Seek(b.tree.Root, []byte{space}); ok && c.HasPrefix([]byte{space}); ok = c.Next() {

@@ -79,7 +79,7 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 			continue
 		}
 		done = append(done, z.apexKey)
-		effects, differs, err := b.trialZone(z, before)
+		effects, differs, err := b.unconfirmedZone(z, before)
 		if err != nil {
 			return err
 		}
@@ -105,8 +105,8 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	return refuse(record.ReasonTrials, record.MaxTrials)
 }
 
-// trialZone returns the effects of a change on one zone.
-func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
+// unconfirmedZone returns the effects of a change on one zone.
+func (b *batchState) unconfirmedZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
 	previous, had := codec.ReadZone(before, z.apexKey)
 	current, has := codec.ReadZone(b.tree.Root, z.apexKey)
 	if !had && !has {
@@ -128,7 +128,7 @@ func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.Tria
 		return out, false, err
 	}
 	if had && has && b.level == record.Level6 {
-		out.Notes = b.notesSince(z, before)
+		out.Notes = b.commentsSince(z, before)
 	}
 	out.Attributes = z.hasAttributeDiff
 	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || out.Attributes, nil
@@ -175,9 +175,9 @@ func userSettings(root *tree.Node, apexKey []byte) []zoneSettingEntry {
 	return slices.DeleteFunc(settingsOf(root, apexKey), func(s zoneSettingEntry) bool { return isInternalSetting(s.n) })
 }
 
-// notesSince returns the comments and disabled records of a zone that have changed since an earlier
+// commentsSince returns the comments and disabled records of a zone that have changed since an earlier
 // state.
-func (b *batchState) notesSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
+func (b *batchState) commentsSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
 	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
 	ids := []uint32{codec.NotesID(was), codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))}
 	if ids[0] == ids[1] {
@@ -191,7 +191,7 @@ func (b *batchState) notesSince(z *zoneState, before *tree.Node) (list []record.
 		prefix := layout.AppendID(nil, layout.Note, id)
 		_ = tree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
 			if !bytes.HasPrefix(key, prefix) {
-				return errStop // after the notes
+				return errStop // after the attributes
 			}
 			_, name, t, _ := layout.SplitSet(key)
 			owner, _ := record.NameFromKey(name)

@@ -10,8 +10,8 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// trialIn returns the first unconfirmed change.
-func trialIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
+// unconfirmedIn returns the first unconfirmed change.
+func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
@@ -19,14 +19,14 @@ func trialIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
 	if value == nil {
 		return record.Trial{}, false
 	}
-	trial, err := record.DecodeTrial(value)
+	unconfirmed, err := record.DecodeTrial(value)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return trial, true
+	return unconfirmed, true
 }
 
-func TestChangesOnTrial(t *testing.T) {
+func TestUnconfirmedChanges(t *testing.T) {
 	const apex = "example.org."
 	confirm := record.Confirm(time.Minute)
 	add := func(line string) record.Op { return storetest.Add(t, line)[0] }
@@ -90,7 +90,7 @@ func TestChangesOnTrial(t *testing.T) {
 		s.Must(member("member.test.", "cat.test.", ""))
 		before := digest(s.Store)
 		res := s.Apply(record.Change{ID: record.RequestID{1, 2, 3, 4}, By: "user ann", Ops: append(tt.ops, confirm)})[0]
-		trial, open := trialIn(t, s)
+		unconfirmed, open := unconfirmedIn(t, s)
 		if !strings.Contains(res.Reason, tt.says) || open != (tt.want.Zone != "") ||
 			res.Status == record.Refused && before != digest(s.Store) && open {
 			t.Errorf("%s: %v, on trial: %v", tt.rule, res, open)
@@ -98,10 +98,10 @@ func TestChangesOnTrial(t *testing.T) {
 		if !open {
 			continue
 		}
-		z := trial.Zones
+		z := unconfirmed.Zones
 		if len(z) != 1 || z[0].Zone != tt.want.Zone || z[0].From != tt.want.From || z[0].To != tt.want.To ||
-			z[0].Made != tt.want.Made || z[0].Deleted != tt.want.Deleted || trial.By != "user ann" {
-			t.Errorf("%s: %+v, want %+v", tt.rule, trial, tt.want)
+			z[0].Made != tt.want.Made || z[0].Deleted != tt.want.Deleted || unconfirmed.By != "user ann" {
+			t.Errorf("%s: %+v, want %+v", tt.rule, unconfirmed, tt.want)
 		}
 	}
 }

@@ -200,7 +200,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	old = b.zoneAt(apexKey) // looking up a catalog may have moved it
 	b.savepoint()
 	b.unlistRetained(apexKey, &k)
-	b.restoreNotes(apexKey, &k)
+	b.restoreAttributesID(apexKey, &k)
 	if k.Signed && !b.clusterSigns(apexKey) {
 		b.removeSignatures(k.ID, apexKey)
 	}
@@ -216,9 +216,10 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	return nil
 }
 
-// restoreNotes gives a zone the notes of a deleted version, unless it has notes of its own or the
-// change restores attributes by record.OpAttributes.
-func (b *batchState) restoreNotes(apexKey []byte, k *codec.Retained) {
+// restoreAttributesID gives a zone the comments and disabled records of a deleted version, unless
+// it has comments and disabled records of its own or the change restores attributes by
+// record.OpAttributes.
+func (b *batchState) restoreAttributesID(apexKey []byte, k *codec.Retained) {
 	switch id := k.NotesID(); {
 	case id == 0:
 	case !k.Deleted, b.ch.restoring, b.zoneSettingValue(apexKey, record.ZoneNotes) != nil:

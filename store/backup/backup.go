@@ -51,7 +51,7 @@ type Header struct {
 	SHA256    string    `json:"sha256"`
 }
 
-// Write verifies the checkpoint of st and writes it to w as a backup. The caller should fold st
+// Write verifies the checkpoint of st and writes it to w as a backup. The caller should checkpoint st
 // first. h describes the origin; Write returns it with the other fields filled in.
 func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 	file, err := st.Snapshot()

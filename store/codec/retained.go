@@ -140,12 +140,12 @@ func DecodeRetainedTotal(v []byte) (s RetainedTotal, ok bool) {
 	return RetainedTotal{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
 }
 
-// notesIDLen is the length of the value of ZoneNotes in bytes.
-const notesIDLen = 4
+// attributesIDLen is the length of the value of ZoneNotes in bytes.
+const attributesIDLen = 4
 
 // NotesID decodes the value of ZoneNotes; 0 means none.
 func NotesID(value []byte) uint32 {
-	if len(value) != notesIDLen {
+	if len(value) != attributesIDLen {
 		return 0
 	}
 	return binary.BigEndian.Uint32(value)

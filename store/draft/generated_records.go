@@ -53,8 +53,8 @@ type Classes struct {
 	view View
 }
 
-// claimView is a View that has the owners of records.
-type claimView interface {
+// ownershipView is a View that has the owners of records.
+type ownershipView interface {
 	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
 }
 
@@ -87,12 +87,12 @@ func (c *Classes) GeneratedOf(set *record.RRset) (generated [][]byte) {
 	if c.GeneratesRRset(set.Owner, set.Type) {
 		return set.Data
 	}
-	var claims record.Claims
-	if v, ok := c.view.(claimView); ok && c.Reverse { // only then does the owner matter
-		claims = v.ClaimsOf(c.Apex, set.Owner, set.Type)
+	var ownerships record.Claims
+	if v, ok := c.view.(ownershipView); ok && c.Reverse { // only then does the owner matter
+		ownerships = v.ClaimsOf(c.Apex, set.Owner, set.Type)
 	}
 	for _, data := range set.Data {
-		if c.ClassOf(set.Owner, set.Type, claims.Of(set.Type, data)) == record.ClassGenerated {
+		if c.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated {
 			generated = append(generated, data)
 		}
 	}

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// purgePerFold limits the garbage keys that one fold deletes, so that removing a zone of a
-	// million names is spread over many short folds.
-	purgePerFold = 20000
-	// foldFill is the fill factor of the pages that bbolt splits. It is high, since most keys of a
-	// fold are sequential (loads, journals, requests).
-	foldFill = 0.9
+	// purgePerCheckpoint limits the garbage keys that one checkpoint deletes, so that removing a
+	// zone of a million names is spread over many short checkpoints.
+	purgePerCheckpoint = 20000
+	// checkpointFill is the fill factor of the pages that bbolt splits. It is high, since most keys
+	// of a checkpoint are sequential (loads, journals, requests).
+	checkpointFill = 0.9
 	// minValueBlock and maxValueBlock limit the size in bytes of the buffers for values, which
 	// bbolt retains until the transaction ends. Each buffer is valueBlockGrowth times larger than
-	// the previous one, since most folds are small.
+	// the previous one, since most checkpoints are small.
 	minValueBlock, maxValueBlock = 4 << 10, 1 << 20
 	valueBlockGrowth             = 4
 )
@@ -39,29 +39,29 @@ func (f *File) Fold(to State) (written int, err error) {
 	if err := f.SyncName(); err != nil {
 		return 0, err
 	}
-	if durable := f.Durable(); to.Root == f.folded && to.At.Index == durable.Index && to.At.ConfigIndex == durable.ConfigIndex {
+	if durable := f.Durable(); to.Root == f.checkpointed && to.At.Index == durable.Index && to.At.ConfigIndex == durable.ConfigIndex {
 		return 0, nil
 	}
-	if written, err = f.foldTo(to); err != nil {
+	if written, err = f.checkpointTo(to); err != nil {
 		return 0, fmt.Errorf("fold up to index %d into %s: %w", to.At.Index, f.path, err)
 	}
 	return written, nil
 }
 
-func (f *File) foldTo(to State) (written int, err error) {
+func (f *File) checkpointTo(to State) (written int, err error) {
 	if changed, worth := f.shouldRewrite(to); worth {
 		if err := f.rewrite(to, func(string) {}); err == nil || f.unsyncedRename != nil {
 			return changed, err
 		} // otherwise there may still be space for a transaction
 	}
-	run := foldRun{meta: fileMeta{Meta: to.At}, from: f.folded, to: to, sum: f.sum, inUse: f.o.InUse}
+	run := checkpointRun{meta: fileMeta{Meta: to.At}, from: f.checkpointed, to: to, sum: f.sum, inUse: f.o.InUse}
 	if err := f.commit(run.write); err != nil {
 		if reopenErr := f.reopen(); reopenErr != nil {
 			return 0, fmt.Errorf("%w; cannot reopen the file: %w", err, reopenErr)
 		}
 		return 0, err
 	}
-	f.folded, f.sum = to.Root, run.meta.Sum
+	f.checkpointed, f.sum = to.Root, run.meta.Sum
 	f.durable.Store(&run.meta.Meta)
 	return run.written, nil
 }
@@ -91,8 +91,8 @@ func (f *File) commit(write func(*bbolt.Tx) error) (err error) {
 	return tx.Commit()
 }
 
-// foldRun holds the state of one Fold.
-type foldRun struct {
+// checkpointRun holds the state of one Fold.
+type checkpointRun struct {
 	meta        fileMeta
 	from        *tree.Node
 	to          State
@@ -105,7 +105,7 @@ type foldRun struct {
 	written int // number of changed keys
 }
 
-func (f *foldRun) write(tx *bbolt.Tx) error {
+func (f *checkpointRun) write(tx *bbolt.Tx) error {
 	old, data, err := readMeta(tx)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (f *foldRun) write(tx *bbolt.Tx) error {
 		return fmt.Errorf("%w: its state differs from the last one written", ErrDamaged)
 	}
 	f.meta.garbage = old.garbage
-	data.FillPercent = foldFill
+	data.FillPercent = checkpointFill
 	err = tree.Diff(f.from, f.to.Root, func(key, oldVal, val []byte, had, has bool) error {
 		f.written++
 		if had {
@@ -142,7 +142,7 @@ func (f *foldRun) write(tx *bbolt.Tx) error {
 }
 
 // encodeValue returns a value with its checksum, as it is stored.
-func (f *foldRun) encodeValue(key, val []byte) []byte {
+func (f *checkpointRun) encodeValue(key, val []byte) []byte {
 	if n := crcSize + len(val); cap(f.block)-len(f.block) < n {
 		f.block = make([]byte, 0, max(min(valueBlockGrowth*cap(f.block), maxValueBlock), minValueBlock, n))
 	}
@@ -152,7 +152,7 @@ func (f *foldRun) encodeValue(key, val []byte) []byte {
 }
 
 // isLive reports whether the state refers to the content id. If not, it marks the ID as garbage.
-func (f *foldRun) isLive(id uint32) bool {
+func (f *checkpointRun) isLive(id uint32) bool {
 	if id == f.lastGarbage && id != 0 {
 		return false
 	}
@@ -169,9 +169,9 @@ func (f *foldRun) isLive(id uint32) bool {
 	return false
 }
 
-// purge deletes up to purgePerFold keys of garbage contents.
-func (f *foldRun) purge(data *bbolt.Bucket) error {
-	budget := purgePerFold
+// purge deletes up to purgePerCheckpoint keys of garbage contents.
+func (f *checkpointRun) purge(data *bbolt.Bucket) error {
+	budget := purgePerCheckpoint
 	for len(f.meta.garbage) > 0 {
 		id := f.meta.garbage[0]
 		for _, space := range layout.OfContent {

@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// testFile is a map that a test writes and folds. Its keys belong to no content.
+// testFile is a map that a test writes and checkpoints. Its keys belong to no content.
 type testFile struct {
 	*File
 	tree.Tree
@@ -44,7 +44,7 @@ func (c *testFile) state() State {
 	return State{Root: c.Freeze(), Entries: c.Entries, At: Meta{Index: c.index}}
 }
 
-func (c *testFile) fold() error {
+func (c *testFile) checkpoint() error {
 	_, err := c.Fold(c.state())
 	return err
 }
@@ -58,30 +58,30 @@ func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 	}
 }
 
-// A commit whose last sync fails may reach the file anyway. The next fold must detect this, since
+// A commit whose last sync fails may reach the file anyway. The next checkpoint must detect this, since
 // it only knows the earlier state: a key that the failed commit added, and that was deleted later,
 // would remain forever.
-func TestFoldDetectsFailedCommitThatReachedDisk(t *testing.T) {
+func TestCheckpointDetectsFailedCommitThatReachedDisk(t *testing.T) {
 	c := openTestFile(t, Options{})
-	if err := c.fold(); err != nil {
+	if err := c.checkpoint(); err != nil {
 		t.Fatal(err)
 	}
-	folded, sum, durable := c.folded, c.sum, c.durable.Load()
+	checkpointed, sum, durable := c.checkpointed, c.sum, c.durable.Load()
 	c.Put([]byte("S1"), []byte("gone soon"))
-	if err := c.fold(); err != nil {
+	if err := c.checkpoint(); err != nil {
 		t.Fatal(err)
 	}
-	c.folded, c.sum = folded, sum // as if it had failed
+	c.checkpointed, c.sum = checkpointed, sum // as if it had failed
 	c.durable.Store(durable)
 	c.Delete([]byte("S1"))
 	c.Put([]byte("S2"), []byte("stays"))
-	if err := c.fold(); !errors.Is(err, ErrDamaged) {
+	if err := c.checkpoint(); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("next fold: got %v, want ErrDamaged", err)
 	}
 	if err := c.Rewrite(c.state(), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.fold(); err != nil {
+	if err := c.checkpoint(); err != nil {
 		t.Errorf("fold after the rewrite: %v", err)
 	}
 	c.checkContent(t, map[string]string{"S2": "stays"})
@@ -93,7 +93,7 @@ func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
 	sent := openTestFile(t, Options{})
 	sent.index = 100
 	sent.Put([]byte("S"), []byte("sent"))
-	if err := sent.fold(); err != nil {
+	if err := sent.checkpoint(); err != nil {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {
@@ -122,7 +122,7 @@ func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
 			for n := 1; ; n++ { // until the sync of the directory fails
 				d := new(disktest.Disk)
 				c := openTestFile(t, Options{Disk: d})
-				if err := c.fold(); err != nil {
+				if err := c.checkpoint(); err != nil {
 					t.Fatal(err)
 				}
 				d.Arm(n, false)

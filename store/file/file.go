@@ -36,15 +36,15 @@ var (
 // Options configures a File.
 type Options struct {
 	Disk   disk.Disk // nil: disk.System. The writes of bbolt bypass it
-	NoSync bool      // folds are not synced
-	// LowMemory makes each fold remove the pages of the file from the resident set.
+	NoSync bool      // checkpoints are not synced
+	// LowMemory makes each checkpoint remove the pages of the file from the resident set.
 	LowMemory bool
-	ReadOnly  bool // the file must exist, and folds fail
+	ReadOnly  bool // the file must exist, and checkpoints fail
 
 	// Check validates a value whose checksum is correct. It must be safe for concurrent use.
 	Check func(key, val []byte) error
 	// InUse returns the IDs of all contents that a state refers to. The keys of other contents are
-	// garbage, which folds delete incrementally.
+	// garbage, which checkpoints delete incrementally.
 	InUse func(root *tree.Node) map[uint32]bool
 }
 
@@ -63,8 +63,8 @@ type File struct {
 
 	db             atomic.Pointer[handle]
 	durable        atomic.Pointer[Meta]
-	folded         *tree.Node     // the state in the file; nil before Load
-	sum            uint64         // Meta.Sum of folded
+	checkpointed   *tree.Node     // the state in the file; nil before Load
+	sum            uint64         // Meta.Sum of checkpointed
 	unsyncedRename *Meta          // state of a replacement file whose rename is not durable yet; otherwise nil
 	closing        sync.WaitGroup // closing of replaced handles
 	parallelKeys   uint64         // minimum number of keys for reading in parallel
@@ -155,7 +155,7 @@ func (f *File) Durable() Meta { return *f.durable.Load() }
 const checkEvery = 1 << 14
 
 // Load reads and verifies the whole file. Then it calls each, if not nil, for all keys except
-// garbage, in order. The returned tree is the base for the next fold.
+// garbage, in order. The returned tree is the base for the next checkpoint.
 func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree, Meta, error) {
 	t, m, err := f.read(ctx, f.db.Load(), each)
 	if err == nil {
@@ -164,18 +164,18 @@ func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree,
 	if err != nil {
 		return tree.Tree{}, Meta{}, fmt.Errorf("load store file %s: %w", f.path, err)
 	}
-	f.folded, f.sum = t.Freeze(), m.Sum
+	f.checkpointed, f.sum = t.Freeze(), m.Sum
 	f.durable.Store(&m)
 	return t, m, nil
 }
 
 // Folded returns the root of the state in the file.
-func (f *File) Folded() *tree.Node { return f.folded }
+func (f *File) Folded() *tree.Node { return f.checkpointed }
 
 // Moved records that the state at root before was copied unchanged to root after.
 func (f *File) Moved(before, after *tree.Node) {
-	if f.folded == before {
-		f.folded = after
+	if f.checkpointed == before {
+		f.checkpointed = after
 	}
 }
 
@@ -201,7 +201,7 @@ func (f *File) reopen() error {
 	return nil
 }
 
-// Close waits for all Views to end and closes the file. It does not fold.
+// Close waits for all Views to end and closes the file. It writes no checkpoint.
 func (f *File) Close() error {
 	err := f.db.Load().Close()
 	f.closing.Wait()

@@ -37,7 +37,7 @@ func TestParallelReadIsComplete(t *testing.T) {
 				c.Put(key, key[1:])
 				want[string(key)] = string(key[1:])
 			}
-			if err := c.fold(); err != nil {
+			if err := c.checkpoint(); err != nil {
 				t.Fatal(err)
 			}
 			c.parallelKeys = 0

@@ -17,10 +17,10 @@ import (
 const rewriteSuffix = spoolSuffix + "rewrite"
 
 const (
-	// rewriteShare makes a fold rewrite the file if one in this many pages has changed. In bbolt, a
-	// key costs 60 us if it is the only change in its page, and 3 us after another one. In a new
-	// file it costs 0.25 us. Rewriting saves time from one in twenty on, but writes all pages to
-	// disk.
+	// rewriteShare makes a checkpoint rewrite the file if one in this many pages has changed. In
+	// bbolt, a key costs 60 us if it is the only change in its page, and 3 us after another one. In
+	// a new file it costs 0.25 us. Rewriting saves time from one in twenty on, but writes all pages
+	// to disk.
 	rewriteShare = 6
 	// rewriteMinPages is the minimum number of changed pages for a rewrite. Below it, creating a
 	// file costs more than it saves.
@@ -32,9 +32,9 @@ const (
 )
 
 // shouldRewrite reports whether a new file is cheaper than a transaction, and estimates the number
-// of keys changed since the last fold.
+// of keys changed since the last checkpoint.
 func (f *File) shouldRewrite(to State) (keys int, worth bool) {
-	changed, all := to.Root.PagesSince(f.folded)
+	changed, all := to.Root.PagesSince(f.checkpointed)
 	if changed < rewriteMinPages || changed*rewriteShare < all {
 		return 0, false
 	}
@@ -68,7 +68,7 @@ func (f *File) rewrite(to State, keep func(path string)) error {
 		return errors.Join(fmt.Errorf("rewrite store file: %w", err), disk.RemoveIfThere(f.o.Disk, path))
 	}
 	f.swap(db)
-	f.folded, f.sum, f.unsyncedRename = to.Root, m.Sum, &m.Meta
+	f.checkpointed, f.sum, f.unsyncedRename = to.Root, m.Sum, &m.Meta
 	return f.SyncName()
 }
 

@@ -106,7 +106,7 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 		return tree.Tree{}, Meta{}, fmt.Errorf("replace store file %s: %w", f.path, err)
 	}
 	f.swap(db)
-	f.folded, f.sum, f.unsyncedRename = t.Freeze(), at.Sum, &at // log entries must be retained until the rename is durable
+	f.checkpointed, f.sum, f.unsyncedRename = t.Freeze(), at.Sum, &at // log entries must be retained until the rename is durable
 	return t, at, nil
 }
 

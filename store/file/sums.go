@@ -59,10 +59,10 @@ func Sum(root *tree.Node, proceed func() bool) (total uint64) {
 // the keys in which the two differ. Unlike Sum, it is not affected if other keys have changed in
 // memory since they were written. The function may be called at any time.
 func (f *File) ExpectedSum() func(root *tree.Node) uint64 {
-	folded, foldedSum := f.folded, f.sum
+	checkpointed, checkpointSum := f.checkpointed, f.sum
 	return func(root *tree.Node) uint64 {
-		total := foldedSum
-		_ = tree.Diff(folded, root, func(key, oldVal, val []byte, had, has bool) error { // never fails
+		total := checkpointSum
+		_ = tree.Diff(checkpointed, root, func(key, oldVal, val []byte, had, has bool) error { // never fails
 			if had {
 				total -= mixCRC(sum(key, oldVal))
 			}

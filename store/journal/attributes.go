@@ -14,7 +14,7 @@ import (
 )
 
 // AttributeDiff is the effect of a change on the attributes of one RRset. Removed and Added contain
-// only the claims whose terms differ, and the whole notes if these differ.
+// only the ownerships whose terms differ, and all comments and disabled records if these differ.
 type AttributeDiff struct {
 	Owner          record.Name // in lower case
 	Type           record.Type
@@ -45,7 +45,7 @@ func (d *AttributeDiff) Apply(a record.Attributes) record.Attributes {
 // StoredAttributes are the values of an RRset in layout.Claim and layout.Note. Either may be nil.
 type StoredAttributes struct{ Claims, Note []byte }
 
-// AttributesIn returns the attributes of an RRset under a notes ID.
+// AttributesIn returns the attributes of an RRset under an attributes ID.
 func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a StoredAttributes) {
 	key := layout.AppendSet(nil, layout.Claim, id, name, t)
 	a.Claims, _ = root.Get(key)
@@ -79,7 +79,7 @@ func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttrib
 }
 
 // attributeFields is the number of fields of an encoded AttributeDiff: the key of the RRset, then
-// claims and note before and after.
+// attributes before and after.
 const attributeFields = 5
 
 // cutField returns the length-prefixed field at the start of v, and the bytes after it.
@@ -115,7 +115,7 @@ func decodeAttributeDiffs(v []byte) (list []AttributeDiff, ok bool) {
 // AttributeSource locates the attributes of one version of a zone. ID 0 has none.
 type AttributeSource struct {
 	Root *tree.Node // must not be written to
-	ID   uint32     // the notes ID
+	ID   uint32     // the attributes ID
 }
 
 // CompareAttributes adds the differences between the attributes of two versions of a zone. It
@@ -133,7 +133,7 @@ func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRes
 
 var errEndOfSpace = errors.New("end of the key space")
 
-// DifferingAttributes returns the RRsets whose claims or notes differ, in order, as keys for
+// DifferingAttributes returns the RRsets whose attributes differ, in order, as keys for
 // layout.SplitSet. If the IDs are equal, the cost depends on the size of the difference.
 func DifferingAttributes(from, to AttributeSource) (keys [][]byte) {
 	differing := map[string]struct{}{}

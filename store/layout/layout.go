@@ -25,7 +25,7 @@ const (
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
 	Load        = 'l' // load id -> codec.Load
 	Meta        = 'm' // the counters
-	Note        = 'n' // notes id, owner, 0x00, type -> record.Note (comments.go)
+	Note        = 'n' // attributes ID, owner, 0x00, type -> record.Note (comments.go)
 	Orphan      = 'o' // like RRset: signatures without their RRset (Count()==0)
 	Maker       = 'p' // like RRset: POOL, ALIAS and VIEW, hidden from queries, transfers and signing
 	Request     = 'q' // sequence -> request id, result
@@ -37,15 +37,15 @@ const (
 	InView  = 'u'
 	Kept    = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
 	KeptAge = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
-	Claim   = 'x' // notes id, owner, 0x00, type -> record.Claims (ownership.go)
-	Lease   = 'y' // notes id, end of the first lease, owner, 0x00, type -> apex: an index of Claim
+	Claim   = 'x' // attributes ID, owner, 0x00, type -> record.Claims (ownership.go)
+	Lease   = 'y' // attributes ID, end of the first lease, owner, 0x00, type -> apex: an index of Claim
 	Zone    = 'z' // apex -> codec.Zone
 
 	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
 )
 
-// OfContent lists the key spaces whose keys start with a content ID: those of zone data, notes
-// and claims.
+// OfContent lists the key spaces whose keys start with a content ID: those of zone data, comments
+// and ownerships.
 var OfContent = [...]byte{AttributeJournal, Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease}
 
 // IsContent reports whether space is in OfContent.

@@ -7,31 +7,31 @@ import (
 )
 
 // Attributes holds everything that is stored with an RRset except its served records. From
-// AttributesLevel on, a record is either served or disabled, and has its claim in both states.
+// AttributesLevel on, a record is either served or disabled, and has its ownership in both states.
 type Attributes struct {
 	Claims Claims
 	Note   Note
 }
 
-// Empty reports whether a has no claims, comments or disabled records.
+// Empty reports whether a has no ownerships, comments or disabled records.
 func (a *Attributes) Empty() bool { return len(a.Claims) == 0 && a.Note.Empty() }
 
-// DecodeAttributes decodes the stored claims and note of an RRset. Either may be nil. The rdata
+// DecodeAttributes decodes the stored attributes of an RRset. Either part may be nil. The rdata
 // shares memory with them.
-func DecodeAttributes(claims, note []byte) (a Attributes, err error) {
-	if a.Claims, err = DecodeClaims(claims); err == nil && len(note) > 0 {
-		a.Note, err = DecodeNote(note)
+func DecodeAttributes(ownerships, commentsAndDisabled []byte) (a Attributes, err error) {
+	if a.Claims, err = DecodeClaims(ownerships); err == nil && len(commentsAndDisabled) > 0 {
+		a.Note, err = DecodeNote(commentsAndDisabled)
 	}
 	return a, err
 }
 
-// SameTerms reports whether two claims have the same owner and rights, and are both leased or both permanent.
-// Claims that differ only by a renewal have the same terms.
+// SameTerms reports whether two ownerships have the same owner and rights, and are both leased or
+// both permanent. Claims that differ only by a renewal have the same terms.
 func (c Claim) SameTerms(other Claim) bool {
 	return c.Owner == other.Owner && c.Shared == other.Shared && (c.Expires == 0) == (other.Expires == 0)
 }
 
-// Restored returns c as it replaces the current claim of its record: a renewed lease stays.
+// Restored returns c as it replaces the current ownership of its record: a renewed lease stays.
 func (c Claim) Restored(current Claim) Claim {
 	if c.Expires != 0 {
 		c.Expires = max(c.Expires, current.Expires)
@@ -39,7 +39,7 @@ func (c Claim) Restored(current Claim) Claim {
 	return c
 }
 
-// Without returns the claims for which other has none with the same terms.
+// Without returns the ownerships for which other has none with the same terms.
 func (list Claims) Without(t Type, other Claims) (out Claims) {
 	for _, c := range list {
 		if !c.SameTerms(other.Of(t, c.RData)) {
@@ -49,7 +49,7 @@ func (list Claims) Without(t Type, other Claims) (out Claims) {
 	return out
 }
 
-// With returns the list with c in place of the claim of the same record. It may modify the list.
+// With returns the list with c in place of the ownership of the same record. It may modify the list.
 func (list Claims) With(t Type, c Claim) Claims {
 	at, found := list.Search(t, c.RData)
 	if !found {
@@ -59,7 +59,7 @@ func (list Claims) With(t Type, c Claim) Claims {
 	return list
 }
 
-// Equal reports whether two notes have the same comments and disabled records.
+// Equal reports whether both have the same comments and disabled records.
 func (n *Note) Equal(other *Note) bool {
 	return n.TTL == other.TTL && slices.Equal(n.Comments, other.Comments) && slices.EqualFunc(n.Disabled, other.Disabled, bytes.Equal)
 }
@@ -68,11 +68,11 @@ func (n *Note) Equal(other *Note) bool {
 func SetAttributes(zone, name Name, t Type, a *Attributes) (Op, error) {
 	op := Op{Kind: OpAttributes, Zone: zone, Owner: name, Type: t, Data: [][]byte{{}}}
 	if !a.Note.Empty() {
-		note, err := a.Note.Append(nil)
+		commentsAndDisabled, err := a.Note.Append(nil)
 		if err != nil {
 			return op, err
 		}
-		op.Data[0] = note
+		op.Data[0] = commentsAndDisabled
 	}
 	for i := range a.Claims {
 		op.Data = append(op.Data, a.Claims[i:i+1].Append(nil))
@@ -80,7 +80,7 @@ func SetAttributes(zone, name Name, t Type, a *Attributes) (Op, error) {
 	return op, nil
 }
 
-// SetClaim returns the op that gives one served or disabled record exactly the claim c, except that
+// SetClaim returns the op that gives one served or disabled record exactly the ownership c, except that
 // a later end of its lease stays. The change must not have OpRestoring. The owner must be that of
 // the Writer, unless the change overrides owners.
 func SetClaim(zone, name Name, t Type, c Claim) Op {

@@ -15,7 +15,7 @@ const MaxBy = 255
 const MaxChangeReason = 2048
 
 // maxAttribution is the maximum size of an encoded Attribution in bytes.
-const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + trialIDLen + maxChangeRef + MaxDetails
+const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + unconfirmedIDLen + maxChangeRef + MaxDetails
 
 // Attribution is what the history knows about a change, apart from its effect.
 type Attribution struct {
@@ -131,10 +131,10 @@ func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok b
 }
 
 // isValidInChange reports whether a proposer may state a. The state machine adds the owner and the
-// ID of a trial.
+// ID of an unconfirmed change.
 func (a *Attribution) isValidInChange() bool {
 	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
-	validUndo := a.Undoes == "" && !a.Partly || isTrialID(a.Undoes) || isChangeRef(a.Undoes)
+	validUndo := a.Undoes == "" && !a.Partly || isUnconfirmedID(a.Undoes) || isChangeRef(a.Undoes)
 	validDetails := a.Details == "" || a.Undoes != "" && len(a.Details) <= MaxDetails
 	return validReason && validUndo && validDetails && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
 }

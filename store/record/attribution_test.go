@@ -9,7 +9,7 @@ import (
 )
 
 func TestReleasedText(t *testing.T) {
-	long, trial := strings.Repeat("x", 300), []Op{Confirm(time.Minute)}
+	long, unconfirmed := strings.Repeat("x", 300), []Op{Confirm(time.Minute)}
 	for _, tt := range []struct {
 		rule   string
 		change Change
@@ -27,7 +27,7 @@ func TestReleasedText(t *testing.T) {
 		},
 		{"nor the beginning of one", Change{By: "ann", Reason: "x [on trial:"}, "ann: x (on trial:"},
 		{"a cut is visible", Change{By: "ann", Reason: long}, "ann: " + long[:247] + "..."},
-		{"marks have room", Change{By: "ann", Reason: long, Ops: trial}, "ann: " + long[:226] + "..."},
+		{"marks have room", Change{By: "ann", Reason: long, Ops: unconfirmed}, "ann: " + long[:226] + "..."},
 	} {
 		if got := tt.change.ReleasedText(); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)

@@ -61,7 +61,8 @@ const (
 	// OpNote stores comments and disabled records for the RRset Owner/Type, which need not exist
 	// (see Note and NoteOp). It does not change the serial. Data[0], unless empty, replaces the
 	// comments. The other elements are the rdata of records to disable, and TTL applies to them.
-	// Without Type and Data, the op deletes all notes of the zone with apex Owner.
+	// Without Type and Data, the op deletes all comments and disabled records of the zone with apex
+	// Owner.
 	OpNote
 	// OpSign replaces all signatures of the RRset Owner/Type with the RRSIGs in Data, which may be
 	// empty. It is only valid in signing changes (SignedBy).
@@ -97,7 +98,7 @@ const (
 	OpExpire
 	// OpAttributes replaces the Attributes of the RRset Owner/Type (SetAttributes). Without a Type,
 	// it restores those of a retained version (ReturnAttributes). Both need OpRestoring; without
-	// it, the op only sets the claims that it lists (SetClaim).
+	// it, the op only sets the ownerships that it lists (SetClaim).
 	OpAttributes
 	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
 	// owners and leases from OpAttributes, not from the Writer.

@@ -43,17 +43,17 @@ func NewClassifier(zones ZoneSettings, apex Name) Classifier {
 	return c
 }
 
-// ClassOf returns the class of the record of type t with the data and the owner of claim. The
+// ClassOf returns the class of the record of type t with the data and the owner of ownership. The
 // record need not exist. Signatures have the type RRSIG.
-func (c *Classifier) ClassOf(name Name, t Type, claim Claim) Class {
+func (c *Classifier) ClassOf(name Name, t Type, ownership Claim) Class {
 	switch {
 	case c.GeneratesRRset(name, t):
 		return ClassGenerated
-	case t == TypePTR && c.Reverse && claim.Owner == OwnerReverse:
+	case t == TypePTR && c.Reverse && ownership.Owner == OwnerReverse:
 		return ClassGenerated
-	case t == TypeDS && c.maintainsDS(name, claim.RData):
+	case t == TypeDS && c.maintainsDS(name, ownership.RData):
 		return ClassGenerated
-	case claim.Owner != "":
+	case ownership.Owner != "":
 		return ClassOwned
 	}
 	return ClassUnowned

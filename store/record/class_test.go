@@ -31,7 +31,7 @@ func TestEachRecordHasOneClass(t *testing.T) {
 	for _, tt := range []struct {
 		zone, name string
 		t          Type
-		claim      Claim
+		ownership  Claim
 		want       Class
 	}{
 		{"plain.", "www.plain.", TypeA, Claim{Expires: 1}, ClassUnowned},
@@ -57,8 +57,8 @@ func TestEachRecordHasOneClass(t *testing.T) {
 	} {
 		c := NewClassifier(zones, MustName(tt.zone))
 		c.HasAddressSource = MustName("pool.plain.").Equal
-		if got := c.ClassOf(MustName(tt.name), tt.t, tt.claim); got != tt.want {
-			t.Errorf("%s %v of %q in %s: class %d, want %d", tt.name, tt.t, tt.claim.Owner, tt.zone, got, tt.want)
+		if got := c.ClassOf(MustName(tt.name), tt.t, tt.ownership); got != tt.want {
+			t.Errorf("%s %v of %q in %s: class %d, want %d", tt.name, tt.t, tt.ownership.Owner, tt.zone, got, tt.want)
 		}
 	}
 }

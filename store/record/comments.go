@@ -2,7 +2,7 @@ package record
 
 import "encoding/binary"
 
-// MaxNote is the maximum size of an encoded Note in bytes. Notes are part of the log, of every
+// MaxNote is the maximum size of an encoded Note in bytes. They are part of the log, of every
 // snapshot and of the memory of each node.
 const MaxNote = 16 << 10
 

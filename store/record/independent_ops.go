@@ -9,10 +9,8 @@ import (
 // serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
 // Its preconditions can only be PreSettingIs, and apply to all ops.
 
-const (
-	// MaxEach is the maximum number of ops in a change with Each.
-	MaxEach = 1024
-)
+// MaxEach is the maximum number of ops in a change with Each.
+const MaxEach = 1024
 
 // eachMark is added to the number of preconditions in a change with Each. No other change has that
 // many.

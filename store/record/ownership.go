@@ -33,8 +33,8 @@ func (id OwnerID) Valid() bool {
 	return len(id) <= MaxOwnerID && !strings.ContainsFunc(string(id), func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// Claim holds the owner and the lease of one record. Claims are stored beside the zone like notes:
-// they are never served, and changing them changes no serial.
+// Claim holds the owner and the lease of one record. Claims are stored beside the zone like
+// comments and disabled records: they are never served, and changing them changes no serial.
 type Claim struct {
 	RData   []byte
 	Owner   OwnerID
@@ -45,8 +45,8 @@ type Claim struct {
 	Shared bool
 }
 
-// claimShared is the bit for Claim.Shared in the encoded end of a lease.
-const claimShared = 1 << 63
+// sharedBit is the bit for Claim.Shared in the encoded end of a lease.
+const sharedBit = 1 << 63
 
 // IsAvailableTo reports whether a limited writer may change the record: it is its own or an
 // automatic one.
@@ -58,16 +58,16 @@ func (c Claim) Excludes(id OwnerID) bool {
 	return c.Owner != "" && c.Owner != id && c.Owner != OwnerReverse
 }
 
-// Claims lists the claims of an RRset in the order of their rdata. Records with neither an owner
+// Claims lists the ownerships of an RRset in the order of their rdata. Records with neither an owner
 // nor a lease have no entry.
 type Claims []Claim
 
-// Search returns the position of the claim of a record of type t, or where it would be inserted.
+// Search returns the position of the ownership of a record of type t, or where it would be inserted.
 func (list Claims) Search(t Type, rdata []byte) (at int, found bool) {
 	return slices.BinarySearchFunc(list, rdata, func(c Claim, d []byte) int { return CompareRData(t, c.RData, d) })
 }
 
-// Of returns the claim of a record of type t. It has no owner and no lease if there is none.
+// Of returns the ownership of a record of type t. It has no owner and no lease if there is none.
 func (list Claims) Of(t Type, rdata []byte) Claim {
 	if at, found := list.Search(t, rdata); found {
 		return list[at]
@@ -100,7 +100,7 @@ func (list Claims) Append(dst []byte) []byte {
 	for _, c := range list {
 		expires := uint64(c.Expires)
 		if c.Shared {
-			expires |= claimShared
+			expires |= sharedBit
 		}
 		dst = binary.BigEndian.AppendUint64(dst, expires)
 		dst = append(append(dst, byte(len(c.Owner))), c.Owner...)
@@ -114,7 +114,7 @@ func DecodeClaims(b []byte) (list Claims, err error) {
 	r := reader{b: b}
 	for len(r.b) > 0 && r.err == nil {
 		expires := r.u64()
-		c := Claim{Expires: int64(expires &^ claimShared), Shared: expires&claimShared != 0}
+		c := Claim{Expires: int64(expires &^ sharedBit), Shared: expires&sharedBit != 0}
 		c.Owner = OwnerID(r.next(int(r.u8())))
 		c.RData = r.next(int(r.u16()))
 		list = append(list, c)

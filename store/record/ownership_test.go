@@ -38,11 +38,11 @@ func TestLeaseStartIsRoundedUp(t *testing.T) {
 	}
 }
 
-func TestAuthorKeepsOwnerAndTrial(t *testing.T) {
+func TestAuthorKeepsOwnerAndUnconfirmedID(t *testing.T) {
 	by := record.TrialBy(record.OwnerBy(strings.Repeat("x", record.MaxBy), "git"), "0123abcd")
-	rest, trial := record.CutTrial(by)
-	if _, owner := record.CutOwner(rest); owner != "git" || trial != "0123abcd" || len(by) > record.MaxBy {
-		t.Errorf("owner %q and trial %q in %q", owner, trial, by)
+	rest, unconfirmed := record.CutTrial(by)
+	if _, owner := record.CutOwner(rest); owner != "git" || unconfirmed != "0123abcd" || len(by) > record.MaxBy {
+		t.Errorf("owner %q and trial %q in %q", owner, unconfirmed, by)
 	}
 }
 

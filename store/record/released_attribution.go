@@ -14,9 +14,9 @@ import (
 // The state machine appends the marks. The reason of an undo begins with "undo ID".
 
 const (
-	ownerMark = " [owner: "
-	trialMark = " [on trial: "
-	undoMark  = "undo "
+	ownerMark       = " [owner: "
+	unconfirmedMark = " [on trial: "
+	undoMark        = "undo "
 )
 
 // UndoReason returns the reason of a change that undoes the unconfirmed change with this ID.
@@ -50,7 +50,7 @@ func ParseAttribution(by string) Attribution {
 	a.Author, a.Reason, _ = strings.Cut(by, ": ")
 	if rest, ok := strings.CutPrefix(a.Reason, undoMark); ok {
 		id, details, _ := strings.Cut(rest, " ")
-		if isTrialID(id) && (strings.HasPrefix(details, "of ") || strings.HasPrefix(details, "but for ")) {
+		if isUnconfirmedID(id) && (strings.HasPrefix(details, "of ") || strings.HasPrefix(details, "but for ")) {
 			a.Undoes = id
 		}
 	}
@@ -104,14 +104,14 @@ func escapeMarks(text string) string {
 	})
 }
 
-// TrialBy appends the ID of a trial to the text of its change.
+// TrialBy appends the ID of an unconfirmed change to the text of its change.
 func TrialBy(by, id string) string {
-	mark := trialMark + id + "]"
+	mark := unconfirmedMark + id + "]"
 	return by[:min(len(by), MaxBy-len(mark))] + mark
 }
 
 // CutTrial is the inverse of TrialBy. id is empty if the change needed no confirmation.
-func CutTrial(by string) (author, id string) { return cutMark(by, trialMark) }
+func CutTrial(by string) (author, id string) { return cutMark(by, unconfirmedMark) }
 
 // OwnerBy appends an owner to the text of its change. A long owner is truncated.
 func OwnerBy(by string, id OwnerID) string {

@@ -16,13 +16,13 @@ func RRsetDigest(t Type, ttl uint32, data [][]byte, a *Attributes) []byte {
 	addRecords := func(ttl uint32, records [][]byte) {
 		addNumber(len(records))
 		for _, rdata := range records {
-			claim := a.Claims.Of(t, rdata)
+			ownership := a.Claims.Of(t, rdata)
 			if t == TypeSOA {
 				rdata = WithSerial(rdata, 0)
 			}
 			addText(string(rdata))
-			addText(string(claim.Owner))
-			b = append(binary.BigEndian.AppendUint32(b, ttl), byte(min(uint64(claim.Expires), 1)))
+			addText(string(ownership.Owner))
+			b = append(binary.BigEndian.AppendUint32(b, ttl), byte(min(uint64(ownership.Expires), 1)))
 		}
 	}
 	addRecords(ttl, data)

@@ -41,7 +41,7 @@ type Trial struct {
 	Remains string `json:"remains,omitempty"` // in SettingPartlyUndone: the effects that were not undone, for display
 }
 
-// TrialZone holds the effects of a trial on one zone.
+// TrialZone holds the effects of an unconfirmed change on one zone.
 type TrialZone struct {
 	Zone     string         `json:"zone"`
 	From     uint32         `json:"from"` // the previous serial
@@ -54,8 +54,8 @@ type TrialZone struct {
 	Attributes bool `json:"attributes,omitempty"` // the change altered attributes, but not the serial
 }
 
-// TrialNote holds the comments and disabled records of an RRset before and after a trial. Each
-// value is an encoded Note, or nil.
+// TrialNote holds the comments and disabled records of an RRset before and after an unconfirmed
+// change. Each value is an encoded Note, or nil.
 type TrialNote struct {
 	Owner string `json:"owner"`
 	Type  Type   `json:"type"`
@@ -63,7 +63,7 @@ type TrialNote struct {
 	Is    []byte `json:"is,omitempty"`
 }
 
-// TrialSetting holds a zone setting before and after a trial. nil means unset.
+// TrialSetting holds a zone setting before and after an unconfirmed change. nil means unset.
 type TrialSetting struct {
 	Number ZoneSetting `json:"number"`
 	Was    []byte      `json:"was,omitempty"`
@@ -84,13 +84,13 @@ func DecodeTrial(value []byte) (t Trial, err error) {
 	return t, err
 }
 
-// TrialID returns the short ID that users see for a trial.
-func TrialID(id RequestID) string { return hex.EncodeToString(id[:trialIDLen/2]) }
+// TrialID returns the short ID that users see for an unconfirmed change.
+func TrialID(id RequestID) string { return hex.EncodeToString(id[:unconfirmedIDLen/2]) }
 
-const trialIDLen = 8
+const unconfirmedIDLen = 8
 
-func isTrialID(s string) bool {
-	return len(s) == trialIDLen && strings.Trim(s, "0123456789abcdef") == ""
+func isUnconfirmedID(s string) bool {
+	return len(s) == unconfirmedIDLen && strings.Trim(s, "0123456789abcdef") == ""
 }
 
 // Confirm returns the marker that undoes a change unless it is confirmed in time.

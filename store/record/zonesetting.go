@@ -39,7 +39,7 @@ const (
 	// ZoneLeap is set while the next serial of the zone must skip ahead (SettingLeap). Only the
 	// state machine sets it.
 	ZoneLeap ZoneSetting = 12
-	// ZoneNotes is the content ID of the notes and claims of the zone. Only the state machine sets
+	// ZoneNotes is the content ID of the attributes of the zone. Only the state machine sets
 	// it.
 	ZoneNotes ZoneSetting = 13
 	// ZoneDNSSEC enables and configures signing. Changing it advances the serial.

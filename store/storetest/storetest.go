@@ -21,8 +21,8 @@ type Store struct {
 	index uint64
 }
 
-// Open creates and loads an empty store in a temporary directory. When the test ends, it folds and
-// closes the store and verifies its file.
+// Open creates and loads an empty store in a temporary directory. When the test ends, it
+// checkpoints and closes the store and verifies its file.
 func Open(tb testing.TB) *Store {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "store.db")

@@ -20,7 +20,7 @@ type VersionAttributes struct {
 // zone ID. known is false for content that was replaced below record.AttributesLevel.
 func (v *View) AttributesOf(apex record.Name, content uint32) (a VersionAttributes, known bool) {
 	if z, ok := v.FindZone(apex); ok && z.ID == content {
-		return VersionAttributes{v, v.notesID(apex)}, true
+		return VersionAttributes{v, v.attributesID(apex)}, true
 	}
 	val, _ := v.data.Get(codec.AppendRetainedKey(nil, apex.Key(), content))
 	k, _ := codec.DecodeRetained(val)
@@ -48,12 +48,12 @@ func (a VersionAttributes) At(name record.Name) map[record.Type]record.Attribute
 	return sets
 }
 
-// Claims iterates over the RRsets that have claims, in canonical order.
+// Claims iterates over the RRsets that have owners or leases, in canonical order.
 func (a VersionAttributes) Claims() iter.Seq[ClaimedSet] {
 	if a.id == 0 {
 		return func(func(ClaimedSet) bool) {}
 	}
-	return a.view.claimsFrom(a.id, "")
+	return a.view.ownershipFrom(a.id, "")
 }
 
 // DifferingNames returns the names at which the attributes of two versions of the same View differ.

@@ -9,10 +9,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// NoteOf returns the note of an RRset, its comments and disabled records, in the zone with that
-// apex. It may be empty. It is valid while the View is open.
+// NoteOf returns the comments and disabled records of an RRset
+// in the zone with that apex. It may be empty. It is valid while the View is open.
 func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
-	id := v.notesID(apex)
+	id := v.attributesID(apex)
 	if id == 0 {
 		return record.Note{}
 	}
@@ -21,25 +21,25 @@ func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
 	return n
 }
 
-// NotedSet is an RRset with its note.
+// NotedSet is an RRset with its comments and disabled records.
 type NotedSet struct {
 	record.RRset // without Data and Sigs
 	Note         record.Note
 }
 
-// KeptNotes returns the notes of a deleted zone.
+// KeptNotes returns the comments and disabled records of a deleted zone.
 func (v *View) KeptNotes(k *ZoneVersion) iter.Seq[NotedSet] {
-	return v.notesFrom(codec.NotesID(k.Setting(record.ZoneNotes)), "")
+	return v.commentsFrom(codec.NotesID(k.Setting(record.ZoneNotes)), "")
 }
 
-// Notes iterates over the notes of a zone in canonical order, starting at the owner from. An RRset
-// may have a note without having data.
+// Notes iterates over the comments and disabled records of a zone in canonical order, starting at
+// the owner from. An RRset may have them without having data.
 func (v *View) Notes(apex, from record.Name) iter.Seq[NotedSet] {
-	return v.notesFrom(v.notesID(apex), from)
+	return v.commentsFrom(v.attributesID(apex), from)
 }
 
-// notesFrom iterates over the notes of a zone id, starting at a name.
-func (v *View) notesFrom(id uint32, from record.Name) iter.Seq[NotedSet] {
+// commentsFrom iterates over the comments and disabled records of a zone id, starting at a name.
+func (v *View) commentsFrom(id uint32, from record.Name) iter.Seq[NotedSet] {
 	return func(yield func(NotedSet) bool) {
 		if id == 0 {
 			return

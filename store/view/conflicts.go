@@ -33,6 +33,6 @@ func (v *View) hasObstacle(c *record.Conflict) bool {
 	if val, ok := v.data.Get(layout.AppendSet(nil, layout.Of(t), zone.ID, name.Key(), t)); ok {
 		data = append(data, record.Set(val).RRset(name, t).Data...)
 	}
-	claims := v.ClaimsOf(c.Zone, name, t)
-	return slices.ContainsFunc(data, func(d []byte) bool { return !claims.Of(t, d).IsAvailableTo(c.Writer) })
+	ownerships := v.ClaimsOf(c.Zone, name, t)
+	return slices.ContainsFunc(data, func(d []byte) bool { return !ownerships.Of(t, d).IsAvailableTo(c.Writer) })
 }

@@ -47,8 +47,9 @@ func (v *View) ChangedSets(before *View, oldID, newID uint32) iter.Seq[SetChange
 	}
 }
 
-// ChangedAnnotations iterates over the keys of the names, in any zone, at which the note or the
-// claims of the RRset of type t differ from those in before. A key is valid until the next step.
+// ChangedAnnotations iterates over the keys of the names, in any zone, at which the comments, the
+// disabled records or the ownerships of the RRset of type t differ from those in before. A key is
+// valid until the next step.
 func (v *View) ChangedAnnotations(before *View, t record.Type) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		more := true

@@ -11,22 +11,22 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func (v *View) notesID(apex record.Name) uint32 {
+func (v *View) attributesID(apex record.Name) uint32 {
 	return codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes))
 }
 
 // ClaimsOf returns the owners and leases of the records of an RRset in the zone with that apex. They
 // are valid while the View is open.
 func (v *View) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	return v.claimsIn(v.notesID(apex), name, t)
+	return v.ownershipIn(v.attributesID(apex), name, t)
 }
 
 // KeptClaimsOf is ClaimsOf for a deleted zone.
 func (v *View) KeptClaimsOf(k *ZoneVersion, name record.Name, t record.Type) record.Claims {
-	return v.claimsIn(codec.NotesID(k.Setting(record.ZoneNotes)), name, t)
+	return v.ownershipIn(codec.NotesID(k.Setting(record.ZoneNotes)), name, t)
 }
 
-func (v *View) claimsIn(id uint32, name record.Name, t record.Type) record.Claims {
+func (v *View) ownershipIn(id uint32, name record.Name, t record.Type) record.Claims {
 	if id == 0 {
 		return nil
 	}
@@ -35,21 +35,21 @@ func (v *View) claimsIn(id uint32, name record.Name, t record.Type) record.Claim
 	return list
 }
 
-// ClaimedSet is an RRset with the claims of its records.
+// ClaimedSet is an RRset with the ownerships of its records.
 type ClaimedSet struct {
 	Name   record.Name // in lower case
 	Type   record.Type
 	Claims record.Claims
 }
 
-// Claims iterates over the RRsets of a zone that have claims, in canonical order, starting at the
-// name from, which may be empty.
+// Claims iterates over the RRsets of a zone that have owners or leases, in canonical order,
+// starting at the name from, which may be empty.
 func (v *View) Claims(apex, from record.Name) iter.Seq[ClaimedSet] {
-	return v.claimsFrom(v.notesID(apex), from)
+	return v.ownershipFrom(v.attributesID(apex), from)
 }
 
-// claimsFrom is Claims for a notes ID.
-func (v *View) claimsFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
+// ownershipFrom is Claims for an attributes ID.
+func (v *View) ownershipFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
 	return func(yield func(ClaimedSet) bool) {
 		prefix := layout.AppendID(nil, layout.Claim, id) // id 0 has no content
 		start := prefix
@@ -94,7 +94,7 @@ func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
 			var checked uint32
 			for key, apex := range keys {
 				id, expires, nameKey, t, _ := layout.SplitLease(key)
-				if expires > until || id != checked && v.notesID(record.Name(apex)) != id { // the latter: a deleted zone
+				if expires > until || id != checked && v.attributesID(record.Name(apex)) != id { // the latter: a deleted zone
 					if id < math.MaxUint32 {
 						start = binary.BigEndian.AppendUint32([]byte{layout.Lease}, id+1)
 					}
