@@ -77,7 +77,7 @@ func compareServers(c *cli.Context) error {
 		return err
 	}
 	defer done()
-	return failedCompare(c, runCompare(ctx, c, o, source, left))
+	return runCompare(ctx, c, o, source, left)
 }
 
 // compareOptions parses the flags and the first two arguments.
@@ -107,15 +107,6 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 		return o, usageErrorf(c, "durations cannot be negative")
 	}
 	return o, nil
-}
-
-// failedCompare adds the command name to an error, unless the error was printed.
-func failedCompare(c *cli.Context, err error) error {
-	var quiet quietError
-	if errors.As(err, &quiet) {
-		return err
-	}
-	return err
 }
 
 // runCompare compares the responses and prints the result. It returns an error if there are
