@@ -16,7 +16,7 @@ import (
 
 func keyCommands() *cli.Command {
 	return group("key", "add, remove and export TSIG keys",
-		clientCommand("add", "add a TSIG key to the cluster", "NAME",
+		clientCommand(kindAccess, "add", "add a TSIG key to the cluster", "NAME",
 			helpText("Without --secret a random secret is generated; `eider key export NAME` shows it.\n"+
 				"A key grants nothing until an access rule names it: see `eider acl add`.\n"+
 				"Use hmac-md5 and hmac-sha1 only for clients that support nothing else. "+
@@ -32,23 +32,23 @@ func keyCommands() *cli.Command {
 				},
 				stringFlag("secret", "secret in `BASE64`; default: a random one")),
 			parseNewKey, runChange((*client.Client).AddKey)),
-		clientCommand("list", "list the TSIG keys without their secrets", "",
+		clientCommand(kindReads, "list", "list the TSIG keys without their secrets", "",
 			helpText("Keys that the connected node cannot decrypt are marked: it lacks the cluster's secret file.",
 				"eider key list", "eider key list --json"),
 			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Keys, "", formatKeyInfo)),
-		clientCommand("remove", "remove a TSIG key from the cluster", "NAME",
+		clientCommand(kindAccess, "remove", "remove a TSIG key from the cluster", "NAME",
 			helpText("First remove the access rules that name the key (`eider acl list`), "+
 				"and the zone settings that do (primaries, notify, template).",
 				"eider key remove ddns-key"),
 			requestFlags(), keyNameArg, removeKey),
-		clientCommand("export", "print a TSIG key with its secret", "NAME",
+		clientCommand(kindReads, "export", "print a TSIG key with its secret", "NAME",
 			helpText("nsupdate is the format of `nsupdate -k FILE` and BIND, knot that of Knot's configuration, "+
 				"and knsupdate that of `knsupdate -y`.",
 				"eider key export ddns-key > ddns.key && nsupdate -k ddns.key",
 				"eider key export ddns-key --format knot"),
 			requestFlags(&cli.StringFlag{Name: "format", Value: "nsupdate", Usage: "output `FORMAT`: nsupdate, knot or knsupdate"}),
 			parseKeyExport, exportKey),
-		localCommand("init-secret", "create the file that encrypts TSIG keys", "",
+		localCommand(kindOther, "init-secret", "create the file that encrypts TSIG keys", "",
 			helpText("The file encrypts the TSIG keys in the log and in checkpoints. "+
 				"Create it once, at the path of \"secret_file\" in the configuration,\nand copy it to every node. "+
 				"A node without it serves all zones but cannot verify signatures. Running nodes detect the file without a restart.\n"+
@@ -64,7 +64,7 @@ func keyCommands() *cli.Command {
 
 func aclCommands() *cli.Command {
 	return group("acl", "control who may update, transfer, notify and query a zone",
-		clientCommand("add", "add an access rule for an identity or a network", "",
+		clientCommand(kindAccess, "add", "add an access rule for an identity or a network", "",
 			helpText("Everything that no rule allows is denied. "+
 				"If a rule has both --key and --prefix, both must match. A message with several updates\n"+
 				"is applied only if rules allow all of them. Source addresses of UDP messages can be forged: prefer keys.\n"+
@@ -128,10 +128,10 @@ func aclCommands() *cli.Command {
 					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; default: all",
 				}),
 			ruleFromFlags, addRule),
-		clientCommand("list", "list the access rules and their numbers", "",
+		clientCommand(kindReads, "list", "list the access rules and their numbers", "",
 			helpText("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
 			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Rules, "", formatRule)),
-		clientCommand("remove", "remove an access rule", "NUMBER",
+		clientCommand(kindAccess, "remove", "remove an access rule", "NUMBER",
 			helpText("`eider acl list` shows the numbers. The next new rule reuses the number.",
 				"eider acl remove 3", "eider acl remove 3 --zone example.net"),
 			requestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"}),
@@ -140,7 +140,7 @@ func aclCommands() *cli.Command {
 
 func tokenCommands() *cli.Command {
 	return group("token", "create, rotate and remove API tokens",
-		clientCommand("add", "create a token for a program that uses the API", "NAME",
+		clientCommand(kindAccess, "add", "create a token for a program that uses the API", "NAME",
 			helpText("The token is printed once; the cluster stores only a hash. It is valid at the operator_loc of every node.\n"+
 				"Roles: admin has full access, read can read everything except secrets, metrics can read only metrics,\n"+
 				"rules has the permissions of its access rules (eider acl add --token). NAME appears in the audit log.",
@@ -157,11 +157,11 @@ func tokenCommands() *cli.Command {
 					Usage: "validity `DURATION`, for example 90d or 12h; or never",
 				}),
 			parseNewToken, createToken),
-		clientCommand("list", "list the tokens without their secrets", "",
+		clientCommand(kindReads, "list", "list the tokens without their secrets", "",
 			helpText("Expired tokens are listed until you remove them.", "eider token list", "eider token list --json"),
 			requestFlags(), noArgs, printList((*client.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
 		rotateTokenCommand(),
-		clientCommand("remove", "remove a token", "NAME",
+		clientCommand(kindAccess, "remove", "remove a token", "NAME",
 			helpText("Nodes reject the token as soon as they have applied the change. "+
 				"Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.",
 				"eider token remove external-dns"),
@@ -170,7 +170,7 @@ func tokenCommands() *cli.Command {
 
 func userCommands() *cli.Command {
 	return group("user", "manage the users of the web interface",
-		clientCommand("add", "add a user of the web interface", "NAME",
+		clientCommand(kindAccess, "add", "add a user of the web interface", "NAME",
 			helpText("It prints a link with which the user can set a password, once, within 3 days.\n"+
 				"Roles: admin has full access, read can read everything except secrets, "+
 				"rules sees the zones that access rules grant (eider acl add --user)\n"+
@@ -180,11 +180,11 @@ func userCommands() *cli.Command {
 				"eider user add carol --role rules"),
 			requestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"}, webURLFlag()),
 			parseInvitation, inviteUser((*client.Client).AddUser)),
-		clientCommand("list", "list the users of the web interface", "",
+		clientCommand(kindReads, "list", "list the users of the web interface", "",
 			helpText("It shows who has set a password, when invitations expire, and who has a second factor.",
 				"eider user list", "eider user list --json"),
 			requestFlags(), noArgs, printList((*client.Client).Users, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
-		clientCommand("reset", "reset a user's password", "NAME",
+		clientCommand(kindAccess, "reset", "reset a user's password", "NAME",
 			helpText("The old password and all sessions of the user become invalid at once. "+
 				"It prints a link to set a new password, as `eider user add` does.",
 				"eider user reset alice"),
@@ -195,12 +195,12 @@ func userCommands() *cli.Command {
 				return node.ResetUser(ctx, name)
 			})),
 		setRoleCommand(),
-		clientCommand("remove-2fa", "remove a user's second factor", "NAME",
+		clientCommand(kindAccess, "remove-2fa", "remove a user's second factor", "NAME",
 			helpText("For users who have lost their phone and their recovery codes. The password stays valid. "+
 				"Their sessions end, and they sign in with only the password\n"+
 				"until they set up a new second factor. `eider user list` shows who has one.", "eider user remove-2fa alice"),
 			requestFlags(), oneArg("the NAME of a user"), runChange(removeSecondFactor)),
-		clientCommand("remove", "remove a user of the web interface", "NAME",
+		clientCommand(kindAccess, "remove", "remove a user of the web interface", "NAME",
 			helpText("Nodes end the user's sessions as soon as they have applied the change. "+
 				"Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.",
 				"eider user remove alice"),
@@ -209,11 +209,11 @@ func userCommands() *cli.Command {
 
 func sessionCommands() *cli.Command {
 	return group("session", "list and end sessions of the web interface",
-		clientCommand("list", "list the open sessions of the web interface", "",
+		clientCommand(kindReads, "list", "list the open sessions of the web interface", "",
 			helpText("It shows who signed in, from which address and browser, and when the session expires.",
 				"eider session list", "eider session list --json"),
 			requestFlags(), noArgs, printList(openSessions, "ID\tUSER\tSIGNED IN\tEXPIRES\tADDRESS\tBROWSER", sessionLine)),
-		clientCommand("end", "end sessions of the web interface", "[ID]...",
+		clientCommand(kindChanges, "end", "end sessions of the web interface", "[ID]...",
 			helpText("`eider session list` shows the IDs. "+
 				"The user's password or token stays valid: see `eider user reset` and `eider token remove`.",
 				"eider session end 5f2b9c31d04e7a86",

@@ -24,7 +24,7 @@ import (
 const apiTimeout = 30 * time.Second
 
 func apiCommand() *cli.Command {
-	return localCommand("api", "send an HTTP request to a node, or list the API routes", "[METHOD] PATH [BODY] | [WORD]",
+	return localCommand(kindChanges, "api", "send an HTTP request to a node, or list the API routes", "[METHOD] PATH [BODY] | [WORD]",
 		helpText("It prints the body of the response. Use - as BODY to read it from standard input. "+
 			"The default METHOD is GET, or POST with a BODY.\n"+
 			"The default of --timeout grows by the time that the parameters seconds, timeout or within request.\n"+

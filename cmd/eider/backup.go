@@ -19,7 +19,7 @@ import (
 )
 
 func backupCommand() *cli.Command {
-	cmd := localCommand("backup", "back up all zones, keys, access rules and settings", "FILE|-",
+	cmd := localCommand(kindReads, "backup", "back up all zones, keys, access rules and settings", "FILE|-",
 		helpText("The backup is a consistent snapshot of the connected node and does not need a quorum. "+
 			"FILE is created after the backup is complete and verified.\n"+
 			"Keys stay encrypted with the cluster's secret_file: back up that file, too. "+
@@ -34,7 +34,7 @@ func backupCommand() *cli.Command {
 }
 
 func backupVerifyCommand() *cli.Command {
-	return localCommand("verify", "verify a backup and print a summary", "FILE",
+	return localCommand(kindReads, "verify", "verify a backup and print a summary", "FILE",
 		helpText("With --deep it restores the backup into a temporary node in $TMPDIR, and compares the result with the backup. "+
 			"That node answers no queries and contacts no other server.\n"+
 			"Status 1: the backup is damaged or cannot be restored completely. "+

@@ -18,7 +18,7 @@ import (
 
 func certificateCommands() *cli.Command {
 	return group("certificate", "manage the certificates of nodes and operators",
-		localCommand("init", "create a CA and a certificate for each node", "",
+		localCommand(kindOther, "init", "create a CA and a certificate for each node", "",
 			helpText("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
 				"Copy ca.pem and its own two files to each node. "+
 				"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
@@ -28,7 +28,7 @@ func certificateCommands() *cli.Command {
 				"eider certificate init --days 3650"),
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), jsonFlag()},
 			withCertificates(0, 0, "no argument", initCA)),
-		localCommand("node", "issue certificates for nodes", "ID...",
+		localCommand(kindOther, "node", "issue certificates for nodes", "ID...",
 			helpText("It writes the cert_file and key_file of the node. "+
 				"A running node loads a new certificate automatically within seconds.\n"+
 				"Certificates are valid for one year; `cluster status` and the log warn 30 days before they expire.",
@@ -40,7 +40,7 @@ func certificateCommands() *cli.Command {
 				daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag(), jsonFlag(),
 			},
 			withCertificates(0, -1, "", issueNodeCertificates)),
-		localCommand("operator", "issue a certificate for remote administration", "NAME",
+		localCommand(kindOther, "operator", "issue a certificate for remote administration", "NAME",
 			helpText("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
 				"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
 				"Only the admin port accepts it, not the cluster port.",
@@ -49,7 +49,7 @@ func certificateCommands() *cli.Command {
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), jsonFlag()},
 			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
 		revokeCommand(), revokedCommand(),
-		localCommand("rotate-ca", "create a new CA next to the current one", "",
+		localCommand(kindOther, "rotate-ca", "create a new CA next to the current one", "",
 			helpText("Replace a CA in three steps, while all nodes run. "+
 				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
 				"Then issue new certificates for all nodes and operators. "+
@@ -60,7 +60,7 @@ func certificateCommands() *cli.Command {
 				"eider certificate retire-ca"),
 			[]cli.Flag{configFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), jsonFlag()},
 			withCertificates(0, 0, "no argument", rotateCA)),
-		localCommand("retire-ca", "trust only the newest CA", "",
+		localCommand(kindOther, "retire-ca", "trust only the newest CA", "",
 			helpText("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
 				"Nodes that receive the file close all connections\n"+
 				"that use certificates of removed CAs. "+
@@ -70,7 +70,7 @@ func certificateCommands() *cli.Command {
 				configFlag(), boolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag(), jsonFlag(),
 			},
 			withCertificates(0, 0, "no argument", retireCA)),
-		localCommand("show", "show the owner and expiration of certificates", "[FILE...]",
+		localCommand(kindReads, "show", "show the owner and expiration of certificates", "[FILE...]",
 			helpText("Without FILE it shows the CA, all configured nodes, and the operator certificates in the directory of the CA.",
 				"eider certificate show",
 				"eider certificate show tls/node-0.pem --json"),

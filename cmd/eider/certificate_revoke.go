@@ -21,7 +21,7 @@ import (
 const revocationsRoute = api.EiderPrefix + "revocations"
 
 func revokeCommand() *cli.Command {
-	return clientCommand("revoke", "revoke the certificates of an operator", "[NAME]",
+	return clientCommand(kindChanges, "revoke", "revoke the certificates of an operator", "[NAME]",
 		helpText("With NAME it revokes all certificates of that operator whose validity has started; "+
 			"the validity starts an hour before a certificate is issued.\n"+
 			"NAME is not checked against issued certificates: a misspelled name is accepted, and the intended one stays valid.\n"+
@@ -34,7 +34,7 @@ func revokeCommand() *cli.Command {
 }
 
 func revokedCommand() *cli.Command {
-	return clientCommand("revoked", "list the revoked operator certificates", "",
+	return clientCommand(kindReads, "revoked", "list the revoked operator certificates", "",
 		helpText("SERIAL is all if the revocation covers all certificates whose validity had started by then.",
 			"eider certificate revoked"),
 		requestFlags(), noArgs, printList(revocations, "OPERATOR\tSERIAL\tREVOKED\tBY", formatRevocation))

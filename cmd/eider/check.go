@@ -15,7 +15,7 @@ import (
 )
 
 func checkCommand() *cli.Command {
-	cmd := localCommand("check", "show the health checks of pools, and drain addresses", "",
+	cmd := localCommand(kindReads, "check", "show the health checks of pools, and drain addresses", "",
 		helpText("Without a subcommand it is `eider check list`. With a data directory as its argument it is `eider verify`.",
 			"eider check"),
 		connectionFlags(jsonFlag(), raftDirFlag()), checkDirOrPools)
@@ -24,7 +24,7 @@ func checkCommand() *cli.Command {
 }
 
 func verifyCommand() *cli.Command {
-	return localCommand("verify", "verify the data directory of a stopped node", "DATA_DIR",
+	return localCommand(kindReads, "verify", "verify the data directory of a stopped node", "DATA_DIR",
 		helpText("It reads every file, and verifies checksums, completeness and consistency. "+
 			"It changes nothing, and shows what the next start will do with each file.\n"+
 			"Status 1: files are damaged or do not belong to a node, or a node uses the directory.",

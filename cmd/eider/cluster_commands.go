@@ -12,7 +12,7 @@ import (
 
 func clusterCommands() *cli.Command {
 	return group("cluster", "inspect the cluster and manage its members",
-		localCommand("init", "create the configuration and certificates of a new cluster", "[DIR]",
+		localCommand(kindOther, "init", "create the configuration and certificates of a new cluster", "[DIR]",
 			helpText("It writes to DIR, by default the working directory: "+
 				"cluster-config.json and secret.key, which are the same for all nodes, a CA, and certificates\n"+
 				"for each node and one operator. It overwrites and starts nothing, and prints the next commands.\n"+
@@ -42,7 +42,7 @@ func clusterCommands() *cli.Command {
 				jsonFlag(),
 			},
 			initCluster),
-		localCommand("files", "export the files that a node needs", "ID [DIR]",
+		localCommand(kindOther, "files", "export the files that a node needs", "ID [DIR]",
 			helpText("It copies the configuration, the secret, the CA certificate, "+
 				"and the node's certificate and key to DIR, or writes a tar archive to standard output.\n"+
 				"The private keys of the CA, of other nodes and of operators are not included.\n"+
@@ -51,7 +51,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster files -c prod/cluster-config.json ns1 /srv/ns1"),
 			[]cli.Flag{configFlag()},
 			exportNodeFiles),
-		localCommand("status", "show the state of every node", "",
+		localCommand(kindReads, "status", "show the state of every node", "",
 			helpText("The connected node queries the others; unreachable nodes are marked. CHECKPOINT is the index stored durably,\n"+
 				"STALE the time since the node last had all changes. "+
 				"The problems below the table are those of `eider cluster health`.\n"+
@@ -69,7 +69,7 @@ func clusterCommands() *cli.Command {
 				&cli.DurationFlag{Name: "interval", Value: time.Second, Usage: "refresh `INTERVAL` for --watch"}, jsonFlag()),
 			watchClusterStatus),
 		clusterHealthCommand(),
-		clientCommand("members", "list members, admitted nodes and join requests", "",
+		clientCommand(kindReads, "members", "list members, admitted nodes and join requests", "",
 			helpText("JOINED is no for admitted nodes that have not joined yet. VOTE shows whether the node votes now.\n"+
 				"INTENDED is voter or non-voter if join, replace, promote or demote assigned that role; "+
 				"otherwise the node's configuration decides.",
@@ -77,7 +77,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster members --json | jq .nodes"),
 			connectionFlags(jsonFlag()),
 			noArgs, printMembers),
-		localCommand("wait", "wait until the cluster reaches a state", "",
+		localCommand(kindOther, "wait", "wait until the cluster reaches a state", "",
 			helpText("Without a condition it waits until a node responds and knows a leader.\n"+
 				"It also waits for the node's socket, so you can run it right after starting the node.",
 				"eider cluster wait --leader --timeout 30s",
@@ -92,7 +92,7 @@ func clusterCommands() *cli.Command {
 				&cli.DurationFlag{Name: "delay", DefaultText: "none", Usage: "wait another `DURATION` after the state is reached"},
 				timeoutFlag(30*time.Second), jsonFlag()),
 			waitForCluster),
-		clientCommand("join", "admit a new node to the cluster", "ID",
+		clientCommand(kindChanges, "join", "admit a new node to the cluster", "ID",
 			helpText("Run it on any member, before or after you start the new node with --join. The new node joins as a non-voter,\n"+
 				"receives all data, and becomes a voter after it has kept up for a while.\n"+
 				"A node that lost its disk does not need this command: restart it with an empty data directory.",
@@ -103,7 +103,7 @@ func clusterCommands() *cli.Command {
 				boolFlag("wait", "wait until the node has joined and, unless it is a non-voter, votes"),
 				timeoutFlag(catchUpTimeout), jsonFlag()),
 			nodeIDArg, joinNode),
-		clientCommand("leave", "remove a running node from the cluster and stop it", "[ID]",
+		clientCommand(kindChanges, "leave", "remove a running node from the cluster and stop it", "[ID]",
 			helpText("Only the connected node can leave: give its ID, or select it with -n, -d or --socket. "+
 				"It transfers leadership, gives up its vote,\n"+
 				"and exits with status 0. Its data directory can never join again. Remove the node from your NS records first.",
@@ -111,7 +111,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster leave -c node3.json -n 3"),
 			connectionFlags(timeoutFlag(30*time.Second), jsonFlag()),
 			parseLeavingNode, leaveCluster),
-		clientCommand("remove", "remove a failed node permanently", "ID",
+		clientCommand(kindChanges, "remove", "remove a failed node permanently", "ID",
 			helpText("The data directory of the node can never join again; "+
 				"if the node still runs, it exits as soon as it notices. The command is refused if the\n"+
 				"remaining nodes would not have a reachable majority. It also revokes an admission (cluster join).\n"+
@@ -119,7 +119,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster remove 2"),
 			requestFlags(boolFlag("force", "remove the node even if it is healthy")),
 			nodeIDArg, removeNode),
-		clientCommand("replace", "replace a failed node with a new one", "OLD NEW",
+		clientCommand(kindChanges, "replace", "replace a failed node with a new one", "OLD NEW",
 			helpText("Start NEW with --join, before or after this command. "+
 				"NEW receives all data and becomes a voter if OLD was one. Only then is OLD\n"+
 				"removed, so the cluster keeps its majority. The command waits for this. If you interrupt it,\n"+
@@ -127,23 +127,23 @@ func clusterCommands() *cli.Command {
 				"eider cluster replace 2 3"),
 			connectionFlags(timeoutFlag(catchUpTimeout), jsonFlag()),
 			parseNodeReplacement, replaceNode),
-		clientCommand("promote", "make a node a voter", "ID",
+		clientCommand(kindChanges, "promote", "make a node a voter", "ID",
 			helpText("The node becomes a voter as soon as it has caught up; the command waits for that.",
 				"eider cluster promote 3"),
 			connectionFlags(timeoutFlag(time.Minute), jsonFlag()),
 			nodeIDArg, promoteNode),
-		clientCommand("demote", "make a node a non-voter; it still answers queries", "ID",
+		clientCommand(kindChanges, "demote", "make a node a non-voter; it still answers queries", "ID",
 			helpText("Refused if the remaining voters would not have a reachable majority. A leader transfers leadership first.",
 				"eider cluster demote 3"),
 			requestFlags(),
 			nodeIDArg, demoteNode),
-		clientCommand("transfer-leader", "transfer leadership to another node", "[ID]",
+		clientCommand(kindChanges, "transfer-leader", "transfer leadership to another node", "[ID]",
 			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes,\n"+
 				"and a witness only if no full node is available.",
 				"eider cluster transfer-leader 1"),
 			requestFlags(),
 			optionalArg("at most one node ID"), transferLeadership),
-		clientCommand("cleanup", "remove failed nodes automatically (default: off)", "DURATION|off",
+		clientCommand(kindChanges, "cleanup", "remove failed nodes automatically (default: off)", "DURATION|off",
 			helpText(fmt.Sprintf("Nodes that are unreachable for DURATION (%v to %v) are removed, "+
 				"one at a time, as with `eider cluster remove`.\n"+
 				"At least %d voters always remain, and nodes are only removed while a majority is reachable.",
@@ -152,7 +152,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster cleanup off"),
 			requestFlags(),
 			parseCleanupDelay, setCleanup),
-		clientCommand("upgrade", "show or finish a rolling upgrade", "[finish]",
+		clientCommand(kindChanges, "upgrade", "show or finish a rolling upgrade", "[finish]",
 			helpText("After all nodes run a new release, "+
 				"the cluster keeps using the data format of the previous one, so that you can still downgrade.\n"+
 				"Features that need the new format are refused until then. `finish` ends this phase. Otherwise it ends after\n"+
@@ -161,7 +161,7 @@ func clusterCommands() *cli.Command {
 				"eider cluster upgrade finish                             (downgrades are no longer possible)"),
 			requestFlags(),
 			parseUpgradeAction, upgradeCluster),
-		localCommand("recover", "recover a cluster that permanently lost its majority", "[DIR...]",
+		localCommand(kindOther, "recover", "recover a cluster that permanently lost its majority", "[DIR...]",
 			helpText(`Without DIR the connected node inspects itself and all reachable nodes; with DIR the command reads
 the data directories of stopped nodes. It shows what each contains and which is the most recent, and changes nothing.
 
@@ -178,7 +178,7 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 					"with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
 				jsonFlag(), timeoutFlag(30*time.Second)),
 			recoverCluster),
-		clientCommand("rotate-cookies", "rotate the DNS Cookie secrets now", "",
+		clientCommand(kindChanges, "rotate-cookies", "rotate the DNS Cookie secrets now", "",
 			helpText("The leader rotates them every 24 hours automatically. All nodes share the secrets, and cookies remain valid\n"+
 				"for one rotation. If a secret has leaked, rotate twice:\n"+
 				"clients receive new cookies with their next responses, and no query fails.",

@@ -18,7 +18,7 @@ import (
 const healthTimeout = 5 * time.Second
 
 func clusterHealthCommand() *cli.Command {
-	return localCommand("health", "list the problems of the cluster, and what to do", "",
+	return localCommand(kindReads, "health", "list the problems of the cluster, and what to do", "",
 		helpText("Each problem has a severity, a code, its cause and the next step. "+
 			"The page problems.md of the manual explains each code.\n"+
 			"Status 0: no problems, or only notices. Status 1: warnings. Status 2: critical problems, or no node responds.",

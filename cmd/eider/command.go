@@ -17,11 +17,13 @@ import (
 
 // localCommand returns a command that runs without a node or connects to one itself. Its errors
 // begin with the name of the command.
-func localCommand(name, usage, args, help string, flags []cli.Flag, run cli.ActionFunc) *cli.Command {
-	return &cli.Command{
+func localCommand(kind commandKind, name, usage, args, help string, flags []cli.Flag, run cli.ActionFunc) *cli.Command {
+	cmd := &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: args, Description: help, Flags: flags,
 		Action: func(c *cli.Context) error { return withTargetInError(c, commandError(c, run(c))) },
 	}
+	kind.applyTo(cmd)
+	return cmd
 }
 
 // runChange returns a requestFunc that makes a change and prints the result.
@@ -147,9 +149,9 @@ type requestFunc[In any] func(ctx context.Context, c *cli.Context, node *client.
 // clientCommand returns a command that sends requests to a running node. It parses the command line
 // before it connects.
 func clientCommand[In any](
-	name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In],
+	kind commandKind, name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In],
 ) *cli.Command {
-	return localCommand(name, usage, args, help, flags, func(c *cli.Context) error {
+	return localCommand(kind, name, usage, args, help, flags, func(c *cli.Context) error {
 		in, err := parse(c)
 		if err != nil {
 			return err
@@ -160,11 +162,11 @@ func clientCommand[In any](
 	})
 }
 
-// readCommand returns a clientCommand that reads at the consistency level of readFlags.
+// readCommand is clientCommand for a command that reads at the consistency level of readFlags.
 func readCommand[In any](
 	name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In],
 ) *cli.Command {
-	return clientCommand(name, usage, args, help, flags, parse,
+	return clientCommand(kindReads, name, usage, args, help, flags, parse,
 		func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
 			level, err := parseConsistency(c)
 			if err != nil {

@@ -20,7 +20,7 @@ import (
 const defaultRate = 5000
 
 func compareCommand() *cli.Command {
-	return localCommand("compare", "compare the responses of two nameservers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
+	return localCommand(kindReads, "compare", "compare the responses of two nameservers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
 		helpText("FILE contains queries: a capture (pcap, pcapng), dnstap, the output of `eider tail`, "+
 			"BIND's query log, or lines with a name and type as for dnsperf. Use - for standard input.\n"+
 			"Without FILE it generates queries from the content of zones: existing names and types, "+

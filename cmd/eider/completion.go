@@ -86,7 +86,7 @@ complete -c eider -f -a '(__eider_complete)'
 const completionShells = "bash|zsh|fish"
 
 func completionCommand() *cli.Command {
-	return localCommand("completion", "print the completion script of a shell", completionShells,
+	return localCommand(kindReads, "completion", "print the completion script of a shell", completionShells,
 		helpText("The script completes commands, options, contexts and settings. From the node that the command would connect to,\n"+
 			"it also completes the names of zones, nodes, keys, tokens, users, views and templates. "+
 			"It waits at most one second for the node.",

@@ -18,17 +18,17 @@ import (
 
 func configCommands() *cli.Command {
 	return group("config", "check, show and reload the configuration",
-		localCommand("check", "check a cluster configuration and list all errors", "[FILE]",
+		localCommand(kindReads, "check", "check a cluster configuration and list all errors", "[FILE]",
 			helpText("The default FILE is that of -c, or cluster-config.json. Valid but risky settings produce warnings.",
 				"eider config check", "eider config check -c cluster-config.json"),
 			[]cli.Flag{configFlag(), nodeFlag(), jsonFlag()},
 			checkConfig),
-		localCommand("show", "show the effective configuration with all defaults", "[FILE]",
+		localCommand(kindReads, "show", "show the effective configuration with all defaults", "[FILE]",
 			helpText("The output is a valid configuration. If no file exists, it shows the single-node cluster that `eider node` starts.",
 				"eider config show", "eider config show -c cluster-config.json -n 0"),
 			[]cli.Flag{configFlag(), nodeFlag(), boolFlag("json", "print it on one line")},
 			showConfig),
-		clientCommand("reload", "reload the configuration of a running node", "",
+		clientCommand(kindOther, "reload", "reload the configuration of a running node", "",
 			helpText("The node reloads the file it was started with. If the file has errors, nothing changes and the status is 1.\n"+
 				"Otherwise it lists all changed settings, and which of them apply only after a restart. "+
 				"The node also reloads its certificates\n"+

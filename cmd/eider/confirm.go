@@ -15,7 +15,7 @@ import (
 )
 
 func confirmCommand() *cli.Command {
-	return clientCommand("confirm", "confirm pending changes", "[ID...]",
+	return clientCommand(kindZones, "confirm", "confirm pending changes", "[ID...]",
 		helpText("Changes made with --confirm are undone after that time unless you confirm them. "+
 			"Without an ID all your pending changes are confirmed.\nUndoing a change keeps what others have changed in the meantime.",
 			"eider record set www.example.com A 192.0.2.9 --confirm 10m",

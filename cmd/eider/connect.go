@@ -38,8 +38,8 @@ func connect(c *cli.Context) (*client.Client, error) {
 	c.Context = context.WithValue(c.Context, targetKey{}, t)
 	node, err := t.connect(c)
 	printTargetNotices(c, t, node)
-	if d := dryRunOf(c); err == nil && d != nil {
-		return d.enter(c, node)
+	if request, ok := c.Context.Value(sandboxKey{}).(*sandboxRequest); ok && err == nil {
+		return request.enter(c, node)
 	}
 	return node, err
 }

@@ -3,27 +3,24 @@ package main
 import (
 	"context"
 	"os"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 )
 
-// readingCommands lists the commands that do not name the current context. They change nothing, and
-// scripts do not run them to prepare a change, as they do with `cluster wait`.
-var readingCommands = []string{
-	"zone list", "zone show", "zone dump", "zone history", "zone diff", "zone propagation", "changes",
-	"record list", "record show", "record explain", "owner list", "view list", "template list", "check", "check list",
-	"dnssec status", "dnssec ds", "dnssec check", "dnssec export", "key list", "key export", "acl list", "token list", "user list",
-	"session list", "certificate revoked", "cluster status", "cluster members", "cluster health", "backup", "compare", "tail",
+type noContextNoticeKey struct{}
+
+// withoutContextNotice returns a ctx whose connections do not name the current context of the user.
+func withoutContextNotice(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noContextNoticeKey{}, true)
 }
 
 // printTargetNotices prints what the command line does not show about a connection. node is nil if
 // the connection has failed.
 func printTargetNotices(c *cli.Context, t *target, node *client.Client) {
 	warnIgnoredReason(c, node)
-	if node != nil && t.context != nil && t.context.isImplicit && !slices.Contains(readingCommands, commandName(c)) {
+	if node != nil && t.context != nil && t.context.isImplicit && c.Context.Value(noContextNoticeKey{}) == nil {
 		printNoticeOnce(c, "using context "+t.context.name)
 	}
 	if !hasTokenVariable(c) {

@@ -20,7 +20,7 @@ const prompt = "eider> "
 var errMissingAnswers = errors.New("the node closed the connection before it answered all lines; check the result before you repeat them")
 
 func consoleCommand() *cli.Command {
-	return localCommand("console", "send ADD, SET and REMOVE lines to a running node", "",
+	return localCommand(kindZones, "console", "send ADD, SET and REMOVE lines to a running node", "",
 		helpText("It reads lines from standard input and prints one answer to each. "+
 			"Piped lines are sent without waiting for answers, and\n"+
 			"a summary follows the last one. HELP lists the available lines.\n"+

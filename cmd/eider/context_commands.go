@@ -17,7 +17,7 @@ import (
 
 func contextCommands() *cli.Command {
 	return group("context", "name the clusters that you administer from this host",
-		localCommand("add", "store the addresses and credentials of a cluster", "NAME ADDRESS...",
+		localCommand(kindOther, "add", "store the addresses and credentials of a cluster", "NAME ADDRESS...",
 			helpText("Each ADDRESS is the operator_loc of a node, HOST[:PORT]; the default port is "+defaultOperatorPort+". "+
 				"Commands use the first node that responds,\n"+
 				"and continue on another one if it fails. The context contains the paths of the certificates, or a copy of the token.\n"+
@@ -26,7 +26,7 @@ func contextCommands() *cli.Command {
 				"eider context add ci ns1.example.org:8053 --ca ca.pem --token-file - < token"),
 			append(remoteFlags(), boolFlag("force", "replace an existing context"), jsonFlag()),
 			withArgs(2, -1, "NAME or ADDRESS", editingContexts(addContext))),
-		localCommand("use", "make a context the default of all commands", "NAME",
+		localCommand(kindOther, "use", "make a context the default of all commands", "NAME",
 			helpText("Other ways to select a node take precedence: the options, $EIDER_CONTEXT, $EIDER_SOCKET, "+
 				"a node in the working directory,\n"+
 				"and a cluster-config.json of another cluster in that directory. Commands that make changes name the context.",
@@ -34,11 +34,11 @@ func contextCommands() *cli.Command {
 				"eider zone list --context staging                        (another context for one command)"),
 			[]cli.Flag{jsonFlag()},
 			withArgs(1, 1, "the NAME of a context", editingContexts(useContext))),
-		localCommand("list", "list the contexts", "",
+		localCommand(kindReads, "list", "list the contexts", "",
 			helpText("A star marks the current context. Tokens are not shown.", "eider context list"),
 			[]cli.Flag{jsonFlag()},
 			withArgs(0, 0, "no argument", listContexts)),
-		localCommand("remove", "remove a context", "NAME",
+		localCommand(kindOther, "remove", "remove a context", "NAME",
 			helpText("Its certificate or token stays valid; see `eider certificate revoke` and `eider token remove`.",
 				"eider context remove staging"),
 			[]cli.Flag{jsonFlag()},

@@ -14,17 +14,17 @@ import (
 
 func dnssecCommands() *cli.Command {
 	return group("dnssec", "manage the DNSSEC keys of zones",
-		clientCommand("status", "show the signing state and required actions", "[ZONE]",
+		clientCommand(kindReads, "status", "show the signing state and required actions", "[ZONE]",
 			helpText("To sign a zone: `eider zone set ZONE dnssec=on`. Without ZONE all signed zones are listed.",
 				"eider dnssec status", "eider dnssec status example.com", "eider dnssec status --json"),
 			connectionFlags(jsonFlag()),
 			optionalZoneArg, showSigning),
-		clientCommand("ds", "show the DS records for the parent zone", "ZONE",
+		clientCommand(kindReads, "ds", "show the DS records for the parent zone", "ZONE",
 			helpText("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.",
 				"eider dnssec ds example.com"),
 			connectionFlags(jsonFlag()),
 			zoneArg, showDS),
-		clientCommand("ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
+		clientCommand(kindZones, "ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
 			helpText("TAG is the first field of a DS record. "+
 				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
 				"eider dnssec ds-seen example.com 25760",
@@ -36,7 +36,7 @@ func dnssecCommands() *cli.Command {
 			},
 				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseDSSeen, reportDS),
-		clientCommand("roll", "start a key rollover", "ZONE",
+		clientCommand(kindZones, "roll", "start a key rollover", "ZONE",
 			helpText("Each step waits until it is safe for all resolvers. `eider dnssec status` shows what the rollover waits for, and\n"+
 				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.",
 				"eider dnssec roll example.com",
@@ -48,7 +48,7 @@ func dnssecCommands() *cli.Command {
 				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseKeyRoll, rollKeys),
 		dnssecCheckCommand(),
-		clientCommand("import", "import the keys of a zone that was signed elsewhere", "ZONE FILE...",
+		clientCommand(kindZones, "import", "import the keys of a zone that was signed elsewhere", "ZONE FILE...",
 			helpText("FILE is a K*.private file of BIND, next to its K*.key file, or a .pem file of Knot. "+
 				"Name the files of all keys in the DNSKEY RRset of the zone;\n"+
 				"files of other keys are skipped. Load the zone with its signatures first, and enable DNSSEC afterwards:\n"+
@@ -58,7 +58,7 @@ func dnssecCommands() *cli.Command {
 				"eider zone set example.com dnssec=on"),
 			requestFlags(),
 			parseKeyImport, importZoneKeys),
-		clientCommand("export", "export the keys of a zone in BIND format", "ZONE [DIR]",
+		clientCommand(kindReads, "export", "export the keys of a zone in BIND format", "ZONE [DIR]",
 			helpText("These files allow signing for the zone: keep them secret. Existing files are not overwritten.",
 				"eider dnssec export example.com keys"),
 			connectionFlags(jsonFlag()),

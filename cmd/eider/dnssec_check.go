@@ -30,7 +30,7 @@ import (
 )
 
 func dnssecCheckCommand() *cli.Command {
-	return localCommand("check", "verify all signatures and denials of a zone", "[ZONE]",
+	return localCommand(kindReads, "check", "verify all signatures and denials of a zone", "[ZONE]",
 		helpText("It verifies the zone as the connected node serves it. "+
 			"With --file or --from-primary it verifies any signed zone, and needs no node.\n"+
 			"Errors make validating resolvers reject responses; warnings do not. "+

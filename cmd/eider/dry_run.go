@@ -20,96 +20,91 @@ const flagDryRun = "dry-run"
 // dryRunStatus replaces the status OK in the output of a dry run.
 const dryRunStatus = "DRY-RUN"
 
-// dryRun is the state of a command that runs in a sandbox of the node.
+// dryRun is the state of the output of a command that runs in a sandbox of the node.
 type dryRun struct {
-	command string          // full name
-	sandbox *client.Sandbox // nil until the command connects
-	held    []byte          // the last JSON value of the command, to which the effect is added
+	held []byte // the last JSON value of the command, to which the effect is added
 
 	listsDifferences bool // the command prints the effect itself
+	omitsDifferences bool // the text has the consequences of the effect, but not its differences
 }
 
 type dryRunKey struct{}
 
-// dryRunOf returns the dry run of a command in sandboxed, or nil.
+// withDryRun returns a context in which results are printed as those of a dry run.
+func withDryRun(ctx context.Context) context.Context {
+	return context.WithValue(ctx, dryRunKey{}, new(dryRun))
+}
+
+// dryRunOf returns the dry run that withDryRun has started, or nil.
 func dryRunOf(c *cli.Context) *dryRun {
 	d, _ := c.Context.Value(dryRunKey{}).(*dryRun)
 	return d
 }
 
-// sandboxed lists the commands that get --dry-run from addDryRun. `zone replace`, `zone sync` and
-// `import` list the differences in formats of their own.
-var sandboxed = append([]string{
-	"record add", "record remove", "record set", "record ttl", "record comment", "console", "undo", "confirm",
-	"zone create", "zone delete", "zone undelete", "zone load", "zone edit", "zone set", "zone rollback", "zone refresh",
-	"zone mname", "owner set", "owner release", "view set", "view remove", "check drain", "check undrain",
-	"dnssec roll", "dnssec ds-seen", "dnssec import", "restore",
-}, sandboxedAccess...)
-
-// accessSandboxLevel is the feature level of the first release whose sandbox has tokens and users.
-const accessSandboxLevel = 8
-
-// sandboxedAccess lists the commands whose dry run needs a node with accessSandboxLevel.
-var sandboxedAccess = []string{
-	"acl add", "acl remove", "key add", "key remove", "token add", "token rotate", "token remove",
-	"user add", "user reset", "user set-role", "user remove-2fa", "user remove",
-}
-
-// addDryRun adds --dry-run to the command with that full name, if it is in sandboxed. The command
-// needs no code for it: connect returns the client of a sandbox, and the effect is printed after
-// the usual output.
-func addDryRun(name string, cmd *cli.Command) {
-	if !slices.Contains(sandboxed, name) {
-		return
-	}
+// addDryRun adds --dry-run to a command, for nodes with at least that feature level. The command
+// needs no code for it: it connects to a sandbox, and the effect is printed after the usual output.
+func addDryRun(cmd *cli.Command, level uint16) {
 	cmd.Flags = slices.Insert(cmd.Flags, 0, boolFlag(flagDryRun, "show the result and the differences without changing anything"))
 	action := cmd.Action
 	cmd.Action = func(c *cli.Context) error {
 		if !c.Bool(flagDryRun) {
 			return action(c)
 		}
-		d := &dryRun{command: name}
-		c.Context = context.WithValue(c.Context, dryRunKey{}, d)
+		request := &sandboxRequest{MinLevel: level}
+		c.Context = withSandbox(withDryRun(c.Context), request)
 		err := action(c)
-		if d.sandbox == nil {
+		if request.Opened == nil {
 			return err
 		}
-		defer d.sandbox.Close()
-		return errors.Join(err, commandError(c, d.finish(c)))
+		defer request.Opened.Close()
+		return errors.Join(err, commandError(c, dryRunOf(c).finish(c, request.Opened)))
 	}
 }
 
+// sandboxRequest makes a command connect to a sandbox of the node instead of the node itself.
+type sandboxRequest struct {
+	MinLevel uint16          // the feature level that the node must support; 0: any
+	Opened   *client.Sandbox // nil until the command connects; the requester closes it
+}
+
+type sandboxKey struct{}
+
+// withSandbox returns a context whose connections fulfill the request.
+func withSandbox(ctx context.Context, r *sandboxRequest) context.Context {
+	return context.WithValue(ctx, sandboxKey{}, r)
+}
+
 // enter opens the sandbox on a node, and returns its client.
-func (d *dryRun) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
+func (r *sandboxRequest) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
 	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), defaultTimeout))
 	defer cancel()
-	if slices.Contains(sandboxedAccess, d.command) {
-		if status, err := node.Status(ctx); err == nil && status.Level < accessSandboxLevel {
+	if r.MinLevel > 0 {
+		if status, err := node.Status(ctx); err == nil && status.Level < r.MinLevel {
 			node.Close()
 			return nil, errors.New("--dry-run: " + oldNodeError)
 		}
 	}
-	if d.sandbox, err = node.OpenSandbox(ctx); err != nil {
+	if r.Opened, err = node.OpenSandbox(ctx); err != nil {
 		node.Close()
 		return nil, err
 	}
-	return d.sandbox.Client, nil
+	return r.Opened.Client, nil
 }
 
-// finish prints the effect of the command.
-func (d *dryRun) finish(c *cli.Context) error {
+// finish prints the effect of the command on its sandbox.
+func (d *dryRun) finish(c *cli.Context, sandbox *client.Sandbox) error {
 	if d.listsDifferences {
 		printNotice(c, "dry run: nothing was changed")
 		return d.release(c)
 	}
-	effect, err := d.sandbox.Effect(c.Context)
+	effect, err := sandbox.Effect(c.Context)
 	if err != nil {
 		return errors.Join(err, d.release(c))
 	}
 	if c.Bool("json") {
 		return d.writeEffect(c, &effect)
 	}
-	if d.command != "zone delete" { // scripts expect one line from it
+	if !d.omitsDifferences {
 		printDifferences(c, &effect)
 	}
 	printConsequences(c, &effect)

@@ -34,12 +34,12 @@ func TestChangingCommandsHaveDryRun(t *testing.T) {
 			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
 			hasFlag := slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == flagDryRun })
 			if !isGroup && !hasFlag && !slices.Contains(withoutDryRun, name) && !slices.Contains(withoutDryRun, prefix) {
-				t.Errorf("eider %s: add it to sandboxed if it changes records or zones, else to withoutDryRun", name)
+				t.Errorf("eider %s: use command.ChangesZones if it changes records or zones, else add it to withoutDryRun", name)
 			}
 		}
 	}
 	walk("", newApp(nil, nil, nil).Commands)
-	for _, name := range slices.Concat(sandboxed, withoutDryRun) {
+	for _, name := range withoutDryRun {
 		if !slices.Contains(names, strings.TrimSpace(name)) {
 			t.Errorf("there is no command %q", name)
 		}

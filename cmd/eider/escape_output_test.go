@@ -40,7 +40,7 @@ func TestCommandsEscapeTextButNotJSON(t *testing.T) {
 	const text, escaped = "a\u009bb", `a\194\155b`
 	var stdout, stderr strings.Builder
 	app := newApp(nil, &stdout, &stderr)
-	app.Commands = append(app.Commands, localCommand("example", "", "", "", nil, func(c *cli.Context) error {
+	app.Commands = append(app.Commands, localCommand(kindOther, "example", "", "", "", nil, func(c *cli.Context) error {
 		printLine(c, "%s", text)
 		return errors.Join(writeJSON(c, text), errors.New(text))
 	}))

@@ -23,7 +23,7 @@ import (
 )
 
 func importCommand() *cli.Command {
-	return localCommand("import", "import zones, keys and access rules of another nameserver", "CONFIG",
+	return localCommand(kindChanges, "import", "import zones, keys and access rules of another nameserver", "CONFIG",
 		helpText("CONFIG is named.conf (BIND), nsd.conf, knot.conf, pdns.conf (PowerDNS), "+
 			"the SQLite database of PowerDNS or the address of its HTTP API.\n"+
 			"The command reads CONFIG and its zones, shows the planned changes, "+

@@ -15,7 +15,7 @@ import (
 
 func keytabCommands() *cli.Command {
 	return group("keytab", "manage the Kerberos keys for updates with GSS-TSIG",
-		clientCommand("import", "import the keys of a DNS service from a keytab", "FILE",
+		clientCommand(kindChanges, "import", "import the keys of a DNS service from a keytab", "FILE",
 			helpText("The cluster stores the AES keys of the services DNS/HOST in the file, encrypted with its secret. "+
 				"FILE may be - for standard input.\n"+
 				"Other key versions remain, so that existing tickets work after a rotation. "+
@@ -23,11 +23,11 @@ func keytabCommands() *cli.Command {
 				"A keytab grants nothing until an access rule names a principal or a realm: see `eider acl add`.",
 				"eider keytab import dns.keytab"),
 			requestFlags(), readKeytab, importKeytab),
-		clientCommand("list", "list the services and key versions without their keys", "",
+		clientCommand(kindOther, "list", "list the services and key versions without their keys", "",
 			helpText("Entries that the connected node cannot decrypt are marked: it lacks the cluster's secret file.",
 				"eider keytab list", "eider keytab list --json"),
 			requestFlags(), noArgs, printList((*client.Client).Keytabs, "PRINCIPAL\tKVNO\tENCRYPTION TYPES", formatKeytabEntry)),
-		clientCommand("remove", "remove the keys of a service, or one key version", "PRINCIPAL",
+		clientCommand(kindChanges, "remove", "remove the keys of a service, or one key version", "PRINCIPAL",
 			helpText("Nodes refuse tickets for these keys, and the contexts that were negotiated with them. "+
 				"Access rules and records remain.",
 				"eider keytab remove DNS/ns.example.com@EXAMPLE.COM --kvno 2",

@@ -197,8 +197,6 @@ func prepareCommands(prefix string, commands []*cli.Command) {
 		} else if !isGroup(cmd) {
 			cmd.Action = suggestingVerbs(cmd.Action)
 		}
-		addReason(name, cmd)
-		addDryRun(name, cmd)
 		prepareCommands(name+" ", cmd.Subcommands)
 	}
 	addSynonyms(commands)

@@ -15,7 +15,7 @@ import (
 
 // manCommand writes the manual pages, for packages. ToMan of cli omits descriptions and examples.
 func manCommand() *cli.Command {
-	cmd := localCommand("man", "write the manual pages: eider.1 and one for each group of commands", "DIR",
+	cmd := localCommand(kindOther, "man", "write the manual pages: eider.1 and one for each group of commands", "DIR",
 		helpText("Existing pages are overwritten.", "eider man /usr/local/share/man/man1"),
 		nil,
 		writeManualPages)

@@ -24,7 +24,7 @@ import (
 )
 
 func nodeCommand() *cli.Command {
-	return localCommand("node", "run a node", "",
+	return localCommand(kindOther, "node", "run a node", "",
 		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data,
 and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps,
 and logs only warnings and errors. It creates secret.key in the data directory, which encrypts keys:

@@ -19,13 +19,13 @@ func ownerCommands() *cli.Command {
 			boolFlag("force", "also change records that have another owner; implied by --from"))
 	}
 	return group("owner", "list and change the owners of records",
-		clientCommand("list", "list owners, or the records of one owner", "[ZONE]",
+		clientCommand(kindReads, "list", "list owners, or the records of one owner", "[ZONE]",
 			helpText("LEASED is the number of records that expire. Leased records without an owner are listed under \"-\".",
 				"eider owner list",
 				"eider owner list example.com --owner key:external-dns"),
 			requestFlags(stringFlag("owner", "list the records of `OWNER` and when they expire")),
 			optionalZoneArg, listOwners),
-		clientCommand("set", "give existing records an owner", "OWNER [NAME [TYPE]]",
+		clientCommand(kindZones, "set", "give existing records an owner", "OWNER [NAME [TYPE]]",
 			helpText("OWNER is a name, key:NAME, token:NAME or user:NAME. Select the records with NAME, --zone or --from.\n"+
 				"Records, leases and serials do not change. Many records take several changes; "+
 				"you can repeat the command after an interruption.",
@@ -33,7 +33,7 @@ func ownerCommands() *cli.Command {
 				"eider owner set git --zone example.com",
 				"eider owner set key:dhcp-new --from key:dhcp"),
 			selection(), parseOwnerSet, changeOwner),
-		clientCommand("release", "remove the owner of records", "[NAME [TYPE]]",
+		clientCommand(kindZones, "release", "remove the owner of records", "[NAME [TYPE]]",
 			helpText("Select the records with NAME, --zone or --from. The records and their leases stay.",
 				"eider owner release --from key:old-dhcp",
 				"eider owner release --force shop.example.com A"),

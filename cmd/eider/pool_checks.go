@@ -119,13 +119,13 @@ func firstNames(names []string) string {
 
 func poolCheckCommands() []*cli.Command {
 	return []*cli.Command{
-		clientCommand("list", "list pool addresses and their health", "",
+		clientCommand(kindReads, "list", "list pool addresses and their health", "",
 			helpText("STATE is the state agreed on by the cluster, which determines DNS responses. "+
 				"ERROR is the latest failure of a health check.",
 				"eider check list",
 				"eider check list --json | jq '.[] | select(.state != \"up\")'"),
 			connectionFlags(jsonFlag()), noArgs, printChecks),
-		clientCommand("drain", "remove an address from all pools for maintenance", "ADDRESS",
+		clientCommand(kindZones, "drain", "remove an address from all pools for maintenance", "ADDRESS",
 			helpText("DNS responses omit the address as long as another address of the pool is healthy. Clients follow within the TTL.",
 				"eider check drain 192.0.2.10 --for 2h",
 				"eider check undrain 192.0.2.10"),
@@ -135,7 +135,7 @@ func poolCheckCommands() []*cli.Command {
 				DefaultText: "until undrained",
 			}),
 			poolAddressArg, drainAddress),
-		clientCommand("undrain", "end the maintenance of an address", "ADDRESS",
+		clientCommand(kindZones, "undrain", "end the maintenance of an address", "ADDRESS",
 			helpText("It removes an override by `eider check drain` or the API. The address returns to DNS responses if it is healthy.",
 				"eider check undrain 192.0.2.10"),
 			requestFlags(), poolAddressArg, undrainAddress),

@@ -232,16 +232,16 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 
 // effectOf runs a command in a sandbox, and returns its effect.
 func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
-	d, args := new(dryRun), r.args
+	sandbox, args := new(sandboxRequest), r.args
 	if isSync {
 		args = append(slices.Clone(args), "--yes")
 	}
-	_, stderr, _ := p.run(context.WithValue(p.t.Context(), dryRunKey{}, d), r.stdin, args...)
-	if d.sandbox == nil {
+	_, stderr, _ := p.run(withSandbox(withDryRun(p.t.Context()), sandbox), r.stdin, args...)
+	if sandbox.Opened == nil {
 		p.t.Fatalf("%v: %s", r, stderr)
 	}
-	defer d.sandbox.Close()
-	effect, err := d.sandbox.Effect(p.t.Context())
+	defer sandbox.Opened.Close()
+	effect, err := sandbox.Opened.Effect(p.t.Context())
 	p.must(err)
 	return effect
 }

@@ -12,7 +12,7 @@ import (
 
 // queryCommand sends a DNS query, for hosts without dig.
 func queryCommand() *cli.Command {
-	return localCommand("query", "send a DNS query, like dig", "[@HOST[:PORT]] NAME [TYPE]",
+	return localCommand(kindReads, "query", "send a DNS query, like dig", "[@HOST[:PORT]] NAME [TYPE]",
 		`The default server is 127.0.0.1:10053. Status 1: no response.
 
 Examples:

@@ -15,21 +15,9 @@ import (
 
 const flagReason = "reason"
 
-// changingCommands lists the commands that take --reason, in addition to those in sandboxed.
-var changingCommands = []string{
-	"zone replace", "zone sync", "import", "template set", "template remove", "view geoip", "api",
-	"key add", "key remove", "keytab import", "keytab remove", "acl add", "acl remove", "token add", "token rotate", "token remove",
-	"user add", "user reset", "user set-role", "user remove-2fa", "user remove", "session end", "certificate revoke",
-	"cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote", "cluster demote", "cluster cleanup",
-	"cluster transfer-leader", "cluster upgrade", "cluster rotate-cookies",
-}
-
-// addReason adds --reason to the command with that full name, if it changes the cluster. The command
-// needs no code for it: the client takes the reason from the context.
-func addReason(name string, cmd *cli.Command) {
-	if !slices.Contains(sandboxed, name) && !slices.Contains(changingCommands, name) {
-		return
-	}
+// addReason adds --reason to a command. The command needs no code for it: the client takes the reason
+// from the context.
+func addReason(cmd *cli.Command) {
 	cmd.Flags = slices.Insert(cmd.Flags, 0, stringFlag(flagReason, "`TEXT` about the change, for the history and the audit log"))
 	action := cmd.Action
 	cmd.Action = func(c *cli.Context) error {

@@ -4,7 +4,7 @@ import "github.com/urfave/cli/v2"
 
 func recordCommands() *cli.Command {
 	return group("record", "add, change, remove and list records",
-		localCommand("add", "add a record, or all records of a file", "OWNER [TTL] [CLASS] TYPE RDATA...",
+		localCommand(kindZones, "add", "add a record, or all records of a file", "OWNER [TTL] [CLASS] TYPE RDATA...",
 			helpText("The command returns after the record is committed and the connected node serves it.\n"+
 				"Without a TTL the RRset keeps its current one. If the record exists, the result is UNCHANGED and the status 0.\n"+
 				"The format of FILE is that of a zone file without an SOA record. "+
@@ -23,7 +23,7 @@ func recordCommands() *cli.Command {
 				boolFlag("split", "with --file: use several changes if there are too many records for one", "in-parts"),
 				timeoutFlag(defaultTimeout), jsonFlag())...),
 			addRecords),
-		clientCommand("remove", "remove a record, an RRset, or all records of a name", "OWNER [[TTL] [CLASS] TYPE [RDATA...]]",
+		clientCommand(kindZones, "remove", "remove a record, an RRset, or all records of a name", "OWNER [[TTL] [CLASS] TYPE [RDATA...]]",
 			helpText("With RDATA it removes one record, with only a type the RRset, and with only a name all its RRsets\n"+
 				"(at the apex all except SOA and NS). If there is nothing to remove, the result is NOT-FOUND and the status 1.",
 				"eider record remove www.example.com A 192.0.2.1",
@@ -42,7 +42,7 @@ func recordCommands() *cli.Command {
 			readFlags(zoneNameFlag("only records in `ZONE`"), stringFlag("type", "only records of `TYPE`"),
 				boolFlag("below", "include all names below OWNER"), jsonFlag()),
 			parseRecordFilter, listRecords),
-		clientCommand("set", "replace an RRset in one change", "OWNER [TTL] [CLASS] TYPE DATA...",
+		clientCommand(kindZones, "set", "replace an RRset in one change", "OWNER [TTL] [CLASS] TYPE DATA...",
 			helpText("The new records replace all existing records of the type at once. Without a TTL the RRset keeps its current one.\n"+
 				"Use one argument for each record, quoted if it contains spaces.",
 				"eider record set www.example.com A 192.0.2.7",
@@ -53,27 +53,27 @@ func recordCommands() *cli.Command {
 			connectionFlags(recordFlags(stringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"),
 				expiresFlag(), timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRecordSet, submitLines),
-		clientCommand("ttl", "change the TTL of an RRset", "OWNER TYPE TTL",
+		clientCommand(kindZones, "ttl", "change the TTL of an RRset", "OWNER TYPE TTL",
 			helpText("Concurrent changes to the records are preserved. "+
 				"If the RRset does not exist, the result is NOT-FOUND and the status 1.",
 				"eider record ttl www.example.com A 300",
 				"eider record ttl example.com MX 1h"),
 			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseTTLChange, submitLines),
-		clientCommand("show", "show the records of a name with their comments", "OWNER [TYPE]",
+		clientCommand(kindReads, "show", "show the records of a name with their comments", "OWNER [TYPE]",
 			helpText("Comments precede their records, as in a zone file. --json prints one object for each type.",
 				"eider record show www.example.com",
 				"eider record show example.com MX --json"),
 			connectionFlags(timeoutFlag(defaultTimeout), jsonFlag()),
 			optionalTypeArg, showRecords),
-		clientCommand("explain", "show and explain the response for a client", "OWNER [TYPE]",
+		clientCommand(kindReads, "explain", "show and explain the response for a client", "OWNER [TYPE]",
 			helpText("The result takes into account the view of the client's address, health checks and access rules.",
 				"eider record explain www.example.com --from 10.1.2.3",
 				"eider record explain www.example.com AAAA --from 2001:db8::1"),
 			connectionFlags(&cli.StringFlag{Name: "from", Usage: "client `ADDRESS`", Value: "192.0.2.1"},
 				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseExplainQuery, explainRecords),
-		clientCommand("comment", "set the comments of an RRset", "OWNER[@VIEW] TYPE [TEXT...]",
+		clientCommand(kindZones, "comment", "set the comments of an RRset", "OWNER[@VIEW] TYPE [TEXT...]",
 			helpText("Each TEXT is one comment. They replace all existing comments; without TEXT these are removed. "+
 				"Comments do not appear in DNS responses and do not change the serial.\n"+
 				"The web interface and the PowerDNS API show the same comments; `eider zone dump` prints them before the records.\n"+

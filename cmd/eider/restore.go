@@ -25,7 +25,7 @@ const (
 )
 
 func restoreCommand() *cli.Command {
-	return localCommand("restore", "restore a backup into a new or existing cluster", "FILE",
+	return localCommand(kindZones, "restore", "restore a backup into a new or existing cluster", "FILE",
 		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: "+
 			"every node needs the secret_file of the original cluster.\n"+
 			"Then it restores each zone on all nodes. "+

@@ -63,12 +63,10 @@ var listings = []listing{
 	{command: "cluster health", whole: "members"},
 }
 
-// notListings contains the other commands, except for those in sandboxed.
+// notListings contains the other commands, except for those with --dry-run.
 var notListings = []string{
 	// They change something.
-	"zone replace", "zone sync", "import", "template set", "template remove", "key add", "key remove", "key init-secret",
-	"acl add", "acl remove", "token add", "token remove", "user add", "user reset", "user set-role", "user remove-2fa", "user remove",
-	"certificate revoke", "keytab import", "keytab remove",
+	"template set", "template remove", "key init-secret", "certificate revoke", "keytab import", "keytab remove",
 	"session end", "web", "node", "config reload", "cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
 	// They use local files.
@@ -98,7 +96,7 @@ func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
 			walk(name+" ", cmd.Subcommands)
 			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
 			isListing := slices.ContainsFunc(listings, func(l listing) bool { return l.command == name })
-			if !isGroup && !isListing && !slices.Contains(notListings, name) && !slices.Contains(sandboxed, name) {
+			if !isGroup && !isListing && !slices.Contains(notListings, name) && !hasFlag(cmd.Flags, flagDryRun) {
 				t.Errorf("eider %s: add it to listings if it prints replicated data, else to notListings", name)
 			}
 		}

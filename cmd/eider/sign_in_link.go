@@ -18,7 +18,7 @@ import (
 )
 
 func webCommand() *cli.Command {
-	return clientCommand("web", "print a sign-in link for the web interface", "",
+	return clientCommand(kindOther, "web", "print a sign-in link for the web interface", "",
 		helpText("The link is valid for 10 minutes and grants full access for 12 hours. Changes appear in the history under your name.",
 			"eider web",
 			"eider web --url https://dns.example.org        # if browsers do not reach the node at its http_loc"),

@@ -16,7 +16,7 @@ import (
 )
 
 func tailCommand() *cli.Command {
-	return clientCommand("tail", "show queries in real time", "",
+	return clientCommand(kindReads, "tail", "show queries in real time", "",
 		helpText(fmt.Sprintf("Columns: time, client, transport, name, type, response code, "+
 			"size of the response in bytes, and the duration of transfers, updates and signed queries.\n"+
 			"For UPDATE and NOTIFY messages, the type column contains that name. "+

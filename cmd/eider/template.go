@@ -17,7 +17,7 @@ import (
 
 func templateCommands() *cli.Command {
 	return group("template", "manage templates for new zones",
-		clientCommand("set", "create or replace a template for new zones", "NAME FILE [KEY=VALUE...]",
+		clientCommand(kindChanges, "set", "create or replace a template for new zones", "NAME FILE [KEY=VALUE...]",
 			helpText("The format of FILE is that of a zone file without an SOA record; - is standard input. "+
 				"Names without a trailing dot are relative to the new zone,\n"+
 				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.",
@@ -25,12 +25,12 @@ func templateCommands() *cli.Command {
 				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n@ TXT "v=spf1 mx -all"\n' | eider template set mail -`),
 			requestFlags(),
 			parseTemplate, setTemplate),
-		clientCommand("list", "list the templates, or show one", "[NAME]",
+		clientCommand(kindReads, "list", "list the templates, or show one", "[NAME]",
 			helpText("With NAME it prints the template in the format of `eider template set`.",
 				"eider template list", "eider template list web"),
 			connectionFlags(jsonFlag()),
 			optionalArg("[NAME]"), listTemplates),
-		clientCommand("remove", "remove a template", "NAME",
+		clientCommand(kindChanges, "remove", "remove a template", "NAME",
 			helpText("Zones created from the template do not change.", "eider template remove web"),
 			requestFlags(),
 			oneArg("NAME"), deleteFrom(templatesRoute)))

@@ -14,7 +14,7 @@ import (
 )
 
 func rotateTokenCommand() *cli.Command {
-	return clientCommand("rotate", "give a token a new secret without interrupting its program", "NAME",
+	return clientCommand(kindAccess, "rotate", "give a token a new secret without interrupting its program", "NAME",
 		helpText("The new secret is printed once. The old one stays valid for --keep, but not beyond its own expiration.\n"+
 			"The token keeps its role, its access rules and its records. `eider token remove` ends all its secrets.",
 			"eider token rotate external-dns > token.new",

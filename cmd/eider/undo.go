@@ -18,7 +18,7 @@ import (
 const exitPartlyUndone = 3
 
 func undoCommand() *cli.Command {
-	return localCommand("undo", "reverse a change of the history", "CHANGE",
+	return localCommand(kindZones, "undo", "reverse a change of the history", "CHANGE",
 		helpText("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
 			"The undo restores records with their owners, leases and comments.\n"+
 			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+

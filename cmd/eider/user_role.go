@@ -14,7 +14,7 @@ import (
 )
 
 func setRoleCommand() *cli.Command {
-	return clientCommand("set-role", "change a user's role", "NAME ROLE",
+	return clientCommand(kindAccess, "set-role", "change a user's role", "NAME ROLE",
 		helpText("ROLE is admin, read or rules. It also applies to the user's current sessions. "+
 			"The password, the second factor and the access rules remain;\n"+
 			"access rules only have an effect with the role rules.", "eider user set-role alice read"),

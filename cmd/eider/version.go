@@ -97,7 +97,7 @@ func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 const unknown = "unknown"
 
 func versionCommand() *cli.Command {
-	return localCommand("version", "print the version of this program", "",
+	return localCommand(kindReads, "version", "print the version of this program", "",
 		helpText("This is the version of the binary, not of running nodes; `eider cluster status` shows theirs.",
 			"eider version", "eider version --json"),
 		[]cli.Flag{jsonFlag()},

@@ -16,7 +16,7 @@ import (
 
 func viewCommands() *cli.Command {
 	return group("view", "manage views, which vary answers by client",
-		clientCommand("set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU...",
+		clientCommand(kindZones, "set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU...",
 			helpText("Clients of a view receive its specific records where a name has some. "+
 				"To add such records, append the view to the owner: www@office.\n"+
 				"A client belongs to the view with the longest matching prefix, or else to the view of its country or continent.\n"+
@@ -26,7 +26,7 @@ func viewCommands() *cli.Command {
 				"eider record set www.example.org@office A 10.0.0.10"),
 			requestFlags(),
 			parseView, setView),
-		clientCommand("geoip", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
+		clientCommand(kindChanges, "geoip", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
 			helpText("It is required for views by country or continent. The cluster copies it to all nodes; "+
 				"Eider neither includes nor downloads one.\n"+
 				"MaxMind, DB-IP, IPinfo and others publish such files. To update the database, install the new file.",
@@ -34,12 +34,12 @@ func viewCommands() *cli.Command {
 			connectionFlags(jsonFlag(), timeoutFlag(uploadTimeout),
 				&cli.BoolFlag{Name: "remove", Usage: "remove the database; views by country then have no clients"}),
 			parseGeoIPFile, updateGeoIP),
-		clientCommand("list", "list the views, or show one with its records", "[NAME]",
+		clientCommand(kindReads, "list", "list the views, or show one with its records", "[NAME]",
 			helpText("With NAME it shows the clients of the view and its specific records in all zones.",
 				"eider view list", "eider view list office"),
 			connectionFlags(jsonFlag()),
 			optionalArg("[NAME]"), listViews),
-		clientCommand("remove", "remove a view", "NAME",
+		clientCommand(kindZones, "remove", "remove a view", "NAME",
 			helpText("A view cannot be removed while records refer to it; `eider view list NAME` shows them.", "eider view remove office"),
 			requestFlags(),
 			oneArg("NAME"), deleteFrom(viewsRoute)))

@@ -12,7 +12,7 @@ import (
 
 func zoneCommands() *cli.Command {
 	return group("zone", "manage zones",
-		localCommand("load", "load zones from files, replacing existing content", "FILE|ZONE=FILE|DIR...",
+		localCommand(kindZones, "load", "load zones from files, replacing existing content", "FILE|ZONE=FILE|DIR...",
 			helpText("Each file is read and checked completely before its zone is replaced, all at once.\n"+
 				"For a directory, all its zone files are loaded. Without $ORIGIN, "+
 				"the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\n"+
@@ -33,7 +33,7 @@ func zoneCommands() *cli.Command {
 				retryFlag(30*time.Second),
 				&cli.BoolFlag{DisableDefaultText: true, Name: "quiet", Aliases: []string{"q"}, Usage: "do not show progress"}, jsonFlag()),
 			loadZones),
-		clientCommand("replace", "update a zone to match a zone file", "ZONE FILE",
+		clientCommand(kindChanges, "replace", "update a zone to match a zone file", "ZONE FILE",
 			helpText("The difference is committed as one change with one serial, which secondaries receive by IXFR.\n"+
 				"If it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\n"+
 				"If the zone changes concurrently, the command is refused. "+
@@ -47,7 +47,7 @@ func zoneCommands() *cli.Command {
 				lenientFlag(), jsonFlag())...),
 			parseZoneReplacement, replaceZone),
 		zoneSyncCommand(),
-		clientCommand("edit", "edit a zone in your editor", "ZONE",
+		clientCommand(kindZones, "edit", "edit a zone in your editor", "ZONE",
 			helpText("It opens the zone as a zone file in $VISUAL or $EDITOR, validates the result, "+
 				"shows the difference, and commits it as one change after you confirm.\n"+
 				"If the zone changes concurrently, the command is refused. Uncommitted text remains in a file whose name is printed.\n"+
@@ -91,7 +91,7 @@ func zoneCommands() *cli.Command {
 				&cli.IntFlag{Name: "limit", Usage: "list at most `N` zones"},
 				stringFlag("after", "start after `ZONE`, in canonical order (sorted by the last label first)"), jsonFlag()),
 			parseZoneListStart, listZones),
-		clientCommand("create", "create a zone", "ZONE|NETWORK [KEY=VALUE...]",
+		clientCommand(kindZones, "create", "create a zone", "ZONE|NETWORK [KEY=VALUE...]",
 			helpText("It creates the SOA record, NS records, and the addresses of name servers in the zone. "+
 				"Name servers in other zones have their addresses there.\n"+
 				"Hints about missing delegations and records are printed to standard error. The default name server is ns1 in the zone.\n"+
@@ -122,7 +122,7 @@ func zoneCommands() *cli.Command {
 				boolFlag("if-absent", "do nothing if the zone exists or has existed"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			parseNewZones, createZones),
-		clientCommand("delete", "delete a zone and its records", "ZONE",
+		clientCommand(kindZones, "delete", "delete a zone and its records", "ZONE",
 			helpText("`eider zone undelete` can restore the zone for limits.deleted_for, 30 days by default. "+
 				"A new zone of that name continues its serials,\n"+
 				"and restarting a node with the same -z does not create the zone again. Access rules for the zone remain and are listed.",
@@ -132,7 +132,7 @@ func zoneCommands() *cli.Command {
 				"resolvers would reject any unsigned successor"),
 				confirmFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			zoneArg, deleteZone),
-		localCommand("check", "validate zone files without a cluster", "FILE|ZONE=FILE|DIR...",
+		localCommand(kindOther, "check", "validate zone files without a cluster", "FILE|ZONE=FILE|DIR...",
 			helpText("It reports all errors that loading would report, records that could not be served correctly, "+
 				"and probable mistakes. Status 1: a file has errors, or with --strict warnings.",
 				"eider zone check example.com.zone",
@@ -145,7 +145,7 @@ func zoneCommands() *cli.Command {
 				jsonFlag(),
 			},
 			checkZoneFiles),
-		clientCommand("set", "change the settings of a zone", "ZONE KEY=VALUE...",
+		clientCommand(kindZones, "set", "change the settings of a zone", "ZONE KEY=VALUE...",
 			helpText("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\n"+
 				"replaced, and deleted with the zone.\n\n"+
 				strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
@@ -154,7 +154,7 @@ func zoneCommands() *cli.Command {
 				"eider zone set example.com serial="),
 			connectionFlags(changeFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseZoneSettings, proposeZoneChange),
-		clientCommand("mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
+		clientCommand(kindZones, "mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
 			helpText("Clients such as nsupdate send DNS updates to the MNAME of the SOA record. The command makes NAME the MNAME.\n"+
 				"A NAME in the zone gets the addresses of all nodes that answer queries, or the given ones. "+
 				"Repeat the command after you add or remove a node.\n"+
@@ -179,7 +179,7 @@ func zoneCommands() *cli.Command {
 				boolFlag("diff", "show the removed and added records"),
 				boolFlag("dnssec", "include changes made by DNSSEC signing"), jsonFlag()),
 			parseHistoryQuery, listZoneHistory),
-		clientCommand("propagation", "show which nodes and secondaries have a zone", "[ZONE]",
+		clientCommand(kindReads, "propagation", "show which nodes and secondaries have a zone", "[ZONE]",
 			helpText("It queries the SOA record at all secondaries that receive NOTIFY messages. "+
 				"SINCE is the time at which a server received the zone, or of the first change that it lacks; - if unknown.\n"+
 				"Without ZONE it lists all zones for which a secondary has been behind for at least 10 seconds.",
@@ -195,7 +195,7 @@ func zoneCommands() *cli.Command {
 				"eider zone diff example.com 17 23"),
 			readFlags(jsonFlag()),
 			parseSerialRange, diffZone),
-		clientCommand("rollback", "restore an earlier version of a zone", "ZONE SERIAL",
+		clientCommand(kindZones, "rollback", "restore an earlier version of a zone", "ZONE SERIAL",
 			helpText("The zone gets the content of the given serial under a new serial, as a normal change that can be rolled back, too. "+
 				"This also works across loads and after a zone\n"+
 				"was deleted and created again, while the history is kept. "+
@@ -205,7 +205,7 @@ func zoneCommands() *cli.Command {
 				"eider zone rollback example.com 17"),
 			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRollback, rollbackZone),
-		clientCommand("undelete", "restore a deleted zone with its settings and history", "ZONE",
+		clientCommand(kindZones, "undelete", "restore a deleted zone with its settings and history", "ZONE",
 			helpText("The zone gets a later serial, unless it is signed and has had no successor: "+
 				"then it keeps the serial that its signatures cover.\n"+
 				"`eider zone list --deleted` shows the deleted zones, and until when they can be restored.",
@@ -214,7 +214,7 @@ func zoneCommands() *cli.Command {
 			connectionFlags(stringFlag("serial", "select one of several deleted zones by its last `SERIAL`; default: the latest"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 			parseUndelete, undeleteZone),
-		clientCommand("refresh", "check the primaries for updates now", "ZONE",
+		clientCommand(kindZones, "refresh", "check the primaries for updates now", "ZONE",
 			helpText("The leader checks them; `eider zone show` on the leader and its log contain the result.\n"+
 				"With --force it transfers the whole zone and accepts an earlier serial.\n"+
 				"If a catalog would remove many zones at once, the removals wait for --confirm-removals, which applies to\n"+

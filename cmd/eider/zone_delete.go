@@ -17,6 +17,9 @@ import (
 )
 
 func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	if dry := dryRunOf(c); dry != nil {
+		dry.omitsDifferences = true // scripts expect one line
+	}
 	op := record.Op{Kind: record.OpZoneDelete, Owner: apex}
 	if c.Bool("force") {
 		op.Flags = record.OpLenient

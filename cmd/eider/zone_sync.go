@@ -20,7 +20,7 @@ import (
 const exitWouldChange = 3
 
 func zoneSyncCommand() *cli.Command {
-	return clientCommand("sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
+	return clientCommand(kindChanges, "sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
 		helpText("It prints a plan, and applies it after you confirm. Without a terminal, applying requires --yes.\n"+
 			"It manages the records of --owner, or else those without an owner. "+
 			"Other records and zones without a file stay. The serial is ignored.\n"+
