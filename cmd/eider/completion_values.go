@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -97,11 +98,11 @@ func settingWords(_ *cli.Context, word string) (words []string) {
 }
 
 func contextNames(*cli.Context, string) []string {
-	contexts, err := loadContexts()
+	file, err := loadContexts()
 	if err != nil {
 		return nil
 	}
-	return contexts.names()
+	return file.names()
 }
 
 // nodeIDs returns the members of the cluster, or the configured nodes if no node responds.
@@ -121,6 +122,8 @@ var memberIDs = listedBy(func(node *client.Client, ctx context.Context) ([]clust
 	return members.Nodes, err
 }, func(m cluster.Member) string { return m.ID })
 
+var errEnoughNames = errors.New("enough names")
+
 func zoneNames(c *cli.Context, word string) []string {
 	return namesFromNode(c, func(node *client.Client) (names []string) {
 		_, _ = node.Zones(c.Context, func(z client.ZoneInfo) error {
@@ -128,7 +131,7 @@ func zoneNames(c *cli.Context, word string) []string {
 				names = append(names, z.Zone)
 			}
 			if len(names) == maxCompletions {
-				return errLimitReached
+				return errEnoughNames
 			}
 			return nil
 		})

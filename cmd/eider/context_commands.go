@@ -93,7 +93,7 @@ func addContext(c *cli.Context, f *contextFile) error {
 		f.Contexts = map[string]namedContext{}
 	}
 	f.Contexts[name] = added
-	return saveContexts(c, f, f.describe(name))
+	return saveContexts(c, f, describeContext(f, name))
 }
 
 // parseContext returns the context that the command line describes, if its files are usable.
@@ -147,7 +147,7 @@ func useContext(c *cli.Context, f *contextFile) error {
 		return err
 	}
 	defer noteContextOverride(c, f)
-	return saveContexts(c, f, f.describe(f.Current))
+	return saveContexts(c, f, describeContext(f, f.Current))
 }
 
 // noteContextOverride prints a notice if commands do not use the current context.
@@ -170,7 +170,7 @@ func removeContext(c *cli.Context, f *contextFile) error {
 	if f.Current == name {
 		f.Current = ""
 	}
-	removed := f.describe(name)
+	removed := describeContext(f, name)
 	delete(f.Contexts, name)
 	return saveContexts(c, f, removed)
 }
@@ -197,7 +197,7 @@ type contextInfo struct {
 	HasToken  bool     `json:"has_token"`
 }
 
-func (f *contextFile) describe(name string) contextInfo {
+func describeContext(f *contextFile, name string) contextInfo {
 	x := f.Contexts[name]
 	return contextInfo{name, name == f.Current, append([]string{}, x.Addresses...), x.CA, x.Cert, x.Token != ""}
 }
@@ -209,7 +209,7 @@ func listContexts(c *cli.Context) error {
 	}
 	all := []contextInfo{}
 	for _, name := range f.names() {
-		all = append(all, f.describe(name))
+		all = append(all, describeContext(f, name))
 	}
 	if c.Bool("json") {
 		return writeJSON(c, all)

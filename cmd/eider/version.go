@@ -19,6 +19,16 @@ const sourceVersion = "v1.0.0-dev"
 // Set by the linker: -ldflags "-X main.version=... -X main.commit=... -X main.date=...".
 var version, commit, date string
 
+func init() { setLinked(version, commit, date) }
+
+// linked contains the values that the linker has set, if any.
+var linked = buildInfo{Go: runtime.Version()}
+
+// setLinked stores the values that the linker has set in package main. It is called at initialization.
+func setLinked(version, commit, date string) {
+	linked.Version, linked.Commit, linked.Date = version, commit, date
+}
+
 // buildInfo describes this binary.
 type buildInfo struct {
 	Version string `json:"version"`
@@ -42,7 +52,7 @@ func currentBuild() buildInfo {
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
-	return completeBuildInfo(buildInfo{Version: version, Commit: commit, Date: date, Go: runtime.Version()}, info)
+	return completeBuildInfo(linked, info)
 }
 
 // pseudoVersion matches the version that the Go tool gives to an unreleased commit: its time in UTC
@@ -63,7 +73,7 @@ func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 	if b.Version == "" && info.Main.Version != "(devel)" {
 		b.Version = info.Main.Version
 	}
-	linked, changed := b.Commit != "", false
+	isLinked, changed := b.Commit != "", false
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision" && b.Commit == "":
@@ -85,7 +95,7 @@ func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 	if strings.HasSuffix(b.Version, "-dev") && b.Commit != "" {
 		b.Version += fmt.Sprintf("+%.7s", b.Commit) // distinguishes builds in `eider cluster status`
 	}
-	if changed && !linked && b.Commit != "" {
+	if changed && !isLinked && b.Commit != "" {
 		b.Commit += "-dirty" // built with uncommitted changes
 	}
 	for _, field := range fields {
