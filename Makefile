@@ -3,7 +3,7 @@
 GO       ?= go
 BIN      := bin
 VERSION  := $(shell git describe --tags --exact-match --dirty 2>/dev/null || \
-	sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/version.go)
+	sed -n 's/^const sourceVersion = "\(.*\)"/\1/p' cmd/eider/internal/buildinfo/buildinfo.go)
 COMMIT   := $(shell git describe --always --dirty --exclude '*' --abbrev=12 2>/dev/null || echo unknown)
 DATE     := $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
 LDFLAGS  := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)

@@ -92,8 +92,8 @@ var mutants = map[string]mutant{
 	"log-blocks": {
 		description: "a node waits for the reader of its log", only: "blocked-log", finding: "changes succeed",
 		edits: []edit{{
-			ourModule, "cmd/eider/log_queue.go", "\tif budget := q.enqueue(line); budget > 0 {",
-			"\t_, _ = q.out.Write(line)\n\tif budget := time.Duration(0); budget > 0 {",
+			ourModule, "cmd/eider/internal/logqueue/queue.go", "\tif budget := q.enqueue(line); budget > 0 {",
+			"\t_, _ = q.Out.Write(line)\n\tif budget := time.Duration(0); budget > 0 {",
 		}},
 	},
 	"fast-path": {

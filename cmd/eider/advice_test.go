@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -73,7 +74,7 @@ func (n adviceNode) must(lines ...string) (out string) {
 	for _, line := range lines {
 		var status int
 		out, status = n.paste(line)
-		if status != exitOK {
+		if status != exit.OK {
 			n.t.Fatalf("%s: %s", line, out)
 		}
 	}
@@ -346,7 +347,7 @@ func TestDisablingSigningOfAnotherSignerIsNoFault(t *testing.T) {
 	t.Parallel()
 	n := startAdviceNode(t)
 	n.must("eider zone load a.test=" + n.file(zoneStart+"@ DNSKEY 257 3 15 "+strings.Repeat("A", 43)+"=\n"))
-	if out, status := n.paste("eider zone set a.test dnssec=off"); status == exitOK || !strings.Contains(out, "another signer") {
+	if out, status := n.paste("eider zone set a.test dnssec=off"); status == exit.OK || !strings.Contains(out, "another signer") {
 		t.Errorf("status %d: %s", status, out)
 	}
 	if out, _ := n.paste("eider cluster health"); strings.Contains(out, "dnssec_invalid") {

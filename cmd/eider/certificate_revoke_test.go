@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 // A revoked certificate is rejected by all nodes, on open connections, and in the sessions that it started.
@@ -71,8 +73,8 @@ func TestRevokedCertificate(t *testing.T) {
 
 	token := r.run("eider token add ci --role read --timeout 1m")
 	r.waitForAll()
-	if session := r.run(tokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
-		t.Errorf("$%s does not replace the certificate of the current context: %s", tokenVariable, session)
+	if session := r.run(option.TokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
+		t.Errorf("$%s does not replace the certificate of the current context: %s", option.TokenVariable, session)
 	}
 }
 

@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
 )
 
 func TestSynonymsNameTheSameCommand(t *testing.T) {
@@ -14,7 +18,7 @@ func TestSynonymsNameTheSameCommand(t *testing.T) {
 		"record delete": "remove", "check ls": "list", "user rm": "remove", "cluster delete": "remove",
 		"view add": "view", "session rm": "session",
 	} {
-		if cmd, _, _ := findCommand(app, strings.Fields(line)); cmd.Name != want {
+		if cmd, _, _ := cmdline.FindCommand(app, strings.Fields(line)); cmd.Name != want {
 			t.Errorf("%s is %s, want %s", line, cmd.Name, want)
 		}
 	}
@@ -22,7 +26,7 @@ func TestSynonymsNameTheSameCommand(t *testing.T) {
 
 func TestSynonymsShadowNoCommand(t *testing.T) {
 	commands := []*cli.Command{{Name: "remove"}, {Name: "delete"}, {Name: "add"}, {Name: "new", Aliases: []string{"create"}}}
-	addSynonyms(commands)
+	syntax.AddSynonyms(commands)
 	var names []string
 	for _, cmd := range commands {
 		names = append(names, cmd.Names()...)
@@ -58,7 +62,7 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 	} {
 		var out strings.Builder
 		status := run(strings.Fields("eider "+line), strings.NewReader(""), &out, &out)
-		if status != exitUsage || !strings.Contains(out.String(), want) {
+		if status != exit.Usage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d, %s", line, status, out.String())
 		}
 	}

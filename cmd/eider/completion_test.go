@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/cmd/eider/internal/completion"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 )
 
 // No words that a completion script passes make a command or one of its hooks run.
@@ -42,26 +42,16 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 		}
 	}
 	walk(nil, app.Commands)
-	ends := [][]string{nil, {"--"}, {"-"}, {""}, {"--zone"}, {"--bogus"}, {"x"}, {"x", "--"}, {"--", "x"}, {"--", "--"}, {completionFlag}}
+	ends := [][]string{nil, {"--"}, {"-"}, {""}, {"--zone"}, {"--bogus"}, {"x"}, {"x", "--"}, {"--", "x"}, {"--", "--"}, {completion.Flag}}
 	for _, start := range starts {
 		for _, end := range ends {
-			line = slices.Concat([]string{"eider"}, start, end, []string{completionFlag})
-			want := exitOK
+			line = slices.Concat([]string{"eider"}, start, end, []string{completion.Flag})
+			want := exit.OK
 			if slices.Contains(line, "--") { // it may be meant as an argument
-				want = exitUsage
+				want = exit.Usage
 			}
 			if status := runApp(t.Context(), app, line); status != want {
 				t.Errorf("%q: status %d", line, status)
-			}
-		}
-	}
-}
-
-func TestCompletedSettingsAreValid(t *testing.T) {
-	for key := range settingValues {
-		for _, word := range settingWords(nil, key+"=") {
-			if _, err := zoneconfig.ParseSettings(record.Root, []string{word}); err != nil {
-				t.Errorf("%s: %v", word, err)
 			}
 		}
 	}

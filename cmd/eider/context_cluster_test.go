@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -71,8 +73,8 @@ func (r *remoteCluster) waitForAll() {
 func (r *remoteCluster) command(line string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", line)
 	cmd.Dir = r.laptop
-	cmd.Env = append(os.Environ(), "TLS="+filepath.Join(r.Dir, "tls"), socketVariable+"=",
-		contextsFileVariable+"="+filepath.Join(r.laptop, "contexts.json"))
+	cmd.Env = append(os.Environ(), "TLS="+filepath.Join(r.Dir, "tls"), option.SocketVariable+"=",
+		contexts.FileVariable+"="+filepath.Join(r.laptop, "contexts.json"))
 	return cmd
 }
 

@@ -15,6 +15,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -147,7 +149,7 @@ func TestTourContainsAllCommandsWithContext(t *testing.T) {
 			name := prefix + cmd.Name
 			walk(name+" ", cmd.Subcommands)
 			inTour := slices.ContainsFunc(commandTour, func(s tourStep) bool { return strings.Contains(s.line+" ", "eider "+name+" ") })
-			if hasFlag(cmd.Flags, flagContext) && !inTour && !slices.Contains(outsideTour, name) {
+			if cmdline.HasFlag(cmd.Flags, option.Context) && !inTour && !slices.Contains(outsideTour, name) {
 				t.Errorf("eider %s: add it to commandTour, or to outsideTour if it needs more than a quorum", name)
 			}
 		}

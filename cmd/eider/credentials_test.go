@@ -2,65 +2,20 @@ package main
 
 import (
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 )
-
-// A flag takes precedence over the environment, and a command never has two identities.
-func TestFlagsSelectTheCredential(t *testing.T) {
-	for _, tt := range []struct {
-		rule, env, args string
-		cert, key       string
-		hasToken        bool
-		err             string
-	}{
-		{rule: "certificate from the environment", env: "EIDER_CERT=a.pem EIDER_CERT_KEY=k", cert: "a.pem", key: "k"},
-		{rule: "token from the environment", env: "EIDER_TOKEN_FILE=-", hasToken: true},
-		{rule: "token flag", env: "EIDER_CERT=a.pem EIDER_CERT_KEY=k", args: "--token-file -", hasToken: true},
-		{rule: "certificate flag", env: "EIDER_TOKEN_FILE=-", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
-		{rule: "key of another certificate", env: "EIDER_CERT=a.pem EIDER_CERT_KEY=k", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
-		{rule: "only the key from the environment", env: "EIDER_CERT_KEY=k", args: "--cert b.pem", cert: "b.pem", key: "k"},
-		{rule: "token in the environment", env: "EIDER_TOKEN=" + tokens.New().Text(), hasToken: true},
-		{rule: "token file before token", env: "EIDER_TOKEN=invalid EIDER_TOKEN_FILE=-", hasToken: true},
-		{rule: "certificate flag before token", env: "EIDER_TOKEN=invalid", args: "--cert b.pem", cert: "b.pem", key: "b.key"},
-		{rule: "certificate and token variables", env: "EIDER_CERT=a.pem EIDER_TOKEN=x", cert: "a.pem", key: "a.key"},
-		{rule: "both flags", args: "--cert b.pem --token-file -", err: "use one of them"},
-		{rule: "both variables", env: "EIDER_CERT=a.pem EIDER_TOKEN_FILE=-", err: "unset one"},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			for _, setting := range strings.Fields("EIDER_CERT= EIDER_CERT_KEY= EIDER_TOKEN_FILE= " + tt.env) {
-				name, value, _ := strings.Cut(setting, "=")
-				t.Setenv(name, value)
-			}
-			var got credentials
-			app := &cli.App{Flags: remoteFlags(), Reader: strings.NewReader(tokens.New().Text())}
-			app.Action = func(c *cli.Context) (err error) { got, err = parseCredentials(c); return err }
-			switch err := app.Run(strings.Fields("eider " + tt.args)); {
-			case tt.err != "":
-				if err == nil || !strings.Contains(err.Error(), tt.err) {
-					t.Errorf("error %v, want %q", err, tt.err)
-				}
-			case err != nil || got.cert != tt.cert || got.key != tt.key || (got.token != "") != tt.hasToken:
-				t.Errorf("%+v, %v", got, err)
-			}
-		})
-	}
-}
 
 // The admin socket would run the command with all permissions instead of those of the token.
 func TestTokenFlagIsRefusedAtTheAdminSocket(t *testing.T) {
 	var stderr strings.Builder
 	app := newApp(strings.NewReader(tokens.New().Text()), io.Discard, &stderr)
 	status := runApp(t.Context(), app, []string{"eider", "zone", "list", "-d", t.TempDir(), "--token-file", "-"})
-	if status != exitUsage || !strings.Contains(stderr.String(), "ignores tokens") {
+	if status != exit.Usage || !strings.Contains(stderr.String(), "ignores tokens") {
 		t.Errorf("status %d: %s", status, &stderr)
 	}
 }
@@ -68,46 +23,16 @@ func TestTokenFlagIsRefusedAtTheAdminSocket(t *testing.T) {
 // In the directory of `eider cluster init`, a token selects the operator_loc of the nodes.
 func TestTokenFlagSelectsTheConfiguredNodes(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Setenv(contextsFileVariable, "contexts.json")
+	t.Setenv(contexts.FileVariable, "contexts.json")
 	var stderr strings.Builder
 	runLine := func(line string) int {
 		return runApp(t.Context(), newApp(strings.NewReader(tokens.New().Text()), io.Discard, &stderr), strings.Fields(line))
 	}
-	if status := runLine("eider cluster init --node ns1=127.0.0.1:2:3:1"); status != exitOK {
+	if status := runLine("eider cluster init --node ns1=127.0.0.1:2:3:1"); status != exit.OK {
 		t.Fatalf("status %d: %s", status, &stderr)
 	}
 	status := runLine("eider zone list --token-file -")
-	if status != exitFailed || !strings.Contains(stderr.String(), "127.0.0.1:1 (operator_loc of node ns1") {
+	if status != exit.Failed || !strings.Contains(stderr.String(), "127.0.0.1:1 (operator_loc of node ns1") {
 		t.Errorf("status %d: %s", status, &stderr)
-	}
-}
-
-// Notepad and PowerShell write byte order marks and UTF-16.
-func TestTokensAndContextsInOtherEncodings(t *testing.T) {
-	for name, enc := range map[string]encoding.Encoding{
-		"UTF-8 with a BOM":     unicode.UTF8BOM,
-		"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16BE":             unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 without a BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-	} {
-		write := func(content string) string {
-			path := filepath.Join(t.TempDir(), "file")
-			encoded, err := enc.NewEncoder().Bytes([]byte(content + "\r\n"))
-			if err == nil {
-				err = os.WriteFile(path, encoded, 0o600)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			return path
-		}
-		token := tokens.New().Text()
-		if got, err := readToken(&cli.Context{App: &cli.App{}}, write(token)); err != nil || got != token {
-			t.Errorf("%s: token %q, %v", name, got, err)
-		}
-		t.Setenv(contextsFileVariable, write(`{"current":"prod","contexts":{"prod":{"ca":"/b\u00fcro.pem"}}}`))
-		if got, err := loadContexts(); err != nil || got.Contexts[got.Current].CA != "/b\u00fcro.pem" {
-			t.Errorf("%s: contexts %+v, %v", name, got, err)
-		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -174,7 +175,7 @@ func startTestNodeWith(t *testing.T, keys map[string]any) testNode {
 
 func (n testNode) mustRun(args ...string) {
 	n.t.Helper()
-	if out, status := n.Run(append(args, "-c", n.config)...); status != exitOK {
+	if out, status := n.Run(append(args, "-c", n.config)...); status != exit.OK {
 		n.t.Fatalf("%v: %s", args, out)
 	}
 }

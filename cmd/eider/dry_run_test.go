@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 // withoutDryRun lists the commands that change neither records nor zones, and the others that need
@@ -32,7 +34,7 @@ func TestChangingCommandsHaveDryRun(t *testing.T) {
 			names = append(names, name)
 			walk(name+" ", cmd.Subcommands)
 			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
-			hasFlag := slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == flagDryRun })
+			hasFlag := slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == option.DryRun })
 			if !isGroup && !hasFlag && !slices.Contains(withoutDryRun, name) && !slices.Contains(withoutDryRun, prefix) {
 				t.Errorf("eider %s: use command.ChangesZones if it changes records or zones, else add it to withoutDryRun", name)
 			}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
 )
 
 // A new option must be added here, or to the options that refuse an empty value.
@@ -19,7 +21,7 @@ func TestOptionsThatMayBeEmpty(t *testing.T) {
 	visit = func(prefix string, commands []*cli.Command) {
 		for _, cmd := range commands {
 			for _, f := range cmd.Flags {
-				if mayBeEmpty(prefix+cmd.Name, f, nil) {
+				if syntax.MayBeEmpty(prefix+cmd.Name, f, nil) {
 					found[f.Names()[0]] = true
 				}
 			}

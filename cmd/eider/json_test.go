@@ -10,6 +10,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 // withoutJSON has the commands that print no data, and the reason.
@@ -28,13 +31,13 @@ func TestCommandsThatPrintDataHaveJSON(t *testing.T) {
 			name := prefix + cmd.Name
 			walk(name+" ", cmd.Subcommands)
 			reason, isExempt := withoutJSON[name]
-			switch hasJSON := hasFlag(cmd.Flags, "json"); {
+			switch hasJSON := cmdline.HasFlag(cmd.Flags, "json"); {
 			case isExempt && hasJSON:
 				t.Errorf("eider %s has --json, although %s", name, reason)
 			case isExempt:
 				seen++
-			case !hasJSON && !isGroup(cmd):
-				t.Errorf("eider %s: add jsonFlag, or list it in withoutJSON if it prints no data", name)
+			case !hasJSON && !cmdline.IsGroup(cmd):
+				t.Errorf("eider %s: add option.JSONFlag, or list it in withoutJSON if it prints no data", name)
 			}
 		}
 	}
@@ -68,7 +71,7 @@ func TestEmptyListsAreNeverNull(t *testing.T) {
 		{[]json.RawMessage{nil}, `[null]`},
 	} {
 		var out strings.Builder
-		if err := encodeJSON(&out, tt.value); err != nil || out.String() != tt.want+"\n" {
+		if err := output.EncodeJSON(&out, tt.value); err != nil || out.String() != tt.want+"\n" {
 			t.Errorf("got %s, %v; want %s", out.String(), err, tt.want)
 		}
 	}

@@ -286,21 +286,87 @@ var allowedImports = map[string][]string{
 		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/reverse",
 	},
 
-	"cmd/eider": {
-		"cmd/eider/internal/advice", "cmd/eider/internal/geoip", "cmd/eider/internal/restore",
-		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks",
-		"cluster/client", "cluster/config", "nameserver/gss",
-		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
-		"cluster/route", "cluster/tail", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/tokens",
-		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "nameserver/access", "nameserver/notify",
-		"nameserver/catalog", "nameserver/compare",
-		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent",
-		"nameserver/secondary", "nameserver/signer",
-		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft",
-		"store/newfile", "store/record", "zonefile",
-		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
-		"cluster/leases", "cluster/zonesync", "cmd/eider/internal/statediff", "nameserver/reverse", "store/slots", "store/zonemd",
+	// The packages that commands share import no group of commands.
+	"cmd/eider/internal/buildinfo": {},
+	"cmd/eider/internal/cmdline":   {"github.com/urfave/cli", "store/record", "zonefile"},
+	"cmd/eider/internal/command": {
+		"cluster/client", "cluster/history", "cluster/operator", "cmd/eider/internal/advice", "cmd/eider/internal/cmdline",
+		"cmd/eider/internal/connect", "cmd/eider/internal/exit", "cmd/eider/internal/option", "cmd/eider/internal/output",
+		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record",
 	},
+	"cmd/eider/internal/connect": {
+		"cluster", "cluster/client", "cluster/config", "cluster/monitor", "cluster/pki", "cluster/tokens", "cmd/eider/internal/cmdline",
+		"cmd/eider/internal/contexts", "cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli",
+		"nameserver/tsig", "store/draft", "store/record", "zonefile", "zonefile/text",
+	},
+	"cmd/eider/internal/contexts": {
+		"cluster/config", "cluster/pki", "cmd/eider/internal/option", "github.com/urfave/cli", "store/newfile", "zonefile/text",
+	},
+	"cmd/eider/internal/exit":     {"cmd/eider/internal/cmdline"},
+	"cmd/eider/internal/logqueue": {},
+	"cmd/eider/internal/option": {
+		"cluster/client", "cluster/config", "cluster/operator", "cmd/eider/internal/cmdline", "github.com/urfave/cli",
+	},
+	"cmd/eider/internal/output": {
+		"cluster/client", "cluster/history", "cluster/operator", "cluster/zoneload", "cmd/eider/internal/cmdline",
+		"cmd/eider/internal/exit", "cmd/eider/internal/option", "github.com/urfave/cli", "store/record", "zonefile",
+	},
+	"cmd/eider/internal/syntax": {
+		"cluster/operator", "cmd/eider/internal/cmdline", "cmd/eider/internal/option", "github.com/urfave/cli", "zonefile",
+	},
+
+	"cmd/eider": commandImports(
+		"cmd/eider/internal/accesscmd", "cmd/eider/internal/apicmd", "cmd/eider/internal/backupcmd", "cmd/eider/internal/certcmd",
+		"cmd/eider/internal/checkcmd", "cmd/eider/internal/clustercmd", "cmd/eider/internal/completion", "cmd/eider/internal/contextcmd",
+		"cmd/eider/internal/dnsseccmd", "cmd/eider/internal/historycmd", "cmd/eider/internal/migratecmd", "cmd/eider/internal/nodecmd",
+		"cmd/eider/internal/querycmd", "cmd/eider/internal/recordcmd", "cmd/eider/internal/syntax", "cmd/eider/internal/viewcmd",
+		"cmd/eider/internal/zonecmd",
+	),
+	"cmd/eider/internal/accesscmd": commandImports(
+		"cluster/accounts", "cluster/api", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
+		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig",
+	),
+	"cmd/eider/internal/apicmd": commandImports("cluster/admin", "cluster/api", "cluster/tokens"),
+	"cmd/eider/internal/backupcmd": commandImports(
+		"cluster/config", "cluster/datadir", "cluster/zoneload", "cmd/eider/internal/restore", "cmd/eider/internal/statediff",
+		"cmd/eider/node", "nameserver/access", "store/backup", "store/newfile",
+	),
+	"cmd/eider/internal/certcmd":  commandImports("cluster/api", "cluster/config", "cluster/pki", "cluster/tokens"),
+	"cmd/eider/internal/checkcmd": commandImports("cluster/checks", "cluster/datadir", "cmd/eider/node"),
+	"cmd/eider/internal/clustercmd": commandImports(
+		"cluster", "cluster/config", "cluster/datadir", "cluster/monitor", "cluster/pki", "cmd/eider/internal/certcmd", "cmd/eider/node",
+		"nameserver/access", "store/newfile",
+	),
+	"cmd/eider/internal/completion": commandImports(
+		"cluster", "cluster/config", "cluster/tokens", "cluster/zoneconfig", "cmd/eider/internal/viewcmd", "cmd/eider/internal/zonecmd",
+		"nameserver/access",
+	),
+	"cmd/eider/internal/contextcmd": commandImports("cluster/pki"),
+	"cmd/eider/internal/dnsseccmd": commandImports(
+		"cluster/history", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload", "nameserver/parent", "nameserver/secondary",
+		"nameserver/signer", "nameserver/tsig", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/zonemd",
+		"zonefile/text",
+	),
+	"cmd/eider/internal/historycmd": commandImports("cluster/admin", "cluster/history"),
+	"cmd/eider/internal/migratecmd": commandImports(
+		"cluster/history", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/zoneload",
+		"github.com/miekg/dns", "nameserver/access", "nameserver/compare", "nameserver/compare/questions", "nameserver/compare/reply",
+		"nameserver/secondary", "zonefile/text",
+	),
+	"cmd/eider/internal/nodecmd": commandImports(
+		"cluster", "cluster/config", "cluster/datadir", "cmd/eider/internal/logqueue", "cmd/eider/node",
+	),
+	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),
+	"cmd/eider/internal/recordcmd": commandImports(
+		"cluster/console", "cluster/diagnose", "cluster/history", "cluster/zoneconfig", "nameserver/signer", "zonefile/text",
+	),
+	"cmd/eider/internal/viewcmd": commandImports("cluster/zoneconfig", "cmd/eider/internal/geoip", "nameserver/countries"),
+	"cmd/eider/internal/zonecmd": commandImports(
+		"cluster/admin", "cluster/history", "cluster/monitor", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync",
+		"cmd/eider/internal/advice", "cmd/eider/internal/restore", "nameserver/catalog", "nameserver/reverse", "nameserver/secondary",
+		"store/draft", "store/newfile", "zonefile/text",
+	),
+
 	"cmd/eider/internal/advice": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload",
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
@@ -344,6 +410,15 @@ var allowedImports = map[string][]string{
 	"cmd/internal/modeltest":     {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
 	"cmd/eidertest/odd":          {"store/record"},
 	"cmd/eidertest/others":       {"cmd/eidertest", "github.com/miekg/dns"},
+}
+
+// commandImports adds the imports that every group of commands may have.
+func commandImports(more ...string) []string {
+	return append(more,
+		"cluster/client", "cluster/operator", "cluster/route", "cmd/eider/internal/buildinfo", "cmd/eider/internal/cmdline",
+		"cmd/eider/internal/command", "cmd/eider/internal/connect", "cmd/eider/internal/contexts", "cmd/eider/internal/exit",
+		"cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli", "store/record", "zonefile",
+	)
 }
 
 // rootDirs are the folders of the root that packages are below; there is no further one.

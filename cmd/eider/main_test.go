@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -20,7 +22,7 @@ func TestMain(m *testing.M) {
 		eidertest.Alone()
 	}
 	if dir := os.Getenv("SERVICE_DIR"); dir != "" { // scripts cannot write to the real service directory
-		serviceDir = dir
+		connect.ServiceDir = dir
 	}
 	testscript.Main(m, map[string]func(){"eider": main})
 }
@@ -81,7 +83,7 @@ func TestServiceDoesNotRestartOnUsageError(t *testing.T) {
 		t.Fatal(err)
 	}
 	// A panic would exit with the same status.
-	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exitUsage), "GOTRACEBACK=crash"} {
+	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exit.Usage), "GOTRACEBACK=crash"} {
 		if !strings.Contains(string(unit), want+"\n") {
 			t.Errorf("no %q in examples/eider.service", want)
 		}
@@ -151,7 +153,7 @@ func TestNormalizeArgs(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			app := newApp(nil, nil, new(strings.Builder))
-			args, err := normalizeArgs(app, strings.Fields(tt.line))
+			args, err := syntax.Normalize(app, strings.Fields(tt.line))
 			if got := strings.Join(args, " "); err != nil || got != tt.want {
 				t.Errorf("got %q, %v; want %q", got, err, tt.want)
 			}
@@ -205,34 +207,11 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 			args[i] = strings.Trim(args[i], "'")
 		}
 		var out strings.Builder
-		if _, err := normalizeArgs(newApp(nil, nil, &out), args); err != nil {
+		if _, err := syntax.Normalize(newApp(nil, nil, &out), args); err != nil {
 			out.WriteString(err.Error())
 		}
 		if got := out.String(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", line, got, want)
-		}
-	}
-}
-
-func TestParseAnswer(t *testing.T) {
-	for _, tt := range []struct {
-		text string
-		want lineAnswer
-	}{
-		{"OK index=7 zone=a.test. serial=9", lineAnswer{Status: "OK", Index: 7, Zones: []zoneSerial{{"a.test.", 9}}}},
-		{
-			"OK index=7 zone=a.test. serial=9 zone=b.test. serial=1",
-			lineAnswer{Status: "OK", Index: 7, Zones: []zoneSerial{{"a.test.", 9}, {"b.test.", 1}}},
-		},
-		{`OK index=7 note="a \"b\""`, lineAnswer{Status: "OK", Index: 7, Reason: `a "b"`}},
-		{"NOT-FOUND index=3", lineAnswer{Status: "NOT-FOUND", Index: 3}},
-		{"REFUSED: no zone x=1", lineAnswer{Status: "REFUSED", Reason: "no zone x=1"}},
-		{"UNAVAILABLE: not done", lineAnswer{Status: "UNAVAILABLE", Reason: "not done"}},
-	} {
-		got := parseAnswer(tt.text)
-		if got.Status != tt.want.Status || got.Index != tt.want.Index || got.Reason != tt.want.Reason ||
-			!slices.Equal(got.Zones, tt.want.Zones) {
-			t.Errorf("%q: got %+v, want %+v", tt.text, got, tt.want)
 		}
 	}
 }
@@ -246,7 +225,7 @@ func TestBadValues(t *testing.T) {
 	} {
 		var out strings.Builder
 		status := run(append([]string{"eider"}, strings.Fields(args)...), strings.NewReader(""), &out, &out)
-		if status != exitUsage || !strings.Contains(out.String(), want) {
+		if status != exit.Usage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d, %s", args, status, out.String())
 		}
 	}
@@ -298,15 +277,15 @@ func TestRun(t *testing.T) {
 		args []string
 		want int
 	}{
-		{[]string{"eider", "version"}, exitOK},
-		{[]string{"eider", "config", "check", "no-such-file"}, exitFailed},
-		{[]string{"eider", "bogus"}, exitUsage},
+		{[]string{"eider", "version"}, exit.OK},
+		{[]string{"eider", "config", "check", "no-such-file"}, exit.Failed},
+		{[]string{"eider", "bogus"}, exit.Usage},
 	} {
 		var out, errs bytes.Buffer
 		if got := run(tt.args, strings.NewReader(""), &out, &errs); got != tt.want {
 			t.Errorf("%v: status %d, want %d: %s", tt.args, got, tt.want, errs.String())
 		}
-		if tt.want != exitOK && !strings.HasPrefix(errs.String(), "eider: ") {
+		if tt.want != exit.OK && !strings.HasPrefix(errs.String(), "eider: ") {
 			t.Errorf("%v: %q does not start with eider:", tt.args, errs.String())
 		}
 	}

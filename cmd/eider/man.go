@@ -11,12 +11,17 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 // manCommand writes the manual pages, for packages. ToMan of cli omits descriptions and examples.
 func manCommand() *cli.Command {
-	cmd := localCommand(kindOther, "man", "write the manual pages: eider.1 and one for each group of commands", "DIR",
-		helpText("Existing pages are overwritten.", "eider man /usr/local/share/man/man1"),
+	cmd := command.Local(command.Other, "man", "write the manual pages: eider.1 and one for each group of commands", "DIR",
+		command.Help("Existing pages are overwritten.", "eider man /usr/local/share/man/man1"),
 		nil,
 		writeManualPages)
 	cmd.Hidden = true
@@ -50,7 +55,7 @@ func writeManual(app *cli.App, dir string) error {
 }
 
 func writePageHeader(w io.Writer, name, usage string) {
-	b := currentBuild()
+	b := buildinfo.Current()
 	day, _, _ := strings.Cut(b.Date, "T")
 	day = strings.ReplaceAll(escapeRoff(day), `\-`, "-") // mandoc does not parse dates with escapes
 	fmt.Fprintf(w, ".TH %s 1 \"%s\" \"eider %s\"\n.SH NAME\n%s \\- %s\n",
@@ -74,7 +79,7 @@ func writeNounPage(w io.Writer, noun *cli.Command) {
 	if asks {
 		fmt.Fprint(w, ".SH NODE SELECTION\n"+
 			"By default commands connect to the node of the working directory, or to the local service. To select another one:\n")
-		writeFlags(w, connectionFlags())
+		writeFlags(w, option.ConnectionFlags())
 	}
 	fmt.Fprint(w, ".SH SEE ALSO\n.BR eider (1)\n")
 }
@@ -83,10 +88,10 @@ func writeNounPage(w io.Writer, noun *cli.Command) {
 func writeCommandSection(w io.Writer, words string, cmd *cli.Command) (asks bool) {
 	fmt.Fprintf(w, ".SH %s\n.B %s\n", strings.ToUpper(escapeRoff(words)), escapeRoff(words))
 	flags := slices.Clone(cmd.VisibleFlags())
-	asks = hasFlag(flags, "socket")
+	asks = cmdline.HasFlag(flags, "socket")
 	if asks {
-		shared := connectionFlags()
-		flags = slices.DeleteFunc(flags, func(f cli.Flag) bool { return hasFlag(shared, f.Names()[0]) })
+		shared := option.ConnectionFlags()
+		flags = slices.DeleteFunc(flags, func(f cli.Flag) bool { return cmdline.HasFlag(shared, f.Names()[0]) })
 	}
 	if len(cmd.Flags) > 0 {
 		fmt.Fprintln(w, "[OPTIONS]")
@@ -106,10 +111,6 @@ func writeCommandSection(w io.Writer, words string, cmd *cli.Command) (asks bool
 	}
 	writeFlags(w, flags)
 	return asks
-}
-
-func hasFlag(flags []cli.Flag, name string) bool {
-	return slices.ContainsFunc(flags, func(f cli.Flag) bool { return f.Names()[0] == name })
 }
 
 func writeFlags(w io.Writer, flags []cli.Flag) {
@@ -135,7 +136,7 @@ func escapeRoff(s string) string {
 }
 
 func writeManualPages(c *cli.Context) error {
-	if err := checkArgs(c, 1, 1, "the DIR for the pages"); err != nil {
+	if err := cmdline.CheckArgs(c, 1, 1, "the DIR for the pages"); err != nil {
 		return err
 	}
 	return writeManual(c.App, c.Args().First())

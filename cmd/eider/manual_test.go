@@ -12,6 +12,9 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 var updatePage = flag.Bool("update", false, "update the command reference in docs")
@@ -105,7 +108,7 @@ func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
 	writeDescription(out, cmd.Description)
 	var shared []string // commands.md lists the connection flags once
 	if slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == "socket" }) {
-		for _, f := range connectionFlags() {
+		for _, f := range option.ConnectionFlags() {
 			shared = append(shared, f.Names()[0])
 		}
 	}
@@ -300,8 +303,8 @@ func TestNamedCommands(t *testing.T) {
 
 // commandLineError describes an unknown command or option in a command line, or returns "".
 func commandLineError(app *cli.App, words []string) string {
-	if len(words) > 1 && !isHelpFlag(words[1]) { // options may precede the command
-		if _, names, rest := findCommand(app, words[1:]); len(names) > 0 {
+	if len(words) > 1 && !cmdline.IsHelpFlag(words[1]) { // options may precede the command
+		if _, names, rest := cmdline.FindCommand(app, words[1:]); len(names) > 0 {
 			words = slices.Concat(words[:1], names, rest)
 		}
 	}
@@ -318,7 +321,7 @@ func commandLineError(app *cli.App, words []string) string {
 	case at == 1 && len(words) > 1 && !strings.HasPrefix(words[1], "-"):
 		return "unknown command"
 	case at == 1: // the short form of `eider node`
-		flags = append(nodeFlags(), cli.HelpFlag)
+		flags = append(option.NodeFlags(), cli.HelpFlag)
 	case at < len(words) && len(commands) > 0 && len(flags) == 1:
 		return "unknown command " + words[at]
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/modeltest"
 )
@@ -52,7 +53,7 @@ func (p *inProcess) Start(n *eidertest.Node) error {
 	go func() { exited <- runConcurrently(ctx, io.Discard, "node", "-c", p.config, "-n", n.ID) }()
 	p.stop[n.ID] = func() {
 		cancel()
-		if status := <-exited; status != exitOK {
+		if status := <-exited; status != exit.OK {
 			p.t.Errorf("node %s exited with status %d", n.ID, status)
 		}
 	}

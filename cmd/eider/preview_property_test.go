@@ -21,6 +21,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -92,7 +95,7 @@ func TestPreviewEqualsEffect(t *testing.T) {
 		switch {
 		case !maps.Equal(before, after):
 			counts[kind+" changed"]++
-		case done.status == exitFailed || done.status >= http.StatusBadRequest:
+		case done.status == exit.Failed || done.status >= http.StatusBadRequest:
 			counts[kind+" refused"]++
 		}
 		before, serials = after, afterSerials
@@ -107,7 +110,7 @@ func TestPreviewEqualsEffect(t *testing.T) {
 // returns those that only the second one lists.
 func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Override {
 	listed, kinds := first.effect.Overrides, map[string]bool{}
-	if first.status != exitFailed || len(listed) == 0 || !slices.Contains([]string{"add", "set", "remove", "ttl", "replace"}, r.args[1]) {
+	if first.status != exit.Failed || len(listed) == 0 || !slices.Contains([]string{"add", "set", "remove", "ttl", "replace"}, r.args[1]) {
 		return nil
 	}
 	for _, o := range listed {
@@ -142,7 +145,7 @@ func newPreviewTest(t *testing.T) *previewTest {
 	t.Cleanup(func() { unused.Close() })
 	p.forbiddenPool = fmt.Sprintf("127.0.0.1 check=tcp:%d", unused.Addr().(*net.TCPAddr).Port)
 	driver, n := &inProcess{t, c.Config, map[string]func(){}}, c.Nodes[0]
-	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exitOK {
+	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exit.OK {
 		t.Fatal(out)
 	}
 	p.must(driver.Start(n))
@@ -186,7 +189,7 @@ func (p *previewTest) run(ctx context.Context, stdin string, args ...string) (st
 
 func (p *previewTest) mustRun(line string) string {
 	stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields(line)...)
-	if status != exitOK {
+	if status != exit.OK {
 		p.t.Fatalf("%s: status %d: %s", line, status, stderr)
 	}
 	return stdout
@@ -203,7 +206,7 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 		args = append(args, "--yes")
 	}
 	stdout, stderr, status := p.run(p.t.Context(), r.stdin, args...)
-	if status == exitUsage {
+	if status == exit.Usage {
 		p.t.Fatalf("%v: %s", r, stderr)
 	}
 	out = outcome{status: status, text: stdout + stderr}
@@ -224,7 +227,7 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 			out.result += p.resultOf(value)
 		}
 	}
-	if status == exitFailed && !isSync {
+	if status == exit.Failed && !isSync {
 		out.result += withoutVolatile(strings.Join(errorPattern.FindAllString(stderr, -1), "\n"))
 	}
 	return out
@@ -232,11 +235,11 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 
 // effectOf runs a command in a sandbox, and returns its effect.
 func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
-	sandbox, args := new(sandboxRequest), r.args
+	sandbox, args := new(connect.SandboxRequest), r.args
 	if isSync {
 		args = append(slices.Clone(args), "--yes")
 	}
-	_, stderr, _ := p.run(withSandbox(withDryRun(p.t.Context()), sandbox), r.stdin, args...)
+	_, stderr, _ := p.run(connect.WithSandbox(output.WithDryRun(p.t.Context()), sandbox), r.stdin, args...)
 	if sandbox.Opened == nil {
 		p.t.Fatalf("%v: %s", r, stderr)
 	}
@@ -311,5 +314,5 @@ var (
 // withoutVolatile returns a result without the parts in which a dry run differs.
 func withoutVolatile(result string) string {
 	result = changeNumberPattern.ReplaceAllString(result, "")
-	return unpredictable.ReplaceAllString(strings.ReplaceAll(result, dryRunStatus, "OK"), "*")
+	return unpredictable.ReplaceAllString(strings.ReplaceAll(result, output.DryRunStatus, "OK"), "*")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cmd/eider/internal/recordcmd"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -67,7 +68,7 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 		}
 	}
 	type rrset struct {
-		commentedRRset
+		recordcmd.CommentedRRset
 		Disabled []string
 		Version  string
 	}
@@ -80,8 +81,8 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 			f[fact{set.Zone, commentFact, set.Name, set.Type, c.Text}] = attributes{}
 		}
 		for _, data := range set.Disabled {
-			var c claim
-			if i := slices.IndexFunc(set.Claims, func(c claim) bool { return c.Record == data }); i >= 0 {
+			var c recordcmd.Claim
+			if i := slices.IndexFunc(set.Claims, func(c recordcmd.Claim) bool { return c.Record == data }); i >= 0 {
 				c = set.Claims[i]
 			}
 			f[fact{set.Zone, disabledFact, set.Name, set.Type, data}] = newAttributes(0, c.OwnerID, c.Expires)

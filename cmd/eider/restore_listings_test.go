@@ -13,6 +13,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -96,7 +99,7 @@ func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
 			walk(name+" ", cmd.Subcommands)
 			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
 			isListing := slices.ContainsFunc(listings, func(l listing) bool { return l.command == name })
-			if !isGroup && !isListing && !slices.Contains(notListings, name) && !hasFlag(cmd.Flags, flagDryRun) {
+			if !isGroup && !isListing && !slices.Contains(notListings, name) && !cmdline.HasFlag(cmd.Flags, option.DryRun) {
 				t.Errorf("eider %s: add it to listings if it prints replicated data, else to notListings", name)
 			}
 		}
@@ -113,7 +116,7 @@ func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
 func (n testNode) output(line string) string {
 	n.t.Helper()
 	out, status := n.Run(append(strings.Fields(line), "-c", n.config)...)
-	if status != exitOK {
+	if status != exit.OK {
 		n.t.Fatalf("%s: %s", line, out)
 	}
 	return out
@@ -233,7 +236,7 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 	fillCluster(t, source, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
 	path, _ := source.backUp()
 	before := runListings(source)
-	if out, status := source.Run("backup", "verify", "--deep", "--secret-file", secret, path); status != exitOK {
+	if out, status := source.Run("backup", "verify", "--deep", "--secret-file", secret, path); status != exit.OK {
 		t.Errorf("backup verify --deep: %s", out)
 	}
 

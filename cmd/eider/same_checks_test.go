@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -156,7 +157,7 @@ func checkHiddenRecords(p *previewTest, primary string) {
 func checkCatalogNote(p *previewTest) {
 	for added, want := range map[string]bool{"www.bücher.example A 192.0.2.1": true, "bücher.example NS c.invalid.": false} {
 		stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields("record add "+added)...)
-		if status != exitOK || strings.Contains(stdout+stderr, "is a catalog") != want {
+		if status != exit.OK || strings.Contains(stdout+stderr, "is a catalog") != want {
 			p.t.Errorf("%s: status %d: %s%s", added, status, stdout, stderr)
 		}
 	}
@@ -197,7 +198,7 @@ func (p *previewTest) checkCommand(line string, isDryRun bool) (out checked) {
 		line += " --dry-run"
 	}
 	_, stderr, status := p.run(p.t.Context(), "", strings.Fields(line)...)
-	if status != exitOK {
+	if status != exit.OK {
 		return checked{refusal: stderr}
 	}
 	for line := range strings.Lines(strings.ReplaceAll(stderr, " --socket "+p.node.Addr(), "")) {

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 )
 
 // messageText returns the text of a string literal or a concatenation, with %v for each operand that
@@ -54,15 +56,15 @@ func templateError(app *cli.App, template string) string {
 	if why := commandLineError(app, words); why != "" {
 		return why
 	}
-	command, _, _ := findCommand(app, words[1:])
+	command, _, _ := cmdline.FindCommand(app, words[1:])
 	for i, word := range words {
-		flag := findFlag(command.Flags, word)
+		flag := cmdline.FindFlag(command.Flags, word)
 		switch hasValue := strings.Contains(word, "="); {
 		case slices.ContainsFunc(formatVerb.FindAllString(word, -1), func(verb string) bool { return !strings.HasSuffix(verb, "v") }):
 			return "use %v in " + word
-		case flag != nil && needsValue(flag) && !hasValue && i+1 < len(words) && formatVerb.MatchString(words[i+1]):
+		case flag != nil && cmdline.NeedsValue(flag) && !hasValue && i+1 < len(words) && formatVerb.MatchString(words[i+1]):
 			return fmt.Sprintf("write %s=%s", word, words[i+1])
-		case flag != nil && !needsValue(flag) && formatVerb.MatchString(word):
+		case flag != nil && !cmdline.NeedsValue(flag) && formatVerb.MatchString(word):
 			return word + " takes no value"
 		}
 	}

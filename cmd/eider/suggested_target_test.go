@@ -7,18 +7,22 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 // inCommand returns the result of do with the context of a command line, without running the command.
 func inCommand(t *testing.T, line string, stdout io.Writer, do func(*cli.Context) string) (result string) {
 	t.Helper()
 	app, words := newApp(nil, stdout, io.Discard), strings.Fields(line)
-	command, _, _ := findCommand(app, words)
+	command, _, _ := cmdline.FindCommand(app, words)
 	command.Action = func(c *cli.Context) error {
 		result = do(c)
 		return nil
 	}
-	if status := runApp(t.Context(), app, append([]string{"eider"}, words...)); status != exitOK {
+	if status := runApp(t.Context(), app, append([]string{"eider"}, words...)); status != exit.OK {
 		t.Fatalf("%s: status %d", line, status)
 	}
 	return result
@@ -42,7 +46,7 @@ func TestSuggestedCommandsSelectTheSameCluster(t *testing.T) {
 		{"nor does a group", "zone list --context prod", "cluster", ""},
 	} {
 		message := "run `eider " + tt.suggested
-		got := inCommand(t, tt.line, io.Discard, func(c *cli.Context) string { return withTarget(c, message+"`") })
+		got := inCommand(t, tt.line, io.Discard, func(c *cli.Context) string { return output.WithTarget(c, message+"`") })
 		if want := message + tt.added + "`"; got != want {
 			t.Errorf("%s: got %s, want %s", tt.rule, got, want)
 		}
@@ -55,7 +59,8 @@ func TestNotesOfResultsChangeOnlyOnATerminal(t *testing.T) {
 	defer device.Close()
 	const result = `OK index=7 note="to keep it: eider confirm 7f3a9c21`
 	for stdout, want := range map[io.Writer]string{io.Discard: result + `"`, device: result + ` --context prod"`} {
-		got := inCommand(t, "zone list --context prod", stdout, func(c *cli.Context) string { return withTargetInResult(c, result+`"`) })
+		got := inCommand(t, "zone list --context prod", stdout,
+			func(c *cli.Context) string { return output.WithTargetInResult(c, result+`"`) })
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -1,127 +1,36 @@
 package main
 
 import (
-	"cmp"
-	"fmt"
-	"regexp"
-	"runtime"
-	"runtime/debug"
-	"strings"
-	"time"
-
 	"github.com/urfave/cli/v2"
-)
 
-// sourceVersion is the version of this source code, for builds without a git tag. The Makefile reads
-// it, too. The commit of a release removes the suffix -dev.
-const sourceVersion = "v1.0.0-dev"
+	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
 
 // Set by the linker: -ldflags "-X main.version=... -X main.commit=... -X main.date=...".
 var version, commit, date string
 
-func init() { setLinked(version, commit, date) }
-
-// linked contains the values that the linker has set, if any.
-var linked = buildInfo{Go: runtime.Version()}
-
-// setLinked stores the values that the linker has set in package main. It is called at initialization.
-func setLinked(version, commit, date string) {
-	linked.Version, linked.Commit, linked.Date = version, commit, date
-}
-
-// buildInfo describes this binary.
-type buildInfo struct {
-	Version string `json:"version"`
-	Commit  string `json:"commit"`
-	Date    string `json:"date"` // date of the commit or build, RFC 3339
-	Go      string `json:"go"`
-	Module  string `json:"module,omitempty"` // module checksum, as in go.sum; set by `go install` of a release
-}
-
-// String omits unknown values. Without a commit it shows the module checksum.
-func (b buildInfo) String() string {
-	if b.Module != "" && b.Commit == unknown {
-		return fmt.Sprintf("eider %s, module %s, %s", b.Version, b.Module, b.Go)
-	}
-	return fmt.Sprintf("eider %s, commit %s, %s, %s", b.Version, b.Commit, b.Date, b.Go)
-}
-
-// currentBuild returns the values set by the linker, completed with those of the Go tool.
-func currentBuild() buildInfo {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		info = &debug.BuildInfo{}
-	}
-	return completeBuildInfo(linked, info)
-}
-
-// pseudoVersion matches the version that the Go tool gives to an unreleased commit: its time in UTC
-// and the start of its hash.
-var pseudoVersion = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+|$)`)
-
-// completeBuildInfo completes b, as set by the linker, with the module version (go install), the
-// state of the checkout (go build), or the commit in a pseudo-version. The default version
-// is sourceVersion.
-func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
-	b.Module = info.Main.Sum
-	fields := []*string{&b.Version, &b.Commit, &b.Date}
-	for _, field := range fields {
-		if *field == unknown { // set by the Makefile without git
-			*field = ""
-		}
-	}
-	if b.Version == "" && info.Main.Version != "(devel)" {
-		b.Version = info.Main.Version
-	}
-	isLinked, changed := b.Commit != "", false
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision" && b.Commit == "":
-			b.Commit = s.Value
-		case s.Key == "vcs.time" && b.Date == "":
-			b.Date = s.Value
-		case s.Key == "vcs.modified":
-			changed = s.Value == "true"
-		}
-	}
-	if m := pseudoVersion.FindStringSubmatch(b.Version); m != nil {
-		b.Commit = cmp.Or(b.Commit, m[2])
-		if at, err := time.Parse("20060102150405", m[1]); err == nil {
-			b.Date = cmp.Or(b.Date, at.Format(time.RFC3339))
-		}
-		b.Version = ""
-	}
-	b.Version = cmp.Or(b.Version, sourceVersion)
-	if strings.HasSuffix(b.Version, "-dev") && b.Commit != "" {
-		b.Version += fmt.Sprintf("+%.7s", b.Commit) // distinguishes builds in `eider cluster status`
-	}
-	if changed && !isLinked && b.Commit != "" {
-		b.Commit += "-dirty" // built with uncommitted changes
-	}
-	for _, field := range fields {
-		*field = cmp.Or(*field, unknown)
-	}
-	return b
-}
-
-const unknown = "unknown"
+func init() { buildinfo.SetLinked(version, commit, date) }
 
 func versionCommand() *cli.Command {
-	return localCommand(kindReads, "version", "print the version of this program", "",
-		helpText("This is the version of the binary, not of running nodes; `eider cluster status` shows theirs.",
+	return command.Local(command.Reads, "version", "print the version of this program", "",
+		command.Help("This is the version of the binary, not of running nodes; `eider cluster status` shows theirs.",
 			"eider version", "eider version --json"),
-		[]cli.Flag{jsonFlag()},
+		[]cli.Flag{option.JSONFlag()},
 		showVersion)
 }
 
 func showVersion(c *cli.Context) error {
-	if err := checkArgs(c, 0, 0, "no argument"); err != nil {
+	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return err
 	}
-	b := currentBuild()
+	b := buildinfo.Current()
 	if c.Bool("json") {
-		return writeJSON(c, b)
+		return output.JSON(c, b)
 	}
-	printLine(c, "%s", b)
+	output.Line(c, "%s", b)
 	return nil
 }

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"io"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/apicmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/backupcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/checkcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/clustercmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/completion"
+	"github.com/eider-dns/eider/cmd/eider/internal/contextcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/dnsseccmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/historycmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/migratecmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodecmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/querycmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/recordcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/viewcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecmd"
+)
+
+// formerNames maps commands to the names that earlier releases used for them.
+var formerNames = map[string][]string{
+	"user":                    {"person"},
+	"user remove-2fa":         {"forget-factor"},
+	"view geoip":              {"map"},
+	"zone propagation":        {"where"},
+	"cluster transfer-leader": {"transfer"},
+}
+
+func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
+	app := &cli.App{
+		Name:     "eider",
+		HelpName: "eider",
+		Usage:    "authoritative DNS server, replicated with Raft",
+		UsageText: "eider [OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
+			"   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
+		HideVersion:               true, // there is a version command
+		DisableSliceFlagSeparator: true, // file names may contain commas
+		Reader:                    stdin,
+		Writer:                    stdout,
+		ErrWriter:                 stderr,
+		ExitErrHandler:            func(*cli.Context, error) {}, // run determines the exit status
+		OnUsageError:              syntax.OnUsageError,
+		Action:                    syntax.UnknownCommand,
+		// Help sorts the categories by name.
+		Commands: slices.Concat(
+			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), querycmd.Query(), accesscmd.Web(),
+				historycmd.Changes(), historycmd.Undo()),
+			category("DNS features", dnsseccmd.DNSSEC(), viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
+				recordcmd.Owner(), historycmd.Confirm()),
+			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),
+			category("Operation", clustercmd.Cluster(), contextcmd.Context(), nodecmd.Config(), querycmd.Tail(), checkcmd.Verify()),
+			category("Security",
+				accesscmd.Key(), accesscmd.Keytab(), accesscmd.ACL(), accesscmd.Token(), accesscmd.User(), accesscmd.Session(),
+				certcmd.Certificate()),
+			category("Tools", recordcmd.Console(), apicmd.API(), versionCommand(), completion.Command(), manCommand()),
+		),
+	}
+	prepareCommands("", app.Commands)
+	return app
+}
+
+// prepareCommands adds what all commands have in common. prefix is the start of their full names.
+func prepareCommands(prefix string, commands []*cli.Command) {
+	for _, cmd := range commands {
+		name := prefix + cmd.Name
+		cmd.OnUsageError = syntax.OnUsageError
+		cmd.Aliases = slices.Concat(cmd.Aliases, formerNames[name])
+		if len(cmd.Subcommands) == 0 { // cli would take the argument "h" for a request for help
+			cmd.HideHelpCommand, cmd.CustomHelpTemplate = true, cli.CommandHelpTemplate
+		} else if !cmdline.IsGroup(cmd) {
+			cmd.Action = syntax.SuggestingVerbs(cmd.Action)
+		}
+		prepareCommands(name+" ", cmd.Subcommands)
+	}
+	syntax.AddSynonyms(commands)
+}
+
+// category puts commands under a heading of the help.
+func category(name string, commands ...*cli.Command) []*cli.Command {
+	for _, cmd := range commands {
+		cmd.Category = name
+	}
+	return commands
+}

@@ -1,0 +1,150 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// ruleFromFlags returns the access rule that the flags describe.
+func ruleFromFlags(c *cli.Context) (r access.Rule, err error) {
+	if err := cmdline.CheckArgs(c, 0, 0, "no arguments, only flags"); err != nil {
+		return r, err
+	}
+	if r, err = parseRule(c); err != nil {
+		return r, cmdline.Errorf(c, "%w", err)
+	}
+	return r, nil
+}
+
+func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule access.Rule) error {
+	done, err := node.AddRule(ctx, rule)
+	if err := output.Changed(c, done, err); err != nil {
+		return err
+	}
+	rule.ID = done.Rule
+	command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedRule(ctx, s, &rule) })
+	return nil
+}
+
+// removeRule removes an access rule, or only the zones of --zone from it.
+func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int) error {
+	if !c.IsSet("zone") {
+		return command.RunChange((*client.Client).RemoveRule)(ctx, c, node, id)
+	}
+	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
+	if err != nil {
+		return err
+	}
+	var zones []record.Name
+	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
+		apex, err := zonefile.ParseName(text)
+		if err != nil {
+			return cmdline.Errorf(c, "--zone: %w", err)
+		}
+		if slices.ContainsFunc(rules, func(r access.Rule) bool { return r.ID == id && !r.NamesZone(apex) }) {
+			return fmt.Errorf("rule %d does not name the zone %s; `eider acl list` shows its zones", id, apex)
+		}
+		if !slices.ContainsFunc(zones, apex.Equal) {
+			zones = append(zones, apex)
+		}
+	}
+	if len(zones) == 0 {
+		return cmdline.Errorf(c, "--zone is empty; to remove the whole rule, omit it")
+	}
+	for _, apex := range zones {
+		done, err := node.RemoveRuleZone(ctx, id, apex)
+		if err := output.Changed(c, done, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, audit.RuleText(r)) }
+
+// ruleNumberArg parses the number of a rule, the only argument.
+func ruleNumberArg(c *cli.Context) (int, error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "the NUMBER of a rule"); err != nil {
+		return 0, err
+	}
+	id, err := strconv.Atoi(c.Args().First())
+	if err != nil || id < 1 {
+		return 0, cmdline.Errorf(c, "invalid rule number %q; `eider acl list` shows the numbers", c.Args().First())
+	}
+	return id, nil
+}
+
+// parseRule is ruleFromFlags without the command name in errors.
+func parseRule(c *cli.Context) (r access.Rule, err error) {
+	var zones []record.Name
+	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
+		zone, err := zonefile.ParseName(text)
+		if err != nil {
+			return r, err
+		}
+		zones = append(zones, zone)
+	}
+	r = r.WithZones(zones...)
+	if text := c.String("key"); text != "" {
+		if r.Key, err = record.ParseName(text); err != nil {
+			return r, err
+		}
+		r.Key = r.Key.Lower()
+	}
+	r.Token, r.Person, r.Group = c.String("token"), c.String("user"), c.String("group")
+	r.Principal, r.Realm, r.ReplacePTR = access.Principal(c.String("principal")).Canonical(), c.String("realm"), c.Bool("replace-ptr")
+	for _, text := range cmdline.SplitLists(c.StringSlice("prefix")) {
+		p, err := zoneconfig.ParseRulePrefix(text)
+		if err != nil {
+			return r, fmt.Errorf("--prefix: %w", err)
+		}
+		r.Prefixes = append(r.Prefixes, p)
+	}
+	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
+	r.Shared = c.Bool("shared")
+	if c.IsSet("expires") {
+		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
+			return r, fmt.Errorf("--%w", err)
+		}
+	}
+	for _, text := range cmdline.SplitLists(c.StringSlice("allow")) {
+		op, err := access.ParseOperation(text)
+		if err != nil {
+			return r, err
+		}
+		r.Allow |= op
+	}
+	if r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
+		return r, fmt.Errorf("--name: %w", err)
+	}
+	for _, text := range cmdline.SplitLists(c.StringSlice("type")) {
+		t, ok := zonefile.ParseType(text)
+		if !ok {
+			return r, &unknownTypeError{text}
+		}
+		r.Types = append(r.Types, t)
+	}
+	return r, r.Check()
+}
+
+type unknownTypeError struct{ text string }
+
+func (e *unknownTypeError) Error() string {
+	return "--type: unknown record type \"" + e.text + "\"; for example AAAA or TYPE65280"
+}

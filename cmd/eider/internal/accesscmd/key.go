@@ -1,0 +1,99 @@
+package accesscmd
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// parseNewKey returns the key that the command line describes, with a random secret by default.
+func parseNewKey(c *cli.Context) (k client.Key, err error) {
+	name, err := keyNameArg(c)
+	if err != nil {
+		return k, err
+	}
+	algorithm, _, err := tsig.ParseAlgorithm(c.String("algorithm"))
+	if err != nil {
+		return k, cmdline.Errorf(c, "--algorithm: %w", err)
+	}
+	secret := make([]byte, algorithm.Size())
+	rand.Read(secret) //nolint:errcheck // never returns an error
+	if text := c.String("secret"); text != "" {
+		if secret, err = tsig.ParseSecret(text); err != nil {
+			return k, cmdline.Errorf(c, "--secret: %w", err)
+		}
+	}
+	return client.Key{Name: name.String(), Algorithm: c.String("algorithm"), Secret: base64.StdEncoding.EncodeToString(secret)}, nil
+}
+
+// keyNameArg parses the name of a key, the only argument.
+func keyNameArg(c *cli.Context) (record.Name, error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "the NAME of a key"); err != nil {
+		return "", err
+	}
+	name, err := record.ParseName(c.Args().First())
+	if err != nil {
+		return "", cmdline.Errorf(c, "%w", err)
+	}
+	return name.Lower(), nil
+}
+
+func formatKeyInfo(k *access.KeyInfo) string {
+	if !k.Usable {
+		return fmt.Sprintf("%s\t%s\tcannot be decrypted by this node", k.Name, k.Algorithm)
+	}
+	return fmt.Sprintf("%s\t%s", k.Name, k.Algorithm)
+}
+
+// keyExport selects a key and the format to print it in.
+type keyExport struct {
+	name   record.Name
+	format string
+}
+
+func parseKeyExport(c *cli.Context) (e keyExport, err error) {
+	if e.name, err = keyNameArg(c); err != nil {
+		return e, err
+	}
+	e.format = c.String("format")
+	if e.format != "nsupdate" && e.format != "knot" && e.format != "knsupdate" {
+		return e, cmdline.Errorf(c, "--format: unknown format %q; valid formats: nsupdate, knot, knsupdate", e.format)
+	}
+	return e, nil
+}
+
+func exportKey(ctx context.Context, c *cli.Context, node *client.Client, e keyExport) error {
+	k, err := node.Key(ctx, e.name)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return output.JSON(c, k)
+	}
+	fmt.Fprint(c.App.Writer, formatKey(k, e.format))
+	return nil
+}
+
+// formatKey formats a key for other programs. Knot does not support truncated MACs.
+func formatKey(k client.Key, format string) string {
+	name := strings.TrimSuffix(k.Name, ".")
+	base := strings.Join(strings.SplitN(k.Algorithm, "-", 3)[:2], "-")
+	switch format {
+	case "knot":
+		return fmt.Sprintf("key:\n  - id: %s\n    algorithm: %s\n    secret: %s\n", name, base, k.Secret)
+	case "knsupdate":
+		return fmt.Sprintf("%s:%s:%s\n", base, name, k.Secret)
+	}
+	return fmt.Sprintf("key %q {\n\talgorithm %s;\n\tsecret %q;\n};\n", name, k.Algorithm, k.Secret)
+}

@@ -1,0 +1,91 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+func initSecret(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
+		return err
+	}
+	conf := config.Default()
+	path, dir := c.String(option.Config), c.String(option.DataDir)
+	if path == "" && dir == "" {
+		path = connect.LocalConfigPath()
+	}
+	if path != "" {
+		var err error
+		if conf, err = config.Load(path); err != nil {
+			return err
+		}
+		home := filepath.Dir(path)
+		service := home == connect.ServiceConfigDir || home == connect.ServiceDir
+		if service && conf.SecretFile != "" && !filepath.IsAbs(conf.SecretFile) {
+			conf.SecretFile = filepath.Join(home, conf.SecretFile) // the service starts in that directory
+		}
+	} else if dir != "" {
+		conf.SecretFile = filepath.Join(dir, config.SecretFileName)
+	}
+	if conf.SecretFile == "" {
+		return fmt.Errorf(`%s does not set the path; add for example "secret_file": "secret.key" on every node. `+
+			`For a node without configuration, select its data directory: -d %s`,
+			path, config.DefaultDataDir)
+	}
+	nodeCreatesIt := path == "" && cmdline.FileExists(filepath.Join(filepath.Dir(conf.SecretFile), datadir.IdentityFile))
+	if _, err := os.Lstat(conf.SecretFile); errors.Is(err, fs.ErrNotExist) {
+		if err := checkNoKeys(c, conf.SecretFile); err != nil {
+			return err
+		}
+	} else if nodeCreatesIt && access.CheckSecret(conf.SecretFile) == nil {
+		unchanged := output.FileOutcome{Status: "UNCHANGED", File: conf.SecretFile, Kind: "secret"}
+		return output.Outcome(c, unchanged, "%s already exists and stays as it is", conf.SecretFile)
+	}
+	if err := access.Init(conf.SecretFile); err != nil {
+		return err
+	}
+	output.Written(c, conf.SecretFile, "secret", "", "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
+	return nil
+}
+
+// checkNoKeys returns an error if the cluster already has keys, which a new secret could not
+// decrypt. If no node responds, the cluster has probably not been started yet.
+func checkNoKeys(c *cli.Context, path string) error {
+	places, err := connect.NodeAddresses(c, false)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Context, connect.ProbeTimeout)
+	defer cancel()
+	for _, p := range places {
+		node := client.New(p.Addr)
+		keys, err := node.Keys(ctx)
+		node.Close()
+		if err != nil {
+			continue
+		}
+		if len(keys) > 0 {
+			return fmt.Errorf("the cluster already has %s encrypted with another secret; "+
+				"copy the original secret_file to %s. If that file is lost, remove the keys first: eider key list",
+				operator.Count(len(keys), "TSIG key"), path)
+		}
+		return nil
+	}
+	return nil
+}

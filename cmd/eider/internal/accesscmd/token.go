@@ -1,0 +1,87 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+// defaultTokenLifetime is long enough for automation, and limits the risk of forgotten tokens.
+const defaultTokenLifetime = "90d"
+
+// tokenRequest describes a token to create; lifetime 0 means that it does not expire.
+type tokenRequest struct {
+	accounts.NewToken
+	lifetime time.Duration
+}
+
+// parseNewToken returns the token that the command line describes.
+func parseNewToken(c *cli.Context) (t tokenRequest, err error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "the NAME of a token"); err != nil {
+		return t, err
+	}
+	t.Name = c.Args().First()
+	if t.Role, err = tokens.ParseRole(c.String("role")); err != nil {
+		return t, cmdline.Errorf(c, "--role: %w", err)
+	}
+	if t.lifetime, err = accounts.ParseLifetime(c.String("expires")); err != nil {
+		return t, cmdline.Errorf(c, "--expires: %w", err)
+	}
+	wait := c.String("wait")
+	if wait != "" && wait != "all" {
+		return t, cmdline.Errorf(c, "--wait: invalid value %q; the only valid value is all", wait)
+	}
+	t.WaitAll = wait == "all"
+	return t, nil
+}
+
+func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tokenRequest) error {
+	made, err := node.AddTokenWithOptions(ctx, t.NewToken, t.lifetime)
+	if err != nil {
+		return err
+	}
+	defer command.WarnForOlderNode(ctx, c, node,
+		func(s advice.State) { advice.AddedIdentity(ctx, s, access.Client{Token: made.Name}, made.Role) })
+	return printToken(c, "created", made)
+}
+
+// printToken prints a new secret. That of a dry run is useless, and is left out.
+func printToken(c *cli.Context, verb string, made accounts.NewToken) error {
+	if output.DryRunOf(c) != nil {
+		return output.Changed(c, client.Changed{Index: made.Index}, nil)
+	}
+	if c.Bool("json") {
+		return output.JSON(c, made)
+	}
+	output.Line(c, "%s", made.Token)
+	until := "does not expire"
+	if !made.Expires.IsZero() {
+		until = "expires " + made.Expires.Format(time.RFC3339)
+	}
+	output.Notice(c, "%s token %s with role %s, %s; it is not shown again", verb, made.Name, made.Role, until)
+	return nil
+}
+
+func formatToken(t *tokens.Token) string {
+	until := "never"
+	if !t.Expires.IsZero() {
+		until = t.Expires.Format(time.RFC3339)
+	}
+	if t.Expired(time.Now()) {
+		until += " (expired)"
+	} else if t.PreviousExpires.After(time.Now()) {
+		until += " (old secret: " + t.PreviousExpires.Format(time.RFC3339) + ")"
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s", t.Name, t.Role, t.Made.Format(time.RFC3339), until)
+}

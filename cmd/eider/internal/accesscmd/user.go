@@ -1,0 +1,87 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+// invitation describes a user who will receive a link to set a password.
+type invitation struct {
+	name    string
+	role    tokens.Role
+	baseURL string
+}
+
+func parseInvitation(c *cli.Context) (g invitation, err error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "the NAME of a user"); err != nil {
+		return g, err
+	}
+	g = invitation{c.Args().First(), tokens.Role(c.String("role")), c.String("url")}
+	if err := checkWebURL(g.baseURL); err != nil {
+		return g, cmdline.Errorf(c, "--url: %w", err)
+	}
+	return g, nil
+}
+
+// inviteUser returns a command.RequestFunc that creates a link to set a password, and prints it.
+func inviteUser(
+	do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error),
+) command.RequestFunc[invitation] { //nolint:revive // as a method of Client
+	return func(ctx context.Context, c *cli.Context, node *client.Client, g invitation) error {
+		made, err := do(node, ctx, g.name, g.role)
+		if err != nil {
+			return err
+		}
+		if g.role != "" { // not a reset
+			who := access.Client{Person: made.Name}
+			defer command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedIdentity(ctx, s, who, made.Role) })
+		}
+		made.Link = withBaseURL(made.Link, g.baseURL)
+		warnBlockedPort(c, made.Link)
+		if output.DryRunOf(c) != nil { // its link is useless
+			return output.Changed(c, client.Changed{Index: made.Index}, nil)
+		}
+		if c.Bool("json") {
+			return output.JSON(c, made)
+		}
+		output.Line(c, "%s", made.Link)
+		output.Notice(c, "send this link to %s (role %s) to set a password until %s; it is not shown again",
+			made.Name, made.Role, made.Until.Format(time.RFC3339))
+		explainTunnel(c, node, made.Link)
+		return nil
+	}
+}
+
+func formatUser(p *tokens.User) string {
+	state := "set"
+	if !p.Password {
+		state = "invited until " + p.Invited.Format(time.RFC3339)
+	}
+	second := "none"
+	if p.Factor {
+		second = "yes, " + operator.Count(p.Paper, "recovery code")
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", p.Name, p.Role, p.Made.Format(time.RFC3339), state, second)
+}
+
+func removeSecondFactor(
+	node *client.Client, ctx context.Context, name string,
+) (client.Changed, error) { //nolint:revive // as a method of Client
+	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.EiderPrefix+"people/"+url.PathEscape(name)+"/factor", nil)
+}

@@ -1,0 +1,176 @@
+// Package backupcmd implements the commands backup and restore. Package restore has the algorithm.
+package backupcmd
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/newfile"
+)
+
+func Backup() *cli.Command {
+	cmd := command.Local(command.Reads, "backup", "back up all zones, keys, access rules and settings", "FILE|-",
+		command.Help("The backup is a consistent snapshot of the connected node and does not need a quorum. "+
+			"FILE is created after the backup is complete and verified.\n"+
+			"Keys stay encrypted with the cluster's secret_file: back up that file, too. "+
+			"The backup includes deleted zones that can still be restored.",
+			"eider backup /backup/eider-$(date +%F).backup",
+			"eider backup - | ssh vault 'cat > eider.backup'",
+			"eider backup verify eider.backup"),
+		option.ConnectionFlags(option.JSONFlag()),
+		createBackup)
+	cmd.Subcommands = []*cli.Command{backupVerifyCommand()}
+	return cmd
+}
+
+func backupVerifyCommand() *cli.Command {
+	return command.Local(command.Reads, "verify", "verify a backup and print a summary", "FILE",
+		command.Help("With --deep it restores the backup into a temporary node in $TMPDIR, and compares the result with the backup. "+
+			"That node answers no queries and contacts no other server.\n"+
+			"Status 1: the backup is damaged or cannot be restored completely. "+
+			"Status 3: $TMPDIR is unusable or full, the temporary node could not be started, or the test was interrupted.",
+			"eider backup verify eider.backup",
+			"eider backup verify --deep --secret-file /etc/eider/secret.key eider.backup"),
+		[]cli.Flag{
+			option.BoolFlag("deep", "restore the backup into a temporary node, and compare"),
+			option.StringFlag(flagSecretFile, "with --deep: copy of the cluster's secret_file, a `FILE` that must decrypt all keys"),
+			option.BoolFlag(withoutKeys, "with --deep: test everything except the encrypted keys"),
+			option.JSONFlag(),
+		},
+		verifyBackup)
+}
+
+// backupSummary is the output of --json.
+type backupSummary struct {
+	backup.Header
+	TSIGKeys int `json:"tsig_keys"`
+	Deleted  int `json:"deleted_zones"` // zones that `restore --zone` can restore
+}
+
+func summarizeBackup(f *backup.File) backupSummary {
+	view := f.Store.View()
+	defer view.Close()
+	out := backupSummary{Header: f.Header, TSIGKeys: access.KeyCount(view)}
+	for k := range view.Kept() {
+		if k.Deleted {
+			out.Deleted++
+		}
+	}
+	return out
+}
+
+func printBackup(c *cli.Context, b backupSummary) {
+	if c.Bool("json") {
+		output.JSON(c, b) //nolint:errcheck // a closed stdout is seen by the next write
+		return
+	}
+	output.Line(c, "OK cluster=%s node=%s made=%s index=%d zones=%d tsig_keys=%d entries=%d octets=%d deleted=%d",
+		b.Cluster, b.Node, b.Made.Format(time.RFC3339), b.Index, b.Zones, b.TSIGKeys, b.Keys, b.Size, b.Deleted)
+}
+
+func createBackup(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, 1, "FILE, or - for standard output"); err != nil {
+		return err
+	}
+	isConnected := false
+	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+		isConnected = true
+		return saveBackup(c, func(w io.Writer) error { return node.Backup(ctx, w) })
+	})
+	if isConnected {
+		return err
+	}
+	dir := readOnlyDataDir(c)
+	if dir == "" {
+		return err
+	}
+	output.Notice(c, "%s is read-only, and no node responds; reading its checkpoint", dir)
+	return saveBackup(c, func(w io.Writer) error {
+		isComplete, err := node.BackUpReadOnlyDir(dir, buildinfo.Current().Version, w)
+		if err == nil && !isComplete {
+			output.Warning(c, "the backup lacks the last changes, which are only in the log; "+
+				"to get them, copy the directory to a writable disk, and start the node there")
+		}
+		return err
+	})
+}
+
+// readOnlyDataDir returns the first data directory on a read-only file system in which the command
+// expects an admin socket, or "".
+func readOnlyDataDir(c *cli.Context) string {
+	t, err := connect.ParseTarget(c)
+	if err != nil || t.NodeID != "" {
+		return ""
+	}
+	for _, p := range t.Addresses {
+		if dir := filepath.Dir(p.Addr); config.IsSocketPath(p.Addr) && datadir.ReadOnlyDir(dir, dir) != "" {
+			return dir
+		}
+	}
+	return ""
+}
+
+// saveBackup saves what write produces to the file in the argument.
+func saveBackup(c *cli.Context, write func(io.Writer) error) error {
+	path := c.Args().First()
+	if path == "-" {
+		return write(output.Unescaped(c.App.Writer))
+	}
+	var made backupSummary
+	err := newfile.Replace(path, 0o600, func(w io.Writer) error {
+		if err := write(w); err != nil {
+			return err
+		}
+		file, ok := w.(*os.File)
+		if !ok {
+			return nil // pipes, devices and standard output cannot be read back
+		}
+		f, err := backup.Open(file.Name(), "")
+		if err != nil {
+			return err
+		}
+		made = summarizeBackup(f)
+		return f.Close()
+	})
+	if err == nil && made.Cluster != "" {
+		printBackup(c, made)
+	}
+	return err
+}
+
+func verifyBackup(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, 1, "FILE"); err != nil {
+		return err
+	}
+	switch hasSecret := c.String(flagSecretFile) != ""; {
+	case hasSecret && c.Bool(withoutKeys):
+		return cmdline.Errorf(c, "use only one of --%s and --%s", flagSecretFile, withoutKeys)
+	case c.Bool("deep"):
+		return verifyDeeply(c)
+	case hasSecret || c.Bool(withoutKeys):
+		return cmdline.Errorf(c, "--%s and --%s require --deep", flagSecretFile, withoutKeys)
+	}
+	f, err := backup.Open(c.Args().First(), "")
+	if err != nil {
+		return err
+	}
+	printBackup(c, summarizeBackup(f))
+	return f.Close()
+}

@@ -1,0 +1,158 @@
+package backupcmd
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// restorePatience is the default of --retry-for.
+const restorePatience = time.Minute
+
+const (
+	flagWithCredentials = "with-credentials"
+	withoutKeys         = "without-keys"
+)
+
+func Restore() *cli.Command {
+	return command.Local(command.ChangesZones, "restore", "restore a backup into a new or existing cluster", "FILE",
+		command.Help("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: "+
+			"every node needs the secret_file of the original cluster.\n"+
+			"Then it restores each zone on all nodes. "+
+			"The records of a zone change at once, with a new serial that is later than any it may have had since the backup,\n"+
+			"so that secondaries transfer it. Keys, access rules, settings, owners, leases and drained addresses are restored, too. "+
+			"Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
+			"unless --exact is set. Concurrent changes to a zone are lost. "+
+			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
+			"You can repeat the command after an interruption.\n"+
+			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
+			"With --zone it restores only that zone and its settings, without keys and access rules. "+
+			"The zone may already have been deleted when the backup was made.",
+			"eider restore --dry-run eider.backup",
+			"eider restore eider.backup",
+			"eider restore --with-credentials eider.backup",
+			"eider restore --exact eider.backup",
+			"eider restore --zone example.com eider.backup",
+			"eider restore --zone example.com --as old.example.com eider.backup"),
+		option.ConnectionFlags(option.JSONFlag(),
+			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
+			option.StringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
+			option.BoolFlag("exact", "remove zones, keys, keytab entries and access rules that are not in the backup"),
+			option.BoolFlag(flagWithCredentials, "also restore the users and tokens that the cluster lacks, even if they were revoked"),
+			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
+			option.BoolFlag(withoutKeys,
+				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
+			option.RetryFlag(restorePatience)),
+		restoreBackup)
+}
+
+func restoreBackup(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, 1, "FILE"); err != nil {
+		return err
+	}
+	dry := output.DryRunOf(c)
+	if dry != nil {
+		dry.ListsDifferences = true
+	}
+	opts := restore.Options{
+		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
+		DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
+	}
+	return withRestorer(c, opts, func(r *restore.Restorer) error {
+		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+			if err := confirmRestore(ctx, c, r, node); err != nil {
+				return err
+			}
+			report, err := r.Run(ctx, node)
+			if err != nil || report == nil {
+				return err
+			}
+			if err := printRestoreReport(c, report); err != nil || !report.Failed() {
+				return err
+			}
+			return exit.QuietError{}
+		})
+	})
+}
+
+// withRestorer opens the backup that the argument names, selects its zones, and calls do. It then
+// removes all temporary copies.
+func withRestorer(c *cli.Context, opts restore.Options, do func(*restore.Restorer) error) error {
+	defer surviveLostTerminal(c)()
+	r, err := restore.Open(c.Args().First(), opts, restoreOutput(c))
+	if err != nil {
+		return err
+	}
+	err = selectSavedZones(c, r)
+	if err == nil {
+		err = do(r)
+	}
+	return cmp.Or(err, r.Close())
+}
+
+// selectSavedZones applies --zone and --as.
+func selectSavedZones(c *cli.Context, r *restore.Restorer) error {
+	names, as := c.StringSlice("zone"), c.String("as")
+	switch {
+	case len(names) > 0 && c.Bool("exact"):
+		return cmdline.Errorf(c, "--exact removes all other zones, and --zone keeps them; use only one of them")
+	case len(names) > 0 && c.Bool(flagWithCredentials):
+		return cmdline.Errorf(c, "--zone restores no users and tokens; use only one of --zone and --%s", flagWithCredentials)
+	case as != "" && len(names) != 1:
+		return cmdline.Errorf(c, "--as renames one zone, so it requires exactly one --zone")
+	case len(names) == 0:
+		r.SelectAll()
+	}
+	for _, text := range names {
+		apex, err := record.ParseName(text)
+		if err != nil || !r.HasZone(apex) { // earlier releases converted no names
+			apex, err = zonefile.ParseName(text)
+		}
+		if err != nil {
+			return cmdline.Errorf(c, "--zone: %w", err)
+		}
+		if err := r.Select(apex); err != nil {
+			return err
+		}
+	}
+	if as != "" {
+		apex, err := zonefile.ParseName(as)
+		if err != nil {
+			return cmdline.Errorf(c, "--as: %w", err)
+		}
+		r.Rename(apex)
+	}
+	return nil
+}
+
+// surviveLostTerminal lets the command remove its temporary copies if its terminal or the reader of
+// its output is gone: until stop is called, SIGHUP cancels c.Context, and SIGPIPE has no effect.
+// SIGPIPE must not cancel it, since a broken connection to a node raises that signal, too.
+func surviveLostTerminal(c *cli.Context) (stop func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	stopHangUp := func() {}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		c.Context, stopHangUp = signal.NotifyContext(c.Context, syscall.SIGHUP)
+	}
+	return func() {
+		stopHangUp()
+		signal.Stop(brokenPipe)
+	}
+}

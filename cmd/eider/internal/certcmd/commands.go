@@ -1,0 +1,203 @@
+// Package certcmd implements `eider certificate`, and issues the certificates of `eider cluster init`.
+package certcmd
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+)
+
+func Certificate() *cli.Command {
+	return command.Group("certificate", "manage the certificates of nodes and operators",
+		command.Local(command.Other, "init", "create a CA and a certificate for each node", "",
+			command.Help("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
+				"Copy ca.pem and its own two files to each node. "+
+				"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
+				"To use your own CA, put its certificate into tls.ca_file and issue certificates with the URI\n"+
+				"eider://CLUSTER/node/ID for nodes and eider://CLUSTER/operator/NAME for operators.",
+				"eider certificate init -c cluster-config.json",
+				"eider certificate init --days 3650"),
+			[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), option.JSONFlag()},
+			withCertificates(0, 0, "no argument", initCA)),
+		command.Local(command.Other, "node", "issue certificates for nodes", "ID...",
+			command.Help("It writes the cert_file and key_file of the node. "+
+				"A running node loads a new certificate automatically within seconds.\n"+
+				"Certificates are valid for one year; `cluster status` and the log warn 30 days before they expire.",
+				"eider certificate node 3",
+				"eider certificate node 0 1 2 --force",
+				"eider certificate node --all --force --days 90"),
+			[]cli.Flag{
+				option.ConfigFlag(), option.BoolFlag("all", "issue certificates for all configured nodes"),
+				daysFlag(pki.DefaultNodeLife), forceFlag(), caKeyFlag(), option.JSONFlag(),
+			},
+			withCertificates(0, -1, "", issueNodeCertificates)),
+		command.Local(command.Other, "operator", "issue a certificate for remote administration", "NAME",
+			command.Help("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
+				"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
+				"Only the admin port accepts it, not the cluster port.",
+				"eider certificate operator alice",
+				"eider record add www.example.org A 192.0.2.1 --socket ns1.example.org:8053 --ca tls/ca.pem --cert tls/operator-alice.pem"),
+			[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultOperatorLife), forceFlag(), caKeyFlag(), option.JSONFlag()},
+			withCertificates(1, 1, "the NAME of an operator", issueOperatorCertificate)),
+		revokeCommand(), revokedCommand(),
+		command.Local(command.Other, "rotate-ca", "create a new CA next to the current one", "",
+			command.Help("Replace a CA in three steps, while all nodes run. "+
+				"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
+				"Then issue new certificates for all nodes and operators. "+
+				"Finally run retire-ca and copy tls.ca_file to every node again.\nUntil then the old key remains as ca.key.old.",
+				"eider certificate rotate-ca",
+				"eider certificate node --all --force",
+				"eider certificate operator alice --force",
+				"eider certificate retire-ca"),
+			[]cli.Flag{option.ConfigFlag(), daysFlag(pki.DefaultCALife), caKeyFlag(), option.JSONFlag()},
+			withCertificates(0, 0, "no argument", rotateCA)),
+		command.Local(command.Other, "retire-ca", "trust only the newest CA", "",
+			command.Help("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
+				"Nodes that receive the file close all connections\n"+
+				"that use certificates of removed CAs. "+
+				"The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.",
+				"eider certificate retire-ca"),
+			[]cli.Flag{
+				option.ConfigFlag(), option.BoolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag(),
+				option.JSONFlag(),
+			},
+			withCertificates(0, 0, "no argument", retireCA)),
+		command.Local(command.Reads, "show", "show the owner and expiration of certificates", "[FILE...]",
+			command.Help("Without FILE it shows the CA, all configured nodes, and the operator certificates in the directory of the CA.",
+				"eider certificate show",
+				"eider certificate show tls/node-0.pem --json"),
+			[]cli.Flag{option.ConfigFlag(), option.JSONFlag()},
+			showCertificates))
+}
+
+// defaultCAFile is the path of the CA certificate unless the configuration sets another one.
+const defaultCAFile = config.InitialCAFile
+
+// Store contains the cluster configuration and the paths of its CA.
+type Store struct {
+	Config     *config.Config
+	ConfigPath string
+	CAFile     string // tls.ca_file in the configuration
+	CAKey      string // path of the private key of the CA
+}
+
+func openCertificateStore(c *cli.Context) (*Store, error) {
+	out := &Store{ConfigPath: c.String(option.Config)}
+	if out.ConfigPath == "" {
+		out.ConfigPath = option.DefaultConfig
+	}
+	conf, err := config.Load(out.ConfigPath)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && !c.IsSet(option.Config):
+		conf = config.Default()
+	case err != nil:
+		return nil, err
+	}
+	out.Config, out.CAFile = conf, conf.CAFile
+	if out.CAFile == "" {
+		out.CAFile = defaultCAFile
+	}
+	out.CAKey = c.String("ca-key")
+	if out.CAKey == "" {
+		out.CAKey = filepath.Join(filepath.Dir(out.CAFile), config.CAKeyName)
+	}
+	return out, nil
+}
+
+func (f *Store) loadCA() (*pki.CA, error) {
+	ca, err := pki.LoadCA(f.CAFile, f.CAKey)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w; run the command where the CA is, or create one: eider certificate init", err)
+	}
+	return ca, err
+}
+
+// nodeCertFile returns the path of a node's certificate.
+func (f *Store) nodeCertFile(n config.Node) string {
+	if n.CertFile != "" {
+		return n.CertFile
+	}
+	file, _ := config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
+	return file
+}
+
+// IssueNode writes the certificate of a node and returns its path. The certificate contains the
+// hosts of all ports of the node.
+func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force bool) (string, error) {
+	certFile, keyFile := n.CertFile, n.KeyFile
+	if certFile == "" {
+		certFile, keyFile = config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
+	}
+	var hosts []string
+	for _, loc := range []string{n.RaftLoc, n.OperatorLoc, n.HTTPLoc, n.DynDNSLoc} {
+		if host, _, err := net.SplitHostPort(loc); err == nil && host != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: n.ID}
+	return certFile, Issue(ca, name, hosts, certFile, keyFile, life, force)
+}
+
+func Issue(ca *pki.CA, name pki.Name, hosts []string, certFile, keyFile string, life time.Duration, force bool) error {
+	now := time.Now()
+	if left := ca.Cert.NotAfter.Sub(now); left < life {
+		life = left // a certificate cannot outlive its CA
+	}
+	if life <= 0 {
+		return fmt.Errorf("the CA expired at %s; create a new one: eider certificate rotate-ca", ca.Cert.NotAfter.Format(time.RFC3339))
+	}
+	cert, key, err := ca.Issue(name, hosts, now, life)
+	if err != nil {
+		return err
+	}
+	return pki.WritePair(certFile, keyFile, []*x509.Certificate{cert}, key, force)
+}
+
+func daysFlag(life time.Duration) cli.Flag {
+	return &cli.IntFlag{Name: "days", Value: int(life / (24 * time.Hour)), Usage: "validity in `DAYS`"}
+}
+
+func forceFlag() cli.Flag {
+	return option.BoolFlag("force", "replace an existing certificate")
+}
+
+func caKeyFlag() cli.Flag {
+	return option.StringFlag("ca-key", "private key `FILE` of the CA; default: ca.key in the directory of tls.ca_file")
+}
+
+// maxDays limits the validity, mainly to catch typing errors.
+const maxDays = 36500
+
+// withCertificates returns the action of a command that changes certificates. It checks the
+// arguments (see cmdline.CheckArgs), parses --days, if the command has that flag, and opens the store.
+func withCertificates(
+	low, high int, what string, run func(c *cli.Context, s *Store, validity time.Duration) error,
+) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if err := cmdline.CheckArgs(c, low, high, what); err != nil {
+			return err
+		}
+		validity := time.Duration(c.Int("days")) * 24 * time.Hour
+		if cmdline.HasFlag(c.Command.Flags, "days") && (validity <= 0 || c.Int("days") > maxDays) {
+			return cmdline.Errorf(c, "--days: %d is not between 1 and %d", c.Int("days"), maxDays)
+		}
+		s, err := openCertificateStore(c)
+		if err != nil {
+			return err
+		}
+		return run(c, s, validity)
+	}
+}

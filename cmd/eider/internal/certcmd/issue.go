@@ -1,0 +1,176 @@
+package certcmd
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+func initCA(c *cli.Context, s *Store, validity time.Duration) error {
+	if _, err := os.Lstat(s.CAFile); err == nil {
+		return fmt.Errorf("%s already exists; to replace the CA of a running cluster: eider certificate rotate-ca", s.CAFile)
+	}
+	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
+	if err != nil {
+		return err
+	}
+	if err := ca.WriteKey(s.CAKey); err != nil {
+		return err
+	}
+	if err := pki.WriteBundle(s.CAFile, []*x509.Certificate{ca.Cert}); err != nil {
+		return err
+	}
+	output.Written(c, s.CAFile, "ca", "", "created %s and %s: the CA of cluster %q; keep the key away from the nodes",
+		s.CAFile, s.CAKey, s.Config.Cluster)
+	if err := s.issueNodes(c, ca, s.Config.Nodes, pki.DefaultNodeLife, false); err != nil {
+		return err
+	}
+	if !s.Config.TLS() {
+		output.Advice(c, func(c *cli.Context) {
+			output.Line(c, "add to %s on every node: \"tls\": {\"ca_file\": %q}", s.ConfigPath, s.CAFile)
+		})
+	}
+	return nil
+}
+
+func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) error {
+	nodes := s.Config.Nodes
+	if !c.Bool("all") {
+		if c.NArg() == 0 {
+			return cmdline.Errorf(c, "node ID is missing; use --all for all nodes")
+		}
+		nodes = nil
+		for _, id := range c.Args().Slice() {
+			n, err := s.Config.Node(id)
+			if err != nil {
+				return err
+			}
+			nodes = append(nodes, n)
+		}
+	}
+	ca, err := s.loadCA()
+	if err != nil {
+		return err
+	}
+	return s.issueNodes(c, ca, nodes, validity, c.Bool("force"))
+}
+
+func (f *Store) issueNodes(c *cli.Context, ca *pki.CA, nodes []config.Node, validity time.Duration, force bool) error {
+	for _, n := range nodes {
+		file, err := f.IssueNode(ca, n, validity, force)
+		if err != nil {
+			return err
+		}
+		output.Written(c, file, "node", n.ID, "created %s: node %s", file, n.ID)
+	}
+	return nil
+}
+
+func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) error {
+	name := pki.Name{Cluster: s.Config.Cluster, Role: pki.RoleOperator, ID: c.Args().First()}
+	if err := name.Check(); err != nil {
+		return cmdline.Errorf(c, "%w", err)
+	}
+	ca, err := s.loadCA()
+	if err != nil {
+		return err
+	}
+	certFile, keyFile := config.OperatorFiles(filepath.Dir(s.CAFile), name.ID)
+	if err := Issue(ca, name, nil, certFile, keyFile, validity, c.Bool("force")); err != nil {
+		return err
+	}
+	output.Written(c, certFile, "operator", name.ID, "created %s: operator %s", certFile, name.ID)
+	return nil
+}
+
+func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
+	if _, err := s.loadCA(); err != nil { // the current key is required
+		return err
+	}
+	old, err := pki.ReadCertificates(s.CAFile)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(s.CAKey + ".old"); err == nil {
+		return fmt.Errorf("%s.old exists: a CA rotation is in progress; finish it with retire-ca", s.CAKey)
+	}
+	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
+	if err != nil {
+		return err
+	}
+	if err := pki.WriteBundle(s.CAFile, append([]*x509.Certificate{ca.Cert}, old...)); err != nil {
+		return err
+	}
+	if err := os.Rename(s.CAKey, s.CAKey+".old"); err != nil {
+		return err
+	}
+	if err := ca.WriteKey(s.CAKey); err != nil {
+		return err
+	}
+	output.Written(c, s.CAFile, "ca", "",
+		"created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators",
+		s.CAFile, operator.Count(len(old), "older CA"))
+	return nil
+}
+
+func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
+	ca, err := s.loadCA()
+	if err != nil {
+		return err
+	}
+	if err := s.checkReissued(ca); err != nil && !c.Bool("force") {
+		return err
+	}
+	if err := pki.WriteBundle(s.CAFile, []*x509.Certificate{ca.Cert}); err != nil {
+		return err
+	}
+	if err := os.Remove(s.CAKey + ".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	output.Written(c, s.CAFile, "ca", "", "%s contains only the newest CA: copy it to every node", s.CAFile)
+	return nil
+}
+
+// checkReissued returns an error that lists the nodes and operators whose certificates ca did not
+// sign, and the commands that issue new ones.
+func (f *Store) checkReissued(ca *pki.CA) error {
+	outdated := func(file string) (until time.Time, old bool) {
+		certs, err := pki.ReadCertificates(file)
+		if err != nil || certs[0].CheckSignatureFrom(ca.Cert) == nil {
+			return until, false
+		}
+		return certs[0].NotAfter, true
+	}
+	var who, then []string
+	for _, n := range f.Config.Nodes {
+		if _, old := outdated(f.nodeCertFile(n)); old {
+			who, then = append(who, "node "+n.ID), []string{"eider certificate node --all --force"}
+		}
+	}
+	dir := filepath.Dir(f.CAFile)
+	for _, name := range config.Operators(dir) {
+		file, _ := config.OperatorFiles(dir, name)
+		if until, old := outdated(file); old && time.Now().Before(until) { // an expired certificate probably belongs to a former operator
+			who, then = append(who, "operator "+name), append(then, suggest.Command("eider certificate operator %v --force", name))
+		}
+	}
+	if len(who) == 0 {
+		return nil
+	}
+	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s",
+		strings.Join(who, ", "), strings.Join(then, "\n"))
+}

@@ -1,0 +1,49 @@
+package clustercmd
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+)
+
+func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
+	const commit = 10
+	type node = monitor.NodeStatus
+	var (
+		healthy  = node{Voter: true, Leader: "0", Commit: commit}
+		lagging  = node{Voter: true, Leader: "0", Commit: commit - 1}
+		noLeader = node{Voter: true, Commit: commit}
+		nonVoter = node{Leader: "0", Commit: commit}
+		down     = node{Voter: true, Role: monitor.RoleUnreachable}
+	)
+	for _, tt := range []struct {
+		rule    string
+		nodes   []node // the first one stops
+		canStop bool
+	}{
+		{"all are healthy", []node{healthy, healthy, healthy}, true},
+		{"one of three is down", []node{healthy, healthy, down}, false},
+		{"one of five is down", []node{healthy, healthy, healthy, healthy, down}, true},
+		{"two of five are down", []node{healthy, healthy, healthy, down, down}, false},
+		{"a restarted node has not found the leader", []node{healthy, healthy, noLeader}, false},
+		{"a restarted node is catching up", []node{healthy, healthy, lagging}, false},
+		{"a node has no vote yet", []node{healthy, healthy, nonVoter}, false},
+		{"two voters", []node{healthy, healthy}, false},
+		{"an election", []node{noLeader, noLeader, down}, false},
+		{"the leader misses a status", []node{healthy, down, down}, false},
+		{"the quorum is already lost", []node{noLeader, down, down}, true},
+		{"a non-voter", []node{nonVoter, healthy, healthy, down}, true},
+		{"a single node", []node{healthy}, true},
+	} {
+		for i := range tt.nodes {
+			tt.nodes[i].ID = strconv.Itoa(i)
+			if tt.nodes[i].Voter {
+				tt.nodes[0].Voters++
+			}
+		}
+		if err := checkStoppable(monitor.ClusterStatus{Asked: "0", Nodes: tt.nodes}, commit); (err == nil) != tt.canStop {
+			t.Errorf("%s: %v, want can stop: %v", tt.rule, err, tt.canStop)
+		}
+	}
+}

@@ -1,0 +1,315 @@
+package clustercmd
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// initialOperator is the default of --operator.
+const initialOperator = "admin"
+
+// newCluster contains the files that `cluster init` writes.
+type newCluster struct {
+	certcmd.Store
+	dir           string
+	configText    []byte
+	operator      pki.Name
+	ca            *pki.CA
+	trustedCAs    []*x509.Certificate // certificates for tls.ca_file
+	hasNewCA      bool
+	oldSecretFile string // secret file of the cluster to replace; "" for a new secret
+}
+
+func initCluster(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 0, 1, "a DIR"); err != nil {
+		return err
+	}
+	n, err := planCluster(c)
+	if err != nil {
+		return err
+	}
+	if err := n.checkNoneExists(); err != nil {
+		return err
+	}
+	if n.oldSecretFile != "" {
+		if err := access.CheckSecret(n.oldSecretFile); err != nil {
+			return fmt.Errorf("--secret: %w", err)
+		}
+	}
+	if err := n.openCA(c.String("ca")); err != nil {
+		return err
+	}
+	if err := n.writeFiles(c); err != nil {
+		return err
+	}
+	output.Advice(c, n.printNextSteps)
+	return nil
+}
+
+// planCluster parses the command line. It writes nothing, so a usage error has no effect.
+func planCluster(c *cli.Context) (*newCluster, error) {
+	if len(c.StringSlice(option.Node)) == 0 {
+		return nil, cmdline.Errorf(c, "--node is missing; for example --node ns1=192.0.2.1")
+	}
+	var nodes []config.Node
+	for _, text := range c.StringSlice(option.Node) {
+		node, err := config.ParseInitialNode(text)
+		if err != nil {
+			return nil, cmdline.Errorf(c, "--node: %w", err)
+		}
+		nodes = append(nodes, node)
+	}
+	for _, text := range c.StringSlice(option.Witness) {
+		node, err := config.ParseInitialWitness(text)
+		if err != nil {
+			return nil, cmdline.Errorf(c, "--witness: %w", err)
+		}
+		nodes = append(nodes, node)
+	}
+	text, conf, err := config.InitialConfig(c.String("cluster"), nodes)
+	if err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	n := &newCluster{
+		dir:           c.Args().First(),
+		configText:    text,
+		oldSecretFile: c.String("secret"),
+		operator:      pki.Name{Cluster: conf.Cluster, Role: pki.RoleOperator, ID: c.String("operator")},
+	}
+	for _, node := range conf.Nodes {
+		if err := (pki.Name{Cluster: conf.Cluster, Role: pki.RoleNode, ID: node.ID}).Check(); err != nil {
+			return nil, cmdline.Errorf(c, "%w", err)
+		}
+	}
+	if err := n.operator.Check(); err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	if n.dir == "" {
+		n.dir = "."
+	}
+	n.Config, n.ConfigPath = conf, filepath.Join(n.dir, config.FileName)
+	n.CAFile = filepath.Join(n.dir, filepath.FromSlash(config.InitialCAFile))
+	n.CAKey = filepath.Join(filepath.Dir(n.CAFile), config.CAKeyName)
+	for i := range conf.Nodes { // paths in the configuration are relative to the directory of the node
+		conf.Nodes[i].CertFile, conf.Nodes[i].KeyFile = config.NodeFiles(filepath.Dir(n.CAFile), conf.Nodes[i].ID)
+	}
+	return n, nil
+}
+
+func (n *newCluster) secretFile() string { return filepath.Join(n.dir, config.SecretFileName) }
+
+// checkNoneExists returns an error if any of the files to write exists.
+func (n *newCluster) checkNoneExists() error {
+	cert, key := config.OperatorFiles(filepath.Dir(n.CAFile), n.operator.ID)
+	files := []string{n.ConfigPath, n.CAFile, n.CAKey, n.secretFile(), cert, key}
+	for _, node := range n.Config.Nodes {
+		files = append(files, node.CertFile, node.KeyFile)
+	}
+	var there []string
+	for _, file := range files {
+		if _, err := os.Lstat(file); err == nil {
+			there = append(there, file)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	if len(there) > 0 {
+		return fmt.Errorf("files already exist: %s; choose another DIR or move them", strings.Join(there, ", "))
+	}
+	return nil
+}
+
+// openCA creates a CA, or loads an existing one from CERT:KEY.
+func (n *newCluster) openCA(own string) (err error) {
+	if own == "" {
+		n.hasNewCA = true
+		if n.ca, err = pki.NewCA(n.Config.Cluster, time.Now(), pki.DefaultCALife); err == nil {
+			n.trustedCAs = []*x509.Certificate{n.ca.Cert}
+		}
+		return err
+	}
+	at := strings.LastIndexByte(own, ':')
+	if at <= 0 || at == len(own)-1 {
+		return fmt.Errorf("--ca: %q is not CERT:KEY; for example company-ca.pem:company-ca.key", own)
+	}
+	if n.ca, err = pki.LoadCA(own[:at], own[at+1:]); err != nil {
+		return fmt.Errorf("--ca: %w", err)
+	}
+	if n.CAKey, err = filepath.Abs(own[at+1:]); err != nil { // absolute, because the path is printed for use in other directories
+		return err
+	}
+	n.trustedCAs, err = pki.ReadCertificates(own[:at])
+	return err
+}
+
+// writeFiles writes the files. The configuration comes last, so that it exists only if all others
+// do.
+func (n *newCluster) writeFiles(c *cli.Context) error {
+	if err := os.MkdirAll(n.dir, 0o700); err != nil {
+		return err
+	}
+	if n.hasNewCA {
+		if err := n.ca.WriteKey(n.CAKey); err != nil {
+			return err
+		}
+		output.Written(c, n.CAKey, "ca-key", "", "created %s: the private key of the CA of cluster %q; do not copy it to nodes",
+			n.CAKey, n.Config.Cluster)
+	}
+	if err := pki.WriteBundle(n.CAFile, n.trustedCAs); err != nil {
+		return err
+	}
+	output.Written(c, n.CAFile, "ca", "", "created %s: the CA certificate, for every node", n.CAFile)
+	for _, node := range n.Config.Nodes {
+		file, err := n.IssueNode(n.ca, node, pki.DefaultNodeLife, false)
+		if err != nil {
+			return err
+		}
+		output.Written(c, file, "node", node.ID, "created %s and its key: node %s", file, node.ID)
+	}
+	cert, key := config.OperatorFiles(filepath.Dir(n.CAFile), n.operator.ID)
+	if err := certcmd.Issue(n.ca, n.operator, nil, cert, key, pki.DefaultOperatorLife, false); err != nil {
+		return err
+	}
+	output.Written(c, cert, "operator", n.operator.ID, "created %s and its key: operator %s, valid for %d days",
+		cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
+	seal, from := access.Init, ""
+	if n.oldSecretFile != "" {
+		seal, from = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }, ", copied from "+n.oldSecretFile
+	}
+	if err := seal(n.secretFile()); err != nil {
+		return err
+	}
+	output.Written(c, n.secretFile(), "secret", "", "created %s: the secret that encrypts TSIG and DNSSEC keys%s; every node needs it",
+		n.secretFile(), from)
+	if err := newfile.Create(n.ConfigPath, n.configText, 0o644); err != nil {
+		return err
+	}
+	output.Written(c, n.ConfigPath, "configuration", "", "created %s: the configuration, for every node", n.ConfigPath)
+	return nil
+}
+
+// printNextSteps prints the commands to run next, indented.
+func (n *newCluster) printNextSteps(c *cli.Context) {
+	var next bytes.Buffer
+	if n.dir != "." {
+		fmt.Fprintf(&next, "  %s\n", suggest.Command("cd %v", n.dir))
+	}
+	first := n.Config.Nodes[slices.IndexFunc(n.Config.Nodes, func(node config.Node) bool { return !node.Witness })]
+	for _, node := range n.Config.Nodes {
+		host, _, _ := net.SplitHostPort(node.RaftLoc)
+		start := suggest.Command("eider node -n=%v -c=%v", node.ID, config.FileName)
+		if isLoopback(host) {
+			fmt.Fprintf(&next, "  %s &\n", start)
+			continue
+		}
+		cert, key := config.NodeFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), node.ID)
+		fmt.Fprintf(&next,
+			"  tar -cf - %s %s %s %s %s | ssh %s 'sudo tar -C %s -xpf - && sudo chown -R eider: %s && sudo systemctl enable --now eider'\n",
+			config.FileName, config.SecretFileName, config.InitialCAFile, suggest.Word(cert), suggest.Word(key), suggest.Word(host),
+			connect.ServiceConfigDir, connect.ServiceConfigDir)
+	}
+	n.printContextSteps(&next)
+	fmt.Fprintf(&next, "  eider cluster wait --all --timeout 60s\n")
+	if n.oldSecretFile != "" {
+		output.Line(c, "\nnext:\n%s  eider zone list\n\n"+
+			"if this lists your zones, a node has kept its data and you are done: a backup would overwrite newer changes.\n"+
+			"only if all nodes have lost their data and the list is empty, continue with `eider restore FILE`", next.String())
+		return
+	}
+	fmt.Fprintf(&next, "  %s\n  eider record add www.example.org A 192.0.2.10\n",
+		suggest.Command("eider zone create example.org %v", nameServerFlags(n.Config.Nodes)))
+	host, port, _ := net.SplitHostPort(first.QueryLoc[0])
+	if host == "" {
+		host, _, _ = net.SplitHostPort(first.RaftLoc)
+	}
+	fmt.Fprintf(&next, "  dig @%s -p %s www.example.org A\n", host, port)
+	output.Line(c, "\nnext:\n%s", strings.TrimSuffix(next.String(), "\n"))
+	if len(n.Config.Nodes)%2 == 0 {
+		output.Line(c, "\n%s", n.Config.Warnings()[0])
+	}
+	if len(n.Config.Nodes) == 2 {
+		output.Line(c, "the third voter can be a witness on a small host: --witness ID=HOST")
+	}
+	var keyFlag suggest.Options
+	if !n.hasNewCA {
+		keyFlag = suggest.Options(suggest.Command("--ca-key=%v", n.CAKey))
+	}
+	output.Line(c, "\nto add a node later: add it to %s here, run `%s`, copy its files to it (eider cluster files ID), "+
+		"start it with --join %s or, as a service, with \"join\": [\"%s\"] in the configuration, and run `eider cluster join ID`",
+		config.FileName, suggest.Command("eider certificate node ID %v", keyFlag), suggest.Word(first.RaftLoc), first.RaftLoc)
+}
+
+// printContextSteps prints the commands that create and select a context for the cluster. They replace
+// an existing context only if it has the same addresses.
+func (n *newCluster) printContextSteps(w io.Writer) {
+	var addresses, variables []string
+	for _, node := range n.Config.Nodes {
+		addresses = append(addresses, node.OperatorLoc)
+	}
+	name, force := n.Config.Cluster, suggest.Options("")
+	if f, err := contexts.Load(); err == nil {
+		for i := 2; f.Contexts[name].Addresses != nil && !slices.Equal(f.Contexts[name].Addresses, addresses); i++ {
+			name = fmt.Sprintf("%s-%d", n.Config.Cluster, i)
+		}
+		if _, exists := f.Contexts[name]; exists {
+			force = "--force"
+		}
+	}
+	for _, variable := range []string{
+		option.ContextVariable, option.SocketVariable, option.CAVariable, option.CertVariable,
+		option.TokenFileVariable, option.TokenVariable,
+	} {
+		if os.Getenv(variable) != "" {
+			variables = append(variables, variable)
+		}
+	}
+	if len(variables) > 0 { // they would take precedence
+		fmt.Fprintf(w, "  unset %s\n", strings.Join(variables, " "))
+	}
+	cert, _ := config.OperatorFiles(filepath.Dir(filepath.FromSlash(config.InitialCAFile)), n.operator.ID)
+	fmt.Fprintf(w, "  %s\n",
+		suggest.Command("eider context add %v %v --ca=%v --cert=%v %v", name, addresses, config.InitialCAFile, cert, force))
+	fmt.Fprintf(w, "  %s\n", suggest.Command("eider context use %v", name))
+}
+
+// nameServerFlags returns --ns flags for the nodes that answer on a non-local address and port 53.
+func nameServerFlags(nodes []config.Node) suggest.Options {
+	var flags []string
+	for i, node := range slices.DeleteFunc(slices.Clone(nodes), func(n config.Node) bool { return len(n.QueryLoc) == 0 }) {
+		host, port, _ := net.SplitHostPort(node.QueryLoc[0])
+		if _, err := netip.ParseAddr(host); err == nil && !isLoopback(host) && port == "53" {
+			flags = append(flags, suggest.Command("--ns=ns%v.example.org=%v", i+1, host))
+		}
+	}
+	return suggest.Options(strings.Join(flags, " "))
+}
+
+func isLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.IsLoopback()
+}

@@ -1,0 +1,307 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+	ctx, cancel := context.WithTimeout(ctx, option.DefaultTimeout)
+	defer cancel()
+	m, err := node.Members(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return output.JSON(c, m)
+	}
+	output.Line(c, "cluster %s id %s epoch %d configuration %d", m.Cluster, m.ClusterID, m.Epoch, m.Index)
+	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tADDRESS\tJOINED\tVOTE\tINTENDED\tREPLACES")
+	for _, n := range m.Nodes {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n",
+			n.ID, output.OrDash(n.Address), output.YesNo(n.In), output.YesNo(n.Voter), formatIntendedRole(n.Vote),
+			output.OrDash(n.Replaces))
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	for _, a := range m.Asking {
+		output.Message(c, "node %s at %s requests to join (%v ago); to admit it: %s",
+			a.ID, a.Address, time.Since(a.At).Round(time.Second), suggest.Command("eider cluster join %v", a.ID))
+	}
+	if m.Fenced > 0 {
+		output.Line(c, "%s can never join again", operator.Count(m.Fenced, "removed data directory"))
+	}
+	if m.Cleanup > 0 {
+		output.Line(c, "nodes that are unreachable for %v are removed automatically while there are more than %d voters",
+			m.Cleanup, cluster.CleanupVoters)
+	}
+	return nil
+}
+
+// formatIntendedRole formats [cluster.Member.Vote].
+func formatIntendedRole(vote string) string {
+	switch vote {
+	case "yes":
+		return "voter"
+	case "no":
+		return "non-voter"
+	}
+	return "as-configured"
+}
+
+// memberPollInterval is the interval between requests while waiting for a membership change.
+const memberPollInterval = 200 * time.Millisecond
+
+// waitForMembers waits until cond returns "". cond returns what is missing.
+func waitForMembers(ctx context.Context, node *client.Client, cond func(members map[string]cluster.Member) (missing string)) error {
+	tick := time.NewTicker(memberPollInterval)
+	defer tick.Stop()
+	missing := ""
+	for {
+		m, err := node.Members(ctx)
+		if err == nil {
+			members := make(map[string]cluster.Member, len(m.Nodes))
+			for _, n := range m.Nodes {
+				members[n.ID] = n
+			}
+			missing = cond(members)
+			if missing == "" {
+				return nil
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			if missing == "" {
+				missing = "the node does not respond"
+			}
+			return fmt.Errorf("the membership change was accepted and continues, but did not complete %s: %s",
+				describeTimeout(ctx), missing)
+		}
+	}
+}
+
+func describeTimeout(ctx context.Context) string {
+	if errors.Is(context.Cause(ctx), context.Canceled) {
+		return "before the interruption"
+	}
+	return "within --timeout"
+}
+
+// catchUpTimeout is the default time for a new node to receive all data.
+const catchUpTimeout = 5 * time.Minute
+
+// memberChangeTimeout limits the time to commit a membership change; --timeout is for what follows.
+const memberChangeTimeout = 20 * time.Second
+
+var nodeIDArg = cmdline.OneArg("the ID of a node")
+
+func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("non-voter")}
+	isMember := func(m cluster.Member) bool { return m.ID == id && m.In && (op.Vote || !m.Voter) }
+	before, err := node.Members(ctx)
+	var missing memberCondition
+	switch {
+	case c.Bool("wait"):
+		missing = func(m map[string]cluster.Member) string { return missingToJoin(m[id], id, op.Vote) }
+	case err == nil && slices.ContainsFunc(before.Nodes, isMember):
+		return output.Unchanged(c, "node "+id+" is already a member; if its disk was lost, restart it with an empty data directory")
+	}
+	if err := changeMembers(ctx, c, node, op, missing); err != nil {
+		return err
+	}
+	if err == nil && missing == nil {
+		printJoinHint(c, id, before)
+	}
+	return nil
+}
+
+// missingToJoin returns what a new node still lacks, or "" if it is a member and votes as planned.
+func missingToJoin(n cluster.Member, id string, vote bool) string {
+	switch {
+	case !n.In:
+		return fmt.Sprintf("node %s has not requested to join; start it with --join, or set \"join\" in its configuration", id)
+	case n.Voter != vote:
+		return fmt.Sprintf("node %s has joined and is catching up", id)
+	}
+	return ""
+}
+
+// printJoinHint prints how to continue if the admitted node has not requested to join: it may not
+// be running, or may have another ID.
+func printJoinHint(c *cli.Context, id string, m cluster.Members) {
+	if slices.ContainsFunc(m.Asking, func(a cluster.Asking) bool { return a.ID == id }) {
+		return
+	}
+	address := "HOST:PORT"
+	if i := slices.IndexFunc(m.Nodes, func(n cluster.Member) bool { return n.In }); i >= 0 {
+		address = m.Nodes[i].Address
+	}
+	output.Notice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: %s",
+		id, address, suggest.Command("eider cluster remove %v", id))
+	for _, a := range m.Asking {
+		output.Notice(c, "node %s at %s requests to join; to admit it: %s", a.ID, a.Address, suggest.Command("eider cluster join %v", a.ID))
+	}
+}
+
+func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	if !c.Bool("force") && isHealthy(ctx, node, id) {
+		return fmt.Errorf("node %s is healthy; let it leave with `%s`, or remove it anyway: %s",
+			id, suggest.Command("eider cluster leave -n=%v", id), suggest.Command("eider cluster remove --force %v", id))
+	}
+	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
+}
+
+func promoteNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberPromote, ID: id}, func(m map[string]cluster.Member) string {
+		if m[id].Voter {
+			return ""
+		}
+		return fmt.Sprintf("node %s is catching up", id)
+	})
+}
+
+func demoteNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberDemote, ID: id}, nil)
+}
+
+func parseNodeReplacement(c *cli.Context) (ids [2]string, err error) {
+	return [2]string{c.Args().Get(0), c.Args().Get(1)}, cmdline.CheckArgs(c, 2, 2, "the IDs of the old and the new node")
+}
+
+func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [2]string) error {
+	oldID, newID := ids[0], ids[1]
+	m, err := node.Members(ctx)
+	if err != nil {
+		return err
+	}
+	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: newID, By: oldID}
+	op.Vote = slices.ContainsFunc(m.Nodes, func(n cluster.Member) bool { return n.ID == oldID && n.Voter })
+	err = changeMembers(ctx, c, node, op, func(m map[string]cluster.Member) string {
+		if m[newID].In && m[oldID].ID == "" {
+			return ""
+		}
+		return cmp.Or(missingToJoin(m[newID], newID, op.Vote), fmt.Sprintf("node %s is not removed yet", oldID))
+	})
+	if err == nil {
+		connect.FollowReplacement(ctx, c, node, newID)
+	}
+	return err
+}
+
+func parseLeavingNode(c *cli.Context) (id string, err error) {
+	if err := cmdline.CheckArgs(c, 0, 1, "at most the ID of the connected node, which leaves"); err != nil {
+		return "", err
+	}
+	if c.NArg() == 0 && !c.IsSet("node") && !c.IsSet("socket") && !c.IsSet("data-dir") {
+		return "", cmdline.Errorf(c, "select the node that leaves by its ID, or with -n, -d or --socket")
+	}
+	return c.Args().First(), nil
+}
+
+// leaveCluster makes the connected node leave. Its ID must be id, if that is not empty.
+func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	if id != "" {
+		if st, err := node.Cluster(ctx); err != nil {
+			return err
+		} else if st.Asked != id {
+			return fmt.Errorf("connected to node %s, but only the connected node can leave; "+
+				"run the command on the host of %s, or select it with -n or --socket",
+				st.Asked, id)
+		}
+	}
+	done, err := node.Leave(ctx)
+	return printMemberChange(c, done, err)
+}
+
+func transferLeadership(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	if err := node.TransferLeadership(ctx, id); err != nil {
+		return err
+	}
+	return output.Outcome(c, output.Answer{Status: "OK"}, "OK")
+}
+
+// parseCleanupDelay parses a duration, or "off" as 0.
+func parseCleanupDelay(c *cli.Context) (delay time.Duration, err error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "a duration, or off"); err != nil {
+		return 0, err
+	}
+	if text := c.Args().First(); text != "off" {
+		if delay, err = time.ParseDuration(text); err != nil || delay <= 0 {
+			return 0, cmdline.Errorf(c, "invalid duration %q; for example 24h, or off", text)
+		}
+	}
+	return delay, nil
+}
+
+func setCleanup(ctx context.Context, c *cli.Context, node *client.Client, delay time.Duration) error {
+	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberCleanup, For: delay}, nil)
+}
+
+func rotateCookies(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+	done, err := node.RotateCookies(ctx)
+	return output.Changed(c, client.Changed{Index: done.Index}, err)
+}
+
+// memberCondition returns what is missing until a membership change is complete, "" if nothing is.
+type memberCondition func(members map[string]cluster.Member) (missing string)
+
+// printMemberChange prints the result of a membership change, and the zones whose NS records still
+// contain the node that left.
+func printMemberChange(c *cli.Context, done client.MemberResult, err error) error {
+	if err != nil {
+		return err
+	}
+	err = output.Outcome(c, memberOutcome{"OK", done}, "OK index=%d", done.Index)
+	for _, f := range done.FormerServers {
+		output.Notice(c, "%s", f)
+	}
+	return err
+}
+
+// memberOutcome is the output of a membership change with --json.
+type memberOutcome struct {
+	Status string `json:"status"`
+	client.MemberResult
+}
+
+// isHealthy reports whether a node is reachable from the others and reports no problems. It returns
+// false if the state is unknown.
+func isHealthy(ctx context.Context, node *client.Client, id string) bool {
+	st, err := node.Cluster(ctx)
+	return err == nil && slices.ContainsFunc(st.Nodes, func(n monitor.NodeStatus) bool {
+		responds := n.Role != monitor.RoleUnreachable && n.Error == ""
+		isHealthy := len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
+		return n.ID == id && responds && isHealthy
+	})
+}
+
+// changeMembers proposes a membership change, waits until nothing is missing, and prints the result.
+func changeMembers(ctx context.Context, c *cli.Context, node *client.Client, op cluster.MemberOp, missing memberCondition) error {
+	commitCtx, cancel := context.WithTimeout(ctx, memberChangeTimeout)
+	defer cancel()
+	done, err := node.ChangeMembers(commitCtx, op)
+	if err == nil && missing != nil {
+		err = waitForMembers(ctx, node, missing)
+	}
+	return printMemberChange(c, done, err)
+}

@@ -1,0 +1,160 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+func recoverCluster(c *cli.Context) error {
+	if c.NArg() == 0 {
+		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return recoverFromNode(ctx, c, node) })
+	}
+	if err := recoverFromDirs(c, c.Args().Slice()); err != nil {
+		return err
+	}
+	return nil
+}
+
+// recoverFromNode recovers the cluster from the connected node, or shows the disks that it can
+// inspect.
+func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) error {
+	if c.Bool("yes") {
+		done, err := node.Recover(ctx, c.Bool("force"))
+		if err != nil {
+			return err
+		}
+		return output.Outcome(c, memberOutcome{"OK", done},
+			"OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty",
+			done.Epoch)
+	}
+	disks, err := node.Disks(ctx)
+	if err != nil {
+		return err
+	}
+	best, err := printDisks(c, disks)
+	if err != nil || c.Bool("json") {
+		return err
+	}
+	leader, leads := reportedLeader(disks)
+	switch {
+	case leads:
+		output.Line(c, "node %s is the leader: the cluster has a majority and needs no recovery", leader)
+	case leader != "":
+		output.Line(c, "node %s was the leader until recently and may still be; try again in a few seconds", leader)
+	case best >= 0 && !isKnownBest(disks, best):
+		output.Line(c, "nothing was changed; node %s has no log in use, so the nodes that it cannot inspect may be more recent: "+
+			"run this command on their hosts, or stop all nodes and name their data directories", disks[best].ID)
+	case best >= 0:
+		output.Message(c, "nothing was changed; to recover from node %s, connect to it and run: %s",
+			disks[best].ID, suggest.Command("eider cluster recover --yes -n=%v", disks[best].ID))
+	}
+	return nil
+}
+
+// isKnownBest reports whether the result of cluster.BestDisk can be recommended. A node that has lost its
+// log is rejected by those that still have one, and so only sees itself.
+func isKnownBest(disks []cluster.Disk, best int) bool {
+	return disks[best].LastIndex > 0 || !slices.ContainsFunc(disks, func(d cluster.Disk) bool { return d.Error != "" })
+}
+
+// reportedLeader returns the node that others consider the leader, and whether it confirms that.
+// After a leader is lost, the others still report it for a moment.
+func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
+	for _, d := range disks {
+		switch {
+		case d.Error != "" || d.Leader == "":
+		case d.Leader == d.ID:
+			return d.ID, true
+		default:
+			id = d.Leader
+		}
+	}
+	return id, false
+}
+
+// recoverFromDirs recovers the cluster from the best of several data directories, or shows what
+// they contain.
+func recoverFromDirs(c *cli.Context, dirs []string) error {
+	disks, points := make([]cluster.Disk, len(dirs)), make([]datadir.Checkpoint, len(dirs))
+	for i, dir := range dirs {
+		var err error
+		if points[i], err = node.CheckpointIn(dir); err == nil {
+			disks[i], err = cluster.InspectDisk(dir, points[i])
+		}
+		disks[i].Where = dir
+		if err != nil {
+			disks[i].Error = err.Error()
+		}
+	}
+	best, err := printDisks(c, disks)
+	switch {
+	case err != nil:
+		return err
+	case best < 0:
+		return errors.New("none of these directories can be used for a recovery")
+	case !c.Bool("yes"):
+		if !c.Bool("json") {
+			output.Line(c, "nothing was changed; to recover from node %s: %s",
+				disks[best].ID, suggest.Command("eider cluster recover --yes %v", disks[best].Where))
+		}
+		return nil
+	}
+	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if err := cluster.RecoverDisk(disks[best].Where, points[best], log); err != nil {
+		return err
+	}
+	outcome := map[string]any{"status": "OK", "node": disks[best].ID, "epoch": disks[best].Epoch + 1}
+	return output.Outcome(c, outcome, "OK node=%s epoch=%d; start this node first; "+
+		"former members that start later keep data that matches this history, or quarantine their files and rejoin empty",
+		disks[best].ID, disks[best].Epoch+1)
+}
+
+// printDisks prints the state of disks and returns the position of the most recent one.
+func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
+	best, err := cluster.BestDisk(disks)
+	if c.Bool("json") {
+		return best, errors.Join(err, output.JSON(c, disks))
+	}
+	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
+	for i, d := range disks {
+		note := ""
+		if i == best && isKnownBest(disks, best) {
+			note = "most recent"
+		}
+		if d.Error != "" {
+			fmt.Fprintf(w, "%s\t-\t-\t-\t-\t-\t-\t-\t%s\t%s\n", output.OrDash(d.ID), d.Where, d.Error)
+			continue
+		}
+		sum := "-"
+		if d.StateSum != 0 {
+			sum = fmt.Sprintf("%016x", d.StateSum)
+		}
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n",
+			d.ID, d.Epoch, d.LastTerm, d.LastIndex, d.Applied, d.Checkpoint, sum, output.YesNo(d.Voter), d.Where, note)
+	}
+	if err := errors.Join(w.Flush(), err); err != nil {
+		return best, err
+	}
+	for _, p := range cluster.DifferingDisks(disks) {
+		a, b := disks[p[0]], disks[p[1]]
+		output.Line(c, "the content of node %s and node %s differs at index %d: one of them is damaged; "+
+			"compare `eider record list` or `eider zone dump` on both",
+			a.ID, b.ID, a.Checkpoint)
+	}
+	return best, nil
+}

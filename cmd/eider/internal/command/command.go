@@ -1,0 +1,126 @@
+// Package command builds commands, and adds what they have in common: the connection to a node,
+// warnings, --reason, --dry-run and --wait.
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+)
+
+// Local returns a command that runs without a node or connects to one itself. Its errors
+// begin with the name of the command.
+func Local(kind Kind, name, usage, args, help string, flags []cli.Flag, run cli.ActionFunc) *cli.Command {
+	cmd := &cli.Command{
+		Name: name, Usage: usage, ArgsUsage: args, Description: help, Flags: flags,
+		Action: func(c *cli.Context) error { return output.WithTargetInError(c, commandError(c, run(c))) },
+	}
+	kind.applyTo(cmd)
+	return cmd
+}
+
+// RunChange returns a RequestFunc that makes a change and prints the result.
+func RunChange[In any](do func(*client.Client, context.Context, In) (client.Changed, error)) RequestFunc[In] {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
+		done, err := do(node, ctx, in)
+		return output.Changed(c, done, err)
+	}
+}
+
+// PrintList returns a RequestFunc that prints a list, one item a line. If header is not empty, the
+// tab-separated fields are aligned in columns below it.
+func PrintList[T any](get func(*client.Client, context.Context) ([]T, error), head string, show func(*T) string) RequestFunc[struct{}] {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+		all, err := get(node, ctx)
+		switch {
+		case err != nil:
+			return err
+		case c.Bool("json"):
+			return output.JSON(c, all)
+		}
+		w, flush := c.App.Writer, func() error { return nil }
+		if head != "" {
+			columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+			w, flush = columns, columns.Flush
+			fmt.Fprintln(w, head)
+		}
+		for i := range all {
+			fmt.Fprintln(w, show(&all[i]))
+		}
+		return flush()
+	}
+}
+
+// DeleteFrom deletes the named item of a route.
+func DeleteFrom(route string) RequestFunc[string] {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
+		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, route+"/"+url.PathEscape(name), nil)
+		return output.QuietOutcome(c, err)
+	}
+}
+
+// RequestFunc sends the requests of a command to a node. in was parsed from the command line.
+type RequestFunc[In any] func(ctx context.Context, c *cli.Context, node *client.Client, in In) error
+
+// Client returns a command that sends requests to a running node. It parses the command line
+// before it connects.
+func Client[In any](
+	kind Kind, name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request RequestFunc[In],
+) *cli.Command {
+	return Local(kind, name, usage, args, help, flags, func(c *cli.Context) error {
+		in, err := parse(c)
+		if err != nil {
+			return err
+		}
+		return WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
+			return request(ctx, c, node, in)
+		})
+	})
+}
+
+// Read is Client for a command that reads at the consistency level of option.ReadFlags.
+func Read[In any](
+	name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request RequestFunc[In],
+) *cli.Command {
+	return Client(Reads, name, usage, args, help, flags, parse,
+		func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
+			level, err := option.ParseConsistency(c)
+			if err != nil {
+				return err
+			}
+			return request(ctx, c, node.WithLevel(level), in)
+		})
+}
+
+// commandError adds the name of the command to an error, unless the error has it or was printed.
+func commandError(c *cli.Context, err error) error {
+	var misuse *cmdline.Error
+	var quiet exit.QuietError
+	if errors.As(err, &misuse) || errors.As(err, &quiet) {
+		return err
+	}
+	return cmdline.PrefixError(cmdline.CommandName(c), err)
+}
+
+// Group returns a command that only has subcommands.
+func Group(name, usageText string, verbs ...*cli.Command) *cli.Command {
+	return &cli.Command{Name: name, Usage: usageText, Subcommands: verbs, Action: syntax.UnknownCommand}
+}
+
+// Help appends examples to the help of a command.
+func Help(text string, lines ...string) string {
+	return text + "\n\nExamples:\n   " + strings.Join(lines, "\n   ")
+}

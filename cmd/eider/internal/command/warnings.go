@@ -1,0 +1,42 @@
+package command
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
+
+// WithNodeAndWarnings is like connect.WithNode, and prints the node's warnings about the changes at the end.
+func WithNodeAndWarnings(c *cli.Context, do func(context.Context, *client.Client) error) error {
+	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+		ctx = operator.WithWarnings(ctx)
+		defer printCollected(ctx, c)
+		return do(ctx, node)
+	})
+}
+
+// printCollected prints the warnings and hints about the changes that were made with ctx.
+func printCollected(ctx context.Context, c *cli.Context) {
+	warnings, hints := operator.WarningsOf(ctx).Texts()
+	for _, text := range warnings {
+		output.Warning(c, "%s", text)
+	}
+	for _, text := range hints {
+		output.Notice(c, "%s", text)
+	}
+}
+
+// WarnForOlderNode calls warn after a change, unless the node has sent the warnings itself.
+func WarnForOlderNode(ctx context.Context, c *cli.Context, node *client.Client, warn func(advice.State)) {
+	if !operator.WarningsOf(ctx).FromNode() {
+		reading, cancel := connect.HintContext(c)
+		defer cancel()
+		warn(advice.OlderNode(reading, node))
+	}
+}

@@ -1,0 +1,183 @@
+package completion
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/viewcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecmd"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// valueSource returns the values for the completion of a word. It may omit those that do not start
+// with the word. It changes nothing, and returns nothing after an error.
+type valueSource func(c *cli.Context, word string) []string
+
+// namedThings has the source of the names of each kind of thing. The key is both the group of commands
+// that manages the things, and the flag that refers to one.
+var namedThings = map[string]valueSource{
+	"context":  contextNames,
+	"key":      listedBy((*client.Client).Keys, func(k access.KeyInfo) string { return k.Name }),
+	"token":    listedBy((*client.Client).Tokens, func(t tokens.Token) string { return t.Name }),
+	"user":     listedBy((*client.Client).Users, func(u tokens.User) string { return u.Name }),
+	"view":     listedBy(getList[record.ClientView](viewcmd.ViewsRoute), func(v record.ClientView) string { return v.Name }),
+	"template": listedBy(getList[zoneconfig.Template](zonecmd.TemplatesRoute), func(t zoneconfig.Template) string { return t.Name }),
+}
+
+// flagValues returns the source for the value of a flag, or nil.
+func flagValues(f cli.Flag) valueSource {
+	name, usage := f.Names()[0], ""
+	if doc, ok := f.(cli.DocGenerationFlag); ok {
+		usage = doc.GetUsage()
+	}
+	switch {
+	case strings.Contains(usage, "`ZONE`"):
+		return zoneNames
+	case name == option.Node && strings.Contains(usage, "`ID`"):
+		return nodeIDs
+	}
+	return namedThings[name]
+}
+
+// argumentValues returns the source for the argument with a placeholder, or nil.
+func (l *completion) argumentValues(placeholder string) valueSource {
+	if placeholder == "" {
+		return nil
+	}
+	noun, verb := l.names[0], l.names[len(l.names)-1]
+	switch {
+	case placeholder == "KEY=VALUE":
+		return settingWords
+	case placeholder == "ZONE", noun == "record" && strings.HasPrefix(placeholder, "OWNER"):
+		return zoneNames
+	case verb == "add" || verb == "join": // the name is new
+		return nil
+	case placeholder == "NAME":
+		return namedThings[noun]
+	case noun != "cluster" && noun != "certificate":
+		return nil
+	case placeholder == "ID" || placeholder == "OLD":
+		return nodeIDs
+	}
+	return nil
+}
+
+// settingValues has the common values of the zone settings that take keywords.
+var settingValues = map[string][]string{
+	"serial":            {"increment", "unixtime", "dateserial"},
+	"zonemd":            {"sha384", "sha512", "off"},
+	"reverse":           {"auto", "exclude", "off"},
+	"dnssec":            {"on", "off"},
+	"dnssec-validation": {"log", "enforce", "off"},
+	"parent":            {"auto", "off"},
+	"catalog":           {"producer", "consumer"},
+}
+
+// settingWords returns the keys of zone settings, or the values of a complete key.
+func settingWords(_ *cli.Context, word string) (words []string) {
+	if key, _, ok := strings.Cut(word, "="); ok {
+		for _, value := range settingValues[key] {
+			words = append(words, key+"="+value)
+		}
+		return words
+	}
+	for _, key := range zoneconfig.SettingKeys() {
+		words = append(words, key+"=")
+	}
+	return words
+}
+
+func contextNames(*cli.Context, string) []string {
+	file, err := contexts.Load()
+	if err != nil {
+		return nil
+	}
+	return file.Names()
+}
+
+// nodeIDs returns the members of the cluster, or the configured nodes if no node responds.
+func nodeIDs(c *cli.Context, word string) []string {
+	if members := memberIDs(c, word); len(members) > 0 {
+		return members
+	}
+	conf, err := config.Load(cmp.Or(c.String(option.Config), connect.LocalConfigPath()))
+	if err != nil {
+		return nil
+	}
+	return conf.IDs()
+}
+
+var memberIDs = listedBy(func(node *client.Client, ctx context.Context) ([]cluster.Member, error) { //nolint:revive // as a method of Client
+	members, err := node.Members(ctx)
+	return members.Nodes, err
+}, func(m cluster.Member) string { return m.ID })
+
+var errEnoughNames = errors.New("enough names")
+
+func zoneNames(c *cli.Context, word string) []string {
+	return namesFromNode(c, func(node *client.Client) (names []string) {
+		_, _ = node.Zones(c.Context, func(z client.ZoneInfo) error {
+			if strings.HasPrefix(z.Zone, word) {
+				names = append(names, z.Zone)
+			}
+			if len(names) == maxCompletions {
+				return errEnoughNames
+			}
+			return nil
+		})
+		return names
+	})
+}
+
+// listedBy returns a source with the names of the items that a node lists.
+func listedBy[T any](list func(*client.Client, context.Context) ([]T, error), name func(T) string) valueSource {
+	return func(c *cli.Context, _ string) []string {
+		return namesFromNode(c, func(node *client.Client) (names []string) {
+			items, _ := list(node, c.Context)
+			for _, item := range items {
+				names = append(names, name(item))
+			}
+			return names
+		})
+	}
+}
+
+func getList[T any](route string) func(*client.Client, context.Context) ([]T, error) {
+	return func(node *client.Client, ctx context.Context) ([]T, error) { //nolint:revive // as a method of Client
+		return client.Call[[]T](ctx, node, http.MethodGet, route, nil)
+	}
+}
+
+// namesFromNode returns the names that list reads from the node to which the command would connect,
+// except for those that look like flags.
+func namesFromNode(c *cli.Context, list func(*client.Client) []string) []string {
+	if !cmdline.HasFlag(c.App.Flags, "socket") {
+		return nil
+	}
+	t, err := connect.ParseTarget(c)
+	if err != nil {
+		return nil
+	}
+	node, err := t.Connect(c) // without the notices of connect
+	if err != nil {
+		return nil
+	}
+	defer node.Close()
+	return slices.DeleteFunc(list(node), func(name string) bool { return strings.HasPrefix(name, "-") })
+}

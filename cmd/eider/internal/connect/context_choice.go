@@ -1,0 +1,114 @@
+package connect
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+)
+
+// chosenContext is the context that a command uses.
+type chosenContext struct {
+	contexts.Context
+	name       string
+	isImplicit bool // it is the current context; no flag or variable names it
+}
+
+// chooseContext returns the context of a command, or nil if it finds its node in another way. Flags
+// precede variables, and those precede the working directory and then the current context.
+// credentials are those of the flags and variables.
+func chooseContext(c *cli.Context, given Credentials) (*chosenContext, error) {
+	name, isLocal := c.String(option.Context), c.IsSet(option.Config) || c.IsSet(option.DataDir)
+	switch {
+	case name != "" && isLocal:
+		return nil, cmdline.Errorf(c, "--context cannot be combined with --config or --data-dir; to select a node of the context, use -n")
+	case name != "":
+	case isLocal || c.IsSet("socket"):
+		return nil, nil
+	case os.Getenv(option.ContextVariable) != "" && os.Getenv(option.SocketVariable) != "":
+		return nil, cmdline.Errorf(c, "$%s and $%s may name different clusters; unset one, or use --context or --socket",
+			option.ContextVariable, option.SocketVariable)
+	case os.Getenv(option.ContextVariable) != "":
+		name = os.Getenv(option.ContextVariable)
+	case CurrentContextOverride(given) != "":
+		return nil, nil
+	}
+	file, err := contexts.Load()
+	if err != nil {
+		return nil, err
+	}
+	isImplicit := name == ""
+	name = cmp.Or(name, file.Current)
+	if name == "" || isImplicit && file.Contexts[name].ConflictsWithLocalConfig() {
+		return nil, nil
+	}
+	found, err := file.Find(name)
+	if err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	return &chosenContext{found, name, isImplicit}, nil
+}
+
+// CurrentContextOverride returns what selects a node instead of the current context for a command
+// without flags, or "".
+func CurrentContextOverride(given Credentials) string {
+	switch {
+	case os.Getenv(option.ContextVariable) != "":
+		return "$" + option.ContextVariable
+	case os.Getenv(option.SocketVariable) != "":
+		return "$" + option.SocketVariable
+	case hasLocalNode():
+		return "the node in the working directory"
+	case given.isRemote() && cmdline.FileExists(option.DefaultConfig):
+		return LocalConfigName
+	}
+	return ""
+}
+
+const LocalConfigName = option.DefaultConfig + " in the working directory"
+
+// overriddenContextHint returns a further line of advice if the configuration in the working directory
+// takes precedence over the current context, or "".
+func overriddenContextHint() string {
+	f, err := contexts.Load()
+	if err != nil || f.Current == "" || !f.Contexts[f.Current].ConflictsWithLocalConfig() {
+		return ""
+	}
+	return fmt.Sprintf("\n%s takes precedence over the current context; to use the context, add --context %s", LocalConfigName, f.Current)
+}
+
+// checkOneNode returns an error if a command changes only its own node, and the context leaves open
+// which one that is.
+func (x *chosenContext) checkOneNode(c *cli.Context) error {
+	name := cmdline.CommandName(c)
+	changesNode := name == "config reload" || name == "cluster recover" && c.Bool("yes")
+	if changesNode && len(x.addresses(c)) > 1 && c.String(option.Node) == "" {
+		return cmdline.Errorf(c, "the command concerns one node, but context %s has several; select the node with -n or --socket", x.name)
+	}
+	return nil
+}
+
+// addresses returns the addresses of the context, or that of --socket.
+func (x *chosenContext) addresses(c *cli.Context) (places []nodeAddress) {
+	if socket := c.String("socket"); socket != "" {
+		return []nodeAddress{{socket, "--socket"}}
+	}
+	for _, addr := range x.Addresses {
+		places = append(places, nodeAddress{addr, fmt.Sprintf("context %s", x.name)})
+	}
+	return places
+}
+
+// complete returns the given credentials, with those of the context in place of missing ones.
+func (x *chosenContext) complete(given Credentials) Credentials {
+	given.CA, given.ofContext = cmp.Or(given.CA, x.CA), true
+	if given.Cert == "" && given.Token == "" {
+		given.Cert, given.Key, given.Token = x.Cert, x.Key, x.Token
+	}
+	return given
+}

@@ -1,0 +1,197 @@
+package connect
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/zonefile/text"
+)
+
+// Credentials authenticate the client to a node on another host.
+type Credentials struct {
+	CA        string
+	Cert, Key string
+	Token     string
+	ofContext bool // the configuration in the working directory does not apply
+
+	// The token is that of option.TokenVariable, which users also set for other programs. It selects no
+	// node, and is only checked if it is used.
+	isTokenOfVariable bool
+}
+
+// maxTokenFile is the maximum size of a token file, in bytes.
+const maxTokenFile = 1024
+
+var ErrNoCA = errors.New("--ca is missing: it names the file of the cluster's CA, which authenticates its nodes")
+
+// flagOrVariable returns the value of a flag. If it is not set, it returns that of a variable, unless
+// --context is set, which contains credentials itself.
+func flagOrVariable(c *cli.Context, flag, variable string, useVariable bool) string {
+	if c.IsSet(flag) || !useVariable || c.IsSet(option.Context) {
+		return c.String(flag)
+	}
+	return os.Getenv(variable)
+}
+
+// credentialFiles returns the files of the certificate, its key and the token, from the flags or
+// else from the environment.
+func credentialFiles(c *cli.Context) (cert, key, token string) {
+	cert = flagOrVariable(c, "cert", option.CertVariable, c.String("token-file") == "")
+	token = flagOrVariable(c, "token-file", option.TokenFileVariable, c.String("cert") == "")
+	otherCert := os.Getenv(option.CertVariable) // the key in the environment belongs to it
+	key = flagOrVariable(c, "cert-key", option.CertKeyVariable,
+		cert != "" && (otherCert == "" || otherCert == cert || sameFile(otherCert, cert)))
+	return cert, key, token
+}
+
+// ParseCredentials reads the credentials that the flags or the environment refer to.
+func ParseCredentials(c *cli.Context) (Credentials, error) {
+	cert, key, file := credentialFiles(c)
+	p := Credentials{CA: flagOrVariable(c, "ca", option.CAVariable, true), Cert: cert, Key: key}
+	switch {
+	case key != "" && cert == "":
+		return p, cmdline.Errorf(c, "--cert-key requires --cert")
+	case cert != "" && file != "" && c.IsSet("cert"):
+		return p, cmdline.Errorf(c, "--cert and --token-file name different identities; use one of them")
+	case cert != "" && file != "":
+		return p, cmdline.Errorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
+			option.CertVariable, option.TokenFileVariable)
+	case cert != "" && key == "":
+		p.Key = strings.TrimSuffix(cert, ".pem") + ".key"
+	case cert == "" && hasTokenVariable(c):
+		token := text.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
+		p.Token, p.isTokenOfVariable = strings.TrimSpace(string(token)), true
+	case file != "":
+		token, err := readToken(c, file)
+		if err != nil {
+			return p, fmt.Errorf("--token-file: %w", err)
+		}
+		p.Token = token
+	}
+	return p, nil
+}
+
+// hasTokenVariable reports whether option.TokenVariable is set, and no flag or token file replaces it.
+func hasTokenVariable(c *cli.Context) bool {
+	_, _, file := credentialFiles(c)
+	isReplaced := file != "" || c.IsSet("cert") || c.IsSet(option.Context)
+	return !isReplaced && strings.TrimSpace(os.Getenv(option.TokenVariable)) != ""
+}
+
+// CheckTokenVariable returns an error if the token is an invalid one from option.TokenVariable.
+func (p Credentials) CheckTokenVariable() error {
+	if !p.isTokenOfVariable {
+		return nil
+	}
+	_, err := tokens.Parse(p.Token)
+	return cmdline.PrefixError("$"+option.TokenVariable, err)
+}
+
+func readToken(c *cli.Context, file string) (string, error) {
+	in := c.App.Reader
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return "", err
+		}
+		defer f.Close()
+		in = f
+	}
+	b, err := io.ReadAll(text.NewReader(io.LimitReader(in, maxTokenFile)))
+	token := strings.TrimSpace(string(b))
+	if err == nil {
+		_, err = tokens.Parse(token)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
+	}
+	return token, nil
+}
+
+// isRemote reports whether to connect to nodes over the network.
+func (p Credentials) isRemote() bool {
+	return p.CA != "" || p.Cert != "" || p.Token != "" && !p.isTokenOfVariable
+}
+
+// clientFactory returns a function that creates a client for an address.
+func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
+	if !p.isRemote() {
+		return func(addr string) (*client.Client, error) { return client.New(addr), nil }, nil
+	}
+	var conf *tls.Config
+	return func(addr string) (*client.Client, error) {
+		if network, _ := client.SplitAddr(addr); network == "unix" {
+			if c.String("token-file") != "" {
+				return nil, cmdline.Errorf(c, "--token-file: the admin socket %s ignores tokens and allows everything; "+
+					"use the operator_loc of a node, or omit --token-file", addr)
+			}
+			return client.New(addr), nil // file permissions protect unix sockets
+		}
+		if conf == nil {
+			if err := p.CheckTokenVariable(); err != nil {
+				return nil, err
+			}
+			ca, cluster, err := p.trustedCA(c)
+			if err != nil {
+				return nil, err
+			}
+			if conf, err = (pki.Client{CA: ca, Cert: p.Cert, Key: p.Key, Cluster: cluster}).Config(); err != nil {
+				return nil, err
+			}
+		}
+		return client.NewRemote(addr, conf, p.Token), nil
+	}, nil
+}
+
+// trustedCA returns the file of the trusted CAs, and the expected cluster name if a configuration
+// defines it. With --ca, the configuration in the working directory is used only if it has the same
+// CA: it may belong to another cluster, or be invalid.
+func (p Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
+	if p.ofContext {
+		return p.CA, "", nil
+	}
+	path := c.String(option.Config)
+	if path == "" {
+		path = option.DefaultConfig
+	}
+	conf, err := config.Load(path)
+	switch {
+	case err == nil && p.CA == "":
+		p.CA = conf.CAFile
+	case err == nil && !c.IsSet(option.Config) && !sameFile(conf.CAFile, p.CA):
+		conf = nil
+	case err != nil && !c.IsSet(option.Config) && (p.CA != "" || errors.Is(err, fs.ErrNotExist)):
+		conf = nil
+	case err != nil:
+		return "", "", err
+	}
+	if p.CA == "" {
+		return "", "", ErrNoCA
+	}
+	if conf != nil {
+		cluster = conf.Cluster
+	}
+	return p.CA, cluster, nil
+}
+
+func sameFile(a, b string) bool {
+	one, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	other, err := os.Stat(b)
+	return err == nil && os.SameFile(one, other)
+}

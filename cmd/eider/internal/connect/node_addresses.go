@@ -1,0 +1,210 @@
+package connect
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+)
+
+// ServiceDir is the data directory of the system service. The first release of
+// examples/eider.service also had its configuration there.
+var ServiceDir = "/var/lib/eider"
+
+// ServiceConfigDir is the configuration directory of examples/eider.service, for the files created
+// by `eider cluster init`.
+const ServiceConfigDir = "/etc/eider"
+
+// nodeAddress is an admin socket at which a node may respond.
+type nodeAddress struct {
+	Addr   string
+	source string // describes the origin of the address
+}
+
+// NodeAddresses returns the addresses to try, the most likely first; see connect.
+func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
+	dir := c.String(option.DataDir)
+	switch {
+	case c.String("socket") != "":
+		return []nodeAddress{{c.String("socket"), "--socket"}}, nil
+	case c.IsSet(option.Config) || c.IsSet(option.Node) && cmdline.FileExists(option.DefaultConfig):
+		path := c.String(option.Config)
+		if path == "" {
+			path = option.DefaultConfig
+		}
+		places, err := configAddresses(path, c.String(option.Node), dir, remote)
+		if err != nil && dir != "" && !remote { // the running node may have started with another configuration
+			return []nodeAddress{{filepath.Join(dir, config.AdminSocketName), "--data-dir"}}, nil
+		}
+		return places, err
+	case dir != "":
+		return []nodeAddress{{filepath.Join(dir, config.AdminSocketName), "--data-dir"}}, nil
+	case os.Getenv(option.SocketVariable) != "":
+		return []nodeAddress{{os.Getenv(option.SocketVariable), "$" + option.SocketVariable}}, nil
+	}
+	if !remote && !hasLocalNode() {
+		if service := serviceAddresses(); len(service) > 0 {
+			return service, nil
+		}
+	}
+	places := []nodeAddress{{config.Default().Nodes[0].AdminLoc, "a node without configuration"}}
+	if _, err := os.Stat(option.DefaultConfig); err == nil {
+		more, err := configAddresses(option.DefaultConfig, "", "", remote)
+		if err != nil && !cmdline.FileExists(places[0].Addr) {
+			return nil, err
+		}
+		if err == nil && c.IsSet("token-file") { // an admin socket would ignore the token
+			return more, nil
+		}
+		for _, p := range more {
+			if p.Addr != places[0].Addr {
+				places = append(places, p)
+			}
+		}
+	}
+	return places, nil
+}
+
+// hasLocalNode reports whether the working directory belongs to a node, running or not. A
+// configuration alone does not count: it may be invalid, or only have nodes on other hosts.
+func hasLocalNode() bool {
+	if _, err := os.Stat(config.DefaultDataDir); err == nil {
+		return true
+	}
+	conf, err := config.Load(option.DefaultConfig)
+	return err == nil && slices.ContainsFunc(conf.Nodes, func(n config.Node) bool {
+		return !config.IsSocketPath(n.AdminLoc) || cmdline.FileExists(n.AdminLoc) || cmdline.FileExists(n.DataDir)
+	})
+}
+
+// localOperatorCert returns the certificate of an operator next to the CA of the configuration in
+// the working directory, as created by `eider cluster init`, or "".
+func localOperatorCert() string {
+	conf, err := config.Load(option.DefaultConfig)
+	if err != nil || !conf.TLS() {
+		return ""
+	}
+	dir := filepath.Dir(conf.CAFile)
+	names := config.Operators(dir)
+	if len(names) == 0 {
+		return ""
+	}
+	cert, _ := config.OperatorFiles(dir, names[0])
+	return cert
+}
+
+// LocalConfigPath returns the default configuration: that of the working directory, else that of
+// the local service. It returns "" if there is none, or if the working directory has a node without
+// configuration.
+func LocalConfigPath() string {
+	if !cluster.LastContact(config.DefaultDataDir).IsZero() {
+		return ""
+	}
+	paths := []string{option.DefaultConfig}
+	if !cmdline.FileExists(config.DefaultDataDir) {
+		paths = append(paths, filepath.Join(ServiceConfigDir, config.FileName), filepath.Join(ServiceDir, config.FileName))
+	}
+	for _, path := range paths {
+		if cmdline.FileExists(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+// isServiceInstalled reports whether this host has the system service, running or not.
+func isServiceInstalled() bool {
+	return slices.ContainsFunc([]string{
+		ServiceDir, ServiceConfigDir, "/etc/systemd/system/eider.service", "/usr/lib/systemd/system/eider.service",
+	}, func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	})
+}
+
+// serviceAddresses returns the admin sockets of the local service, if there is one.
+func serviceAddresses() []nodeAddress {
+	socket := nodeAddress{filepath.Join(ServiceDir, config.AdminSocketName), "the local service"}
+	if cmdline.FileExists(socket.Addr) {
+		return []nodeAddress{socket}
+	}
+	for _, dir := range []string{ServiceConfigDir, ServiceDir} {
+		path := filepath.Join(dir, config.FileName)
+		if _, err := os.Stat(path); err != nil {
+			continue
+		}
+		data := ServiceDir
+		if dir == ServiceDir { // the first unit file did not set a data directory
+			data = ""
+		}
+		places, err := configAddresses(path, "", data, false)
+		if err != nil {
+			return []nodeAddress{socket}
+		}
+		for i, p := range places {
+			if config.IsSocketPath(p.Addr) && !filepath.IsAbs(p.Addr) {
+				places[i].Addr = filepath.Join(dir, p.Addr)
+			}
+		}
+		return slices.DeleteFunc(places, func(p nodeAddress) bool { // only one of the configured nodes runs on this host
+			return len(places) > 1 && config.IsSocketPath(p.Addr) && !cmdline.FileExists(p.Addr)
+		})
+	}
+	return nil
+}
+
+// configAddresses returns the admin sockets of node id in a configuration, or of all nodes if id is
+// "". If remote is set, it returns the operator ports instead. dir replaces the data directory of
+// the configuration.
+func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
+	conf, err := config.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	nodes := conf.Nodes
+	if id != "" {
+		n, err := conf.Node(id)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		nodes = []config.Node{n}
+	}
+	var places []nodeAddress
+	for _, n := range nodes {
+		if remote {
+			if n.OperatorLoc != "" {
+				places = append(places, nodeAddress{n.OperatorLoc, fmt.Sprintf("operator_loc of node %s in %s", n.ID, path)})
+			}
+			continue
+		}
+		SetDataDir(&n, dir)
+		if !slices.ContainsFunc(places, func(p nodeAddress) bool { return p.Addr == n.AdminLoc }) {
+			places = append(places, nodeAddress{n.AdminLoc, fmt.Sprintf("node %s in %s", n.ID, path)})
+		}
+	}
+	if len(places) == 0 {
+		return nil, fmt.Errorf("%s: no node has an \"operator_loc\" for remote connections; "+
+			"add one, for example \"192.0.2.1:8053\", or omit --ca, --cert and --token-file and unset their EIDER_ variables",
+			path)
+	}
+	return places, nil
+}
+
+// SetDataDir changes the data directory of a node, and its admin socket if that is in the data
+// directory.
+func SetDataDir(n *config.Node, dir string) {
+	if dir == "" {
+		return
+	}
+	if n.AdminLoc == filepath.Join(n.DataDir, config.AdminSocketName) {
+		n.AdminLoc = filepath.Join(dir, config.AdminSocketName)
+	}
+	n.DataDir = dir
+}

@@ -1,0 +1,56 @@
+package connect
+
+import (
+	"context"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+)
+
+type noContextNoticeKey struct{}
+
+// WithoutContextNotice returns a ctx whose connections do not name the current context of the user.
+func WithoutContextNotice(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noContextNoticeKey{}, true)
+}
+
+// printTargetNotices prints what the command line does not show about a connection. node is nil if
+// the connection has failed.
+func printTargetNotices(c *cli.Context, t *Target, node *client.Client) {
+	warnIgnoredReason(c, node)
+	if node != nil && t.context != nil && t.context.isImplicit && c.Context.Value(noContextNoticeKey{}) == nil {
+		output.NoticeOnce(c, "using context "+t.context.name)
+	}
+	if !hasTokenVariable(c) {
+		return
+	}
+	isAdminSocket := !t.credentials.isRemote()
+	if node != nil && !isAdminSocket {
+		network, _ := client.SplitAddr(node.Addr())
+		isAdminSocket = network == "unix"
+	}
+	switch {
+	case isAdminSocket:
+		output.NoticeOnce(c, "warning: $"+option.TokenVariable+" is ignored at the admin socket, which allows everything; "+
+			"to use the token, select an operator_loc with a context or --ca")
+	case os.Getenv(option.CertVariable) != "":
+		output.NoticeOnce(c, "warning: $"+option.TokenVariable+" is ignored, because $"+option.CertVariable+" is set")
+	}
+}
+
+// warnIgnoredReason warns if a node is too old for --reason.
+func warnIgnoredReason(c *cli.Context, node *client.Client) {
+	if node == nil || c.String(option.Reason) == "" {
+		return
+	}
+	ctx, cancel := HintContext(c)
+	defer cancel()
+	if status, err := node.Status(ctx); err == nil && status.Level < record.EventLevel {
+		output.NoticeOnce(c, "node "+status.ID+" runs an older release, which may ignore --reason")
+	}
+}

@@ -1,0 +1,58 @@
+package connect
+
+import (
+	"context"
+	"errors"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
+
+// SandboxRequest makes a command connect to a sandbox of the node instead of the node itself.
+type SandboxRequest struct {
+	MinLevel uint16          // the feature level that the node must support; 0: any
+	Opened   *client.Sandbox // nil until the command connects; the requester closes it
+}
+
+type sandboxKey struct{}
+
+// WithSandbox returns a context whose connections fulfill the request.
+func WithSandbox(ctx context.Context, r *SandboxRequest) context.Context {
+	return context.WithValue(ctx, sandboxKey{}, r)
+}
+
+// enter opens the sandbox on a node, and returns its client.
+func (r *SandboxRequest) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
+	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), option.DefaultTimeout))
+	defer cancel()
+	if r.MinLevel > 0 {
+		if status, err := node.Status(ctx); err == nil && status.Level < r.MinLevel {
+			node.Close()
+			return nil, errors.New("--dry-run: " + output.OldNodeMessage)
+		}
+	}
+	if r.Opened, err = node.OpenSandbox(ctx); err != nil {
+		node.Close()
+		return nil, err
+	}
+	return r.Opened.Client, nil
+}
+
+// InSandbox calls try with the client of a new sandbox, and returns its effect and its error. It is
+// for commands that list the differences themselves.
+func InSandbox(ctx context.Context, node *client.Client, try func(*client.Client) error) (*client.Effect, error) {
+	sandbox, err := node.OpenSandbox(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer sandbox.Close()
+	refusal := try(sandbox.Client)
+	effect, err := sandbox.Effect(ctx)
+	if err != nil {
+		return nil, errors.Join(refusal, err)
+	}
+	return &effect, refusal
+}

@@ -1,0 +1,134 @@
+// Package dnsseccmd implements `eider dnssec`.
+package dnsseccmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func DNSSEC() *cli.Command {
+	return command.Group("dnssec", "manage the DNSSEC keys of zones",
+		command.Client(command.Reads, "status", "show the signing state and required actions", "[ZONE]",
+			command.Help("To sign a zone: `eider zone set ZONE dnssec=on`. Without ZONE all signed zones are listed.",
+				"eider dnssec status", "eider dnssec status example.com", "eider dnssec status --json"),
+			option.ConnectionFlags(option.JSONFlag()),
+			cmdline.OptionalZoneArg, showSigning),
+		command.Client(command.Reads, "ds", "show the DS records for the parent zone", "ZONE",
+			command.Help("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.",
+				"eider dnssec ds example.com"),
+			option.ConnectionFlags(option.JSONFlag()),
+			cmdline.ZoneArg, showDS),
+		command.Client(command.ChangesZones, "ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
+			command.Help("TAG is the first field of a DS record. "+
+				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
+				"eider dnssec ds-seen example.com 25760",
+				"eider dnssec ds-seen example.com none"),
+			option.ConnectionFlags(&cli.DurationFlag{
+				Name:  "ttl",
+				Value: signer.DSTTL,
+				Usage: "TTL of the DS records, or of the removed ones: `DURATION`",
+			},
+				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
+			parseDSSeen, reportDS),
+		command.Client(command.ChangesZones, "roll", "start a key rollover", "ZONE",
+			command.Help("Each step waits until it is safe for all resolvers. "+
+				"`eider dnssec status` shows what the rollover waits for, and\n"+
+				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.",
+				"eider dnssec roll example.com",
+				"eider dnssec roll --zsk example.com",
+				"eider dnssec roll --algorithm ed25519 example.com"),
+			option.ConnectionFlags(option.BoolFlag("ksk", "replace the key-signing key"),
+				option.BoolFlag("zsk", "replace the zone-signing key"),
+				option.StringFlag("algorithm", "`ALGORITHM` of the new keys: ecdsa or ed25519; replaces all keys"),
+				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
+			parseKeyRoll, rollKeys),
+		dnssecCheckCommand(),
+		command.Client(command.ChangesZones, "import", "import the keys of a zone that was signed elsewhere", "ZONE FILE...",
+			command.Help("FILE is a K*.private file of BIND, next to its K*.key file, or a .pem file of Knot. "+
+				"Name the files of all keys in the DNSKEY RRset of the zone;\n"+
+				"files of other keys are skipped. Load the zone with its signatures first, and enable DNSSEC afterwards:\n"+
+				"the zone then always has valid signatures.",
+				"eider zone load example.com --from-primary 192.0.2.1",
+				"eider dnssec import example.com /var/cache/bind/Kexample.com.*.private",
+				"eider zone set example.com dnssec=on"),
+			option.RequestFlags(),
+			parseKeyImport, importZoneKeys),
+		command.Client(command.Reads, "export", "export the keys of a zone in BIND format", "ZONE [DIR]",
+			command.Help("These files allow signing for the zone: keep them secret. Existing files are not overwritten.",
+				"eider dnssec export example.com keys"),
+			option.ConnectionFlags(option.JSONFlag()),
+			parseKeyExportDir, exportZoneKeys))
+}
+
+// repairShownFor is the time for which the status mentions a repair of the zone.
+const repairShownFor = 7 * 24 * time.Hour
+
+// printSigningStatus prints the signing state of each zone, followed by its next steps.
+func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
+	switch {
+	case err != nil:
+		return err
+	case c.Bool("json"):
+		return output.JSON(c, list)
+	case len(list) == 0:
+		output.Message(c, "no signed zones; to sign one: eider zone set ZONE dnssec=on")
+	}
+	for i := range list {
+		z := &list[i]
+		text := z.Zone + "  " + z.State
+		switch {
+		case z.Secure:
+			text += ", secure"
+		case z.Bogus:
+			text += ", BOGUS: validating resolvers reject it"
+		}
+		for _, k := range z.Keys {
+			if (k.Shown || !k.Leaves) && !k.Other {
+				text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
+			}
+		}
+		until := "  signatures valid until "
+		if !z.Expires.IsZero() {
+			if z.HasExpiredSignature(time.Now()) {
+				until = "  signatures expired "
+			}
+			text += until + formatTime(z.Expires)
+		}
+		output.Line(c, "%s", text)
+		if time.Since(z.Repaired) < repairShownFor {
+			output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
+		}
+		for _, step := range z.Steps(time.Now()) {
+			output.Message(c, "   %-8s %s", step.Who, step.Text)
+		}
+	}
+	return nil
+}
+
+func keyRole(k signer.Key) string {
+	switch {
+	case k.KSK && k.ZSK:
+		return "key"
+	case k.KSK:
+		return "KSK"
+	}
+	return "ZSK"
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+func showSigning(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	list, err := node.DNSSEC(ctx, apex)
+	return printSigningStatus(c, list, err)
+}

@@ -1,0 +1,124 @@
+// Package historycmd implements the commands for past changes: changes, undo and confirm.
+package historycmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
+
+func Changes() *cli.Command {
+	return command.Read("changes", "list recent changes of all zones", "",
+		command.Help("Newest first. Columns: time, index, zone, serials, number of the change for `eider undo`, "+
+			"user, number of removed (-) and added (+) records,\n"+
+			"number of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\n"+
+			"--all adds zone settings, DNSSEC operations, views, templates, members and, for administrators, access rules\n"+
+			"and credentials, with the values before and after. These cannot be undone.\n"+
+			"The changes of records come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
+			"eider changes",
+			"eider changes --all --zone example.com",
+			"eider changes --since 24h --by alice",
+			"eider changes --name www.example.com --since 7d",
+			"eider changes --since 2026-12-20 --zone example.com --diff"),
+		option.ReadFlags(option.StringFlag("since", "start `TIME`: an age (90m, 24h, 7d) or a date (2026-12-20, 2026-12-20T03:00:00Z)"),
+			option.StringFlag("until", "end `TIME`, in the same format"),
+			option.ZoneNameFlag("only changes of `ZONE`"),
+			option.StringFlag("name", "only changes of records at `NAME`; with --all, also of the zone with that name"),
+			option.StringFlag("type", "only changes of records of `TYPE`"),
+			option.StringFlag("by", "only changes by users whose name contains `TEXT`"),
+			&cli.UintFlag{
+				Name:  "limit",
+				Value: option.DefaultHistoryLimit,
+				Usage: "number `N` of changes to show; 0 for all, the default with --since",
+			},
+			option.BoolFlag("all", "include changes of settings, access and members"),
+			option.BoolFlag("diff", "show the removed and added records"), option.JSONFlag()),
+		parseChangeFilter, listChanges)
+}
+
+func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) error {
+	var listed uint32
+	err := output.Stream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
+		func(w io.Writer, e history.ChangeEntry) error {
+			listed++
+			if e.Event == nil {
+				return output.ZoneChange(c, w, e, true)
+			}
+			_, err := fmt.Fprintln(w, formatEvent(&e))
+			return err
+		})
+	switch {
+	case err != nil:
+	case f.All:
+		warnNoEvents(ctx, c, node)
+		if listed == f.Limit && listed > 0 && !c.IsSet("limit") {
+			output.Notice(c, "these are only the newest entries; add --since 7d or --limit 0 for earlier ones")
+		}
+	case output.IsTerminal(output.Unescaped(c.App.Writer)) && !c.Bool("json"):
+		hintAtEvents(ctx, c, node, f)
+	}
+	return err
+}
+
+// parseTime parses an age before now, or a date.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	if n, ok := strings.CutSuffix(text, "d"); ok {
+		if days, err := strconv.ParseUint(n, 10, 16); err == nil {
+			return now.AddDate(0, 0, -int(days)), nil
+		}
+	}
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return now.Add(-d), nil
+	}
+	if t, err := time.Parse(time.RFC3339, text); err == nil {
+		return t, nil
+	}
+	for _, layout := range []string{"2006-01-02", "2006-01-02 15:04", "2006-01-02T15:04", "2006-01-02 15:04:05"} {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("invalid time %q; for example 24h, 7d, 2026-12-20 or 2026-12-20T03:00:00Z", text)
+}
+
+func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
+	if err := cmdline.CheckArgs(c, 0, 0, "no arguments"); err != nil {
+		return f, err
+	}
+	f = history.Filter{By: c.String("by"), Limit: uint32(min(c.Uint("limit"), 1<<31)), Diff: c.Bool("diff") || c.Bool("json")}
+	f.All = c.Bool("all")
+	if f.Zone, err = cmdline.NameFlag(c, "zone"); err != nil {
+		return f, err
+	}
+	if f.Name, err = cmdline.NameFlag(c, "name"); err != nil {
+		return f, err
+	}
+	if text := c.String("type"); text != "" {
+		if f.Type, err = cmdline.ParseType(c, text); err != nil {
+			return f, err
+		}
+	}
+	for flag, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
+		if text := c.String(flag); text != "" {
+			if *at, err = parseTime(text, time.Now()); err != nil {
+				return f, cmdline.Errorf(c, "--%s: %w", flag, err)
+			}
+		}
+	}
+	if !f.Since.IsZero() && !c.IsSet("limit") {
+		f.Limit = 0
+	}
+	return f, nil
+}

@@ -1,0 +1,124 @@
+package historycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func Undo() *cli.Command {
+	return command.Local(command.ChangesZones, "undo", "reverse a change of the history", "CHANGE",
+		command.Help("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
+			"The undo restores records with their owners, leases and comments.\n"+
+			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+
+			"On a terminal, it asks before it deletes a zone.",
+			"eider undo 812 --dry-run",
+			"eider undo 812",
+			"eider undo 813 --owner git"),
+		option.ConnectionFlags(option.RecordFlags(option.BoolFlag("yes", "delete zones without asking for confirmation", "y"),
+			option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
+		runUndo)
+}
+
+func parseUndo(c *cli.Context) (uint64, error) {
+	if err := cmdline.CheckArgs(c, 1, 1, "CHANGE"); err != nil {
+		return 0, err
+	}
+	number, err := admin.ParseChangeNumber(c.Args().First())
+	if err != nil {
+		return 0, cmdline.Errorf(c, "%v", err)
+	}
+	return number, nil
+}
+
+func runUndo(c *cli.Context) error {
+	number, err := parseUndo(c)
+	if err != nil {
+		return err
+	}
+	if output.MayAsk(c) {
+		if err := confirmUndo(c, number); err != nil {
+			return err
+		}
+	}
+	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return undoChange(ctx, c, node, number) })
+}
+
+// confirmUndo asks the user if a dry run of the undo deletes zones. --timeout does not limit the time to answer.
+func confirmUndo(c *cli.Context, number uint64) error {
+	var done client.ChangeResult
+	var effect *client.Effect
+	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
+		effect, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) (err error) {
+			done, err = sandbox.Undo(ctx, number, option.OfChange(c))
+			return err
+		})
+		if effect == nil {
+			return fmt.Errorf("cannot check whether the undo deletes a zone: %w; --yes skips the check", err)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var deleted []string
+	for _, e := range effect.Diff {
+		if e.Deleted {
+			deleted = append(deleted, e.Zone)
+		}
+	}
+	if len(deleted) == 0 {
+		return nil
+	}
+	printReversed(c, "this reverses", number, done.Reversed)
+	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), output.ListSome(deleted))
+	if output.PromptChoice(c.Context, c, question, "yn") != 'y' {
+		return errors.New("nothing was changed, since the undo was not confirmed")
+	}
+	return nil
+}
+
+// printReversed prints the change that an undo reverses, as `eider changes` does. Older nodes send no entries.
+func printReversed(c *cli.Context, verb string, number uint64, entries []history.ChangeEntry) {
+	if len(entries) == 0 {
+		output.Notice(c, "%s change %d", verb, number)
+	}
+	for _, e := range entries {
+		e.Change = 0 // in the output, change= is the number of the undo
+		output.Notice(c, "%s change %d: %s", verb, number, output.FormatZoneChange(e, true))
+	}
+}
+
+func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number uint64) error {
+	done, err := node.Undo(ctx, number, option.OfChange(c))
+	if err != nil {
+		return err
+	}
+	if done.Status == record.Unchanged.String() && done.Note == "" {
+		done.Note = "nothing to undo: the records of the change were already reverted or replaced, or the cluster generates them"
+	}
+	if done.Status == record.OK.String() && !c.Bool("json") {
+		verb := "reversed"
+		if output.DryRunOf(c) != nil {
+			verb = "would reverse"
+		}
+		if len(done.NotUndone) > 0 {
+			verb += " a part of"
+		}
+		defer printReversed(c, verb, number, done.Reversed) // the result stays the first line
+	}
+	return command.FinishRestoring(c, node, done)
+}

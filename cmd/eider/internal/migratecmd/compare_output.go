@@ -1,0 +1,141 @@
+package migratecmd
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/compare"
+	"github.com/eider-dns/eider/nameserver/compare/questions"
+	"github.com/eider-dns/eider/nameserver/compare/reply"
+)
+
+// maxDifferenceLines is the number of lines printed for a difference; --json prints all.
+const maxDifferenceLines = 12
+
+// printComparison prints the number of queries, then the differences by cause.
+func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, all bool) error {
+	text := fmt.Sprintf("%s, %s%s", formatCountOf(s.Questions, "query"), formatCountOf(s.Differences, "difference"), formatSkipped(left))
+	if s.Moved > 0 {
+		text += fmt.Sprintf("; %s matched on a retry, because zones changed during the comparison", formatCountOf(s.Moved, "response"))
+	}
+	for _, server := range []struct {
+		name string
+		of   compare.Server
+	}{{"OLD", s.Old}, {"NEW", s.New}} {
+		if server.of.Repeated > 0 {
+			text += fmt.Sprintf("; %s was slow to answer %s", server.name, formatCountOf(server.of.Repeated, "query"))
+		}
+	}
+	if _, err := fmt.Fprintln(w, text); err != nil {
+		return err
+	}
+	own := false
+	for _, g := range s.Groups {
+		if !g.Counts {
+			if !own {
+				fmt.Fprintln(w, "\nIgnored, because servers may legitimately differ:")
+			}
+			own = true
+			fmt.Fprintf(w, "  %s  %s: %s\n", formatCount(g.Count), g.Cause.Label(), g.Text)
+			continue
+		}
+		detail := ""
+		if g.Detail != "" {
+			detail = " (" + g.Detail + ")"
+		}
+		fmt.Fprintf(w, "\n%s  %s%s: %s\n", formatCount(g.Count), g.Cause.Label(), detail, g.Text)
+		for _, d := range g.Examples {
+			if all {
+				break // all differences were already printed
+			}
+			if err := printDifference(w, d, "  "); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// printDifference prints a query and the parts of the responses that differ.
+func printDifference(w io.Writer, d compare.Difference, indent string) error {
+	text := fmt.Sprintf("%s%s", indent, d.Question)
+	if indent == "" {
+		text += fmt.Sprintf("  ; %s", d.Cause)
+	}
+	lines := d.Lines()
+	for i, l := range lines {
+		if i == maxDifferenceLines {
+			text += fmt.Sprintf("\n%s    and %s", indent, operator.Count(len(lines)-i, "more line"))
+			break
+		}
+		text += "\n" + indent + "  " + l
+	}
+	_, err := fmt.Fprintln(w, text)
+	return err
+}
+
+// differenceJSON returns a difference for --json.
+func differenceJSON(d compare.Difference) any {
+	old, new := d.ReplyTexts()
+	return struct {
+		Name   string            `json:"name"`
+		Type   string            `json:"type"`
+		RD     bool              `json:"rd,omitempty"`
+		CD     bool              `json:"cd,omitempty"`
+		DO     bool              `json:"do,omitempty"`
+		Cause  string            `json:"cause"`
+		Detail string            `json:"detail,omitempty"`
+		Old    compare.ReplyText `json:"old"`
+		New    compare.ReplyText `json:"new"`
+	}{
+		d.Question.Name.String(), compare.TypeName(d.Question.Type), d.Question.Flags&reply.RD != 0,
+		d.Question.Flags&reply.CD != 0, d.Question.DO,
+		string(d.Cause), d.Detail, old, new,
+	}
+}
+
+// summaryJSON returns the summary for --json.
+func summaryJSON(s compare.Summary, left *questions.Skipped) any {
+	type group struct {
+		Cause  string `json:"cause"`
+		Detail string `json:"detail,omitempty"`
+		Counts bool   `json:"counts"` // counted as a difference
+		Count  uint64 `json:"questions"`
+		Text   string `json:"text"`
+	}
+	type server struct {
+		Repeated uint64 `json:"repeated"`
+		TCP      uint64 `json:"tcp"`
+		Silent   uint64 `json:"silent"`
+	}
+	groups := []group{}
+	for _, g := range s.Groups {
+		groups = append(groups, group{string(g.Cause), g.Detail, g.Counts, g.Count, g.Text})
+	}
+	return struct {
+		Questions   uint64            `json:"questions"`
+		Again       uint64            `json:"came_again"`
+		Differences uint64            `json:"differences"`
+		Moved       uint64            `json:"alike_when_asked_again"`
+		Groups      []group           `json:"causes"`
+		LeftOut     map[string]uint64 `json:"left_out,omitempty"`
+		Old         server            `json:"old"`
+		New         server            `json:"new"`
+	}{s.Questions, s.Again, s.Differences, s.Moved, groups, left.Counts(), server(s.Old), server(s.New)}
+}
+
+// formatCountOf is [operator.Count] with thousands separators.
+func formatCountOf(n uint64, noun string) string {
+	return formatCount(n) + " " + operator.Plural(n, noun)
+}
+
+// formatCount formats a number with thousands separators.
+func formatCount(n uint64) string {
+	text := strconv.FormatUint(n, 10)
+	for at := len(text) - 3; at > 0; at -= 3 {
+		text = text[:at] + "," + text[at:]
+	}
+	return text
+}

@@ -1,0 +1,157 @@
+package migratecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/nameserver/compare"
+	"github.com/eider-dns/eider/nameserver/compare/questions"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// compareSources returns the sources of queries, one after the other. done closes the connection to
+// the cluster.
+func compareSources(c *cli.Context, old string, left *questions.Skipped) (source compare.Source, done func(), err error) {
+	var all []compare.Source
+	done = func() {}
+	for _, path := range c.Args().Slice()[2:] {
+		all = append(all, fileQuestions(c, path, left))
+	}
+	if files := c.StringSlice("zone-file"); len(files) > 0 {
+		found, err := zoneload.FindSources(files)
+		if err != nil {
+			return nil, done, err
+		}
+		for _, src := range found.Sources {
+			src.IncludeAny = true
+			all = append(all, zoneFileQuestions(src))
+		}
+	}
+	for _, text := range c.StringSlice("transfer") {
+		apex, err := zonefile.ParseName(text)
+		if err != nil {
+			return nil, done, cmdline.Errorf(c, "--transfer: %w", err)
+		}
+		all = append(all, transferQuestions(old, apex))
+	}
+	if path := c.String("dnstap"); path != "" {
+		all = append(all, questions.Listen(path, left))
+	}
+	var zones []record.Name
+	for _, text := range c.StringSlice("zone") {
+		apex, err := zonefile.ParseName(text)
+		if err != nil {
+			return nil, done, cmdline.Errorf(c, "--zone: %w", err)
+		}
+		zones = append(zones, apex)
+	}
+	if len(all) == 0 || len(zones) > 0 {
+		node, err := connect.Node(c)
+		if err != nil {
+			return nil, done, fmt.Errorf("queries are generated from the zones of the cluster unless a file or flag is given: %w", err)
+		}
+		done = node.Close
+		all = append(all, clusterQuestions(node, zones))
+	}
+	return func(ctx context.Context, put func(compare.Question) error) error {
+		for _, s := range all {
+			if err := s(ctx, put); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, done, nil
+}
+
+// fileQuestions reads queries from a file or standard input.
+func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare.Source {
+	return func(ctx context.Context, put func(compare.Question) error) error {
+		if path == "-" {
+			return questions.Source(io.NopCloser(c.App.Reader), "standard input", left)(ctx, put)
+		}
+		f, err := os.Open(path)
+		if _, bad := zonefile.ParseName(path); errors.Is(err, fs.ErrNotExist) && bad == nil {
+			return fmt.Errorf("%w; to generate queries from a zone: %s", err, suggest.Command("--zone=%v", path))
+		}
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return questions.Source(f, path, left)(ctx, put)
+	}
+}
+
+func zoneFileQuestions(src zoneload.Source) compare.Source {
+	return func(_ context.Context, put func(compare.Question) error) error {
+		zone := questions.Zone{Put: put}
+		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
+			return zone.Record(apex, rr.Owner, uint16(rr.Type))
+		})
+	}
+}
+
+// transferQuestions generates queries from a zone that the old server transfers.
+func transferQuestions(old string, apex record.Name) compare.Source {
+	return func(ctx context.Context, put func(compare.Question) error) error {
+		primary, err := secondary.ParsePrimary(old)
+		if err != nil {
+			return fmt.Errorf("--transfer: %w", err)
+		}
+		content, err := (&secondary.Client{Primary: primary}).AXFR(ctx, apex)
+		if err != nil {
+			return fmt.Errorf("zone transfer of %s: %w; use --zone or --zone-file instead", apex, err)
+		}
+		zone := questions.Zone{Put: put}
+		for set := range content.RRsets() {
+			if err := zone.Record(apex, set.Owner, uint16(set.Type)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// clusterQuestions generates queries from the given zones of the cluster, or from all.
+func clusterQuestions(node *client.Client, zones []record.Name) compare.Source {
+	return func(ctx context.Context, put func(compare.Question) error) error {
+		if len(zones) == 0 {
+			_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
+				apex, err := record.ParseName(z.Zone)
+				zones = append(zones, apex)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		zone := questions.Zone{Put: put}
+		for _, apex := range zones {
+			_, err := node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error {
+				owner, err := record.ParseName(r.Owner)
+				if err != nil {
+					return err
+				}
+				t, _ := zonefile.ParseType(r.Type)
+				return zone.Record(apex, owner, uint16(t))
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

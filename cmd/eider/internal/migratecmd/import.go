@@ -1,0 +1,228 @@
+// Package migratecmd implements the commands for a migration from another server: import and compare.
+package migratecmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/takeover/servers"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/zonefile/text"
+)
+
+func Import() *cli.Command {
+	return command.Local(command.Changes, "import", "import zones, keys and access rules of another nameserver", "CONFIG",
+		command.Help("CONFIG is named.conf (BIND), nsd.conf, knot.conf, pdns.conf (PowerDNS), "+
+			"the SQLite database of PowerDNS or the address of its HTTP API.\n"+
+			"The command reads CONFIG and its zones, shows the planned changes, "+
+			"differences in behavior and unsupported settings, and asks for confirmation.\n"+
+			"The old server is not changed, and serials are preserved. "+
+			"Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
+			"eider import /etc/bind/named.conf --dry-run",
+			"eider import /etc/bind/named.conf",
+			"eider import knot                                  # from the default path; also bind, nsd, powerdns",
+			"eider import http://127.0.0.1:8081 --api-key-file key",
+			"eider import --root /mnt/old /etc/bind/named.conf  # from files copied from another host"),
+		option.ConnectionFlags(append(importCompareFlags(),
+			option.BoolFlag("dry-run", "show the planned changes without making them; does not need a running node"),
+			&cli.BoolFlag{DisableDefaultText: true, Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
+			&cli.StringFlag{Name: "from", Usage: "`SERVER` software, if it cannot be detected: " + strings.Join(servers.Names(), ", ")},
+			option.StringFlag("root", "`DIR` that corresponds to / in the configuration: a copy, or a chroot"),
+			option.StringFlag("view", "import only the view `NAME` of named.conf"),
+			option.StringFlag("api-key-file", "`FILE` with the API key of PowerDNS"),
+			option.BoolFlag("unsigned", "import zones without the signatures that the server generates; remove their DS records first"),
+			&cli.StringSliceFlag{
+				Name: "ignore",
+				Usage: "ignore the unsupported option or ACL element `WORD`, which would otherwise deny clients; " +
+					"only for those that do not restrict access; comma-separated",
+			},
+			option.BoolFlag("open", "also import zones that existing access rules would open to clients that the old server denies"),
+			&cli.StringSliceFlag{
+				Name:  "without",
+				Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated",
+			},
+			option.LenientFlag(),
+			option.RetryFlag(30*time.Second),
+			option.JSONFlag())...),
+		importServer)
+}
+
+func importServer(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, 1, "CONFIG, the configuration file of a nameserver"); err != nil {
+		return err
+	}
+	if err := checkImportCompare(c); err != nil {
+		return err
+	}
+	o := plan.Options{
+		Files:    plan.Files{Root: c.String("root")},
+		View:     c.String("view"),
+		Unsigned: c.Bool("unsigned"),
+		Ignore:   cmdline.SplitLists(c.StringSlice("ignore")),
+		Networks: localNetworks(),
+	}
+	if path := c.String("api-key-file"); path != "" {
+		key, err := os.ReadFile(path)
+		if err == nil {
+			key, err = text.Decode(key)
+		}
+		if err != nil {
+			return err
+		}
+		o.APIKey = strings.TrimSpace(string(key))
+	}
+	p, err := servers.Read(c.Args().First(), c.String("from"), o)
+	if err != nil {
+		return err
+	}
+	if !c.Bool("dry-run") {
+		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+			return runImport(ctx, c, node, p)
+		})
+	}
+	node, err := connect.Node(c)
+	if err != nil {
+		output.Notice(c, "import: no node responds, so the plan assumes an empty cluster")
+	} else {
+		defer node.Close()
+	}
+	return runImport(c.Context, c, node, p)
+}
+
+// progressInterval is the interval between progress messages.
+const progressInterval = 5 * time.Second
+
+// needsConfirmation is the error if standard input is not a terminal.
+const needsConfirmation = "nothing was imported; use --yes to confirm, or --dry-run to only show the plan"
+
+// runImport shows the plan, asks for confirmation, and carries it out.
+func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) error {
+	var without access.Operation
+	for _, text := range cmdline.SplitLists(c.StringSlice("without")) {
+		op, err := access.ParseOperation(text)
+		if err != nil {
+			return cmdline.Errorf(c, "--without: %w", err)
+		}
+		without |= op
+	}
+	said := time.Now()
+	t := takeover.Importer{
+		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
+		Progress: func(done, of int) {
+			if time.Since(said) > progressInterval {
+				said = time.Now()
+				output.Notice(c, "%d of %d zones", done, of)
+			}
+		},
+	}
+	if err := t.Prepare(ctx); err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		if err := t.WriteJSON(output.Unescaped(c.App.Writer)); err != nil {
+			return err
+		}
+	} else {
+		var shown strings.Builder
+		t.Show(&shown)
+		fmt.Fprint(c.App.Writer, output.WithTarget(c, shown.String()))
+	}
+	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster
+	switch {
+	case isConnected && t.CheckPrerequisites() != nil:
+		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
+	case isConnected && t.IsEmpty() && t.InvalidZones() > 0:
+		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do",
+			operator.Count(t.InvalidZones(), "zone"))
+	case c.Bool("dry-run"):
+		printText(c, "\nNothing was changed.")
+		return nil
+	case t.IsEmpty():
+		printText(c, "\nNothing to import.")
+		return nil
+	case c.Bool("yes"):
+	case !output.IsTerminal(c.App.Reader):
+		return cmdline.Errorf(c, needsConfirmation)
+	default:
+		fmt.Fprint(c.App.Writer, "\nProceed with the import? [y/N] ")
+		answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
+		if err != nil && answer == "" { // /dev/null looks like a terminal
+			fmt.Fprintln(c.App.Writer)
+			return cmdline.Errorf(c, needsConfirmation)
+		}
+		if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
+			return errors.New("nothing was imported")
+		}
+	}
+	done, err := t.Run(ctx)
+	for _, f := range done.Failures {
+		output.Notice(c, "import: %s", f)
+	}
+	if c.Bool("json") {
+		if err := output.JSON(c, map[string]any{"done": done}); err != nil {
+			return err
+		}
+	} else {
+		existing := ""
+		if done.Here > 0 {
+			existing = "; skipped " + operator.Count(done.Here, "existing zone")
+		}
+		keys := operator.Count(done.Keys, "key")
+		if done.Keytab > 0 {
+			keys += ", 1 keytab"
+		}
+		output.Line(c, "\nImported %s, %s and %s with %s%s.", keys, operator.Count(done.Rules, "access rule"),
+			operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
+	}
+	if err == nil {
+		compareImported(ctx, c, node, p)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.Left, "zone"))
+	case len(done.Failures) > 0:
+		return exit.QuietError{}
+	}
+	return nil
+}
+
+// printText prints a line, unless --json is set.
+func printText(c *cli.Context, text string) {
+	if !c.Bool("json") {
+		output.Message(c, "%s", text)
+	}
+}
+
+// localNetworks returns the networks of this host, for configurations that refer to them
+// implicitly.
+func localNetworks() (out []netip.Prefix) {
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil
+	}
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			out = append(out, p.Masked())
+		}
+	}
+	return out
+}

@@ -1,0 +1,213 @@
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/compare"
+	"github.com/eider-dns/eider/nameserver/compare/questions"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+const (
+	// importSettleTime is the time to wait for zones that the old server changes during the
+	// comparison.
+	importSettleTime = 2 * time.Second
+	// maxProbedZones is the number of zones tried to identify the old server.
+	maxProbedZones = 20
+)
+
+// importCompareFlags returns the flags for the comparison at the end of `eider import`.
+func importCompareFlags() []cli.Flag {
+	return []cli.Flag{
+		option.StringFlag("compare",
+			"address `ADDR` of the old server, whose responses are compared at the end; default: the addresses in its configuration"),
+		option.BoolFlag("no-compare", "do not compare responses with the old server"),
+	}
+}
+
+// checkImportCompare returns an error if the flags of importCompareFlags are invalid.
+func checkImportCompare(c *cli.Context) error {
+	if c.IsSet("compare") && c.Bool("no-compare") {
+		return cmdline.Errorf(c, "--compare and --no-compare are mutually exclusive")
+	}
+	if c.IsSet("compare") && strings.TrimPrefix(c.String("compare"), "@") == "" {
+		return cmdline.Errorf(c, "--compare is empty; for example --compare 192.0.2.1")
+	}
+	return nil
+}
+
+// compareImported compares the responses of the old server and a node for the imported zones. The
+// result does not affect the import.
+func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) {
+	if c.Bool("no-compare") {
+		return
+	}
+	say := func(format string, a ...any) { output.Notice(c, "import: "+format, a...) }
+	zones, err := importedZones(ctx, node, p)
+	if err != nil || len(zones) == 0 {
+		return // nothing to compare, or the connection was lost and that was reported
+	}
+	to, err := queryAddress(ctx, node)
+	if err != nil {
+		say("no comparison with the old server: %v", err)
+		return
+	}
+	later := func(old string) string {
+		return fmt.Sprintf("to compare later: %s", suggest.Command("eider compare @%v @%v", old, to))
+	}
+	var old []string
+	if c.IsSet("compare") {
+		old = []string{cmdline.ServerAddress(strings.TrimPrefix(c.String("compare"), "@"))}
+	} else if c.String("root") == "" { // with --root the files are from another host, so their addresses may not be reachable
+		for _, at := range p.Listens {
+			old = append(old, at.String())
+		}
+	}
+	if len(old) == 0 {
+		say("no comparison with the old server: its address is unknown; %s", later("ADDR"))
+		return
+	}
+	from, why := findOldServer(ctx, old, to, zones)
+	if from == "" {
+		say("no comparison with the old server: %s; %s", why, later(old[0]))
+		return
+	}
+	var conn netip.Addr
+	who := ""
+	if len(p.Views) > 0 {
+		conn = commonSourceAddress(from, to)
+		if conn.IsValid() {
+			who = fmt.Sprintf(", as a client at %v; to test other views: `%s`",
+				conn, suggest.Command("eider compare @%v @%v --from ADDR", from, to))
+		}
+	}
+	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, who))
+	left := new(questions.Skipped)
+	err = runCompare(ctx, c,
+		compare.Options{From: conn, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime},
+		clusterQuestions(node, zones), left)
+	var quiet exit.QuietError
+	if err != nil && !errors.As(err, &quiet) {
+		say("comparison with the old server: %v; %s", err, later(from))
+	}
+}
+
+// commonSourceAddress returns a local address from which both servers can be queried, so that both
+// apply the same view. It returns the zero Addr if there is none.
+func commonSourceAddress(servers ...string) (from netip.Addr) {
+	for _, at := range servers {
+		conn, err := net.Dial("udp", at)
+		if err != nil {
+			return netip.Addr{}
+		}
+		own := conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+		_ = conn.Close()
+		switch {
+		case from.IsValid() && from.Is4() != own.Is4():
+			return netip.Addr{}
+		case !from.IsValid() || from.IsLoopback(): // a non-loopback address also reaches the local host
+			from = own
+		}
+	}
+	return from
+}
+
+// importedZones returns the zones of a plan that exist in the cluster and are not secondary.
+func importedZones(ctx context.Context, node *client.Client, p *plan.Plan) (zones []record.Name, err error) {
+	planned := make(map[record.Name]bool, len(p.Zones))
+	for i := range p.Zones {
+		if !p.Zones[i].Secondary() {
+			planned[p.Zones[i].Apex.Lower()] = true
+		}
+	}
+	_, err = node.Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		if planned[apex.Lower()] && !z.Secondary {
+			zones = append(zones, apex)
+		}
+		return err
+	})
+	return zones, err
+}
+
+// queryAddress returns the address at which the connected node answers queries.
+func queryAddress(ctx context.Context, node *client.Client) (string, error) {
+	st, err := node.Status(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, text := range st.QueryAddrs {
+		at, err := netip.ParseAddrPort(text)
+		if err != nil {
+			continue
+		}
+		if !at.Addr().IsUnspecified() {
+			return text, nil
+		}
+		host := map[bool]string{true: "127.0.0.1", false: "::1"}[at.Addr().Is4()]
+		if network, addr := client.SplitAddr(node.Addr()); network != "unix" {
+			if h, _, err := net.SplitHostPort(addr); err == nil {
+				host = h
+			}
+		}
+		return net.JoinHostPort(host, fmt.Sprint(at.Port())), nil
+	}
+	return "", errors.New("the node does not answer queries")
+}
+
+// findOldServer returns the first address with an authoritative answer for one of the zones, or
+// else the reason why there is none. It skips the address of the node, which may have replaced the
+// old server.
+func findOldServer(ctx context.Context, old []string, node string, zones []record.Name) (found, why string) {
+	old = slices.DeleteFunc(slices.Clone(old), func(addr string) bool { return addr == node })
+	if len(old) == 0 {
+		return "", node + " is the node itself"
+	}
+	for _, addr := range old {
+		answers := false
+		for i := range min(maxProbedZones, len(zones)) {
+			m := new(dns.Msg).SetQuestion(zones[i*len(zones)/min(maxProbedZones, len(zones))].String(), dns.TypeSOA)
+			m.RecursionDesired = false
+			r, err := exchangeUDPThenTCP(ctx, m, addr)
+			if err != nil {
+				break
+			}
+			answers = true
+			if r.Authoritative {
+				return addr, ""
+			}
+		}
+		if answers {
+			why = cmp.Or(why, addr+" is not authoritative for these zones")
+		}
+	}
+	return "", cmp.Or(why, strings.Join(old, ", ")+" does not respond")
+}
+
+// exchangeUDPThenTCP sends a query over UDP, and over TCP if there is no response.
+func exchangeUDPThenTCP(ctx context.Context, m *dns.Msg, addr string) (r *dns.Msg, err error) {
+	for _, network := range []string{"udp", "tcp"} {
+		if r, _, err = (&dns.Client{Net: network, Timeout: time.Second}).ExchangeContext(ctx, m, addr); err == nil {
+			return r, nil
+		}
+	}
+	return nil, err
+}

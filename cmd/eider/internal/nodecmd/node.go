@@ -1,0 +1,306 @@
+// Package nodecmd implements the commands node and config. Package node runs the node.
+package nodecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/logqueue"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/node"
+)
+
+func Node() *cli.Command {
+	return command.Local(command.Other, "node", "run a node", "",
+		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data,
+and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps,
+and logs only warnings and errors. It creates secret.key in the data directory, which encrypts keys:
+keep a copy with your backups.
+With -c and -n it runs the node ID of a cluster configuration.
+
+Each zone file given with -z is loaded once, if its zone has never existed in the cluster. Restarts
+do not load it again. -z takes FILE, ZONE=FILE or a directory of zone files, and can be repeated.
+Invalid files are skipped, unless --strict is set. A file may include others ($INCLUDE) from its own
+directory and from those of --include-dir.
+
+If the configuration has several nodes and -n is missing, the node is the one whose private key
+exists on this host, or whose ID is the host name.
+
+To join a running cluster, the configuration must contain the new node, and --join the cluster ports
+of members. The node waits until an operator admits it with "eider cluster join ID" on any member.
+
+A witness is the third voter of a cluster with two full nodes, on a small host. It answers no queries,
+and leads only while no full node can. Use --witness, or "witness": true in the configuration.
+
+Standard input accepts lines such as ADD: OWNER [TTL] TYPE RDATA and
+REMOVE: OWNER [TTL] TYPE [RDATA]; each receives one answer line. HELP lists the others.
+The node continues to run after the end of the input. SIGTERM and Ctrl-C stop it cleanly. SIGHUP
+reloads its configuration and certificates and reopens the audit file, like "eider config reload",
+which also prints the result.
+
+Exit status 2 means that a restart does not help: the configuration is missing or invalid, or does
+not contain the node, or the node was removed from its cluster.
+
+Examples:
+   eider node
+   eider node -n 0 -c cluster-config.json -z example.org.zone
+   eider -n 0 -c cluster-config.json -z zf0.txt -s          (short form)
+   eider node -n 1 -c cluster-config.json -z example.com=db.example -z zones/
+   eider node -n 3 -c node3.json --join 192.0.2.1:4321,192.0.2.2:4321
+   eider node -n 2 -c cluster-config.json --witness`,
+		option.NodeFlags(),
+		runNode)
+}
+
+// runNode runs a node, and writes the rest of its log before the process exits or restarts.
+func runNode(c *cli.Context) error {
+	queue := &logqueue.Queue{Out: output.Unescaped(c.App.ErrWriter)}
+	err := serveNode(c, queue)
+	isFlushed := queue.Flush(logqueue.FlushTimeout)
+	if errors.Is(err, node.ErrAnew) {
+		err = restartProcess()
+	}
+	if err != nil && !isFlushed { // printing the error would block the exit
+		return exit.StatusError(exit.Report(err, io.Discard))
+	}
+	return err
+}
+
+// serveNode runs a node until a signal arrives or it has to restart (node.ErrAnew), and stops it.
+func serveNode(c *cli.Context, queue *logqueue.Queue) error {
+	if c.Args().Present() {
+		return cmdline.NewError("node", fmt.Errorf("unexpected arguments %q; the command takes only flags", c.Args().Slice()))
+	}
+	ignoreTerminalSignals()
+	hangUp := make(chan os.Signal, 1) // a signal during the start is handled afterwards
+	signal.Notify(hangUp, syscall.SIGHUP)
+	defer signal.Stop(hangUp)
+	settings, err := settingsFromFlags(c, queue)
+	if err != nil {
+		return err
+	}
+	ctx := c.Context // canceled by SIGINT or SIGTERM
+	n, err := node.Start(ctx, settings)
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil { // stopped during the start
+		settings.Log.Info("stopped", slog.String("node", settings.Node.ID))
+		return nil
+	}
+	if err != nil {
+		return nodeError(err)
+	}
+	if wantsWelcome(c) {
+		printWelcome(ctx, c.App.ErrWriter, settings.Node)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx, c.App.Reader, c.App.Writer) }()
+	for running := true; running; {
+		select {
+		case <-hangUp:
+			_, _ = n.Reload() // logs its errors
+		case err = <-ended:
+			running = false
+		}
+	}
+	restart := errors.Is(err, node.ErrAnew)
+	if restart {
+		err = nil
+	}
+	if stopping := n.Stop(); stopping != nil {
+		return errors.Join(cmdline.PrefixError("node", err), cmdline.PrefixError("stop", stopping))
+	}
+	if restart {
+		return node.ErrAnew
+	}
+	return cmdline.PrefixError("node", err)
+}
+
+// wantsWelcome reports whether a user started a single node without a configuration on a terminal.
+func wantsWelcome(c *cli.Context) bool {
+	isStandalone := c.String(option.Config) == "" && !c.IsSet(option.Join) && !c.Bool(option.Witness)
+	return isStandalone && !c.Bool(option.Silent) && output.IsTerminal(output.Unescaped(c.App.ErrWriter))
+}
+
+// nodeError adds the command name to an error. It returns a cmdline.Error if a restart does not help.
+func nodeError(err error) error {
+	err = cmdline.PrefixError("node", err)
+	if errors.Is(err, cluster.ErrRemoved) || config.IsProblem(err) {
+		return &cmdline.Error{Err: err}
+	}
+	return err
+}
+
+// restartProcess replaces the process by a new one with the same process ID and arguments, which
+// quarantines unusable data before it opens anything. It returns only on failure; then a service
+// manager has to restart the node.
+func restartProcess() error {
+	path, err := os.Executable()
+	if err == nil {
+		err = syscall.Exec(path, os.Args, os.Environ())
+	}
+	return cmdline.PrefixError("restart", fmt.Errorf("%w; start the node again", err))
+}
+
+// localNodeID returns the ID of the node that runs on this host: the only node, the only one whose
+// private key exists here, or the one named like the host. It returns "" if that is ambiguous.
+func localNodeID(conf *config.Config) string {
+	if len(conf.Nodes) == 1 {
+		return conf.Nodes[0].ID
+	}
+	var keys []string
+	for _, n := range conf.Nodes {
+		if _, err := os.Stat(n.KeyFile); err == nil {
+			keys = append(keys, n.ID)
+		}
+	}
+	if len(keys) == 1 {
+		return keys[0]
+	}
+	host, err := os.Hostname()
+	host, _, _ = strings.Cut(host, ".")
+	if err != nil || len(keys) > 1 || !slices.Contains(conf.IDs(), host) {
+		return ""
+	}
+	return host
+}
+
+// settingsFromFlags returns the settings of the node from flags and configuration.
+func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, err error) {
+	if wantsWelcome(c) && !c.IsSet(option.LogLevel) {
+		_ = c.Set(option.LogLevel, "warn") // the start would push the first steps off the screen
+	}
+	log, err := newLogger(c, &output.EscapingWriter{Out: queue})
+	if err != nil {
+		return s, cmdline.NewError("node", err)
+	}
+	queue.Resumed = func(dropped uint64) {
+		log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
+	}
+	b := buildinfo.Current()
+	s = node.Settings{
+		Config: config.Default(), Zones: c.StringSlice(option.Zone), Include: c.StringSlice(option.Include), Silent: c.Bool(option.Silent),
+		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit, Log: log,
+		DroppedLogLines: queue.DroppedLines,
+	}
+	if path := c.String(option.Config); path != "" {
+		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {
+			return s, &cmdline.Error{
+				Err: cmdline.PrefixError("node",
+					fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err)),
+			}
+		} else if err != nil {
+			return s, nodeError(datadir.ExplainPermission(err))
+		}
+		s.File = path
+	} else {
+		s.Config.Nodes[0].HTTPLoc, s.CreateSecret = freeWebLoc(), true
+	}
+	if err := addJoinAddresses(c, s.Config); err != nil {
+		return s, cmdline.NewError("node", err)
+	}
+	id := cmp.Or(c.String(option.Node), localNodeID(s.Config))
+	if id == "" {
+		return s, cmdline.NewError("node", fmt.Errorf("several nodes %v in %s; select one, for example with -n %s",
+			s.Config.IDs(), c.String(option.Config), s.Config.IDs()[0]))
+	}
+	if s.Node, err = s.Config.Node(id); err != nil {
+		if c.String(option.Config) == "" {
+			return s, cmdline.NewError("node", fmt.Errorf("node %s needs a configuration, for example -c cluster-config.json", id))
+		}
+		return s, &cmdline.Error{Err: cmdline.PrefixError("node", fmt.Errorf("%s: %w", c.String(option.Config), err))}
+	}
+	if c.Bool(option.Witness) {
+		if err := s.Config.MakeWitness(id); err != nil {
+			return s, cmdline.NewError("node", fmt.Errorf("--witness: %w", err))
+		}
+		s.Node, _ = s.Config.Node(id) // found above
+	}
+	if dir := c.String(option.DataDir); dir != "" {
+		connect.SetDataDir(&s.Node, dir)
+		if c.String(option.Config) == "" {
+			s.Config.SecretFile = filepath.Join(dir, config.SecretFileName)
+		}
+	}
+	if s.Node.Witness && len(s.Config.Nodes) == 1 && len(s.Config.Join) == 0 {
+		// It would bootstrap a cluster.
+		if _, err := os.Stat(filepath.Join(s.Node.DataDir, datadir.IdentityFile)); errors.Is(err, fs.ErrNotExist) {
+			return s, cmdline.NewError("node",
+				errors.New("a witness cannot be the only node of a cluster; use --join, or a configuration that lists the full nodes"))
+		}
+	}
+	if s.File != "" {
+		s.Again = func() (*config.Config, error) { return reloadConfig(c, s.File, id) }
+	}
+	return s, nil
+}
+
+// addJoinAddresses adds the addresses of --join to the configuration.
+func addJoinAddresses(c *cli.Context, conf *config.Config) error {
+	for _, list := range c.StringSlice(option.Join) {
+		conf.Join = append(conf.Join, strings.Split(list, ",")...)
+	}
+	return conf.CheckJoin()
+}
+
+// reloadConfig loads the configuration of the running node id again, with the same checks as at the
+// start.
+func reloadConfig(c *cli.Context, path, id string) (*config.Config, error) {
+	conf, err := config.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	if err = addJoinAddresses(c, conf); err == nil {
+		_, err = conf.Node(id)
+	}
+	if err == nil && c.Bool(option.Witness) {
+		err = conf.MakeWitness(id)
+	}
+	if err == nil {
+		err = conf.CheckPlainText()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return conf, nil
+}
+
+// newLogger returns the logger that --log-level, --log-format and --silent describe.
+func newLogger(c *cli.Context, w io.Writer) (*slog.Logger, error) {
+	var level slog.Level
+	if text := c.String("log-level"); level.UnmarshalText([]byte(text)) != nil {
+		return nil, fmt.Errorf("--log-level: unknown level %q; valid levels: debug, info, warn, error", text)
+	}
+	if c.Bool("silent") && level < slog.LevelError {
+		level = slog.LevelError
+	}
+	options := &slog.HandlerOptions{Level: level}
+	switch format := c.String("log-format"); format {
+	case "text":
+		return slog.New(slog.NewTextHandler(w, options)), nil
+	case "json":
+		return slog.New(slog.NewJSONHandler(output.Unescaped(w), options)), nil
+	default:
+		return nil, fmt.Errorf("--log-format: unknown format %q; valid formats: text, json", format)
+	}
+}

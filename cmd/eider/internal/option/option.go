@@ -1,0 +1,98 @@
+// Package option defines the flags and environment variables that several commands share.
+//
+// A constant such as Node is the name of a flag, and a function such as NodeFlag returns the flag.
+package option
+
+import (
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/config"
+)
+
+// DefaultConfig is the configuration file that is used if it exists and no other is named.
+const DefaultConfig = config.FileName
+
+// Names of the flags of `eider node`.
+const (
+	Node      = "node"
+	Config    = "config"
+	DataDir   = "data-dir"
+	RaftDir   = "raft-dir"
+	Zone      = "zone"
+	Include   = "include-dir"
+	Silent    = "silent"
+	Strict    = "strict"
+	Lenient   = "lenient"
+	LogLevel  = "log-level"
+	LogFormat = "log-format"
+	Join      = "join"
+	Witness   = "witness"
+)
+
+// Flags that several commands share. Each command needs its own value, since cli stores state in
+// it.
+
+func NodeFlag() cli.Flag {
+	return &cli.StringFlag{Name: Node, Aliases: []string{"n"}, Usage: "node `ID`, a key under \"nodes\" in the configuration"}
+}
+
+func ConfigFlag() cli.Flag {
+	return &cli.StringFlag{Name: Config, Aliases: []string{"c"}, Usage: "cluster configuration `FILE`"}
+}
+
+func DataDirFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name:    DataDir,
+		Aliases: []string{"d"},
+		Usage:   "data `DIR` of the node; default: the one in the configuration",
+	}
+}
+
+func StrictFlag(usage string) cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: Strict, Usage: usage}
+}
+
+func LenientFlag() cli.Flag {
+	return &cli.BoolFlag{
+		DisableDefaultText: true,
+		Name:               Lenient,
+		Usage:              "accept records that violate DNS rules (for example a CNAME next to other data), and print warnings",
+	}
+}
+
+func JSONFlag() cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: "json", Usage: "print JSON"}
+}
+
+// DefaultTimeout is the default time limit for a request to the cluster.
+const DefaultTimeout = 5 * time.Second
+
+func TimeoutFlag(value time.Duration) cli.Flag {
+	return &cli.DurationFlag{Name: "timeout", Value: value, Usage: "time limit `DURATION`"}
+}
+
+const RetryFor = "retry-for"
+
+func RetryFlag(value time.Duration) cli.Flag {
+	return &cli.DurationFlag{
+		Name:    RetryFor,
+		Aliases: []string{"patience"},
+		Value:   value,
+		Usage:   "retry for `DURATION` if there is no leader",
+	}
+}
+
+func ZoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", Usage: usage} }
+
+func BoolFlag(name, usage string, formerNames ...string) cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: name, Aliases: formerNames, Usage: usage}
+}
+
+func StringFlag(name, usage string, formerNames ...string) cli.Flag {
+	return &cli.StringFlag{Name: name, Aliases: formerNames, Usage: usage}
+}
+
+// DefaultHistoryLimit is the number of changes that fit on a screen.
+const DefaultHistoryLimit = 20

@@ -1,0 +1,100 @@
+package output
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// WithTarget adds the options that have selected the cluster to the commands that a message suggests,
+// so that a pasted command reaches the same cluster. It must not be called for data or JSON.
+func WithTarget(c *cli.Context, message string) string {
+	if !strings.Contains(message, "eider ") {
+		return message
+	}
+	return suggest.Extend(message, func(words []string) suggest.Options { return targetOptions(c, words) })
+}
+
+// targetOptions returns the connection flags of c that a suggested command accepts and lacks.
+func targetOptions(c *cli.Context, words []string) suggest.Options {
+	suggested, _, rest := cmdline.FindCommand(c.App, words)
+	if c.Command == nil || slices.ContainsFunc(rest, cmdline.IsHelpFlag) {
+		return ""
+	}
+	if len(rest) > 0 {
+		last := rest[len(rest)-1]
+		if flag := cmdline.FindFlag(suggested.Flags, last); flag != nil && cmdline.NeedsValue(flag) && !strings.Contains(last, "=") {
+			return "" // the message only names an option, which would take the next word as its value
+		}
+	}
+	accepts := func(cmd *cli.Command, name string) bool { return cmdline.FindFlag(cmd.Flags, "--"+name) != nil }
+	has := func(name string) bool {
+		flag := cmdline.FindFlag(suggested.Flags, "--"+name)
+		return slices.ContainsFunc(rest, func(word string) bool { return cmdline.FindFlag(suggested.Flags, word) == flag })
+	}
+	flags := option.ConnectionFlags()
+	if !accepts(c.Command, "socket") || !accepts(suggested, "socket") { // --node and --ca have other meanings there
+		flags = []cli.Flag{option.ConfigFlag()}
+	}
+	var options []string
+	for _, flag := range flags {
+		names := flag.Names() // the last one is the short form, if there is one
+		name := names[0]
+		if !accepts(c.Command, name) || c.String(name) == "" || !accepts(suggested, name) || has(name) {
+			continue
+		}
+		value := c.String(name)
+		if (name == "socket" || name == option.DataDir) && has(option.Node) { // they would take precedence over the node that it names
+			value = strings.ToUpper(name) + "-OF-THAT-NODE"
+		}
+		options = append(options, suggest.Command(cmdline.FlagWord(names[len(names)-1])+"=%v", value))
+	}
+	return suggest.Options(strings.Join(options, " "))
+}
+
+// WithTargetInResult is WithTarget for a result line, such as `OK index=7 note="..."`. Scripts take
+// values from notes, so the line only changes on a terminal.
+func WithTargetInResult(c *cli.Context, line string) string {
+	if !IsTerminal(Unescaped(c.App.Writer)) {
+		return line
+	}
+	start, quoted, _ := strings.Cut(line, " note=")
+	if note, err := strconv.Unquote(quoted); err == nil {
+		return start + FormatNote(WithTarget(c, note))
+	}
+	return WithTarget(c, line)
+}
+
+// Message is Line for a message, which may suggest commands.
+func Message(c *cli.Context, format string, a ...any) {
+	Line(c, "%s", WithTarget(c, fmt.Sprintf(format, a...)))
+}
+
+// ResultLine is Line for a result, which may have a note.
+func ResultLine(c *cli.Context, format string, a ...any) {
+	Line(c, "%s", WithTargetInResult(c, fmt.Sprintf(format, a...)))
+}
+
+// targetedError is an error with the message from WithTarget.
+type targetedError struct {
+	err     error
+	message string
+}
+
+func (e *targetedError) Error() string { return e.message }
+func (e *targetedError) Unwrap() error { return e.err }
+
+// WithTargetInError is WithTarget for the error of a command, which may be nil.
+func WithTargetInError(c *cli.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &targetedError{err, WithTarget(c, err.Error())}
+}

@@ -1,0 +1,121 @@
+package output
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+)
+
+// ZoneChange prints a change of a zone, and with --diff its records. If withZone is set, the
+// line includes the zone and the changed RRsets.
+func ZoneChange(c *cli.Context, w io.Writer, e history.ChangeEntry, others bool) error {
+	if _, err := fmt.Fprintln(w, FormatZoneChange(e, others)); err != nil || !c.Bool("diff") {
+		return err
+	}
+	for _, l := range formatDiffLines(&e) {
+		if _, err := fmt.Fprintf(w, "   %s\n", l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// formatDiffLines returns the records and attributes that a change removed and added.
+func formatDiffLines(e *history.ChangeEntry) (lines []string) {
+	withComment := func(text string, words ...string) string {
+		if comment := strings.TrimSpace(strings.Join(words, " ")); comment != "" {
+			return text + " ; " + comment
+		}
+		return text
+	}
+	for _, l := range e.Changes {
+		lines = append(lines, withComment(l.String(), operator.DescribeClaim(l.OwnerID, l.Expires)))
+	}
+	for _, l := range e.Attributes {
+		text, state := l.Sign+" "+l.Owner+" "+l.Type, ""
+		if l.RData == "" {
+			lines = append(lines, fmt.Sprintf("%s ; comment %q", text, l.Comment))
+			continue
+		}
+		if l.TTL != nil {
+			text = fmt.Sprintf("%s %s %d %s", l.Sign, l.Owner, *l.TTL, l.Type)
+		}
+		if l.Disabled {
+			state = "disabled"
+		}
+		lines = append(lines, withComment(text+" "+l.RData, state, operator.DescribeClaim(l.OwnerID, l.Expires)))
+	}
+	return lines
+}
+
+func FormatZoneChange(e history.ChangeEntry, others bool) string {
+	zone, what := "", ""
+	switch {
+	case e.Deleted:
+		what = "deleted"
+	case e.Start:
+		what = "created or loaded"
+	default:
+		what = formatRecordCounts(e.Again, e.Removed, e.Added)
+		if e.Annotated > 0 {
+			what = strings.TrimPrefix(fmt.Sprintf("%s ~%d", what, e.Annotated), "SOA ")
+		}
+		if others && len(e.RRsets) > 0 {
+			what += " " + strings.Join(e.RRsets, ", ")
+		}
+		if others && e.More > 0 {
+			what += fmt.Sprintf(" and %d more", e.More)
+		}
+	}
+	if others {
+		zone = " zone=" + e.Zone
+	}
+	if e.OwnerID != "" {
+		what = "owner=" + string(e.OwnerID) + " " + what
+	}
+	switch status := cmp.Or(e.Trial, e.Undone); status {
+	case "":
+	case "pending":
+		what += " (to be confirmed)"
+	default:
+		what += " (" + status + ")"
+	}
+	start := fmt.Sprintf("%s index=%d%s serial=%d->%d", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To)
+	if e.Change != 0 { // older releases have no numbers
+		start += fmt.Sprintf(" change=%d", e.Change)
+	}
+	return fmt.Sprintf("%s by=%q %s", start, OrDash(e.By), what)
+}
+
+// formatRecordCounts formats the number of removed and added records, or the restoration of a
+// deleted zone.
+func formatRecordCounts(again bool, went, came int) string {
+	switch {
+	case again && went+came == 0:
+		return "restored"
+	case again:
+		return "created again " + formatCounts(went, came)
+	}
+	return formatCounts(went, came)
+}
+
+// formatCounts formats the number of removed and added records: "+1", "-1 +2", or "SOA" if only
+// that changed.
+func formatCounts(went, came int) string {
+	switch {
+	case went == 0 && came == 0:
+		return "SOA"
+	case went == 0:
+		return fmt.Sprintf("+%d", came)
+	case came == 0:
+		return fmt.Sprintf("-%d", went)
+	}
+	return fmt.Sprintf("-%d +%d", went, came)
+}

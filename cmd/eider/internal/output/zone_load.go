@@ -1,0 +1,70 @@
+package output
+
+import (
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// LoadResult is the result for a zone or invalid file, and the output of --json.
+type LoadResult struct {
+	File    string  `json:"file"`
+	Zone    string  `json:"zone,omitempty"`
+	Status  string  `json:"status"` // OK, UNCHANGED, ERROR
+	Records int     `json:"records,omitempty"`
+	Serial  uint32  `json:"serial,omitempty"`
+	Index   uint64  `json:"index,omitempty"`
+	Seconds float64 `json:"seconds"`
+	Reason  string  `json:"reason,omitempty"`
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
+}
+
+// signingInterval is the interval between progress messages about signing.
+const signingInterval = 2 * time.Second
+
+// SigningProgress returns a function that prints the progress of signing, unless --quiet is set.
+func SigningProgress(c *cli.Context) func(how string) {
+	var shown time.Time
+	return func(how string) {
+		if c.Bool("quiet") || time.Since(shown) < signingInterval {
+			return
+		}
+		shown = time.Now()
+		Notice(c, "all records were sent; %s", how)
+	}
+}
+
+func WarningPrinter(c *cli.Context) func(zonefile.Warning) {
+	return func(w zonefile.Warning) { Warning(c, "%s", w) }
+}
+
+func Loaded(c *cli.Context, o zoneload.Loaded) {
+	r := LoadResult{
+		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index, Change: o.Change,
+		Seconds: o.Took.Seconds(), Reason: o.Note,
+	}
+	if o.Zone != "" {
+		r.Zone = o.Zone.String()
+	}
+	switch {
+	case o.Err != nil:
+		r.Status, r.Reason = "ERROR", o.Err.Error()
+	case o.Unchanged:
+		r.Status, r.Reason = "UNCHANGED", "the zone already exists"
+	}
+	switch {
+	case c.Bool("json"):
+		JSON(c, r) //nolint:errcheck // a closed stdout is seen by the next write
+	case o.Err != nil:
+		Notice(c, "zone load: %v", o.Err)
+	case o.Unchanged:
+		Line(c, "UNCHANGED zone=%s already exists", r.Zone)
+	default:
+		ResultLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s%s",
+			r.Index, r.Zone, r.Serial, r.Records, r.Seconds, FormatChangeNumber(r.Change), FormatNote(r.Reason))
+	}
+}

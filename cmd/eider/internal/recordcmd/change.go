@@ -1,0 +1,149 @@
+package recordcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func addRecords(c *cli.Context) error {
+	if c.IsSet("file") {
+		return addRecordsFromFile(c)
+	}
+	lines, err := parseAddition(c)
+	if err != nil {
+		return err
+	}
+	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return submitLines(ctx, c, node, lines) })
+}
+
+func parseAddition(c *cli.Context) ([]string, error) {
+	for _, flag := range []string{"zone", "split"} {
+		if c.IsSet(flag) {
+			return nil, cmdline.Errorf(c, "--%s requires --file", flag)
+		}
+	}
+	if err := cmdline.CheckArgs(c, 3, -1, "OWNER, TYPE or RDATA"); err != nil {
+		return nil, err
+	}
+	words := zonefile.QuoteArgs(c.Args().Slice())
+	if ttl := c.String("ttl"); ttl != "" {
+		words = slices.Insert(words, 1, ttl)
+	}
+	text := strings.Join(words, " ")
+	if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL}); err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	return []string{"ADD: " + text}, nil
+}
+
+func parseRemoval(c *cli.Context) ([]string, error) {
+	if err := cmdline.CheckArgs(c, 1, -1, "OWNER"); err != nil {
+		return nil, err
+	}
+	switch whole := c.Bool("name"); {
+	case whole && c.NArg() > 1:
+		return nil, cmdline.Errorf(c, "--name takes only an OWNER")
+	case !whole && c.NArg() == 1:
+		return nil, cmdline.Errorf(c, "TYPE is missing; to remove all records of %s, use --name", c.Args().First())
+	}
+	if i := slices.Index(c.Args().Slice(), ""); i >= 0 { // probably an unset shell variable: without the argument, more would be removed
+		return nil, cmdline.Errorf(c, `argument %d is empty; write an empty string as '""'`, i+1)
+	}
+	text := strings.Join(zonefile.QuoteArgs(c.Args().Slice()), " ")
+	if _, err := zonefile.ParseTarget(text); err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	return []string{"REMOVE: " + text}, nil
+}
+
+func parseRecordSet(c *cli.Context) ([]string, error) {
+	words := slices.Clone(c.Args().Slice())
+	minArgs := 3
+	if len(words) == 2 && strings.EqualFold(words[1], record.NothingText) { // hides a name from a view
+		minArgs = 2
+	}
+	if err := cmdline.CheckArgs(c, minArgs, -1, "OWNER, TYPE or DATA"); err != nil {
+		return nil, err
+	}
+	if ttl := c.String("ttl"); ttl != "" {
+		words = slices.Insert(words, 1, ttl)
+	}
+	records, err := parseRecords(words)
+	if err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	}
+	lines := []string{"SET: " + records[0]}
+	for _, r := range records[1:] {
+		lines = append(lines, "ADD: "+r)
+	}
+	return lines, nil
+}
+
+// parseRecords returns the records that arguments describe: OWNER [TTL] [CLASS] TYPE, followed by
+// the fields of one record, or by one argument for each record. If both are possible it returns an
+// error, because a TXT record with two strings differs from two TXT records.
+func parseRecords(words []string) ([]string, error) {
+	at := 1 + slices.IndexFunc(words[1:], func(w string) bool { _, is := zonefile.ParseType(w); return is })
+	if last := words[len(words)-1]; at == 0 && strings.EqualFold(last, record.NothingText) {
+		line := strings.Join(words, " ")
+		_, err := zonefile.ParseRR(line, zonefile.LineOptions{})
+		return []string{line}, err
+	}
+	if at == 0 || at == len(words)-1 {
+		_, err := zonefile.ParseRR(strings.Join(words, " "), zonefile.LineOptions{})
+		if err == nil {
+			err = fmt.Errorf("TYPE is missing")
+		}
+		return nil, err
+	}
+	quoted := zonefile.QuoteArgs(words)
+	head, data := strings.Join(quoted[:at+1], " "), quoted[at+1:]
+	together := head + " " + strings.Join(data, " ")
+	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
+	if t, _ := zonefile.ParseType(words[at]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
+		return []string{together}, errTogether
+	}
+	each, own := make([]string, len(data)), true
+	for i, d := range data {
+		each[i] = head + " " + d
+		if _, err := zonefile.ParseRR(each[i], zonefile.LineOptions{}); err != nil {
+			return []string{together}, errTogether
+		}
+		as := words[at+1+i] // as typed: quotes show that the argument is a whole record
+		own = own && (strings.HasPrefix(as, `"`) || strings.ContainsAny(as, " \t") && quoted[at+1+i] == as)
+	}
+	if errTogether == nil && !own {
+		kind := strings.ToUpper(words[at])
+		return nil, fmt.Errorf(`%d arguments could be one %s record or %d; `+
+			`for one record use one argument, such as '"a" "b"', for several quote each, such as '"a"' '"b"'`,
+			len(data), kind, len(data))
+	}
+	return each, nil
+}
+
+func parseTTLChange(c *cli.Context) ([]string, error) {
+	if err := cmdline.CheckArgs(c, 3, 3, "OWNER TYPE TTL"); err != nil {
+		return nil, err
+	}
+	if _, err := cmdline.ParseType(c, c.Args().Get(1)); err != nil {
+		return nil, err
+	}
+	words := append(zonefile.QuoteArgs([]string{c.Args().First()}), c.Args().Tail()...)
+	if rr, err := zonefile.ParseRR(words[0]+" "+c.Args().Get(2)+" TXT x", zonefile.LineOptions{}); err != nil {
+		return nil, cmdline.Errorf(c, "%w", err)
+	} else if !rr.HasTTL {
+		return nil, cmdline.Errorf(c, "invalid TTL %q; for example 300 or 1h", c.Args().Get(2))
+	}
+	return []string{"TTL: " + strings.Join(words, " ")}, nil
+}

@@ -1,0 +1,181 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// CommentedRRset is an RRset in a response of /eider/v1/rrsets.
+type CommentedRRset struct {
+	Zone     string    `json:"zone"`
+	Name     string    `json:"name"`
+	Type     string    `json:"type"`
+	TTL      uint32    `json:"ttl"`
+	Records  []string  `json:"records"`
+	Comments []comment `json:"comments"`
+	Claims   []Claim   `json:"claims,omitempty"`
+}
+
+// Claim is the owner and the lease of a record.
+type Claim struct {
+	Record  string         `json:"record"`
+	OwnerID record.OwnerID `json:"owned_by,omitempty"`
+	Expires time.Time      `json:"expires,omitzero"`
+}
+
+type comment struct {
+	Text string    `json:"text"`
+	By   string    `json:"by,omitempty"`
+	Time time.Time `json:"time,omitzero"`
+}
+
+// viewType is the type of records that replace others for the clients of a view.
+var viewType = zonefile.TypeString(record.TypeView)
+
+// rrsetArg selects RRsets: OWNER or OWNER@VIEW, and TYPE, which may be "".
+type rrsetArg struct{ name, rrtype, view string }
+
+func optionalTypeArg(c *cli.Context) (rrsetArg, error) {
+	return parseRRsetArg(c, 1, 2, "OWNER [TYPE]")
+}
+
+func requiredTypeArg(c *cli.Context) (rrsetArg, error) {
+	return parseRRsetArg(c, 2, -1, "OWNER TYPE")
+}
+
+func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err error) {
+	if err := cmdline.CheckArgs(c, low, high, what); err != nil {
+		return a, err
+	}
+	if text := c.Args().Get(1); text != "" {
+		if _, err := cmdline.ParseType(c, text); err != nil {
+			return a, err
+		}
+		a.rrtype = strings.ToUpper(text)
+	}
+	target, err := zonefile.ParseTarget(c.Args().First())
+	if v, ok := record.SplitInView(target.Data); err == nil && target.Type == record.TypeView && ok {
+		a.name, a.view = target.Owner.String(), v.View
+		return a, nil
+	}
+	owner, err := cmdline.ParseName(c, "OWNER", c.Args().First())
+	a.name = owner.String()
+	return a, err
+}
+
+// fetchRRsets returns the RRsets of a name with their comments; rrtype "" selects all types.
+func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]CommentedRRset, error) {
+	got, err := client.Call[struct{ RRsets []CommentedRRset }](ctx, node, "GET",
+		"/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
+	return got.RRsets, err
+}
+
+func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
+	if a.view != "" {
+		a.rrtype = viewType
+	}
+	sets, err := fetchRRsets(ctx, node, a.name, a.rrtype)
+	if err != nil {
+		return err
+	}
+	for _, set := range sets {
+		if c.Bool("json") {
+			if set.Comments == nil {
+				set.Comments = []comment{}
+			}
+			if err := output.JSON(c, set); err != nil {
+				return err
+			}
+			continue
+		}
+		for _, comment := range set.Comments {
+			_, _ = c.App.Writer.Write(zonefile.AppendComment(nil, comment.Text))
+		}
+		for _, data := range set.Records {
+			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
+			if err == nil && rr.Type == record.TypeView {
+				output.Line(c, "%s", zonefile.FormatRR(rr))
+				continue
+			}
+			owner := ""
+			if i := slices.IndexFunc(set.Claims, func(cl Claim) bool { return cl.Record == data }); i >= 0 {
+				owner = claimComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
+			}
+			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, owner)
+		}
+	}
+	if len(sets) == 0 && !c.Bool("json") {
+		return errors.New("no such record")
+	}
+	return nil
+}
+
+// checkInView returns an error if a name has no records of a type for the clients of a view, or if the
+// new comments would replace one that may describe another view or type.
+func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments []string) error {
+	sets, err := fetchRRsets(ctx, node, a.name, viewType)
+	if err != nil {
+		return err
+	}
+	var exists, hasOthers, replaces bool
+	for _, set := range sets {
+		for _, data := range set.Records {
+			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
+			v, ok := record.SplitInView(rr.Data)
+			isNamed := err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
+			exists, hasOthers = exists || isNamed, hasOthers || !isNamed
+		}
+		replaces = slices.ContainsFunc(set.Comments, func(c comment) bool { return !slices.Contains(comments, c.Text) })
+	}
+	switch {
+	case !exists:
+		return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
+	case hasOthers && replaces:
+		return fmt.Errorf("the views and types of %s share their comments, and this would remove one; "+
+			"repeat the existing comments, which `eider record show` lists, or replace them all: %s",
+			a.name, suggest.Command("eider record comment %v VIEW TEXT", a.name))
+	}
+	return nil
+}
+
+func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
+	if a.view != "" { // the zone stores the records of all views at a name as one RRset
+		if err := checkInView(ctx, node, a, c.Args().Slice()[2:]); err != nil {
+			return err
+		}
+		a.rrtype = viewType
+	}
+	type operation struct {
+		Do       string   `json:"do"`
+		Name     string   `json:"name"`
+		Type     string   `json:"type"`
+		Comments []string `json:"comments"`
+	}
+	done, err := client.Call[struct {
+		Status string `json:"status"`
+		Index  uint64 `json:"index"`
+		Change uint64 `json:"change,omitempty"` // number for `eider undo`
+	}](ctx, node, "POST", "/eider/v1/changes", map[string]any{"ops": []operation{{"comment", a.name, a.rrtype, c.Args().Slice()[2:]}}})
+	if err != nil {
+		return errors.New(strings.TrimPrefix(err.Error(), "ops[0]: ")) // the request has only one operation
+	}
+	if c.Bool("json") {
+		return output.JSON(c, done)
+	}
+	output.Line(c, "%s index=%d%s", done.Status, done.Index, output.FormatChangeNumber(done.Change))
+	return nil
+}

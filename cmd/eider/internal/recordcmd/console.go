@@ -1,0 +1,136 @@
+package recordcmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
+
+const prompt = "eider> "
+
+var errMissingAnswers = errors.New("the node closed the connection before it answered all lines; check the result before you repeat them")
+
+func Console() *cli.Command {
+	return command.Local(command.ChangesZones, "console", "send ADD, SET and REMOVE lines to a running node", "",
+		command.Help("It reads lines from standard input and prints one answer to each. "+
+			"Piped lines are sent without waiting for answers, and\n"+
+			"a summary follows the last one. HELP lists the available lines.\n"+
+			"Status 1: an answer was REFUSED, ERROR or UNAVAILABLE, or answers are missing.",
+			"eider console",
+			`echo "ADD: www.example.com A 192.0.2.1" | eider console`,
+			"eider console --stop-on-error < changes.txt",
+			"eider console -c cluster-config.json -n 2 < changes.txt"),
+		option.ConnectionFlags(&cli.BoolFlag{
+			DisableDefaultText: true, Name: "stop-on-error",
+			Usage: "stop after the first line that fails; each line waits for the answer to the previous one",
+		}, option.JSONFlag()),
+		func(c *cli.Context) error {
+			return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return runConsole(ctx, c, node) })
+		})
+}
+
+func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error {
+	conn, err := node.DialLines(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	typed := output.IsTerminal(c.App.Reader)
+	if typed {
+		fmt.Fprintf(c.App.ErrWriter, "Connected to %s. Type HELP for a list of commands, Ctrl-D to quit.\n%s", node.Addr(), prompt)
+	}
+	out := newLineSender(conn, typed, c.Bool("stop-on-error"))
+	go out.run(c.App.Reader) // it may block in a Read from the terminal until the process exits
+	good, bye, err := printAnswers(c, conn, out, typed)
+	if typed {
+		fmt.Fprintln(c.App.ErrWriter)
+	} else {
+		fmt.Fprintln(c.App.ErrWriter, out.tally.String())
+	}
+	asked := out.sentQuit.Load()
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed):
+		return fmt.Errorf("connection lost: %w; the outcome of lines without an answer is unknown", err)
+	case out.stopped.Load():
+		return fmt.Errorf("stopped after an error; nothing after line %d was sent", out.last.Load())
+	case !good:
+		return exit.QuietError{}
+	case asked && bye == "":
+		return errMissingAnswers
+	case asked && bye != "OK bye":
+		return fmt.Errorf("BEGIN without COMMIT: the transaction was discarded (%s)", strings.TrimPrefix(bye, "OK bye, "))
+	case bye != "": // the node closed the connection after the user typed QUIT
+		return nil
+	}
+	select {
+	case err := <-out.ended:
+		if err != nil {
+			return fmt.Errorf("not all lines were sent: %w", err)
+		}
+	default:
+	}
+	if !typed { // the input has not ended yet, or the answer to its QUIT is missing
+		return errMissingAnswers
+	}
+	return nil
+}
+
+// printAnswers prints answers until the node closes the connection. It returns whether all changes
+// succeeded, and the answer to QUIT.
+func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (good bool, bye string, err error) {
+	good = true
+	answers := bufio.NewReader(conn)
+	for err == nil {
+		var text string
+		text, err = answers.ReadString('\n')
+		if strings.HasPrefix(text, "OK bye") {
+			bye = strings.TrimSpace(text)
+		}
+		if text == "" || bye != "" && out.sentQuit.Load() {
+			continue
+		}
+		status := output.ParseAnswer(text).Status
+		good = good && !isFailure(status)
+		if typed {
+			text = trimLineNumber(text)
+		}
+		printConsoleAnswer(c, text)
+		if typed {
+			fmt.Fprint(c.App.ErrWriter, prompt)
+		}
+		out.answered(status)
+	}
+	return good, bye, err
+}
+
+// consoleAnswer is the output of --json.
+type consoleAnswer struct {
+	output.Answer
+	Text string `json:"text"` // the whole answer
+}
+
+func printConsoleAnswer(c *cli.Context, text string) {
+	if !c.Bool("json") {
+		output.ResultLine(c, "%s", strings.TrimSuffix(text, "\n"))
+		return
+	}
+	text = strings.TrimSpace(text)
+	answer := consoleAnswer{output.ParseAnswer(text), output.MarkLine(c, text)}
+	output.JSON(c, answer) //nolint:errcheck // the remaining answers must still be read
+}

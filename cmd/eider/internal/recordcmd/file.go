@@ -1,0 +1,218 @@
+package recordcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const (
+	// maxChangeData is the maximum size of the records in one change, in bytes. The rest of
+	// record.MaxChange is for the author and for a zone that auto_zone creates.
+	maxChangeData = record.MaxChange - 4<<10
+	// opOverhead is the size of an operation without its owner and data, in bytes.
+	opOverhead = 16
+	// maxFileRecords is the maximum number of records to add from a file. Larger files should be
+	// loaded as zones.
+	maxFileRecords = 1 << 20
+	// maxSignedRecords is the number of records in a change if a larger one would need too many
+	// signatures.
+	maxSignedRecords = 1000
+)
+
+// addition is the line that adds a record, and its line number in the file.
+type addition struct {
+	text string
+	line int
+}
+
+// addRecordsFromFile adds all records of --file, or none.
+func addRecordsFromFile(c *cli.Context) error {
+	if c.NArg() > 0 {
+		return cmdline.Errorf(c, "unexpected argument %q: with --file all records come from the file", c.Args().First())
+	}
+	parts, err := readAdditions(c)
+	var misuse *cmdline.Error
+	switch {
+	case errors.As(err, &misuse):
+		return err
+	case err != nil:
+		return fmt.Errorf("%w; nothing was added", err)
+	case len(parts) == 0:
+		return fmt.Errorf("%s contains no records", fileName(c))
+	case len(parts) > 1 && !c.Bool("split"):
+		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. "+
+			"To add the records in %d changes, use --split",
+			fileName(c), record.MaxChange, console.MaxTransaction, len(parts))
+	}
+	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
+		return addParts(ctx, c, node, parts)
+	})
+}
+
+// fileName returns the name of --file for messages.
+func fileName(c *cli.Context) string {
+	if name := c.String("file"); name != "-" {
+		return name
+	}
+	return "standard input"
+}
+
+// readAdditions reads the whole file and splits it into parts that fit into one change each.
+func readAdditions(c *cli.Context) (parts [][]addition, err error) {
+	path, ttl := c.String("file"), uint32(0)
+	// Relative to the root, names are absolute with or without a trailing dot.
+	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: output.WarningPrinter(c)}
+	if zone := c.String("zone"); zone != "" {
+		if o.Origin, err = zonefile.ParseName(zone); err != nil {
+			return nil, cmdline.Errorf(c, "--zone: %w", err)
+		}
+	}
+	if text := c.String("ttl"); text != "" {
+		rr, err := zonefile.ParseRR(". "+text+" TXT x", zonefile.LineOptions{})
+		if err != nil || !rr.HasTTL {
+			return nil, cmdline.Errorf(c, "--ttl: invalid TTL %q; for example 300 or 1h", text)
+		}
+		ttl = rr.TTL
+	}
+	room, records := 0, 0
+	told := make(map[string]bool) // RRsets whose TTL is set: the first record determines it, as in a zone file
+	take := func(rr zonefile.RR) error {
+		at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
+		twice, doubled := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
+		records++
+		switch {
+		case rr.Type == record.TypeSOA:
+			return fmt.Errorf("%s: unexpected SOA record; to load a whole zone, use `eider zone load` or `eider zone replace`", at)
+		case doubled:
+			return fmt.Errorf("%s: %s contains the zone name twice; end absolute names with a dot", at, twice)
+		case records > maxFileRecords:
+			return fmt.Errorf("%s: more than %d records; load them as a zone with `eider zone load` or `eider zone replace`",
+				at, maxFileRecords)
+		}
+		if !rr.HasTTL && c.IsSet("ttl") {
+			rr.TTL, rr.HasTTL = ttl, true
+		}
+		text, set := zonefile.FormatRR(rr), string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
+		if !rr.HasTTL || told[set] { // the RRset keeps its TTL
+			words := strings.SplitN(text, "\t", 3)
+			text = words[0] + "\t" + words[2]
+		}
+		if len(text) > console.MaxLine-len("ADD: ") {
+			return fmt.Errorf("%s: the record is longer than %d bytes", at, console.MaxLine)
+		}
+		told[set] = true
+		size := opOverhead + len(rr.Owner) + len(rr.Data)
+		// One operation is reserved for a zone that auto_zone creates.
+		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 {
+			parts, room = append(parts, nil), maxChangeData
+		}
+		room -= size
+		parts[len(parts)-1] = append(parts[len(parts)-1], addition{"ADD: " + text, rr.Line})
+		return nil
+	}
+	if path != "-" {
+		_, err = zonefile.ReadFile(path, o, take)
+		return parts, err
+	}
+	o.Name = fileName(c)
+	_, err = zonefile.Read(c.App.Reader, o, take)
+	return parts, err
+}
+
+// addParts adds the parts in order and stops at the first error. With --split it splits parts
+// that would need too many signatures.
+func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
+	done, marks := 0, option.OfChange(c)
+	var last []output.ZoneSerial
+	changed := false
+	if zone := c.String("zone"); zone != "" {
+		marks.Zone, _ = zonefile.ParseName(zone) // validated by readAdditions
+	}
+	for i := 0; i < len(parts); i++ {
+		part := parts[i]
+		lines := make([]string, len(part))
+		for i := range part {
+			lines[i] = part[i].text
+		}
+		replies, err := sendLines(ctx, node, inTransaction(marks, lines))
+		if err != nil {
+			return withPartialCount(err, done)
+		}
+		reply := replies[len(replies)-1]
+		for i, a := range replies[1 : len(replies)-1] {
+			what := output.ParseAnswer(a)
+			if isFailure(what.Status) {
+				reply = a
+			} else if what.Reason != "" {
+				output.Notice(c, "%s:%d: %s", fileName(c), part[i].line, what.Reason)
+			}
+		}
+		if len(part) > maxSignedRecords && c.Bool("split") && strings.Contains(reply, signer.TooManySignatures) {
+			parts = slices.Replace(parts, i, i+1, slices.Collect(slices.Chunk(part, maxSignedRecords))...)
+			i--
+			continue
+		}
+		if isFailure(output.ParseAnswer(reply).Status) {
+			not := make([]int, 0, len(part))
+			for _, part := range parts[i:] {
+				for _, a := range part {
+					not = append(not, a.line)
+				}
+			}
+			fmt.Fprintf(c.App.ErrWriter, "%s, %d not added: %s\n", formatAdded(done, changed), len(not), lineList(slices.Compact(not)))
+			return withPartialCount(printAnswer(c, reply), done)
+		}
+		if err := printAnswer(c, reply); err != nil {
+			return err
+		}
+		answer := output.ParseAnswer(reply)
+		done, changed = done+len(part), changed || answer.Status == "OK"
+		last = slices.Concat(answer.Zones, slices.DeleteFunc(last, func(z output.ZoneSerial) bool {
+			return slices.ContainsFunc(answer.Zones, func(newer output.ZoneSerial) bool { return newer.Zone == z.Zone })
+		}))
+	}
+	fmt.Fprintln(c.App.ErrWriter, formatAdded(done, changed))
+	return command.WaitForSecondaries(c, node, last...)
+}
+
+// formatAdded formats the number of accepted records. The answer to a change does not say which of
+// its records existed before, unless all did.
+func formatAdded(accepted int, changed bool) string {
+	switch {
+	case accepted > 0 && !changed:
+		return fmt.Sprintf("0 added, %d already present", accepted)
+	case accepted > 1:
+		return fmt.Sprintf("%d added or already present", accepted)
+	}
+	return fmt.Sprintf("%d added", accepted)
+}
+
+// withPartialCount adds the number of records added before an error.
+func withPartialCount(err error, done int) error {
+	var quiet exit.QuietError
+	if done == 0 || errors.As(err, &quiet) {
+		return err
+	}
+	return fmt.Errorf("%w; %s already added, and you can repeat the command",
+		cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
+}

@@ -1,0 +1,101 @@
+package recordcmd
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+)
+
+// inTransaction returns the lines enclosed in BEGIN, with the options of the change, and COMMIT.
+func inTransaction(marks operator.ChangeOptions, lines []string) []string {
+	begin := strings.TrimSpace("BEGIN " + marks.Words())
+	return append(append([]string{begin}, lines...), "COMMIT")
+}
+
+// printAnswer prints the answer to a line, and returns an error if the change failed.
+func printAnswer(c *cli.Context, reply string) error {
+	a := output.ParseAnswer(reply)
+	switch {
+	case a.Status == "NOT-FOUND" && a.Reason == "":
+		a.Reason = "no such record; `eider record list NAME` lists the existing ones"
+	case strings.HasPrefix(a.Reason, `"SET" is no verb`), strings.HasPrefix(a.Reason, `"TTL" is no verb`),
+		strings.HasPrefix(a.Reason, "BEGIN takes nothing"):
+		a.Reason = output.OldNodeMessage
+	}
+	return output.Result(c, a, reply)
+}
+
+// sendLines sends the lines of one change and returns the answer to each.
+func sendLines(ctx context.Context, node *client.Client, lines []string) ([]string, error) {
+	replies, err := node.SubmitLines(ctx, lines)
+	for i := range replies {
+		replies[i] = trimLineNumber(replies[i])
+	}
+	return replies, err
+}
+
+// submitLines submits lines as one change and prints the result: the first line that failed, else
+// the answer to the last one. With --wait it then waits for the secondaries.
+func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines []string) error {
+	problem, err := checkShortNames(ctx, node, lines)
+	switch {
+	case err != nil:
+		return err
+	case problem != "":
+		return printAnswer(c, problem)
+	}
+	if options := option.OfChange(c); len(lines) > 1 || options != (operator.ChangeOptions{}) {
+		lines = inTransaction(options, lines)
+	}
+	replies, err := sendLines(ctx, node, lines)
+	if err != nil {
+		return err
+	}
+	reply := withNotesOfLines(replies)
+	if i := slices.IndexFunc(replies, func(r string) bool { return isFailure(output.ParseAnswer(r).Status) }); i >= 0 {
+		reply = replies[i]
+	}
+	if err := printAnswer(c, reply); err != nil {
+		return err
+	}
+	return command.WaitForSecondaries(c, node, output.ParseAnswer(reply).Zones...)
+}
+
+// withNotesOfLines returns the last answer with the notes of all: in a transaction, each line has its own.
+func withNotesOfLines(replies []string) string {
+	last := replies[len(replies)-1]
+	if !output.ParseAnswer(last).Succeeded() {
+		return last
+	}
+	var notes []string
+	for _, reply := range replies {
+		if note := output.ParseAnswer(reply).Reason; note != "" && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	result, _, _ := strings.Cut(last, " note=")
+	return result + output.FormatNote(strings.Join(notes, "; "))
+}
+
+func isFailure(status string) bool {
+	return status == "REFUSED" || status == "ERROR" || status == "UNAVAILABLE"
+}
+
+var lineNumberSuffix = regexp.MustCompile(` \(lines? [0-9][0-9, andmore]*\)(\s*)$`)
+
+// trimLineNumber removes the line number from an error. It is redundant if the user sees the line.
+func trimLineNumber(text string) string {
+	if !strings.HasPrefix(text, "ERROR: ") {
+		return text
+	}
+	return lineNumberSuffix.ReplaceAllString(text, "$1")
+}

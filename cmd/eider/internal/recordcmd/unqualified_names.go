@@ -1,0 +1,75 @@
+package recordcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Names on the command line are absolute, but users of zone files often omit the zone: `MX 10 mail`
+// would send mail to a top-level domain. If a name is ambiguous, the command is refused.
+
+// checkShortNames returns a refusal if lines contain ambiguous names, or "".
+func checkShortNames(ctx context.Context, node *client.Client, lines []string) (string, error) {
+	var short []record.Name
+	var owner record.Name
+	for _, line := range lines {
+		_, text, _ := strings.Cut(line, ": ")
+		if strings.HasPrefix(line, "TTL: ") {
+			text, _, _ = strings.Cut(text, " ") // the rest is not RDATA
+		}
+		if target, err := zonefile.ParseTarget(text); err == nil {
+			owner = target.Owner
+		}
+		for _, name := range diagnose.UnqualifiedNames(text) {
+			if diagnose.LooksUnqualified(name) && !slices.Contains(short, name) {
+				short = append(short, name)
+			}
+		}
+	}
+	if len(short) == 0 {
+		return "", nil
+	}
+	var zones []record.Name
+	_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		zones = append(zones, apex)
+		return err
+	})
+	return suggestFullNames(short, owner, zones), err
+}
+
+// suggestFullNames returns a refusal with both interpretations of short names, or "" if they exist
+// in one of the zones. All lines of a change have the same owner.
+func suggestFullNames(short []record.Name, owner record.Name, zones []record.Name) string {
+	short = slices.DeleteFunc(short, func(name record.Name) bool { return slices.ContainsFunc(zones, name.In) })
+	zone := record.Name("")
+	for _, apex := range zones {
+		if owner.In(apex) && len(apex) > len(zone) {
+			zone = apex
+		}
+	}
+	if zone == "" {
+		zone = diagnose.IntendedZone(owner, slices.Values(zones))
+	}
+	var whole, meant []string
+	for _, name := range short {
+		whole, meant = append(whole, name.String()), append(meant, diagnose.Qualify(name, zone))
+	}
+	switch {
+	case len(short) == 0 || zone == "" || slices.Contains(meant, ""):
+		return "" // the node reports the error
+	case len(short) == 1:
+		whole[0] += " is a top-level name"
+	default:
+		whole[len(whole)-1] += " are top-level names"
+	}
+	return fmt.Sprintf("REFUSED: nothing was changed: names are absolute, so %s; did you mean %s?",
+		strings.Join(whole, " and "), strings.Join(meant, " and "))
+}

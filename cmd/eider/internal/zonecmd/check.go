@@ -1,0 +1,109 @@
+package zonecmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func checkZoneFiles(c *cli.Context) error {
+	if err := cmdline.CheckArgs(c, 1, -1, "FILE, ZONE=FILE or DIR"); err != nil {
+		return err
+	}
+	sources, err := zoneSources(c)
+	if err != nil {
+		return err
+	}
+	var guard record.Guard
+	if text := c.String("guard"); text != "" {
+		if guard, err = zoneconfig.ParseGuard(text); err != nil {
+			return cmdline.Errorf(c, "--guard: %w", err)
+		}
+	}
+	bad := 0
+	for _, src := range sources {
+		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
+		if err = printFindings(c, src.Path, report, err); err == nil {
+			err = zoneload.PreviewLoad(c.Context, src, c.Bool("lenient"))
+		}
+		if err == nil {
+			err = checkGuard(src, &guard)
+		}
+		r := output.LoadResult{File: src.Path, Status: "OK", Records: report.Summary.Records}
+		var names []string
+		for _, apex := range report.Summary.Apexes {
+			names = append(names, apex.String())
+		}
+		r.Zone = strings.Join(names, " ")
+		if err != nil {
+			bad++
+			r.Status, r.Reason = "ERROR", err.Error()
+		}
+		switch {
+		case c.Bool("json"):
+			if err := output.JSON(c, r); err != nil {
+				return err
+			}
+		case err != nil:
+			output.Notice(c, "zone check: %v", err)
+		default:
+			output.Line(c, "OK zone=%s records=%d file=%s", r.Zone, r.Records, r.File)
+		}
+	}
+	if bad > 0 {
+		return exit.QuietError{}
+	}
+	return nil
+}
+
+// checkGuard returns an error if a zone file violates a guard.
+func checkGuard(src zoneload.Source, guard *record.Guard) error {
+	if len(guard.Keeps) == 0 {
+		return nil
+	}
+	broken, err := zoneload.GuardViolations(src, guard)
+	if err == nil && len(broken) > 0 {
+		err = fmt.Errorf("%s: %s", src.Path, strings.Join(broken, "; "))
+	}
+	return err
+}
+
+// printFindings prints the findings in a file. It returns the only error, or the number of errors,
+// if the file is invalid.
+func printFindings(c *cli.Context, path string, report zonefile.Report, err error) error {
+	if err != nil {
+		return err
+	}
+	bad := report.Errors()
+	var only error
+	for _, f := range report.Findings {
+		if f.Fatal && bad == 1 {
+			only = errors.New(strings.Replace(f.String(), "error: ", "", 1))
+			continue
+		}
+		output.Notice(c, "%s", f)
+	}
+	if report.More > 0 {
+		output.Notice(c, "%s: and %d more", path, report.More)
+	}
+	switch odd := len(report.Findings) - bad; {
+	case only != nil:
+		return only
+	case bad > 0:
+		return fmt.Errorf("%s: %s", path, operator.Count(bad, "error"))
+	case odd > 0 && c.Bool("strict"):
+		return fmt.Errorf("%s: %s", path, operator.Count(odd, "warning"))
+	}
+	return nil
+}

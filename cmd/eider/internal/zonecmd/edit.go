@@ -1,0 +1,260 @@
+package zonecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// maxEditSize is the maximum size of a zone that can be edited as text, in bytes.
+const maxEditSize = 64 << 20
+
+// zoneEditor edits a zone in the editor of the user.
+type zoneEditor struct {
+	c         *cli.Context
+	node      *client.Client
+	apex      record.Name
+	path      string          // path of the text file
+	original  []byte          // text before editing
+	current   *draft.Content  // content before editing
+	generated draft.Generated // records that the cluster generates
+}
+
+// newZoneEditor writes a zone to a temporary file.
+func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) (*zoneEditor, error) {
+	e := &zoneEditor{c: c, node: node, apex: apex}
+	var dump editBuffer
+	if _, err := node.Dump(ctx, apex, &dump); err != nil {
+		return nil, err
+	}
+	var err error
+	if e.current, err = connect.ParseZone(bytes.NewReader(dump.text), apex); err != nil {
+		return nil, err
+	}
+	if e.generated, err = node.GeneratedContent(ctx, e.current); err != nil {
+		return nil, err
+	}
+	if text, other := e.editableText(); other {
+		dump.text = text
+	}
+	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n"+
+		"; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
+		apex, e.current.Serial(), zoneconfig.DefaultTTL, dump.text)
+	dir, err := os.MkdirTemp("", "eider-edit-") // private, because editors may create other files next to it
+	if err != nil {
+		return nil, err
+	}
+	e.path = filepath.Join(dir, fileNameFor(apex)+".zone")
+	if err := os.WriteFile(e.path, e.original, 0o600); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return e, nil
+}
+
+// editableText returns the zone without generated records, and with POOL and ALIAS as records:
+// nodes write them after ;$, which looks like a comment. changed is false if the text is the same
+// as that of the node.
+func (e *zoneEditor) editableText() (text []byte, other bool) {
+	var out editBuffer
+	var makers []byte
+	others := func(yield func(record.RRset) bool) {
+		for set := range draft.Written(soaFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
+			if set.Type.Local() {
+				makers = zonefile.AppendRRset(makers, set)
+			} else if !yield(set) {
+				return
+			}
+		}
+	}
+	if err := zonefile.Format(&out, e.apex, others); err != nil {
+		return nil, false // the text of the node is too large, too
+	}
+	return append(out.text, makers...), e.generated.Signatures || e.generated.Reverse || len(makers) > 0
+}
+
+// soaFirst yields the SOA record before all other RRsets, as required in zone files.
+func soaFirst(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		for _, first := range []bool{true, false} {
+			for set := range sets {
+				if (set.Type == record.TypeSOA) == first && !yield(set) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// fileNameFor returns a file name for a zone.
+func fileNameFor(apex record.Name) string {
+	text := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_' {
+			return r
+		}
+		return '_'
+	}, strings.TrimSuffix(apex.Lower().String(), "."))
+	return text[:min(len(text), 100)]
+}
+
+// run edits the text until it is committed or discarded. keep reports whether it contains
+// uncommitted changes.
+func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
+	for {
+		err := openEditor(e.c, e.path)
+		text, readErr := os.ReadFile(e.path)
+		if readErr != nil {
+			return false, errors.Join(err, readErr)
+		}
+		changed := !bytes.Equal(text, e.original)
+		switch {
+		case err != nil:
+			return changed, err
+		case ctx.Err() != nil:
+			return changed, ctx.Err()
+		case !changed:
+			return false, printReplaced(e.c, replaceResult{Zone: e.apex.String(), Status: "UNCHANGED", Serial: e.current.Serial()})
+		}
+		next, err := readZoneFile(e.c, e.apex, e.path)
+		if err != nil {
+			output.Notice(e.c, "%v", err)
+			if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
+				continue
+			}
+			return true, errors.New("the text has errors; nothing was changed")
+		}
+		again, keep, err := e.commit(ctx, next)
+		if !again {
+			return keep, err
+		}
+	}
+}
+
+// commit shows the difference and, after confirmation, commits it. It fails if the serial of the
+// zone has changed.
+func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, keep bool, err error) {
+	var flags uint8
+	if e.c.Bool("lenient") {
+		flags = record.OpLenient
+	}
+	d := draft.Of(e.current.RRsets(), e.current.Serial(), e.generated, next, flags)
+	out := replaceResult{Zone: e.apex.String(), Status: "OK", Serial: e.current.Serial()}
+	out.Removed, out.Added = d.Diff.Count()
+	if d.Diff.Empty() {
+		out.Status = "UNCHANGED"
+		return false, false, printReplaced(e.c, out)
+	}
+	isDryRun := e.c.Bool(option.DryRun) // it lists the differences itself
+	if !e.c.Bool("json") && !isDryRun {
+		if err := printDiff(e.c, d.Diff, out); err != nil {
+			return false, true, err
+		}
+	}
+	warnLikelyMistakes(e.c, d.Diff, next)
+	if !e.c.Bool("yes") && !isDryRun {
+		switch output.PromptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
+		case 'e':
+			return true, true, nil
+		case 'n':
+			return false, true, nil
+		}
+	}
+	d.Signing = output.SigningProgress(e.c)
+	res, whole, err := d.Commit(ctx, option.OfChange(e.c).WrapProposer(e.node))
+	switch {
+	case err != nil:
+		return false, true, err
+	case res.Status == record.Refused && res.Cause == record.CauseSerial:
+		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
+			"nothing was committed. To see the changes: `%s`. Merge them into your text, then run `%s`, and again without --dry-run",
+			res.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
+			suggest.Command("eider zone replace --dry-run %v %v %v", replaceOptions(e.c), e.apex, e.path))
+	case res.Status == record.Refused:
+		output.Notice(e.c, "refused: %s", res.Reason)
+		if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
+			return true, true, nil
+		}
+		return false, true, errors.New("the change was refused")
+	}
+	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
+	if soa := next.SOA(); next.Serial() == e.current.Serial() && !bytes.Equal(soa, e.current.SOA()) {
+		out.Note = "" // omit the note about the increased serial, which the text announces
+	}
+	for _, z := range res.Zones {
+		out.Serial = z.Serial
+	}
+	if err := printReplaced(e.c, out); err != nil {
+		return false, false, err
+	}
+	return false, isDryRun, command.WaitForSecondaries(e.c, e.node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+}
+
+// editBuffer is a buffer limited to maxEditSize.
+type editBuffer struct{ text []byte }
+
+func (b *editBuffer) Write(p []byte) (int, error) {
+	if len(b.text)+len(p) > maxEditSize {
+		return 0, fmt.Errorf("the zone has more than %d bytes as text, which is too large to edit; "+
+			"use `eider zone dump` and `eider zone replace`",
+			maxEditSize)
+	}
+	b.text = append(b.text, p...)
+	return len(p), nil
+}
+
+// replaceOptions returns the options with which `zone replace` makes the same change as this edit.
+func replaceOptions(c *cli.Context) suggest.Options {
+	var words []string
+	o := option.OfChange(c)
+	if o.Owner != "" {
+		words = append(words, suggest.Command("--owner=%v", c.String("owner")))
+	}
+	if o.Confirm != 0 {
+		words = append(words, suggest.Command("--confirm=%v", o.Confirm))
+	}
+	if o.Force {
+		words = append(words, strings.TrimSuffix("--force="+operator.OverrideName(o.ForceOnly), "="))
+	}
+	if c.Bool("lenient") {
+		words = append(words, "--lenient")
+	}
+	return suggest.Options(strings.Join(words, " "))
+}
+
+func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	e, err := newZoneEditor(ctx, c, node, apex)
+	if err != nil {
+		return err
+	}
+	keep, err := e.run(ctx)
+	if !keep {
+		return errors.Join(err, os.RemoveAll(filepath.Dir(e.path)))
+	}
+	commit := suggest.Command("eider zone replace %v %v %v", replaceOptions(c), apex, e.path)
+	if err == nil && c.Bool(option.DryRun) {
+		output.Notice(c, "your text is in %s; to commit it: `%s`", e.path, commit)
+		return nil
+	}
+	if err == nil {
+		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `%s`", e.path, commit)
+	}
+	return fmt.Errorf("%w; your text is in %s", err, e.path)
+}

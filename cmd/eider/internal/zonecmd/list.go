@@ -1,0 +1,121 @@
+package zonecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zonesync"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// errLimitReached stops a list at --limit.
+var errLimitReached = errors.New("limit reached")
+
+// zonesAfter lists up to limit zones; 0 means no limit.
+func zonesAfter(
+	ctx context.Context, node *client.Client, after record.Name, limit int, each func(client.ZoneInfo) error,
+) (index uint64, err error) {
+	n := 0
+	some := func(z client.ZoneInfo) error {
+		if err := each(z); err != nil {
+			return err
+		}
+		n++
+		if n == limit {
+			return errLimitReached
+		}
+		return nil
+	}
+	if after == "" {
+		index, err = node.Zones(ctx, some)
+	} else {
+		index, err = node.ZonesAfter(ctx, after, some)
+	}
+	if errors.Is(err, errLimitReached) {
+		err = nil
+	}
+	return index, err
+}
+
+func formatDeletedZone(z history.DeletedZone) string {
+	return fmt.Sprintf("%s\t%d\tdeleted=%s by=%q records=%d until=%s",
+		z.Zone, z.Serial, z.Deleted.Format(time.RFC3339), output.OrDash(z.By), z.Records, z.Until.Format(time.RFC3339))
+}
+
+func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	dump := func(w io.Writer) error {
+		index, err := writeDump(ctx, c, node, apex, w)
+		output.Index(c, w, index, err)
+		return err
+	}
+	if c.IsSet("owner") {
+		if c.Bool("show-index") {
+			return cmdline.Errorf(c, "--owner cannot be combined with --show-index")
+		}
+		syncer := zonesync.Syncer{Node: node, Options: option.OfChange(c)}
+		content, err := syncer.Managed(ctx, apex)
+		if err != nil {
+			return err
+		}
+		dump = func(w io.Writer) error { return writeRRsets(c, w, apex, soaFirst(content.RRsets())) }
+	}
+	if path := c.String("output"); path != "" && path != "-" {
+		return newfile.Replace(path, 0o644, dump)
+	}
+	return dump(output.Unescaped(c.App.Writer))
+}
+
+// parseZoneListStart returns --after, the zone that precedes the first one to list.
+func parseZoneListStart(c *cli.Context) (record.Name, error) {
+	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
+		return "", err
+	}
+	if c.Bool("deleted") && (c.IsSet("limit") || c.IsSet("after")) || c.IsSet("limit") && c.Int("limit") < 1 {
+		return "", cmdline.Errorf(c, "--limit must be at least 1; --limit and --after do not apply to deleted zones")
+	}
+	if c.IsSet("format") && (c.Bool("deleted") || c.Bool("json") || c.Bool("show-index")) {
+		return "", cmdline.Errorf(c, "--format cannot be combined with --deleted, --json or --show-index")
+	}
+	if !c.IsSet("after") {
+		return "", nil
+	}
+	return cmdline.ParseName(c, "--after", c.String("after"))
+}
+
+func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
+	if c.IsSet("format") {
+		return printResolverConfig(ctx, c, node, after)
+	}
+	if c.Bool("deleted") {
+		return output.Stream(c, func(each func(history.DeletedZone) error) (uint64, error) {
+			return node.DeletedZones(ctx, each)
+		}, func(w io.Writer, z history.DeletedZone) error {
+			_, err := fmt.Fprintln(w, formatDeletedZone(z))
+			return err
+		})
+	}
+	return output.Stream(c, func(each func(client.ZoneInfo) error) (uint64, error) {
+		return zonesAfter(ctx, node, after, c.Int("limit"), each)
+	}, func(w io.Writer, z client.ZoneInfo) error {
+		role := "primary"
+		switch {
+		case z.Expired:
+			role = "expired"
+		case z.Secondary:
+			role = "secondary"
+		}
+		_, err := fmt.Fprintf(w, "%s\t%d\t%s\n", z.Zone, z.Serial, role)
+		return err
+	})
+}

@@ -1,0 +1,86 @@
+package zonecmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// loadFromPrimary implements `zone load ZONE --from-primary`: it transfers the zone, checks it
+// completely, and loads it like a file.
+func loadFromPrimary(c *cli.Context) error {
+	apex, err := cmdline.ZoneArg(c)
+	if err != nil {
+		return err
+	}
+	primary, err := secondary.ParsePrimary(c.String("from-primary"))
+	if err != nil {
+		return cmdline.Errorf(c, "--from-primary: %w", err)
+	}
+	if c.IsSet("key") {
+		if primary.Key, err = record.ParseName(c.String("key")); err != nil {
+			return cmdline.Errorf(c, "--key: %w", err)
+		}
+	}
+	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
+		start := time.Now()
+		conn := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
+		if primary.Key != "" {
+			if conn.Key, err = connect.FetchKey(ctx, node, primary.Key); err != nil {
+				return err
+			}
+		}
+		var pre []record.Precondition
+		if !c.Bool("force") && !c.Bool("if-absent") {
+			held, err := (&zoneload.VersionReader{Node: node}).Held(ctx, apex)
+			if err != nil {
+				return err
+			}
+			pre = held.Still(apex)
+		}
+		content, err := conn.AXFR(ctx, apex)
+		if err != nil {
+			return err
+		}
+		warnTooMany(c, content)
+		var flags uint8
+		if c.Bool("if-absent") {
+			flags |= record.OpIfAbsent
+		}
+		if c.Bool("lenient") {
+			flags |= record.OpLenient
+		}
+		zone := &draft.Zone{Apex: apex, Flags: flags, Pre: pre}
+		loader := draft.Loader{Sender: draft.Sender{
+			Proposer: option.OfChange(c).WrapProposer(node),
+			Patience: c.Duration(option.RetryFor),
+			Signing:  output.SigningProgress(c),
+		}}
+		if err := loader.Load(ctx, zone, convertAliases(content, func(why string) { output.Warning(c, "%s", why) })); err != nil {
+			return err
+		}
+		if err := loader.Flush(ctx); err != nil {
+			return err
+		}
+		o := zoneload.LoadedZone(zoneload.Source{Path: "primary " + primary.String()}, zone)
+		o.Took = time.Since(start)
+		output.Loaded(c, o)
+		if o.Err != nil {
+			return exit.QuietError{}
+		}
+		return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: o.Zone.String(), Serial: o.Serial})
+	})
+}

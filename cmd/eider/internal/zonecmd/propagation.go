@@ -1,0 +1,114 @@
+package zonecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"text/tabwriter"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Client, zone string) error {
+	w, err := client.Call[admin.ZonePropagation](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return output.JSON(c, w)
+	}
+	output.Line(c, "%s serial %d, changed %s", w.Zone, w.Serial, timeOrDash(w.Changed))
+	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(out, "SERVER\tSERIAL\tSTATE\tSINCE\tREASON")
+	for _, n := range w.Nodes {
+		fmt.Fprintf(out, "node %s\t%s\t%s\t%s\t%s\n",
+			n.Node, serialOrDash(n.Serial), formatPropagation(n.Has, n.Changes, ""), timeOrDash(n.Since), output.OrDash(n.Why))
+	}
+	for _, s := range w.Secondaries {
+		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
+			s.Secondary, serialOrDash(s.Serial), formatPropagation(s.Has, s.Changes, s.Cause), timeOrDash(s.Since), output.OrDash(s.Why))
+	}
+	return out.Flush()
+}
+
+// formatPropagation formats the state of a zone at a server.
+func formatPropagation(has bool, changes int, cause string) string {
+	switch {
+	case has:
+		return "up to date"
+	case changes > 0:
+		return operator.Count(changes, "change") + " behind"
+	case cause == "old":
+		return "behind"
+	case cause == "ahead", cause == "expired":
+		return cause
+	}
+	return "unknown"
+}
+
+func timeOrDash(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.Format(time.RFC3339)
+}
+
+func serialOrDash(serial *uint32) string {
+	if serial == nil {
+		return "-"
+	}
+	return strconv.FormatUint(uint64(*serial), 10)
+}
+
+func printLagging(ctx context.Context, c *cli.Context, node *client.Client) error {
+	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	for after, first := "", true; first || after != ""; first = false {
+		page, err := client.Call[struct {
+			Behind   []command.LaggingZone `json:"behind"`
+			Next     string                `json:"next"`
+			Complete bool                  `json:"complete"`
+		}](ctx, node, http.MethodGet, "/eider/v1/behind?"+url.Values{"limit": {"1000"}, "after": {after}}.Encode(), nil)
+		if err != nil {
+			return err
+		}
+		if first && len(page.Behind) > 0 && !c.Bool("json") {
+			fmt.Fprintln(out, "ZONE\tSECONDARY\tSERIAL\tSINCE\tREASON")
+		}
+		for _, r := range page.Behind {
+			if c.Bool("json") {
+				if err := output.JSON(c, r); err != nil {
+					return err
+				}
+				continue
+			}
+			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
+				r.Zone, r.Secondary, serialOrDash(r.Serial), timeOrDash(r.Since), cmp.Or(r.Why, r.Cause))
+		}
+		if first && len(page.Behind) == 0 && !c.Bool("json") {
+			output.Line(c, "no secondary is known to be behind")
+		}
+		after = page.Next
+		if after == "" && !page.Complete {
+			output.Notice(c, "the list may be incomplete: some secondaries have not been checked yet, or more zones are behind")
+		}
+	}
+	return out.Flush()
+}
+
+func printPropagation(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	if apex == "" {
+		return printLagging(ctx, c, node)
+	}
+	return printZonePropagation(ctx, c, node, apex.String())
+}

@@ -1,0 +1,67 @@
+package zonecmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eider/internal/advice"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// changedZones returns the zones whose serials changed, or else those whose settings changed:
+// secondaries may now be notified of them.
+func changedZones(change *record.Change, changed []output.ZoneSerial) []output.ZoneSerial {
+	if len(changed) > 0 {
+		return changed
+	}
+	for _, op := range change.Ops {
+		if z := (output.ZoneSerial{Zone: op.Owner.String()}); op.Kind == record.OpZoneSetting && !slices.Contains(changed, z) {
+			changed = append(changed, z)
+		}
+	}
+	return changed
+}
+
+// proposeZoneChange is proposeChange for ops that create, delete or configure zones.
+func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op) error {
+	status, err := proposeChange(ctx, c, node, ops)
+	if err == nil {
+		command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.ChangedZones(ctx, s, ops, status) })
+	}
+	return err
+}
+
+// proposeChange proposes operations as one change and prints the result. With --wait it then waits
+// for the secondaries.
+func proposeChange(
+	ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op, pre ...record.Precondition,
+) (record.Status, error) {
+	change := record.Change{Pre: pre, Ops: ops}
+	results, err := option.OfChange(c).WrapProposer(node).Propose(ctx, []record.Change{change})
+	if err != nil {
+		return 0, err
+	}
+	res := &results[0]
+	if res.Status == record.NotFound && ops[0].Kind == record.OpZoneSetting { // a setting to remove was not set
+		res.Status = record.Unchanged
+	}
+	a := output.Answer{Status: res.Status.String(), Index: res.Index, Change: res.Change, Reason: res.Reason}
+	for _, z := range res.Zones {
+		a.Zones = append(a.Zones, output.ZoneSerial{Zone: z.Zone.String(), Serial: z.Serial})
+	}
+	if res.Status == record.NotFound && a.Reason == "" {
+		a.Reason = "no such zone; `eider zone list` lists the existing zones, and with --deleted those that can be restored"
+	}
+	line := output.FormatResult(fmt.Sprintf("%s index=%d", a.Status, a.Index), a.Zones, a.Change, a.Reason)
+	if err := output.Result(c, a, line); err != nil {
+		return res.Status, err
+	}
+	return res.Status, command.WaitForSecondaries(c, node, changedZones(&change, a.Zones)...)
+}

@@ -1,0 +1,226 @@
+package zonecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// replaceResult is the output of --json.
+type replaceResult struct {
+	Zone    string   `json:"zone"`
+	Status  string   `json:"status"` // OK, UNCHANGED, DRY-RUN
+	Index   uint64   `json:"index,omitempty"`
+	Serial  uint32   `json:"serial"`
+	Removed int      `json:"removed"`
+	Added   int      `json:"added"`
+	Whole   bool     `json:"whole,omitempty"` // loaded completely, because the difference was too large
+	Note    string   `json:"note,omitempty"`
+	Diff    []string `json:"diff,omitempty"` // with --dry-run
+
+	Preview *client.Effect `json:"preview,omitempty"` // with --dry-run
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
+}
+
+// readZoneFile reads a zone file, which must contain only the zone apex.
+func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content, error) {
+	out := draft.New(apex, draft.Bounds{})
+	o := zonefile.Options{
+		Origin:     apex,
+		DefaultTTL: zoneconfig.DefaultTTL,
+		Lenient:    c.Bool("lenient"),
+		Warn:       output.WarningPrinter(c),
+		IncludeAny: true,
+	}
+	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
+		if r.IsAutomatic() {
+			out.MarkAutomatic(r.Owner, r.Data)
+		}
+		if err := out.Add(r.Owner, r.Type, r.TTL, r.Data); err != nil {
+			return fmt.Errorf("%s:%d: %w", r.File, r.Line, err)
+		}
+		return nil
+	})
+	for _, r := range sum.Synthesized {
+		if r.Type == record.TypeSOA {
+			return nil, zoneload.NoSOA(path, r.Owner)
+		}
+	}
+	if err == nil && (len(sum.Apexes) != 1 || !sum.Apexes[0].Equal(apex)) {
+		return nil, fmt.Errorf("%s: it must contain only the zone %s", path, apex)
+	}
+	if err == nil {
+		err = out.Check()
+	}
+	if err == nil {
+		warnTooMany(c, out)
+	}
+	return out, err
+}
+
+func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next *draft.Content) error {
+	apex := next.Apex()
+	held, err := connect.FetchZone(ctx, node, apex)
+	var answer *client.RequestError
+	if errors.As(err, &answer) && answer.Status == http.StatusNotFound {
+		return fmt.Errorf("%w; to create a zone from a file: `eider zone load`", err)
+	}
+	if err != nil {
+		return err
+	}
+	var flags uint8
+	if c.Bool("lenient") {
+		flags = record.OpLenient
+	}
+	generated, err := node.GeneratedContent(ctx, held)
+	if err != nil {
+		return err
+	}
+	if c.Bool(flagFromTransfer) {
+		if next, err = completeTransfer(c, held, next, generated); err != nil {
+			return err
+		}
+	}
+	warnRemovedLocalRRsets(c, held, next)
+	records := next.Records()
+	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
+	if next.Records() < records {
+		output.Warning(c, "%s", zonefile.AutomaticSkipped)
+	}
+	if c.Bool(flagFromTransfer) {
+		if d.More, err = inheritClaims(ctx, node, d.Diff); err != nil {
+			return err
+		}
+	}
+	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
+	out.Removed, out.Added = d.Diff.Count()
+	warnLikelyMistakes(c, d.Diff, next)
+	switch {
+	case c.Bool(option.DryRun):
+		return previewReplacement(ctx, c, node, d, out)
+	case d.Diff.Empty():
+		out.Status = "UNCHANGED"
+		return printReplaced(c, out)
+	}
+	res, whole, err := commitReplacement(ctx, c, node, d)
+	if err != nil {
+		return err
+	}
+	out.Status, out.Index, out.Change, out.Whole, out.Note = res.Status.String(), res.Index, res.Change, whole, res.Reason
+	for _, z := range res.Zones {
+		out.Serial = z.Serial
+	}
+	if err := printReplaced(c, out); err != nil {
+		return err
+	}
+	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+}
+
+// commitReplacement commits a difference. A refusal is an error.
+func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) (record.Result, bool, error) {
+	d.Signing = output.SigningProgress(c)
+	res, whole, err := d.Commit(ctx, option.OfChange(c).WrapProposer(node))
+	switch {
+	case err != nil || res.Status != record.Refused:
+	case res.Cause == record.CauseSerial:
+		err = fmt.Errorf("refused: %s: the zone was changed in the meantime; check the difference again", res.Reason)
+	default:
+		err = fmt.Errorf("refused: %s", res.Reason)
+	}
+	return res, whole, err
+}
+
+// previewReplacement prints a difference, and returns the error with which committing it would fail.
+func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft, out replaceResult) (err error) {
+	out.Status = output.DryRunStatus
+	if d.Diff.Empty() {
+		return printDiff(c, d.Diff, out)
+	}
+	out.Preview, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
+		res, whole, err := commitReplacement(ctx, c, sandbox, d)
+		if err == nil {
+			out.Whole, out.Note = whole, res.Reason
+		}
+		return err
+	})
+	printErr := printDiff(c, d.Diff, out)
+	switch {
+	case out.Preview == nil && (client.CannotPreview(err) || errors.Is(err, operator.ErrNoLeader)):
+		output.Warning(c, "the node has not checked the difference: %v", err)
+		err = nil
+	case out.Preview != nil && !c.Bool("json"):
+		output.Consequences(c, out.Preview)
+	}
+	return errors.Join(printErr, err)
+}
+
+func printReplaced(c *cli.Context, out replaceResult) error {
+	switch {
+	case c.Bool("json"):
+		return output.JSON(c, out)
+	case out.Status == "UNCHANGED":
+		output.Line(c, "UNCHANGED zone=%s serial=%d", out.Zone, out.Serial)
+	default:
+		how := ""
+		if out.Whole {
+			how = " loaded whole"
+		}
+		output.ResultLine(c, "%s index=%d zone=%s serial=%d removed=%d added=%d%s%s%s",
+			out.Status, out.Index, out.Zone, out.Serial, out.Removed, out.Added, how, output.FormatChangeNumber(out.Change),
+			output.FormatNote(out.Note))
+	}
+	return nil
+}
+
+// printDiff prints removed records with - and added ones with +.
+func printDiff(c *cli.Context, d *draft.Diff, out replaceResult) error {
+	var b []byte
+	for _, part := range []struct {
+		sign string
+		sets []record.RRset
+	}{{"- ", d.Removed}, {"+ ", d.Added}} {
+		for i := range part.sets {
+			b = zonefile.AppendRRset(b[:0], part.sets[i])
+			for text := range strings.Lines(string(b)) {
+				out.Diff = append(out.Diff, part.sign+strings.TrimSuffix(text, "\n"))
+			}
+		}
+	}
+	if c.Bool("json") {
+		return output.JSON(c, out)
+	}
+	for _, text := range out.Diff {
+		output.Line(c, "%s", text)
+	}
+	return nil
+}
+
+func parseZoneReplacement(c *cli.Context) (*draft.Content, error) {
+	if zone, path := c.Args().First(), c.Args().Get(1); c.NArg() == 2 && cmdline.IsFile(zone) && !cmdline.FileExists(path) {
+		return nil, cmdline.Errorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", path, zone))
+	}
+	apex, err := cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE FILE")
+	if err != nil {
+		return nil, err
+	}
+	return readZoneFile(c, apex, c.Args().Get(1))
+}

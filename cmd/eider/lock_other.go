@@ -1,8 +1,0 @@
-//go:build !(darwin || dragonfly || freebsd || linux || netbsd || openbsd)
-
-package main
-
-import "os"
-
-// waitForLock does nothing: these systems cannot lock a directory.
-func waitForLock(*os.File) error { return nil }
