@@ -88,7 +88,7 @@ func (n *Node) ConfirmData(ctx context.Context) bool {
 const (
 	stepRecord   = "record"   // keep the states from Index on
 	stepChecksum = "checksum" // return the checksum of the state at Index
-	stepOutcome  = "outcome"  // take note of the result
+	stepOutcome  = "outcome"  // record the result
 )
 
 // contentRequest is the payload of callContent, which the leader sends.

@@ -105,8 +105,8 @@ func isComparable(local, peer peerInfo) bool {
 	return peer.ID != local.ID && peer.isMember() && peer.sharesHistory(local) && hasSameFounding
 }
 
-// noteHello requests a comparison if the history of a node that calls conflicts with the local one.
-func (g *historyGuard) noteHello(peer peerInfo) {
+// observeHello requests a comparison if the history of a node that calls conflicts with the local one.
+func (g *historyGuard) observeHello(peer peerInfo) {
 	if g.history().Conflict(peer.History) != 0 {
 		g.requestComparison()
 	}

@@ -33,7 +33,7 @@ type Node struct {
 	mayLead       func(report []byte) bool
 	agreedTime    func(context.Context) (time.Time, bool)
 	witnesses     witnessSet
-	onMessage     func(note []byte) error
+	onMessage     func(message []byte) error
 	onAppRequest  func(question []byte) ([]byte, error)
 	snaps         raft.SnapshotStore
 	fsm           *fsm
@@ -238,7 +238,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 			ErrForeign, n.dir, stateCluster, id.Cluster)
 		return nil, errors.Join(err, r.close())
 	}
-	logID, err := n.claimLog(r.logs, sm)
+	logID, err := n.adoptLog(r.logs, sm)
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}

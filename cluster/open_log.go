@@ -88,7 +88,7 @@ func (n *Node) reopenLog() (*raftInstance, error) {
 		}
 		return r, nil
 	}
-	logID, err := n.claimLog(r.logs, n.fsm.sm) // this node has a new incarnation
+	logID, err := n.adoptLog(r.logs, n.fsm.sm) // this node has a new incarnation
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
@@ -146,9 +146,9 @@ func (n *Node) openLog() (*raftInstance, error) {
 	return r, nil
 }
 
-// claimLog assigns the log to this identity. If the log is not the known one, its terms and votes
+// adoptLog assigns the log to this identity. If the log is not the known one, its terms and votes
 // were lost, and the node must be readmitted as if its disk were new.
-func (n *Node) claimLog(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
+func (n *Node) adoptLog(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
 	id := n.identity.Get()
 	logID, hasID := logs.ID()
 	if hasID && logID == id.LogID {

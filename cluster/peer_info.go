@@ -144,8 +144,8 @@ func (n *Node) sendHello(ctx context.Context, address string, m port.Method, loc
 // onHello answers callHello, by which a node looks for its cluster or announces its address.
 func (n *Node) onHello(peer peerInfo) peerInfo {
 	n.checkConflict(peer) // first, since the response includes whether this node yielded
-	n.members.noteOlderRelease(peer)
-	n.guard.noteHello(peer)
+	n.members.observeOlderRelease(peer)
+	n.guard.observeHello(peer)
 	answer := n.peerInfo()
 	if t := n.table(); t != nil {
 		answer.Removed = t.table.fenced(peer.Incarnation)

@@ -182,9 +182,9 @@ func (n *Node) clearUpgrade(ctx context.Context) error {
 	return err
 }
 
-// noteOlderRelease records that a member was started with the release before the upgrade. If that
+// observeOlderRelease records that a member was started with the release before the upgrade. If that
 // node becomes the next leader, its release does not know that the upgrade must start again.
-func (m *memberManager) noteOlderRelease(peer peerInfo) {
+func (m *memberManager) observeOlderRelease(peer peerInfo) {
 	local := m.node.identity.Get()
 	mark := m.node.upgradeMark()
 	runsInCluster := peer.State == helloRunning && peer.Cluster == local.Cluster && peer.Epoch == local.Epoch

@@ -30,8 +30,8 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 	}
 	defer s.Close()
 	const pool = "pool.a.test. 60 POOL 192.0.2.7"
-	trial := append(storetest.Remove(t, pool), storetest.Add(t, "new.a.test. 60 A 192.0.2.66")[0], record.Confirm(time.Hour))
-	for _, ops := range [][]record.Op{storetest.Add(t, pool), trial} {
+	unconfirmed := append(storetest.Remove(t, pool), storetest.Add(t, "new.a.test. 60 A 192.0.2.66")[0], record.Confirm(time.Hour))
+	for _, ops := range [][]record.Op{storetest.Add(t, pool), unconfirmed} {
 		if res, err := s.Do(t.Context(), operator.Caller{Who: "ann"}, record.Change{Ops: ops}); err != nil || res.Status != record.OK {
 			t.Fatalf("%+v, %v", res, err)
 		}

@@ -111,8 +111,8 @@ func (s *Server) postZone(r *request) (any, error) {
 	return changeResponse(s.Do(ctx, r.caller(), record.Change{Ops: ops}))
 }
 
-// postEndTrial confirms or reverts an unconfirmed change.
-func (s *Server) postEndTrial(r *request) (any, error) {
+// postEndUnconfirmed confirms or reverts an unconfirmed change.
+func (s *Server) postEndUnconfirmed(r *request) (any, error) {
 	var res record.Result
 	var omissions history.Omissions
 	var err error
@@ -155,8 +155,8 @@ func (s *Server) postRefresh(r *request) (any, error) {
 		return nil, withStatus(http.StatusNotFound, errNoTransfers)
 	}
 	force := r.query.Get("force") == "1"
-	if puller, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
-		err = puller.Overrule(r.Context(), apex)
+	if overrider, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
+		err = overrider.Overrule(r.Context(), apex)
 	} else {
 		err = s.transfers.Refresh(r.Context(), apex, force)
 	}

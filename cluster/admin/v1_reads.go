@@ -64,7 +64,7 @@ func (s *Server) getChanges(r *request, view operator.Reader) (any, error) {
 	return writeItems(r, view, entries)
 }
 
-func (s *Server) getTrials(r *request, view operator.Reader) (any, error) {
+func (s *Server) getUnconfirmed(r *request, view operator.Reader) (any, error) {
 	return Trials(view, r.caller()), nil
 }
 
@@ -142,22 +142,22 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 	matchesType := func(t record.Type) bool { return f.Type == 0 || f.Type == t }
 	return writeItems(r, view, func(yield func(history.Record) bool) {
 		for apex, sets := range zones {
-			hasClaims := operator.HasClaims(view, apex)
-			if !hasClaims && f.OwnerID != "" {
+			hasOwnership := operator.HasClaims(view, apex)
+			if !hasOwnership && f.OwnerID != "" {
 				continue
 			}
 			classes := draft.ClassesIn(view, apex)
 			for set := range sets {
-				var claims record.Claims
-				if hasClaims && matchesType(set.Type) {
-					claims = operator.ClaimsOf(view, apex, set.Owner, set.Type)
+				var ownerships record.Claims
+				if hasOwnership && matchesType(set.Type) {
+					ownerships = operator.ClaimsOf(view, apex, set.Owner, set.Type)
 				}
 				i := 0 // signatures follow the records
 				for rec := range history.RecordsOf(set, matchesType) {
 					if matchesType(set.Type) && i < len(set.Data) {
-						claim := claims.Of(set.Type, set.Data[i])
-						rec.OwnerID, rec.Expires, rec.Shared = claim.Owner, operator.LeaseEnd(claim), claim.Shared
-						rec.Generated = classes.ClassOf(set.Owner, set.Type, claim) == record.ClassGenerated
+						ownership := ownerships.Of(set.Type, set.Data[i])
+						rec.OwnerID, rec.Expires, rec.Shared = ownership.Owner, operator.LeaseEnd(ownership), ownership.Shared
+						rec.Generated = classes.ClassOf(set.Owner, set.Type, ownership) == record.ClassGenerated
 					} else {
 						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)
 					}

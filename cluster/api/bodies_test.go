@@ -91,8 +91,8 @@ func TestMissingZoneDuringElection(t *testing.T) {
 	}
 }
 
-// notesLevel is the feature level that introduced comments and disabled records.
-const notesLevel = 4
+// commentsLevel is the feature level that introduced comments and disabled records.
+const commentsLevel = 4
 
 // patchBody contains RRsets in the format of PowerDNS.
 type patchBody struct {
@@ -169,7 +169,7 @@ func FuzzBodies(f *testing.F) {
 	const path = zones + "/example.org."
 	f.Fuzz(func(t *testing.T, patch bool, body []byte) {
 		backend.store = storetest.Open(t)
-		backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, notesLevel}}})
+		backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, commentsLevel}}})
 		if status, text, _ := send("POST", zones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
 			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`); status != http.StatusCreated {
 			t.Fatalf("create the zone: %d %s", status, text)

@@ -21,10 +21,10 @@ func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool
 	owner, t := op.Owner, op.Type
 	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set := operator.ReadRRset(view, z, owner, t)
-	note := set.Note
-	visible, originals := powerdns.SplitComments(note.Comments)
+	comments := set.Note
+	visible, originals := powerdns.SplitComments(comments.Comments)
 	isGenerated := t.Address() && operator.HasAddressSource(view, z, owner)
-	if !isGenerated && len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
+	if !isGenerated && len(set.Data) == 0 && len(comments.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
 		inViews := ""
 		if set, _, _ := operator.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands",

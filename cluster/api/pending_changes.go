@@ -14,12 +14,12 @@ import (
 )
 
 func getTrials(c *endpoint.Call, view operator.Reader) error {
-	return c.WriteJSON(http.StatusOK, visibleTrials(c, view))
+	return c.WriteJSON(http.StatusOK, visibleUnconfirmed(c, view))
 }
 
-// visibleTrials returns the trials (changes that are undone unless they are confirmed) that the
+// visibleUnconfirmed returns the unconfirmed changes that the
 // caller may see: with the role rules, only their own.
-func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
+func visibleUnconfirmed(c *endpoint.Call, view operator.Reader) []client.Trial {
 	all := admin.Trials(view, c.Caller)
 	if c.IsRestricted() {
 		all = slices.DeleteFunc(all, func(t client.Trial) bool { return !t.Mine })
@@ -30,12 +30,12 @@ func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
 	return all
 }
 
-func postConfirm(c *endpoint.Call) error { return finishTrial(c, false) }
+func postConfirm(c *endpoint.Call) error { return endUnconfirmed(c, false) }
 
-func postUndo(c *endpoint.Call) error { return finishTrial(c, true) }
+func postUndo(c *endpoint.Call) error { return endUnconfirmed(c, true) }
 
-// trialCaller returns the caller as which to confirm or undo the pending change in the path.
-func trialCaller(c *endpoint.Call, isUndo bool) (operator.Caller, error) {
+// callerForUnconfirmed returns the caller as which to confirm or undo the pending change in the path.
+func callerForUnconfirmed(c *endpoint.Call, isUndo bool) (operator.Caller, error) {
 	view, err := c.OpenView() // also makes a node that lags catch up
 	if err != nil {
 		return c.Caller, err
@@ -45,15 +45,15 @@ func trialCaller(c *endpoint.Call, isUndo bool) (operator.Caller, error) {
 		return c.Caller, nil
 	}
 	id := c.R.PathValue("id")
-	if !slices.ContainsFunc(visibleTrials(c, view), func(t client.Trial) bool { return t.ID == id }) {
+	if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(t client.Trial) bool { return t.ID == id }) {
 		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
 	}
 	return c.TrialCaller(endpoint.Unrestricted(view), id, isUndo)
 }
 
-// finishTrial confirms or undoes the pending change in the path.
-func finishTrial(c *endpoint.Call, isUndo bool) error {
-	caller, err := trialCaller(c, isUndo)
+// endUnconfirmed confirms or undoes the pending change in the path.
+func endUnconfirmed(c *endpoint.Call, isUndo bool) error {
+	caller, err := callerForUnconfirmed(c, isUndo)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func finishTrial(c *endpoint.Call, isUndo bool) error {
 		return err
 	}
 	if endpoint.IsPreview(c.R) { // only the route of the undo has the parameter
-		return previewTrialUndo(c, caller)
+		return previewUnconfirmedUndo(c, caller)
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
 	defer cancel()
@@ -71,14 +71,14 @@ func finishTrial(c *endpoint.Call, isUndo bool) error {
 	} else {
 		res, err = c.Admin.ConfirmTrial(ctx, caller, c.R.PathValue("id"))
 	}
-	if err := trialError(res, c.VisibleUndoError(err)); err != nil {
+	if err := unconfirmedError(res, c.VisibleUndoError(err)); err != nil {
 		return err
 	}
 	return c.WriteResult(res)
 }
 
-// previewTrialUndo responds with the expected result of undoing the pending change in the path.
-func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
+// previewUnconfirmedUndo responds with the expected result of undoing the pending change in the path.
+func previewUnconfirmedUndo(c *endpoint.Call, caller operator.Caller) error {
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
 	c.Caller = caller
 	out, err := c.DryRun(view, nil, func(p *admin.Preview, _ operator.ChangeOptions) (res record.Result, err error) {
 		res, c.Omissions, err = p.UndoTrial(c.R.Context(), c.R.PathValue("id"))
-		return res, trialError(record.Result{}, c.VisibleUndoError(err))
+		return res, unconfirmedError(record.Result{}, c.VisibleUndoError(err))
 	})
 	if err != nil {
 		return err
@@ -95,8 +95,8 @@ func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-// trialError returns the HTTP error for the outcome of ending a pending change, or nil.
-func trialError(res record.Result, err error) error {
+// unconfirmedError returns the HTTP error for the outcome of ending a pending change, or nil.
+func unconfirmedError(res record.Result, err error) error {
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
 		return endpoint.NotFoundf("%v", err)

@@ -14,7 +14,7 @@ import (
 // Comments stay.
 func TestOriginalTextIsPreserved(t *testing.T) {
 	backend := &storeBackend{store: storetest.Open(t)}
-	backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, notesLevel}}})
+	backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, commentsLevel}}})
 	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 	s := New(Options{Door: backend})
 	const path = "/api/v1/servers/localhost/zones/example.org."

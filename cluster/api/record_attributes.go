@@ -43,20 +43,20 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 			ops = append(ops, op)
 		}
 	default:
-		note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, nil, op.Data)
+		commentOp, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, nil, op.Data)
 		if err != nil {
 			return nil, err
 		}
-		ops = append(ops, op, note)
+		ops = append(ops, op, commentOp)
 	}
 	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex) && operator.FeatureLevel(view) >= record.AttributesLevel
 	if !adopts || !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)) {
 		return ops, nil
 	}
 	for _, data := range op.Data { // the ops give unowned records to the owner of the request
-		if claim := stored.Claims.Of(op.Type, data); claim.Owner == "" {
-			claim.RData = data
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, claim))
+		if ownership := stored.Claims.Of(op.Type, data); ownership.Owner == "" {
+			ownership.RData = data
+			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
 		}
 	}
 	return ops, nil
@@ -76,15 +76,15 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 	}
 	for _, data := range op.Data {
 		isServed, isDisabled := record.HasRData(op.Type, stored.Data, data), record.HasRData(op.Type, stored.Note.Disabled, data)
-		claim := stored.Claims.Of(op.Type, data)
-		losesClaim := (claim.Owner != "" || claim.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
+		ownership := stored.Claims.Of(op.Type, data)
+		losesOwnership := (ownership.Owner != "" || ownership.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
 		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
 		switch {
 		case b.Do == "remove-disabled" && isServed:
 			return endpoint.Invalidf("%s: the record is not disabled; use remove", text)
 		case b.Do != "remove-disabled" && !isServed && !isDisabled:
 			return endpoint.Invalidf("%s: cannot %s a record that does not exist", text, b.Do)
-		case b.Do == "disable" && losesClaim && claim.Owner != record.OwnerReverse:
+		case b.Do == "disable" && losesOwnership && ownership.Owner != record.OwnerReverse:
 			return endpoint.Invalidf("%s: the record would lose its owner and lease; first run `eider cluster upgrade finish`", text)
 		}
 	}
@@ -127,19 +127,19 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	case endpoint.IsLimited(view, zone.Apex):
 		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
 	}
-	claims := operator.ClaimsOf(view, zone.Apex, op.Owner, op.Type)
+	ownerships := operator.ClaimsOf(view, zone.Apex, op.Owner, op.Type)
 	for _, data := range op.Data {
-		claim := claims.Of(op.Type, data)
-		if !claim.Excludes(writer) {
-			claim.Owner = writer
+		ownership := ownerships.Of(op.Type, data)
+		if !ownership.Excludes(writer) {
+			ownership.Owner = writer
 		}
-		isShorter := end != 0 && (end < claim.Expires || options.Expires != 0)
-		claim.RData, claim.Expires = data, 0
+		isShorter := end != 0 && (end < ownership.Expires || options.Expires != 0)
+		ownership.RData, ownership.Expires = data, 0
 		if isShorter { // record.SetClaim keeps a later end
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, claim))
+			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
 		}
-		claim.Expires = end
-		ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, claim))
+		ownership.Expires = end
+		ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
 	}
 	return ops, nil
 }

@@ -43,7 +43,7 @@ func postUndoChange(c *endpoint.Call) error {
 		return endpoint.NotFoundf("%v", err)
 	}
 	if t, pending := change.Trial(all); pending && c.IsRestricted() {
-		if !slices.ContainsFunc(visibleTrials(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
+		if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
 			return endpoint.Errorf(http.StatusConflict,
 				"change %d is waiting for confirmation, so only its author or an administrator can undo it; %s", number, c.AdminContacts())
 		}

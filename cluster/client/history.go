@@ -173,7 +173,7 @@ type Trial struct {
 
 // Trials returns the unconfirmed changes.
 func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
-	return v1Trials.call(ctx, c, nil, noBody{})
+	return v1Unconfirmed.call(ctx, c, nil, noBody{})
 }
 
 // EndTrial confirms an unconfirmed change, or reverts it if undo is set.
@@ -182,5 +182,5 @@ func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeResu
 	if undo {
 		q.Set("undo", "1")
 	}
-	return v1EndTrial.call(ctx, c, q, noBody{})
+	return v1EndUnconfirmed.call(ctx, c, q, noBody{})
 }

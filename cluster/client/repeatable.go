@@ -95,7 +95,7 @@ var repeatPatterns = sync.OnceValue(func() *http.ServeMux {
 func ruleFor(method, path string) repeatRule {
 	if u, err := url.Parse(path); err == nil {
 		if _, pattern := repeatPatterns().Handler(&http.Request{Method: method, URL: u}); pattern != "" {
-			if u.Path == v1EndTrial.Path && !u.Query().Has("undo") { // a confirmation restores nothing
+			if u.Path == v1EndUnconfirmed.Path && !u.Query().Has("undo") { // a confirmation restores nothing
 				return repeatRule{repetition: byRequest}
 			}
 			return repeatRules[pattern]

@@ -87,8 +87,8 @@ var (
 		{"confirm", "revert the undo unless it is confirmed within this time, for example 10m"},
 		timeoutParam,
 	})
-	v1Trials   = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
-	v1EndTrial = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
+	v1Unconfirmed    = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
+	v1EndUnconfirmed = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
 		query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
 	v1Refresh = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now",
 		query{zoneParam, {"force", "1: transfer the whole zone"}})

@@ -55,28 +55,28 @@ func (c *comparison) findSideEffects() {
 	if hasOthers && c.was.TTL != c.is.TTL && c.request&setsAllRecords == 0 {
 		c.addEffect("ttl", nil, "changes its TTL from %d to %d, also for the existing records", c.was.TTL, c.is.TTL)
 	}
-	dropsComments := len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsClaims) == 0
+	dropsComments := len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsOwnership) == 0
 	if dropsComments && slices.ContainsFunc(c.was.Note.UserComments(), c.isLost) {
 		c.addEffect("comments_lost", nil, "loses its comments")
 	}
-	for _, claim := range c.is.Claims {
-		if claim.Expires != 0 && claim.Expires < c.was.Claims.Of(t, claim.RData).Expires { // the differences omit renewals
-			c.addEffect("lease_shortened", claim.RData, "expires earlier, at %s", time.Unix(claim.Expires, 0).UTC().Format(time.RFC3339))
+	for _, own := range c.is.Claims {
+		if own.Expires != 0 && own.Expires < c.was.Claims.Of(t, own.RData).Expires { // the differences omit renewals
+			c.addEffect("lease_shortened", own.RData, "expires earlier, at %s", time.Unix(own.Expires, 0).UTC().Format(time.RFC3339))
 		}
 	}
-	if c.request&setsClaims != 0 {
+	if c.request&setsOwnership != 0 {
 		return
 	}
-	for _, claim := range c.was.Claims {
+	for _, own := range c.was.Claims {
 		switch {
-		case !record.HasRData(t, removed, claim.RData):
-			if record.HasRData(t, c.is.Data, claim.RData) {
-				c.compareClaims(claim, c.is.Claims.Of(t, claim.RData))
+		case !record.HasRData(t, removed, own.RData):
+			if record.HasRData(t, c.is.Data, own.RData) {
+				c.compareOwnership(own, c.is.Claims.Of(t, own.RData))
 			}
 		case len(added) > 0: // the record is edited
-			c.compareClaims(claim, c.is.Claims.Of(t, added[0]))
+			c.compareOwnership(own, c.is.Claims.Of(t, added[0]))
 		case c.request&removesRecords == 0:
-			c.compareClaims(claim, record.Claim{})
+			c.compareOwnership(own, record.Claim{})
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (c *comparison) describeUnlistedAttributes() {
 		if was.Expires == 0 && is.Expires != 0 {
 			c.addEffect("attributes", data, "expires at %s", time.Unix(is.Expires, 0).UTC().Format(time.RFC3339))
 		}
-		if was.Owner != is.Owner && (is.Owner != "" || c.request&setsClaims != 0) {
+		if was.Owner != is.Owner && (is.Owner != "" || c.request&setsOwnership != 0) {
 			c.addEffect("attributes", data, "gets the owner %q", is.Owner)
 		}
 	}
@@ -98,8 +98,8 @@ func (c *comparison) describeUnlistedAttributes() {
 	}
 }
 
-// compareClaims describes what a record, or the one in its place, loses.
-func (c *comparison) compareClaims(was, is record.Claim) {
+// compareOwnership describes what a record, or the one in its place, loses.
+func (c *comparison) compareOwnership(was, is record.Claim) {
 	switch {
 	case was.Owner == record.OwnerReverse && is.Owner != was.Owner:
 		c.addEffect("owner_lost", was.RData, "is no longer maintained automatically")

@@ -172,7 +172,9 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	if t.Address() {
 		c.compareGenerated(generatedAddresses(r.Before, previous, name, t), generatedAddresses(r.After, zone, name, t))
 	}
-	isRenewed := func(claim record.Claim) bool { return claim.Expires != c.was.Claims.Of(t, claim.RData).Expires }
+	isRenewed := func(ownership record.Claim) bool {
+		return ownership.Expires != c.was.Claims.Of(t, ownership.RData).Expires
+	}
 	if c.was.Version() == c.is.Version() && !slices.ContainsFunc(c.is.Claims, isRenewed) {
 		return
 	}

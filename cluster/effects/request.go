@@ -16,7 +16,7 @@ const (
 	removesRecords        // some records, or all that are not listed
 	setsAllRecords        // including their TTL
 	setsComments
-	setsClaims
+	setsOwnership
 
 	setsContent = addsRecords | removesRecords | setsAllRecords
 )
@@ -47,7 +47,7 @@ func (r *Request) Add(c *record.Change) {
 		case record.OpNote:
 			stated = setsComments
 		case record.OpAttributes:
-			stated = setsClaims
+			stated = setsOwnership
 		case record.OpLoadCommit, record.OpZoneReturn, record.OpZoneUndelete, record.OpZoneCreate, record.OpZoneImport:
 			r.wholeZones[id.name] = true
 			continue
@@ -55,7 +55,7 @@ func (r *Request) Add(c *record.Change) {
 			continue
 		}
 		if writer.Reassign {
-			stated |= setsClaims
+			stated |= setsOwnership
 		}
 		if r.intents[id] == 0 && id.t != 0 {
 			r.named = append(r.named, id)

@@ -24,32 +24,33 @@ type AttributeLine struct {
 	Comment  string         `json:"comment,omitempty"`
 }
 
-func (r *Record) setClaim(c record.Claim) {
+func (r *Record) setOwnership(c record.Claim) {
 	r.OwnerID = c.Owner
 	if c.Expires != 0 {
 		r.Expires = time.Unix(c.Expires, 0).UTC()
 	}
 }
 
-func claimKey(r Record) string { return strings.ToLower(r.Owner) + " " + r.Type + " " + r.RData }
+func ownershipKey(r Record) string { return strings.ToLower(r.Owner) + " " + r.Type + " " + r.RData }
 
 // signedAttributes returns the attributes before and after a change, each with its sign.
 func signedAttributes(a *store.AttributeDiff) map[string]*record.Attributes {
 	return map[string]*record.Attributes{"-": &a.Removed, "+": &a.Added}
 }
 
-// claimsByRecord returns the claims that a change removed and added, by sign and claimKey.
-func claimsByRecord(d *store.Diff) map[string]record.Claim {
-	claims := map[string]record.Claim{}
+// ownershipByRecord returns the owners and leases that a change removed and added, by sign and
+// ownershipKey.
+func ownershipByRecord(d *store.Diff) map[string]record.Claim {
+	ownerships := map[string]record.Claim{}
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
 		for sign, side := range signedAttributes(a) {
 			for _, c := range side.Claims {
-				claims[sign+claimKey(recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, c.RData))] = c
+				ownerships[sign+ownershipKey(recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, c.RData))] = c
 			}
 		}
 	}
-	return claims
+	return ownerships
 }
 
 // attributeLines returns the changes of attributes that the lines of served records do not show.
@@ -86,14 +87,14 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 	for _, c := range this.Claims {
 		data = append(data, c.RData)
 	}
-	for _, c := range other.Claims { // a record that exists on both sides, here without a claim
+	for _, c := range other.Claims { // a record that exists on both sides, here without owner or lease
 		if !record.HasRData(a.Type, opposite, c.RData) && !record.HasRData(a.Type, other.Note.Disabled, c.RData) {
 			data = append(data, c.RData)
 		}
 	}
 	for _, rdata := range record.WithoutRDataFold(a.Type, record.SortRData(a.Type, data), shown) {
 		r := recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, rdata)
-		r.setClaim(this.Claims.Of(a.Type, rdata))
+		r.setOwnership(this.Claims.Of(a.Type, rdata))
 		disabled := record.HasRData(a.Type, this.Note.Disabled, rdata)
 		lines = append(lines, AttributeLine{
 			Sign:     sign,

@@ -30,12 +30,12 @@ func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error)
 	lines := diffLines(&d)
 	enabled := s.disabledAmong(from, d.Added)
 	for i := 0; i < len(lines) && len(enabled) > 0; i++ {
-		lines[i].Enabled = lines[i].Sign == "+" && enabled[claimKey(lines[i].Record)]
+		lines[i].Enabled = lines[i].Sign == "+" && enabled[ownershipKey(lines[i].Record)]
 	}
 	return lines, nil
 }
 
-// disabledAmong returns the claimKey of each record of sets that was disabled at a serial.
+// disabledAmong returns the ownershipKey of each record of sets that was disabled at a serial.
 func (s *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]bool {
 	past, err := s.stateAt(s.indexOf(serial), "")
 	if err != nil { // only the diffs of that version are left
@@ -46,7 +46,7 @@ func (s *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]
 		was := past.at(set.Owner)[rrsetID{t: set.Type}]
 		for _, data := range set.Data {
 			if was.written(set.Type, data).disabled {
-				disabled[claimKey(recordOf(set, data))] = true
+				disabled[ownershipKey(recordOf(set, data))] = true
 			}
 		}
 	}

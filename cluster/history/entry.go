@@ -69,7 +69,7 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 	}
 	e.setAttribution(*a)
 	if a.Trial != "" {
-		e.Trial = trialPending
+		e.Trial = statusPending
 	}
 	e.Changes = diffLines(d)
 	e.Attributes = attributeLines(d)
@@ -152,15 +152,15 @@ func (l DiffLine) String() string {
 }
 
 func diffLines(d *store.Diff) (out []DiffLine) {
-	claims := claimsByRecord(d)
+	ownerships := ownershipByRecord(d)
 	for _, side := range [2]struct {
 		sign string
 		sets []record.RRset
 	}{{"-", d.Removed}, {"+", d.Added}} {
 		for i := range side.sets {
 			for r := range RecordsOf(side.sets[i], func(record.Type) bool { return true }) {
-				if c, ok := claims[side.sign+claimKey(r)]; ok {
-					r.setClaim(c)
+				if c, ok := ownerships[side.sign+ownershipKey(r)]; ok {
+					r.setOwnership(c)
 				}
 				out = append(out, DiffLine{Sign: side.sign, Record: r})
 			}

@@ -10,7 +10,7 @@ import (
 // laterChanges describes the changes of a zone after the one that is undone.
 type laterChanges struct {
 	authors map[string][]*record.Attribution // by rrsetKey, oldest first
-	expired map[string]bool                  // by rrsetKey and rdata: whether the claim of a record first changed by the end of its lease
+	expired map[string]bool                  // by rrsetKey and rdata: whether the first change of ownership was the end of a lease
 	added   map[recordID]bool                // by changes that are in effect
 	status  undoStatus
 
@@ -80,7 +80,7 @@ func recordsOf(sets []record.RRset, serial uint32) map[recordID]bool {
 	return records
 }
 
-// addRecords notes the records that a change has added, unless it is an undo or was undone.
+// addRecords remembers the records that a change has added, unless it is an undo or was undone.
 func (l *laterChanges) addRecords(d *store.Diff, serial uint32) {
 	if d.Attribution.Undoes != "" || l.status.undone(d.Change, &d.Attribution) == statusUndone {
 		return
@@ -93,8 +93,8 @@ func (l *laterChanges) addRecords(d *store.Diff, serial uint32) {
 
 func hasEnded(c record.Claim, d *store.Diff) bool { return c.Expires != 0 && c.Expires <= d.Time/1e9 }
 
-// addComments notes the comments that a change has altered. Those of generated addresses go with the
-// lease of their source, which has another type.
+// addComments remembers the comments that a change has altered. Those of generated addresses go with
+// the lease of their source, which has another type.
 func (l *laterChanges) addComments(d *store.Diff) {
 	expiredAt := map[record.Name]bool{}
 	for _, a := range d.Attributes {

@@ -105,7 +105,7 @@ func (s *rrsetState) hasChosenTTL(t record.Type) bool {
 	return t == record.TypeDS && !s.servesWritten() && len(s.served()) > 0
 }
 
-// attributes returns the claims and the note of the RRset as the store has them.
+// attributes returns the owners, leases and comments of the RRset as the store has them.
 func (s *rrsetState) attributes() record.Attributes {
 	a := record.Attributes{Note: record.Note{Comments: s.comments}}
 	for _, r := range s.records {
@@ -235,9 +235,9 @@ func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	}
 	for i := range s.records {
 		r := &s.records[i]
-		claim := a.Claims.Of(t, r.RData)
-		claim.RData = r.RData // in its letter case
-		r.Claim = claim
+		ownership := a.Claims.Of(t, r.RData)
+		ownership.RData = r.RData // in its letter case
+		r.Claim = ownership
 	}
 	n[rrsetID{t: t}] = s
 }

@@ -203,7 +203,7 @@ func TestUndoKeepsTheLimitOfAnRRset(t *testing.T) {
 	z.checkContent("!192.0.2.1", "!TXT")
 }
 
-func TestUndoEndsTheTrialOfAZoneThatAcceptsNoChanges(t *testing.T) {
+func TestUndoEndsUnconfirmedChangeOfAZoneThatAcceptsNoChanges(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add " + a1 + "; confirm")
 	z.mustApply(z.ops("secondary")...)

@@ -121,8 +121,8 @@ func (r *Restorer) newZoneRestore(plan *Plan, s *versions, at int, past *zoneSta
 func (z *zoneRestore) returnTo(names nameSet) {
 	past := z.past
 	z.start = past.atBase()
-	names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
-	names.addClaimed(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
+	names.addByOwnership(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
+	names.addByOwnership(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
 	for child := range complete(z.View).ZonesAfter(past.zone.Apex) { // for their DS records
 		if !child.Apex.In(past.zone.Apex) {
 			return
@@ -158,7 +158,7 @@ func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 }
 
 // compare adds the operations that lead from one state of a name to the wanted one. If from is that
-// of a retained version, replaced is the current state, whose claims remain.
+// of a retained version, replaced is the current state, whose owners and leases remain.
 func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, replaced nameState) error {
 	wanted = maps.Clone(wanted)
 	for id, set := range wanted {
@@ -182,9 +182,9 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 			continue
 		}
 		want, was, is := wanted[id], from[id], replaced[id]
-		staleClaims := len(is.attributes().Claims) > 0 && len(want.records) > 0
+		staleOwnership := len(is.attributes().Claims) > 0 && len(want.records) > 0
 		staleTTL := was.servesWritten() && !want.servesWritten() && want.hasWritten() // releases did not update that of disabled records
-		if err := z.writeAttributes(out, name, id.t, &want, &was, staleClaims || staleTTL); err != nil {
+		if err := z.writeAttributes(out, name, id.t, &want, &was, staleOwnership || staleTTL); err != nil {
 			return err
 		}
 	}
@@ -199,10 +199,10 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 		_, stays := wanted.search(t, c.RData)
 		return !stays
 	})
-	sameClaims := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
+	sameOwnership := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
 	extendsLease := slices.ContainsFunc(want.Claims, func(c record.Claim) bool { return c.Expires > left.Claims.Of(t, c.RData).Expires })
 	apex := z.current.zone.Apex
-	if z.attributeLevel && (always || !sameClaims || extendsLease || !want.Note.Equal(&left.Note)) {
+	if z.attributeLevel && (always || !sameOwnership || extendsLease || !want.Note.Equal(&left.Note)) {
 		op, err := record.SetAttributes(apex, name, t, &want)
 		out.attributes = append(out.attributes, op)
 		return err

@@ -74,12 +74,12 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			c.Ops = append(c.Ops, removal)
 		case "disable":
 			removal := op(record.OpRemove)
-			note, _ := record.NoteOp(z.apex, removal.Owner, removal.Type,
+			commentOp, _ := record.NoteOp(z.apex, removal.Owner, removal.Type,
 				storetest.Op(z.t, record.OpAdd, name+".z.test. "+rest).TTL, nil, removal.Data)
-			c.Ops = append(c.Ops, removal, note)
+			c.Ops = append(c.Ops, removal, commentOp)
 		case "comment":
-			note, _ := record.NoteOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)
-			c.Ops = append(c.Ops, note)
+			commentOp, _ := record.NoteOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)
+			c.Ops = append(c.Ops, commentOp)
 		case "expire":
 			c.Ops = append(c.Ops, record.Expire(z.apex, z.apex.Below(name), record.TypeA, z.now()))
 		default:
@@ -436,15 +436,15 @@ func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
 	}
 }
 
-func TestRollbackAcrossUpgradeKeepsClaimsOfRecordsThatExistAgain(t *testing.T) {
-	for options, claim := range map[string]string{"lease=99": " leased", "owner=git": " git"} {
+func TestRollbackAcrossUpgradeKeepsOwnersOfRecordsThatExistAgain(t *testing.T) {
+	for options, ownership := range map[string]string{"lease=99": " leased", "owner=git": " git"} {
 		z := newSharedZoneAt(t, record.AttributesLevel-1)
 		z.run("add " + a1 + "; " + options)
 		serial := z.history()[0].To
 		z.run("remove " + a1 + "; force")
 		z.setLevel(record.AttributesLevel)
 		z.run("add "+a1+"; "+options, "add x 60 TXT x")
-		if _, err := z.rollback(serial, "force"); err != nil || z.content() != www1+claim {
+		if _, err := z.rollback(serial, "force"); err != nil || z.content() != www1+ownership {
 			t.Errorf("%s: %v, got %s", options, err, z.content())
 		}
 	}
@@ -526,7 +526,7 @@ func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
 	}
 }
 
-func TestLoadClaimsAddressThatReplacesAPool(t *testing.T) {
+func TestLoadOwnsAddressThatReplacesAPool(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("set www 60 POOL 192.0.2.1")
 	id := record.LoadID{1}

@@ -48,8 +48,8 @@ func (r *Restorer) rollbackTo(s *versions, at int, past *zoneState, owner record
 	switch {
 	case viaBase:
 		z.returnTo(names)
-		names.addClaimed(past, z.isForeign)
-		names.addClaimed(z.current, z.isForeign)
+		names.addByOwnership(past, z.isForeign)
+		names.addByOwnership(z.current, z.isForeign)
 	case past.base.ID != s.zone.ID:
 		if err := names.addDifference(past, z.current); err != nil {
 			return plan, err

@@ -12,8 +12,8 @@ import (
 
 // Status of a change in the history.
 const (
-	trialPending       = "pending"
-	trialConfirmed     = "confirmed"
+	statusPending      = "pending"
+	statusConfirmed    = "confirmed"
 	statusUndone       = "undone"
 	statusPartlyUndone = "partly undone"
 )
@@ -23,17 +23,17 @@ const AutomaticUndo = "not confirmed"
 
 // undoStatus determines the status of changes from the attributions of later ones.
 type undoStatus struct {
-	trials map[string]string               // by ID: the status of trials that wait for a user
-	partly map[string]map[record.Name]bool // by Attribution.Undoes and zone: whether the last undo left effects
+	unconfirmed map[string]string               // by ID: the status of unconfirmed changes that wait for a user
+	partly      map[string]map[record.Name]bool // by Attribution.Undoes and zone: whether the last undo left effects
 }
 
 func newUndoStatus(view View) undoStatus {
 	s := undoStatus{map[string]string{}, map[string]map[record.Name]bool{}}
 	for _, t := range OpenTrials(view) {
-		s.trials[t.ID] = trialPending
+		s.unconfirmed[t.ID] = statusPending
 	}
 	for _, t := range PartlyUndoneTrials(view) { // a zone that accepts no change has no entry for the undo
-		s.trials[t.ID] = statusPartlyUndone
+		s.unconfirmed[t.ID] = statusPartlyUndone
 	}
 	return s
 }
@@ -56,7 +56,7 @@ func (s undoStatus) undone(number uint64, a *record.Attribution) string {
 	if len(s.partly) == 0 {
 		return ""
 	}
-	zones := s.partly[record.ChangeRef(number)] // an undo by number follows that of the trial
+	zones := s.partly[record.ChangeRef(number)] // an undo by number follows that by ID
 	if zones == nil {
 		zones = s.partly[a.Trial]
 	}
@@ -74,17 +74,17 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 	e.Undone = s.undone(e.Change, a)
 	switch {
 	case a.Trial == "":
-	case s.trials[a.Trial] == trialPending:
-		e.Trial, e.Undone = trialPending, ""
+	case s.unconfirmed[a.Trial] == statusPending:
+		e.Trial, e.Undone = statusPending, ""
 	default:
-		e.Undone = cmp.Or(e.Undone, s.trials[a.Trial])
-		e.Trial = cmp.Or(e.Undone, trialConfirmed)
+		e.Undone = cmp.Or(e.Undone, s.unconfirmed[a.Trial])
+		e.Trial = cmp.Or(e.Undone, statusConfirmed)
 	}
 }
 
-// undoSince returns the attribution of the UndoTrialContent that has restored a zone after the trial
-// with this ID and log index. If the attribution is a text, in which any reason may look like an
-// undo, it relies only on the cluster's own changes.
+// undoSince returns the attribution of the UndoTrialContent that has restored a zone after the
+// unconfirmed change with this ID and log index. If the attribution is a text, in which any reason
+// may look like an undo, it relies only on the cluster's own changes.
 func undoSince(view View, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
 	for entry := range complete(view).Recent(apex) {
 		if entry.Index <= index {
@@ -97,7 +97,8 @@ func undoSince(view View, apex record.Name, id string, index uint64) (undo recor
 	return undo, false
 }
 
-// EndsTrial reports whether op is one with which an undo or a confirmation ends a trial.
+// EndsTrial reports whether op is one with which an undo or a confirmation ends an unconfirmed
+// change.
 func EndsTrial(op *record.Op) bool {
 	return op.Kind == record.OpSetting && (record.IsTrialSetting(op.Type) && len(op.Data) == 0 || record.IsPartlyUndoneSetting(op.Type))
 }

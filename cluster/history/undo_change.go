@@ -41,7 +41,7 @@ func UnknownChangeError(number uint64) error {
 	return fmt.Errorf("change %d is not in the history, or only a part of it: %w", number, ErrNoChange)
 }
 
-// Trial returns the trial of a change that is waiting for confirmation.
+// Trial returns the change as an unconfirmed change, if it is waiting for confirmation.
 func (c *Change) Trial(view View) (OpenTrial, bool) {
 	for _, t := range OpenTrials(view) {
 		if t.ID == c.Attribution.Trial && t.Index == c.Parts[0].Index {
@@ -78,7 +78,7 @@ func (c *Change) effects() (zones []record.TrialZone) {
 }
 
 // UndoChange returns the plan that reverses a change, except for RRsets in which a later change
-// conflicts with it. If the change is waiting for confirmation, the plan also ends its trial. The
+// conflicts with it. If the change is waiting for confirmation, the plan also ends the wait. The
 // caller adds the owner and the override to the change.
 func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	if t, pending := c.Trial(r.View); pending {

@@ -14,7 +14,7 @@ import (
 func TestUndoRestoresComments(t *testing.T) {
 	apex := record.MustName("trial.test")
 	www := apex.Below("www")
-	note := func(comment string, disabled ...byte) record.Op {
+	commentOp := func(comment string, disabled ...byte) record.Op {
 		var data [][]byte
 		for _, last := range disabled {
 			data = append(data, []byte{192, 0, 2, last})
@@ -25,7 +25,7 @@ func TestUndoRestoresComments(t *testing.T) {
 		}
 		return op
 	}
-	for _, before := range [][]record.Op{nil, {note("of before", 7)}} {
+	for _, before := range [][]record.Op{nil, {commentOp("of before", 7)}} {
 		s := storetest.Open(t)
 		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
 		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
@@ -43,7 +43,7 @@ func TestUndoRestoresComments(t *testing.T) {
 		res := s.Apply(record.Change{
 			ID:  record.RequestID{1},
 			By:  "ann",
-			Ops: []record.Op{disable, note("on trial", 1), record.Confirm(time.Minute)},
+			Ops: []record.Op{disable, commentOp("on trial", 1), record.Confirm(time.Minute)},
 		})[0]
 		if res.Status != record.OK || state() == was {
 			t.Fatalf("%v, %s", res, state())

@@ -16,12 +16,12 @@ type rrsetUndo struct {
 	commentsExpired        bool                    // the end of a lease removed the comments
 	earlierTTL             optionalTTL             // the TTL before the change, without changes that were undone since
 
-	wanted          rrsetState
-	endedLeases     int
-	changedAgain    bool // something that the change wrote or removed is no longer as it left it
-	conflict        bool // therefore, the RRset stays as it is
-	commentConflict bool // only its comments stay
-	claimConflict   bool // a removed record was added again, and keeps other attributes than it had
+	wanted            rrsetState
+	endedLeases       int
+	changedAgain      bool // something that the change wrote or removed is no longer as it left it
+	conflict          bool // therefore, the RRset stays as it is
+	commentConflict   bool // only its comments stay
+	ownershipConflict bool // a removed record was added again, and keeps other attributes than it had
 }
 
 // run sets wanted.
@@ -70,7 +70,7 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 			u.changedAgain = true
 			restored, leaseEnded := u.restoredRecord(before, recordState{})
 			restored.Shared, restored.RData = current.Shared, current.RData
-			u.claimConflict = u.claimConflict || !leaseEnded && !current.same(restored)
+			u.ownershipConflict = u.ownershipConflict || !leaseEnded && !current.same(restored)
 		case current.same(before):
 			u.changedAgain, overtaken = true, true
 		default:

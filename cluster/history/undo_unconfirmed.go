@@ -9,8 +9,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// OpenTrial is a trial, a change that is undone unless it is confirmed in time, and the setting in
-// which it is stored.
+// OpenTrial is an unconfirmed change, which is undone unless it is confirmed in time, and the
+// setting in which it is stored.
 type OpenTrial struct {
 	record.Trial
 	setting record.Setting
@@ -20,15 +20,17 @@ type OpenTrial struct {
 }
 
 // OpenTrials returns all unconfirmed changes, sorted by the time when they are undone.
-func OpenTrials(view View) []OpenTrial { return trialsIn(view, record.SettingTrials, record.MaxTrials) }
+func OpenTrials(view View) []OpenTrial {
+	return unconfirmedIn(view, record.SettingTrials, record.MaxTrials)
+}
 
 // PartlyUndoneTrials returns the changes that were not confirmed, and of which some effects remain.
 // They are listed until a user confirms these (EndOp).
 func PartlyUndoneTrials(view View) []OpenTrial {
-	return trialsIn(view, record.SettingPartlyUndone, record.MaxPartlyUndone)
+	return unconfirmedIn(view, record.SettingPartlyUndone, record.MaxPartlyUndone)
 }
 
-func trialsIn(view View, first, count record.Setting) (list []OpenTrial) {
+func unconfirmedIn(view View, first, count record.Setting) (list []OpenTrial) {
 	for n := first; n < first+count; n++ {
 		if value := complete(view).Setting(n); value != nil {
 			if t, err := record.DecodeTrial(value); err == nil {
@@ -45,7 +47,8 @@ func (t *OpenTrial) affects(zone string) bool {
 	return slices.ContainsFunc(t.Zones, func(z record.TrialZone) bool { return z.Zone == zone })
 }
 
-// EndOp returns the operation that ends the trial, and the precondition that it is still open.
+// EndOp returns the operation that ends the unconfirmed change, and the precondition that it is
+// still open.
 func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
 	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}},
 		record.Op{Kind: record.OpSetting, Type: t.setting}
@@ -56,15 +59,15 @@ func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
 var ErrLaterTrial = errors.New("which is unconfirmed as well and must be confirmed or undone first")
 
 // ErrZoneDeleted is wrapped by the error of an undo if the zone was deleted after the change.
-// Undeleting the zone would restore the unconfirmed change, so the change stays on trial as long as
-// the zone can be undeleted.
+// Undeleting the zone would restore the unconfirmed change, so the change stays unconfirmed as long
+// as the zone can be undeleted.
 var ErrZoneDeleted = errors.New("the change is undone once the zone is undeleted")
 
-// UndoTrial returns the plan that undoes an unconfirmed change and ends its trial. RRsets and
-// settings in which a later change conflicts with it stay as they are. If a zone was deleted, the plan
-// only restores the records of the others; once that is done, the error is ErrZoneDeleted.
+// UndoTrial returns the plan that undoes an unconfirmed change and ends the wait. RRsets and
+// settings in which a later change conflicts with it stay as they are. If a zone was deleted, the
+// plan only restores the records of the others; once that is done, the error is ErrZoneDeleted.
 func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
-	plan, err := r.undoTrialIn(t, t.Zones)
+	plan, err := r.undoUnconfirmedIn(t, t.Zones)
 	if errors.Is(err, ErrZoneDeleted) {
 		if others := r.undoBeforeUndelete(t); others.HasEffect() {
 			return others, nil
@@ -88,7 +91,7 @@ func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
 	var deleted []omission
 	for _, zone := range t.Zones {
 		zone.Settings = nil
-		switch _, err := r.undoTrialIn(t, []record.TrialZone{zone}); {
+		switch _, err := r.undoUnconfirmedIn(t, []record.TrialZone{zone}); {
 		case errors.Is(err, ErrZoneDeleted):
 			reason := zone.Zone + " was deleted, so the rest of the change remains pending"
 			deleted = append(deleted, omission{Zone: zone.Zone, Subject: "the zone " + zone.Zone, refusal: reason})
@@ -96,7 +99,7 @@ func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
 			zones = append(zones, zone)
 		}
 	}
-	plan, err := r.undoTrialIn(t, zones)
+	plan, err := r.undoUnconfirmedIn(t, zones)
 	if err != nil {
 		return Plan{}
 	}
@@ -106,14 +109,14 @@ func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
 }
 
 // UndoTrialContent returns the part of UndoTrial that restores the records of a single zone, for
-// changes that are too large to be undone at once. The trial remains open, and a later UndoTrial
-// skips the zone.
+// changes that are too large to be undone at once. The unconfirmed change remains open, and a later
+// UndoTrial skips the zone.
 func (r *Restorer) UndoTrialContent(t *OpenTrial, zone record.TrialZone) (Plan, error) {
 	if !hasOwnStep(&zone) {
 		return Plan{}, nil
 	}
 	zone.Settings = nil
-	plan, err := r.undoTrialIn(t, []record.TrialZone{zone})
+	plan, err := r.undoUnconfirmedIn(t, []record.TrialZone{zone})
 	r.finish(&plan)
 	return plan, err
 }
@@ -131,14 +134,14 @@ func (t *OpenTrial) WithoutContent() *OpenTrial {
 	return &rest
 }
 
-// undoTrialIn returns the plan that reverts the effect of a trial on the given zones, provided that
-// it is still open.
-func (r *Restorer) undoTrialIn(t *OpenTrial, zones []record.TrialZone) (Plan, error) {
+// undoUnconfirmedIn returns the plan that reverts the effect of an unconfirmed change on the given
+// zones, provided that it is still open.
+func (r *Restorer) undoUnconfirmedIn(t *OpenTrial, zones []record.TrialZone) (Plan, error) {
 	later := slices.DeleteFunc(OpenTrials(r.View), func(o OpenTrial) bool { return o.Index <= t.Index })
 	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
 		plan := Plan{Omissions: Omissions{owner: t.Owner}}
 		for i := range zones {
-			if err := r.undoTrialZone(&plan, t, &zones[i], later, nameServers); err != nil {
+			if err := r.undoUnconfirmedZone(&plan, t, &zones[i], later, nameServers); err != nil {
 				return Plan{}, err
 			}
 		}
@@ -153,12 +156,12 @@ func (r *Restorer) undoTrialIn(t *OpenTrial, zones []record.TrialZone) (Plan, er
 	return plan, nil
 }
 
-func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.TrialZone, later []OpenTrial, nameServers nameSet) error {
+func (r *Restorer) undoUnconfirmedZone(plan *Plan, t *OpenTrial, effects *record.TrialZone, later []OpenTrial, nameServers nameSet) error {
 	apex, err := record.ParseName(effects.Zone)
 	if err != nil {
 		return err
 	}
-	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterTrials: later}
+	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterUnconfirmed: later}
 	u.nameServers = nameServers
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
@@ -183,8 +186,8 @@ func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.Trial
 // as long in the setting.
 const maxRemains = 300
 
-// reportPartlyUndone adds the operation that lists a trial in PartlyUndoneTrials. If the list is
-// full, it replaces the oldest entry.
+// reportPartlyUndone adds the operation that lists an unconfirmed change in PartlyUndoneTrials. If
+// the list is full, it replaces the oldest entry.
 func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
 	slot := record.SettingPartlyUndone
 	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {

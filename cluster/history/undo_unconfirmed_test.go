@@ -13,7 +13,7 @@ import (
 
 // If a later unconfirmed change is based on another one, it must end first. Otherwise, undoing it
 // would restore unconfirmed data.
-func TestUndoWaitsForLaterTrials(t *testing.T) {
+func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 	apex := record.MustName("trial.test")
 	www := apex.Below("www")
 	set := func(last byte) record.Op {
@@ -26,7 +26,7 @@ func TestUndoWaitsForLaterTrials(t *testing.T) {
 	for _, tt := range []struct {
 		rule          string
 		first, second record.Op
-		trial         bool   // the second change must be confirmed as well
+		unconfirmed   bool   // the second change must be confirmed as well
 		waits         string // expected description of what changed again
 	}{
 		{"same RRset", set(2), set(3), true, "www.trial.test A (ben)"},
@@ -39,7 +39,7 @@ func TestUndoWaitsForLaterTrials(t *testing.T) {
 		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: []record.Op{tt.first, record.Confirm(time.Minute)}})
 		second := record.Change{ID: record.RequestID{2}, By: "ben", Ops: []record.Op{tt.second}}
-		if tt.trial {
+		if tt.unconfirmed {
 			second.Ops = append(second.Ops, record.Confirm(time.Hour))
 		}
 		s.Apply(second)

@@ -18,12 +18,12 @@ type zoneUndo struct {
 	owner   record.OwnerID         // as which the change was made
 	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
 
-	limited     bool        // the owner is limited to its own records
-	direct      bool        // do not return to a retained version
-	unconfirmed bool        // the change is a trial
-	contentDone bool        // an earlier step has restored the records
-	laterTrials []OpenTrial // later unconfirmed changes
-	nameServers nameSet     // see planWithNameServers
+	limited          bool        // the owner is limited to its own records
+	direct           bool        // do not return to a retained version
+	unconfirmed      bool        // the change waits for confirmation
+	contentDone      bool        // an earlier step has restored the records
+	laterUnconfirmed []OpenTrial // later unconfirmed changes
+	nameServers      nameSet     // see planWithNameServers
 }
 
 // skip records a property of the whole zone that is not undone, since it was changed again.
@@ -33,14 +33,14 @@ func (u *zoneUndo) skip(format string, args ...any) error {
 
 // leave records an omission that concerns the whole zone, unless an unconfirmed change may be its cause.
 func (u *zoneUndo) leave(o omission) error {
-	if i := slices.IndexFunc(u.laterTrials, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
-		return u.laterTrialError(o, u.laterTrials[i].ID)
+	if i := slices.IndexFunc(u.laterUnconfirmed, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
+		return u.laterUnconfirmedError(o, u.laterUnconfirmed[i].ID)
 	}
 	u.plan.add(o)
 	return nil
 }
 
-func (u *zoneUndo) laterTrialError(o omission, id string) error {
+func (u *zoneUndo) laterUnconfirmedError(o omission, id string) error {
 	conflict := Omissions{owner: u.owner}
 	conflict.add(o)
 	return &conflictError{conflict, func(left *Omissions) error {
@@ -215,7 +215,7 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 	if c.after, err = s.stateAt(last, u.owner); err != nil {
 		return err
 	}
-	names := c.addReleasedNotes()
+	names := c.addReleasedComments()
 	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
 	switch previous := s.reachable(first); {
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
@@ -263,9 +263,9 @@ type contentUndo struct {
 	undone        *undoneChanges
 }
 
-// addReleasedNotes adds the notes that a trial below record.AttributesLevel has stored to the
-// states, and returns their names.
-func (c *contentUndo) addReleasedNotes() nameSet {
+// addReleasedComments adds the comments that an unconfirmed change below record.AttributesLevel has
+// stored to the states, and returns their names.
+func (c *contentUndo) addReleasedComments() nameSet {
 	names := nameSet{}
 	for _, n := range c.effects.Notes {
 		name, err := record.ParseName(n.Owner)
@@ -294,7 +294,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 		wanted[id] = u.wanted
 		c.plan.addEndedLeases(c.before.zone.Apex, u.endedLeases)
 		if u.changedAgain {
-			if err := c.checkLaterTrials(name, id); err != nil {
+			if err := c.checkLaterUnconfirmed(name, id); err != nil {
 				return err
 			}
 		}
@@ -305,7 +305,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 		if u.commentConflict {
 			c.plan.add(c.describe("the comments of ", name, id))
 		}
-		if u.claimConflict {
+		if u.ownershipConflict {
 			c.plan.add(c.describe("the owner, lease or disabled state of ", name, id))
 		}
 	}
@@ -321,7 +321,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	for _, id := range append(kept, c.restore.keepRefused(name, wanted, current)...) {
 		left = append(left, id)
 		for _, other := range rrsetsOf(current) {
-			if err := c.checkLaterTrials(name, other); err != nil {
+			if err := c.checkLaterUnconfirmed(name, other); err != nil {
 				return err
 			}
 		}
@@ -364,11 +364,11 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 	return u
 }
 
-// checkLaterTrials returns an error if an unconfirmed change has modified an RRset since.
-func (c *contentUndo) checkLaterTrials(name record.Name, id rrsetID) error {
+// checkLaterUnconfirmed returns an error if an unconfirmed change has modified an RRset since.
+func (c *contentUndo) checkLaterUnconfirmed(name record.Name, id rrsetID) error {
 	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
-		if slices.ContainsFunc(c.laterTrials, func(t OpenTrial) bool { return t.ID == a.Trial }) {
-			return c.laterTrialError(c.describe("", name, id), a.Trial)
+		if slices.ContainsFunc(c.laterUnconfirmed, func(t OpenTrial) bool { return t.ID == a.Trial }) {
+			return c.laterUnconfirmedError(c.describe("", name, id), a.Trial)
 		}
 	}
 	return nil

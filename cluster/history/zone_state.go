@@ -63,7 +63,7 @@ func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, err
 	return state, nil
 }
 
-// addUnknown notes the records that a diff without attributes has removed.
+// addUnknown remembers the records that a diff without attributes has removed.
 func (z *zoneState) addUnknown(diff *store.Diff) {
 	added := map[string][][]byte{} // a new TTL removes and adds all records
 	for _, set := range diff.Added {
@@ -126,7 +126,7 @@ func (z *zoneState) at(name record.Name) nameState {
 			attributes[a.Type] = a.Apply(attributes[a.Type])
 		}
 		if d.unknown != nil {
-			d.assumeLaterClaims(attributes, z.baseAttributes.At(name))
+			d.assumeLaterOwnership(attributes, z.baseAttributes.At(name))
 		}
 		if d.unknown != nil && z.releasedOwner != "" {
 			z.assumeOwner(attributes, d, stored)
@@ -170,14 +170,14 @@ func (d *nameDiff) revertRecords(apex record.Name, stored map[record.Type]record
 	return sets
 }
 
-// assumeLaterClaims gives the records whose claims are unknown those that they have in the base, if
-// they were added again. Otherwise, a rollback would take away their owners and leases.
-func (d *nameDiff) assumeLaterClaims(attributes, base map[record.Type]record.Attributes) {
+// assumeLaterOwnership gives the records whose owners and leases are unknown those that they have in
+// the base, if they were added again. Otherwise, a rollback would take away their owners and leases.
+func (d *nameDiff) assumeLaterOwnership(attributes, base map[record.Type]record.Attributes) {
 	for t, list := range d.unknown {
 		a := attributes[t]
 		for _, data := range list {
-			at, isClaimed := base[t].Claims.Search(t, data)
-			if _, wasClaimed := a.Claims.Search(t, data); isClaimed && !wasClaimed {
+			at, hasOwnership := base[t].Claims.Search(t, data)
+			if _, hadOwnership := a.Claims.Search(t, data); hasOwnership && !hadOwnership {
 				a.Claims = a.Claims.With(t, base[t].Claims[at])
 			}
 		}
@@ -185,12 +185,12 @@ func (d *nameDiff) assumeLaterClaims(attributes, base map[record.Type]record.Att
 	}
 }
 
-// assumeOwner gives releasedOwner to the removed records that have no claim.
+// assumeOwner gives releasedOwner to the removed records that have no owner or lease.
 func (z *zoneState) assumeOwner(attributes map[record.Type]record.Attributes, d *nameDiff, stored map[record.Type]record.RRset) {
 	for t, set := range d.removed {
 		a := attributes[t]
 		for _, data := range record.WithoutRDataFold(t, set.Data, stored[t].Data) {
-			if _, claimed := a.Claims.Search(t, data); !claimed && record.Claimable(t, set.Owner.Equal(z.zone.Apex)) {
+			if _, hasOwnership := a.Claims.Search(t, data); !hasOwnership && record.Claimable(t, set.Owner.Equal(z.zone.Apex)) {
 				a.Claims = a.Claims.With(t, record.Claim{RData: data, Owner: z.releasedOwner})
 			}
 		}
@@ -218,8 +218,8 @@ func (names nameSet) addDiff(d *store.Diff) {
 	}
 }
 
-// addClaimed adds the names at which the base of a version has a matching claim.
-func (names nameSet) addClaimed(z *zoneState, match func(record.Claim) bool) {
+// addByOwnership adds the names at which the base of a version has a matching owner or lease.
+func (names nameSet) addByOwnership(z *zoneState, match func(record.Claim) bool) {
 	for set := range z.baseAttributes.Claims() {
 		if slices.ContainsFunc(set.Claims, match) {
 			names[set.Name] = true

@@ -34,21 +34,21 @@ func TestTokensCannotOverrideGuards(t *testing.T) {
 	apex := record.MustName("example.org")
 	add := record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeTXT, Data: [][]byte{{1, 'x'}}}
 	token := WithCaller(context.Background(), Caller{Who: "token ci", Token: "ci"})
-	person := WithCaller(context.Background(), Caller{Who: "person ann"})
+	user := WithCaller(context.Background(), Caller{Who: "person ann"})
 	for _, tt := range []struct {
-		rule   string
-		people bool // forbidden for tokens
-		ops    []record.Op
+		rule  string
+		users bool // forbidden for tokens
+		ops   []record.Op
 	}{
 		{"a record", false, []record.Op{add}},
 		{"overriding the guard", true, []record.Op{add, record.Overrule()}},
 		{"changing the guard", true, []record.Op{add, {Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard}}},
 	} {
 		changes := []record.Change{{Ops: []record.Op{add}}, {Ops: tt.ops}}
-		if err := CheckGuardPermission(token, changes); errors.Is(err, ErrUserRequired) != tt.people {
+		if err := CheckGuardPermission(token, changes); errors.Is(err, ErrUserRequired) != tt.users {
 			t.Errorf("%s, by a token: %v", tt.rule, err)
 		}
-		if err := CheckGuardPermission(person, changes); err != nil {
+		if err := CheckGuardPermission(user, changes); err != nil {
 			t.Errorf("%s, by a user: %v", tt.rule, err)
 		}
 	}

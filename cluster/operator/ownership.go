@@ -51,15 +51,16 @@ func DescribeClaim(id record.OwnerID, expires time.Time) string {
 	return strings.Join(words, " ")
 }
 
-// claimComments returns the comments that describe the claims of an RRset in a zone file: one if
-// they are the same for all its records, otherwise one for each claim.
-func claimComments(set *record.RRset, claims record.Claims) (texts []string) {
-	claims = slices.DeleteFunc(claims, func(c record.Claim) bool { return !record.HasRData(set.Type, set.Data, c.RData) }) // disabled
-	differs := func(c record.Claim) bool { return !c.SameTerms(claims[0]) || c.Expires != claims[0].Expires }
-	if len(claims) > 0 && len(claims) == len(set.Data) && !slices.ContainsFunc(claims, differs) {
-		return []string{markOf(claims[0])}
+// ownershipComments returns the comments that describe the owners and leases of an RRset in a zone
+// file: one if they are the same for all its records, otherwise one for each record that has either.
+func ownershipComments(set *record.RRset, ownerships record.Claims) (texts []string) {
+	isDisabled := func(c record.Claim) bool { return !record.HasRData(set.Type, set.Data, c.RData) }
+	ownerships = slices.DeleteFunc(ownerships, isDisabled)
+	differs := func(c record.Claim) bool { return !c.SameTerms(ownerships[0]) || c.Expires != ownerships[0].Expires }
+	if len(ownerships) > 0 && len(ownerships) == len(set.Data) && !slices.ContainsFunc(ownerships, differs) {
+		return []string{markOf(ownerships[0])}
 	}
-	for _, c := range claims {
+	for _, c := range ownerships {
 		texts = append(texts, markOf(c)+" for "+zonefile.FormatRData(set.Type, c.RData))
 	}
 	return texts
@@ -75,7 +76,7 @@ func CountOwned(view Reader, id record.OwnerID) (records int) {
 	return records
 }
 
-// markOf returns a claim as a zonefile.Mark without data.
+// markOf returns an owner and a lease as a zonefile.Mark without data.
 func markOf(c record.Claim) string {
 	text := DescribeClaim(c.Owner, LeaseEnd(c))
 	if c.Shared && c.Owner != "" {

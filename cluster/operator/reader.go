@@ -80,11 +80,11 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 		return nil
 	}
 	return func(set *record.RRset) (texts []string) {
-		note := view.NoteOf(apex, set.Owner, set.Type)
-		for _, c := range note.UserComments() {
+		comments := view.NoteOf(apex, set.Owner, set.Type)
+		for _, c := range comments.UserComments() {
 			texts = append(texts, zonefile.EscapeMarks(c.Text))
 		}
-		return append(texts, claimComments(set, ClaimsOf(view, apex, set.Owner, set.Type))...)
+		return append(texts, ownershipComments(set, ClaimsOf(view, apex, set.Owner, set.Type))...)
 	}
 }
 

@@ -91,8 +91,8 @@ func HasAddressSource(view Reader, zone record.Zone, owner record.Name) bool {
 
 // WithAttributes returns an RRset of a zone with its attributes.
 func WithAttributes(view Reader, apex record.Name, set record.RRset) StoredRRset {
-	claims, note := ClaimsOf(view, apex, set.Owner, set.Type), view.NoteOf(apex, set.Owner, set.Type)
-	return StoredRRset{set, record.Attributes{Claims: claims, Note: note}}
+	ownerships, comments := ClaimsOf(view, apex, set.Owner, set.Type), view.NoteOf(apex, set.Owner, set.Type)
+	return StoredRRset{set, record.Attributes{Claims: ownerships, Note: comments}}
 }
 
 // noVersion is the version of an RRset without records and comments.
@@ -116,7 +116,7 @@ const maxJSONTime = 253402300799
 
 // Format returns s as text, without its details.
 func (s *StoredRRset) Format() RRset {
-	out := RRset{Name: s.Owner.String(), Type: zonefile.TypeString(s.Type), TTL: s.TTL, Claims: s.formatClaims(s.Data)}
+	out := RRset{Name: s.Owner.String(), Type: zonefile.TypeString(s.Type), TTL: s.TTL, Claims: s.formatOwnerships(s.Data)}
 	out.Records = s.formatRecords(s.Data, zonefile.FormatRData)
 	for _, c := range s.Note.UserComments() {
 		comment := Comment{Text: c.Text, By: c.Account}
@@ -133,7 +133,7 @@ func (s *StoredRRset) FormatWithDetails() RRset {
 	out := s.Format()
 	disabled := record.WithoutRDataFold(s.Type, s.Note.Disabled, s.Data) // releases kept a record there when it was added again
 	out.Version, out.Disabled = s.Version(), s.formatRecords(disabled, zonefile.FormatRData)
-	out.Claims = append(out.Claims, s.formatClaims(disabled)...)
+	out.Claims = append(out.Claims, s.formatOwnerships(disabled)...)
 	if len(s.Data) == 0 {
 		out.TTL = s.Note.TTL
 	}
@@ -157,7 +157,7 @@ func (s *StoredRRset) formatRecords(records [][]byte, format func(record.Type, [
 	return texts
 }
 
-func (s *StoredRRset) formatClaims(records [][]byte) (out []Claim) {
+func (s *StoredRRset) formatOwnerships(records [][]byte) (out []Claim) {
 	for _, data := range records {
 		if at, found := s.Claims.Search(s.Type, data); found {
 			out = append(out, Claim{zonefile.FormatRData(s.Type, data), s.Claims[at].Owner, LeaseEnd(s.Claims[at])})

@@ -273,17 +273,17 @@ func everyZoneText(r access.Rule) string {
 // ruleKey identifies a rule without its zone. Lists are compared by address, since similar zones
 // share the lists of their rules.
 type ruleKey struct {
-	key, owner                 record.Name
-	token, person, group, view string
-	principal                  access.Principal
-	realm                      string
-	tls, hidden, own           bool
-	replacePTR                 bool
-	allow                      access.Operation
-	match                      access.Match
-	prefixes                   *netip.Prefix
-	types                      *record.Type
-	prefixCount, typeCount     int
+	key, owner               record.Name
+	token, user, group, view string
+	principal                access.Principal
+	realm                    string
+	tls, hidden, own         bool
+	replacePTR               bool
+	allow                    access.Operation
+	match                    access.Match
+	prefixes                 *netip.Prefix
+	types                    *record.Type
+	prefixCount, typeCount   int
 }
 
 // ruleID returns a number that identifies the content of a rule without its zone: equal rules have
@@ -293,7 +293,7 @@ func (t *Importer) ruleID(r *access.Rule) int {
 		key:         r.Key,
 		owner:       r.Owner,
 		token:       r.Token,
-		person:      r.Person,
+		user:        r.Person,
 		group:       r.Group,
 		view:        r.View,
 		principal:   r.Principal,

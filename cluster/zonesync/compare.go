@@ -19,7 +19,7 @@ type comparison struct {
 	plan  *ZonePlan
 	owner record.OwnerID
 
-	heldByOthers map[string]int  // number of wanted records that exist but are not managed, by describeClaim
+	heldByOthers map[string]int  // number of wanted records that exist but are not managed, by describeOwnership
 	skipped      draft.RecordSet // records whose lines are skipped
 	skippedSets  nameIndex       // RRsets that are skipped as a whole
 	hasSkipped   bool            // a note names a line or a TTL of the file that is not applied
@@ -40,8 +40,8 @@ func (c *comparison) manages(set *claimedSet, data []byte) bool {
 	if !record.Claimable(set.Type, set.Owner.Equal(c.plan.Apex)) {
 		return true
 	}
-	claim := set.claims.Of(set.Type, data)
-	return claim.Owner == c.owner && claim.Expires == 0 && !set.isGenerated(data)
+	ownership := set.ownerships.Of(set.Type, data)
+	return ownership.Owner == c.owner && ownership.Expires == 0 && !set.isGenerated(data)
 }
 
 // compareFile fills the plan with the changes that make the zone match a file.
@@ -104,7 +104,7 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 	if change.TTL != want.TTL {
 		holder := "that the cluster generates"
 		if len(change.Others) > 0 {
-			holder = describeClaim(change.Others[0])
+			holder = describeOwnership(change.Others[0])
 		}
 		c.skipf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
 			change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, holder)
@@ -112,7 +112,7 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 	for _, other := range change.Others {
 		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) {
 			c.notef("%s is not in the file, and stays: a record %s",
-				describeRecord(change.Name, change.Type, other.RData), describeClaim(other))
+				describeRecord(change.Name, change.Type, other.RData), describeOwnership(other))
 			c.unowned++
 		}
 	}
@@ -147,7 +147,7 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 				if !isManaged(&set, data) {
 					return nil, fmt.Sprintf("%s stays unchanged: its new %s record cannot exist next to %s %s, a record %s",
 						added.Name, zonefile.TypeString(added.Type), zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data),
-						describeClaim(set.claims.Of(set.Type, data)))
+						describeOwnership(set.ownerships.Of(set.Type, data)))
 				}
 			}
 		}
@@ -164,7 +164,7 @@ func withoutReplacedPTRs(current, wanted nameSets) (_ nameSets, automatic [][]by
 	}
 	current = slices.Clone(current)
 	set := &current[at]
-	automatic = set.claims.OwnedBy(record.OwnerReverse)
+	automatic = set.ownerships.OwnedBy(record.OwnerReverse)
 	set.Data = record.WithoutRDataFold(set.Type, set.Data, automatic)
 	return current, automatic
 }
@@ -191,7 +191,7 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
 	}
 	for _, data := range current.Data {
-		claim := current.claims.Of(t, data)
+		ownership := current.ownerships.Of(t, data)
 		_, isWanted := record.SearchRData(t, want.Data, data)
 		switch managed, generated := isManaged(&current, data), current.isGenerated(data); {
 		case isWanted && (managed || generated):
@@ -200,15 +200,15 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 			change.Remove = append(change.Remove, data)
 		case generated:
 			change.generated = append(change.generated, data)
-		case isWanted && (claim.Owner == "" || claim.Owner == c.owner):
+		case isWanted && (ownership.Owner == "" || ownership.Owner == c.owner):
 			change.Adopt = append(change.Adopt, data)
-			if claim.Expires != 0 {
+			if ownership.Expires != 0 {
 				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
 			}
 		default:
-			change.Others = append(change.Others, claim)
+			change.Others = append(change.Others, ownership)
 			if isWanted {
-				c.heldByOthers[describeClaim(claim)]++
+				c.heldByOthers[describeOwnership(ownership)]++
 			}
 		}
 	}
@@ -235,14 +235,14 @@ func excludeEachOther(a, b record.Type) bool {
 	return excludes(a, b) || excludes(b, a)
 }
 
-// describeClaim completes "a record" for a record that is not managed.
-func describeClaim(claim record.Claim) string {
+// describeOwnership completes "a record" for a record that is not managed.
+func describeOwnership(ownership record.Claim) string {
 	var owner string
-	if claim.Owner != "" {
-		owner = fmt.Sprintf("of the owner %q", claim.Owner)
+	if ownership.Owner != "" {
+		owner = fmt.Sprintf("of the owner %q", ownership.Owner)
 	}
 	switch {
-	case claim.Expires == 0:
+	case ownership.Expires == 0:
 		return cmp.Or(owner, "without an owner")
 	case owner == "":
 		return "with a lease"

@@ -24,8 +24,8 @@ func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
 		if level, err = s.Node.FeatureLevel(ctx); err != nil {
 			return err
 		}
-		trials, err := s.Node.Trials(ctx)
-		waiting = len(trials)
+		unconfirmed, err := s.Node.Trials(ctx)
+		waiting = len(unconfirmed)
 		return err
 	})
 	if err != nil {

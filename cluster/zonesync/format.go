@@ -57,7 +57,7 @@ func (z *ZonePlan) print(w io.Writer) {
 			printRecords("~", c.TTL, c.Adopt, "  ; adopted")
 		}
 		for _, other := range c.Others {
-			printRecords(" ", c.TTL, [][]byte{other.RData}, "  ; stays: a record "+describeClaim(other))
+			printRecords(" ", c.TTL, [][]byte{other.RData}, "  ; stays: a record "+describeOwnership(other))
 		}
 	}
 	for _, conflict := range z.Conflicts {
@@ -114,7 +114,7 @@ func (p *Plan) summary() string {
 func describeStale(planned *RRsetChange, current claimedSet) string {
 	t := planned.Type
 	expected := record.SortRData(t, slices.Concat(planned.Keep, planned.Adopt, planned.Remove))
-	want, found := describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.claims)
+	want, found := describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.ownerships)
 	if want == found {
 		return fmt.Sprintf("%s %s: its disabled records or other attributes have changed", planned.Name, zonefile.TypeString(t))
 	}
@@ -124,15 +124,15 @@ func describeStale(planned *RRsetChange, current claimedSet) string {
 // maxDescribedRecords is the maximum number of records of an RRset in an error.
 const maxDescribedRecords = 5
 
-func describeRecords(t record.Type, ttl uint32, list [][]byte, claims record.Claims) string {
+func describeRecords(t record.Type, ttl uint32, list [][]byte, ownerships record.Claims) string {
 	if len(list) == 0 {
 		return "no records"
 	}
 	var texts []string
 	for _, data := range list[:min(len(list), maxDescribedRecords)] {
 		text := zonefile.FormatRData(t, data)
-		if claim := claims.Of(t, data); claim.Owner != "" || claim.Expires != 0 {
-			text += " " + describeClaim(claim)
+		if ownership := ownerships.Of(t, data); ownership.Owner != "" || ownership.Expires != 0 {
+			text += " " + describeOwnership(ownership)
 		}
 		texts = append(texts, text)
 	}

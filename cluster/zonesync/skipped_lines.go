@@ -21,8 +21,8 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 	byHolder := map[string][]*zonefile.RR{}
 	for i := range marked {
 		rr := &marked[i]
-		claim := record.Claim{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
-		isOwn := claim.Owner == c.owner && claim.Expires == 0
+		ownership := record.Claim{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
+		isOwn := ownership.Owner == c.owner && ownership.Expires == 0
 		isComment := rr.Mark.WholeRRset && c.replacesManaged(rr.Owner, rr.Type) // a user may have written "; owner=alice"
 		if isOwn || isComment || !record.Claimable(rr.Type, rr.Owner.Equal(c.plan.Apex)) {
 			continue
@@ -31,7 +31,7 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 		if rr.Mark.WholeRRset {
 			c.skippedSets.add(claimedSet{RRset: record.RRset{Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}}})
 		}
-		byHolder[describeClaim(claim)] = append(byHolder[describeClaim(claim)], rr)
+		byHolder[describeOwnership(ownership)] = append(byHolder[describeOwnership(ownership)], rr)
 	}
 	for holder, list := range byHolder { // compareFile sorts the notes
 		c.skipf("skipped: %s that the file marks as records %s, the first in line %d: %s %s",

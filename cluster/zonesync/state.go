@@ -20,8 +20,8 @@ type zoneState struct {
 // claimedSet is an RRset with the owners and leases of its records.
 type claimedSet struct {
 	record.RRset
-	claims    record.Claims
-	generated [][]byte // the records with record.ClassGenerated
+	ownerships record.Claims
+	generated  [][]byte // the records with record.ClassGenerated
 }
 
 func (s *claimedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }

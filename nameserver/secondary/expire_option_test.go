@@ -49,7 +49,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 			Expired: func(map[uint32]struct{}) {}, Now: time.Now, Rand: func() float64 { return 0 },
 		})
 		t.Cleanup(u.Close)
-		b := &testPuller{t: t}
+		b := &testSecondary{t: t}
 		for range 2 { // the first refresh transfers the zone, the second one finds the same serial
 			b.waitFor("the zone is refreshed", func() bool {
 				st, _ := u.Status(zoneName)

@@ -11,7 +11,7 @@ import (
 // A former primary zone expires if its primaries never respond. After a response, it has the
 // content of the primary.
 func TestFormerPrimaryZoneExpires(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	change := func(ops ...record.Op) {
 		t.Helper()
@@ -31,7 +31,7 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 	change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
 	change(primaries(silent))
 	b.waitFor("the zone has an expiration time",
-		func() bool { s, _ := b.puller.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
+		func() bool { s, _ := b.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
 	if b.expiredZones.Load() != 0 {
 		t.Error("expired immediately")
 	}

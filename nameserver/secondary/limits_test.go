@@ -25,7 +25,7 @@ import (
 
 // primaryGroup is a Puller with several primaries and their zones.
 type primaryGroup struct {
-	*testPuller
+	*testSecondary
 	primaries map[netip.Addr]*testSource
 }
 
@@ -100,7 +100,7 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 // newPrimaryGroup starts a Puller for zones, which maps each zone to the address of its source.
 func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]string, sources map[string]*testSource) *primaryGroup {
 	t.Helper()
-	x := &primaryGroup{testPuller: &testPuller{t: t, store: storetest.Open(t)}, primaries: map[netip.Addr]*testSource{}}
+	x := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.Open(t)}, primaries: map[netip.Addr]*testSource{}}
 	x.leading.Store(true)
 	done := make(chan struct{})
 	ports := map[string]string{}
@@ -123,7 +123,7 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 		must(t, err)
 		x.store.Must(Create(record.MustName(zone), setting)...)
 	}
-	x.puller = Open(Options{
+	x.secondary = Open(Options{
 		View:    func() View { return x.store.View() },
 		Access:  access.NewCache(access.NewSecret("")),
 		Propose: x.Propose,
@@ -134,7 +134,7 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 		Rand:    func() float64 { return 0 },
 	})
 	t.Cleanup(func() {
-		x.puller.Close()
+		x.secondary.Close()
 		close(done)
 		for _, s := range sources {
 			s.l.Close()
@@ -192,7 +192,7 @@ func TestMinimumRate(t *testing.T) {
 			x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0,
 				map[string]string{"a.test.": "127.0.0.1"}, map[string]*testSource{"127.0.0.1": tt.s})
 			x.waitFor("the transfer ends", func() bool {
-				s, _ := x.puller.Status(record.MustName("a.test."))
+				s, _ := x.secondary.Status(record.MustName("a.test."))
 				return x.isTransferred("a.test.") == !tt.slow && strings.Contains(s.Error, errSlow.Error()) == tt.slow
 			})
 		})
@@ -212,7 +212,7 @@ func TestSharedMemory(t *testing.T) {
 	x := newPrimaryGroup(t, Limits{}, bound, zones,
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": hostile[0], "127.0.0.3": hostile[1]})
 	x.waitFor("transfers are canceled", func() bool {
-		s := x.puller.Stats()
+		s := x.secondary.Stats()
 		if s.Memory > bound {
 			t.Fatalf("%d bytes are reserved", s.Memory)
 		}
@@ -220,15 +220,15 @@ func TestSharedMemory(t *testing.T) {
 	})
 	for range 3 {
 		x.waitFor("the good zone is transferred", func() bool { return x.isTransferred("good.test.") })
-		must(t, x.puller.Refresh(t.Context(), record.MustName("good.test."), true))
+		must(t, x.secondary.Refresh(t.Context(), record.MustName("good.test."), true))
 	}
-	st, _ := x.puller.Status(record.MustName("bad0.test."))
+	st, _ := x.secondary.Status(record.MustName("bad0.test."))
 	x.waitFor("the status contains the reason", func() bool {
-		st, _ = x.puller.Status(record.MustName("bad0.test."))
+		st, _ = x.secondary.Status(record.MustName("bad0.test."))
 		return strings.Contains(st.Error, errMemory.Error())
 	})
 	x.leading.Store(false)
-	x.waitFor("all memory is released", func() bool { s := x.puller.Stats(); return s.Memory == 0 && s.Pulling == 0 })
+	x.waitFor("all memory is released", func() bool { s := x.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
 }
 
 // The reserved memory covers the allocated one for records of any size.
@@ -335,7 +335,7 @@ func TestTransferSlots(t *testing.T) {
 // Refused clients get the same response to a NOTIFY for a secondary zone, another zone and an
 // unknown name.
 func TestRefusedNotifyHidesZones(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	b.store.LoadText("own.test. 60 SOA ns.own.test. h.own.test. 1 1 1 60 1\nown.test. 60 NS ns.own.test.\n")
 	answer := func(zone string) string {
@@ -343,7 +343,7 @@ func TestRefusedNotifyHidesZones(t *testing.T) {
 		m.Id = 7
 		packed, err := m.Pack()
 		must(t, err)
-		reply := b.puller.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)
+		reply := b.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)
 		return fmt.Sprintf("%x", reply[:headerSize])
 	}
 	want := answer("z.test.")
@@ -359,7 +359,7 @@ func TestRefusedNotifyHidesZones(t *testing.T) {
 
 // The log explains why a NOTIFY was refused, without repeating it for each message.
 func TestRefusedNotifiesAreLogged(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	primary := b.primary.addr()
 	setting, err := EncodePrimaries([]Primary{{Addr: primary.Addr, Key: record.MustName("xfr.")}})
@@ -376,7 +376,7 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 		{"none.test.", netip.MustParseAddr("192.0.2.9"), "not a secondary zone"},
 	} {
 		var lines strings.Builder
-		p := &Puller{options: b.puller.options}
+		p := &Puller{options: b.secondary.options}
 		p.options.Log, p.options.Now = slog.New(slog.NewTextHandler(&lines, nil)), func() time.Time { return now }
 		packed, err := new(dns.Msg).SetNotify(tt.zone).Pack()
 		must(t, err)
@@ -391,7 +391,7 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 
 // RFC 6891 section 6.1.1: the response to a NOTIFY with an OPT record has one, too.
 func TestNotifyWithEDNS(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	for _, edns := range []bool{false, true} {
 		m := new(dns.Msg).SetNotify("z.test.")
 		if edns {
@@ -400,7 +400,7 @@ func TestNotifyWithEDNS(t *testing.T) {
 		packed, err := m.Pack()
 		must(t, err)
 		reply := new(dns.Msg)
-		must(t, reply.Unpack(b.puller.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)))
+		must(t, reply.Unpack(b.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)))
 		if got := reply.IsEdns0() != nil; got != edns {
 			t.Errorf("OPT in the query: %v; in the response: %v", edns, got)
 		}
@@ -414,15 +414,15 @@ func BenchmarkIdle(b *testing.B) {
 	setting, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("192.0.2.1:53")}})
 	must(b, err)
 	now := time.Now()
-	note := record.Op{
+	commentOp := record.Op{
 		Kind: record.OpZoneSetting,
 		Type: record.ZoneRefresh,
 		Data: [][]byte{(&Refreshed{Checked: now.Unix(), Expires: now.Unix() + 7*86400, Primary: "192.0.2.1@53"}).encode()},
 	}
 	for i := range zones {
 		apex := record.MustName(fmt.Sprintf("z%d.test.", i))
-		note.Owner = apex
-		s.Must(append(Create(apex, setting), note)...)
+		commentOp.Owner = apex
+		s.Must(append(Create(apex, setting), commentOp)...)
 	}
 	p := Open(Options{
 		View: func() View { return s.View() }, Access: access.NewCache(access.NewSecret("")), Leading: func() bool { return false },

@@ -254,8 +254,8 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	// The primary responded, so the zone does not expire while the user decides.
 	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred {
 		// Earlier steps may have been committed.
-		if noted := p.recordCheck(ctx, h, now, expire); noted != nil && !errors.Is(noted, errChanged) {
-			err = errors.Join(err, noted)
+		if recordErr := p.recordCheck(ctx, h, now, expire); recordErr != nil && !errors.Is(recordErr, errChanged) {
+			err = errors.Join(err, recordErr)
 		}
 	}
 	if err != nil {

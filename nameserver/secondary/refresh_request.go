@@ -67,26 +67,26 @@ func (p *Puller) requestWithMode(ctx context.Context, apex record.Name, mode ref
 	case p.options.Tell == nil:
 		return errors.New("no leader is available")
 	}
-	note := [...]byte{refreshNormal: requestRefresh, refreshForced: requestForce, refreshOverride: requestOverride}[mode]
+	message := [...]byte{refreshNormal: requestRefresh, refreshForced: requestForce, refreshOverride: requestOverride}[mode]
 	ctx, cancel := context.WithTimeout(ctx, leaderRequestTimeout)
 	defer cancel()
-	return p.options.Tell(ctx, append([]byte{note}, apex...))
+	return p.options.Tell(ctx, append([]byte{message}, apex...))
 }
 
 // Told processes a request that another node has passed to Options.Tell.
-func (p *Puller) Told(note []byte) error {
-	if len(note) < 2 {
+func (p *Puller) Told(message []byte) error {
+	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
 	mode, known := map[byte]refreshMode{
 		requestRefresh:  refreshNormal,
 		requestForce:    refreshForced,
 		requestOverride: refreshOverride,
-	}[note[0]]
+	}[message[0]]
 	if !known {
 		return errors.New("unknown type of refresh request; upgrade this node")
 	}
-	apex := record.Name(note[1:])
+	apex := record.Name(message[1:])
 	if !apex.Valid() {
 		return errors.New("invalid refresh request: no zone")
 	}

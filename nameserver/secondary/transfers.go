@@ -57,8 +57,8 @@ type Options struct {
 	View    func() View
 	Access  *access.Cache // TSIG keys, and access rules for NOTIFY
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
-	Leading func() bool                                  // reports whether this node is the leader, which transfers the zones
-	Tell    func(ctx context.Context, note []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
+	Leading func() bool                                     // reports whether this node is the leader, which transfers the zones
+	Tell    func(ctx context.Context, message []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
 	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
 	Expired func(zones map[uint32]struct{})
 

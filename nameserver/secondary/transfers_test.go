@@ -20,13 +20,13 @@ import (
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
-// testPuller is a Puller with a primary and the store of a single node.
-type testPuller struct {
+// testSecondary is a Puller with a primary and the store of a single node.
+type testSecondary struct {
 	t             *testing.T
 	mu            sync.Mutex
 	store         *storetest.Store
 	primary       *primary
-	puller        *Puller
+	secondary     *Puller
 	leading       atomic.Bool
 	leaderRequest atomic.Value // last request to the leader
 	clockOffset   atomic.Int64 // offset of the clock in seconds
@@ -37,16 +37,16 @@ type testPuller struct {
 	history       [][]string // lines of the zone by serial, from 1
 }
 
-func (b *testPuller) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+func (b *testSecondary) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.store.Apply(changes...), nil
 }
 
-// newTestPuller creates a secondary zone whose primary has serial 1. ixfr returns the response to
+// newTestSecondary creates a secondary zone whose primary has serial 1. ixfr returns the response to
 // IXFR; nil selects a correct one.
-func newTestPuller(t *testing.T, ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg) *testPuller {
-	b := &testPuller{t: t, store: storetest.Open(t), serial: 1, history: [][]string{nil, {ns}}}
+func newTestSecondary(t *testing.T, ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg) *testSecondary {
+	b := &testSecondary{t: t, store: storetest.Open(t), serial: 1, history: [][]string{nil, {ns}}}
 	b.leading.Store(true)
 	b.primary = startPrimary(t, func(q *dns.Msg) []*dns.Msg {
 		soa := fmt.Sprintf("SOA %d", b.serial)
@@ -78,19 +78,19 @@ func newTestPuller(t *testing.T, ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg
 		}
 		return now.Add(time.Duration(b.clockOffset.Load()) * time.Second)
 	}
-	b.puller = Open(Options{
+	b.secondary = Open(Options{
 		View:       func() View { return b.store.View() },
 		Access:     access.NewCache(access.NewSecret("")),
 		Propose:    b.Propose,
 		Leading:    b.leading.Load,
-		Tell:       func(_ context.Context, note []byte) error { b.leaderRequest.Store(string(note)); return nil },
+		Tell:       func(_ context.Context, message []byte) error { b.leaderRequest.Store(string(message)); return nil },
 		Expired:    func(zones map[uint32]struct{}) { b.expiredZones.Store(int64(len(zones))) },
 		Limits:     Limits{Stall: testTimeout},
 		Now:        localTime,
 		Rand:       func() float64 { return 0 },
 		AgreedTime: func() time.Time { return localTime().Add(time.Duration(b.agreedOffset.Load()) * time.Second) },
 	})
-	t.Cleanup(b.puller.Close)
+	t.Cleanup(b.secondary.Close)
 	return b
 }
 
@@ -108,7 +108,7 @@ func minus(a, b []string) (out []string) {
 
 // addVersions adds versions of the zone to the primary, each with its NS record. No query is
 // answered in between.
-func (b *testPuller) addVersions(contents ...[]string) {
+func (b *testSecondary) addVersions(contents ...[]string) {
 	b.primary.mu.Lock()
 	defer b.primary.mu.Unlock()
 	for _, lines := range contents {
@@ -117,19 +117,19 @@ func (b *testPuller) addVersions(contents ...[]string) {
 	}
 }
 
-func (b *testPuller) waitFor(what string, cond func() bool) {
+func (b *testSecondary) waitFor(what string, cond func() bool) {
 	b.t.Helper()
 	deadline := time.After(testTimeout)
 	for !cond() {
 		select {
 		case <-deadline:
-			b.t.Fatalf("timed out: %s (%+v)", what, b.puller.Stats())
+			b.t.Fatalf("timed out: %s (%+v)", what, b.secondary.Stats())
 		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }
 
-func (b *testPuller) currentZone() record.Zone {
+func (b *testSecondary) currentZone() record.Zone {
 	v := b.store.View()
 	defer v.Close()
 	z, _ := v.FindZone(zoneName)
@@ -137,7 +137,7 @@ func (b *testPuller) currentZone() record.Zone {
 }
 
 // waitForSerial waits until the zone has this serial, and compares it with the primary's version.
-func (b *testPuller) waitForSerial(serial int) {
+func (b *testSecondary) waitForSerial(serial int) {
 	b.t.Helper()
 	b.waitFor(fmt.Sprintf("serial %d", serial), func() bool { return b.currentZone().Serial == uint32(serial) })
 	v := b.store.View()
@@ -153,20 +153,20 @@ func (b *testPuller) waitForSerial(serial int) {
 	}
 }
 
-func (b *testPuller) notify(from string) *dns.Msg {
+func (b *testSecondary) notify(from string) *dns.Msg {
 	m := new(dns.Msg)
 	m.SetNotify("z.test.")
 	packed, err := m.Pack()
 	must(b.t, err)
 	reply := new(dns.Msg)
-	must(b.t, reply.Unpack(b.puller.Notify(packed, netip.MustParseAddrPort(from), access.UDP)))
+	must(b.t, reply.Unpack(b.secondary.Notify(packed, netip.MustParseAddrPort(from), access.UDP)))
 	return reply
 }
 
 // A new zone is transferred immediately, and again after a NOTIFY. Incremental changes keep the
 // serials of the primary.
 func TestRefresh(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	if b.expiredZones.Load() != 1 {
 		t.Error("a zone that was never transferred has not expired")
 	}
@@ -191,7 +191,7 @@ func TestRefresh(t *testing.T) {
 	if !ok || steps != 3 {
 		t.Errorf("%d steps in the journal", steps)
 	}
-	if s := b.puller.Stats(); s.IXFR != 1 || s.AXFR != 1 || s.Fallback != 0 {
+	if s := b.secondary.Stats(); s.IXFR != 1 || s.AXFR != 1 || s.Fallback != 0 {
 		t.Errorf("statistics: %+v", s)
 	}
 	for _, from := range []string{"127.0.0.2:53", "[::1]:53"} {
@@ -216,23 +216,23 @@ func TestSignedZoneUpdates(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule string
-		ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg
+		ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg
 	}{
 		{"IXFR", nil},
-		{"AXFR", func(b *testPuller, q *dns.Msg) []*dns.Msg {
+		{"AXFR", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 			soa := fmt.Sprintf("SOA %d", b.serial)
 			return []*dns.Msg{answer(b.t, q, append(append([]string{soa}, b.history[b.serial]...), soa)...)}
 		}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestPuller(t, tt.ixfr)
+			b := newTestSecondary(t, tt.ixfr)
 			b.waitForSerial(1)
 			for _, content := range contents {
 				b.addVersions(content)
-				must(t, b.puller.Refresh(t.Context(), zoneName, false))
+				must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 				b.waitForSerial(b.serial)
 			}
-			if s := b.puller.Stats(); s.Fallback != 0 {
+			if s := b.secondary.Stats(); s.Fallback != 0 {
 				t.Errorf("a change was refused: %+v", s)
 			}
 		})
@@ -243,37 +243,37 @@ func TestSignedZoneUpdates(t *testing.T) {
 func TestIXFRFallsBackToAXFR(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
-		ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg
+		ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg
 	}{
-		{"removal of a missing record", func(b *testPuller, q *dns.Msg) []*dns.Msg {
+		{"removal of a missing record", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 			return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 1", "none.z.test. 60 A 192.0.2.9", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2")}
 		}},
-		{"wrong initial serial", func(b *testPuller, q *dns.Msg) []*dns.Msg {
+		{"wrong initial serial", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 			return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 0", "SOA 2", "SOA 2")}
 		}},
-		{"only the first step is valid", func(b *testPuller, q *dns.Msg) []*dns.Msg {
+		{"only the first step is valid", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 			return []*dns.Msg{
 				answer(b.t, q, "SOA 3", "SOA 1", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2",
 					"none.z.test. 60 A 192.0.2.9", "SOA 3", "SOA 3"),
 			}
 		}},
-		{"IXFR not implemented", func(b *testPuller, q *dns.Msg) []*dns.Msg {
+		{"IXFR not implemented", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 			m := answer(b.t, q)
 			m.Rcode = dns.RcodeNotImplemented
 			return []*dns.Msg{m}
 		}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestPuller(t, tt.ixfr)
+			b := newTestSecondary(t, tt.ixfr)
 			b.waitForSerial(1)
 			contents := [][]string{{"a.z.test. 60 A 192.0.2.1"}}
 			if strings.HasPrefix(tt.rule, "only the first step") {
 				contents = append(contents, []string{"a.z.test. 60 A 192.0.2.3"})
 			}
 			b.addVersions(contents...)
-			must(t, b.puller.Refresh(t.Context(), zoneName, false))
+			must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 			b.waitForSerial(b.serial)
-			if s := b.puller.Stats(); s.Fallback != 1 || s.AXFR != 2 {
+			if s := b.secondary.Stats(); s.Fallback != 1 || s.AXFR != 2 {
 				t.Errorf("statistics: %+v", s)
 			}
 		})
@@ -282,27 +282,27 @@ func TestIXFRFallsBackToAXFR(t *testing.T) {
 
 // A lower serial is accepted only with force.
 func TestLowerSerialNeedsForce(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
 	b.waitFor("pulled", func() bool { return b.currentZone().Serial > 0 })
-	must(t, b.puller.Refresh(t.Context(), zoneName, false))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitForSerial(2)
 	b.primary.mu.Lock()
 	b.serial = 1
 	b.primary.mu.Unlock()
-	must(t, b.puller.Refresh(t.Context(), zoneName, false))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitFor("refused", func() bool {
-		s, _ := b.puller.Status(zoneName)
+		s, _ := b.secondary.Status(zoneName)
 		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
 	})
-	must(t, b.puller.Refresh(t.Context(), zoneName, true))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, true))
 	b.waitForSerial(1)
 }
 
 // Changes made while a zone was primary are not lost if its new primary has a lower serial, which
 // its secondaries would not follow.
 func TestFormerPrimaryZoneKeepsHigherSerial(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	setting, err := EncodePrimaries([]Primary{b.primary.addr()})
 	must(t, err)
@@ -317,48 +317,48 @@ func TestFormerPrimaryZoneKeepsHigherSerial(t *testing.T) {
 	b.mu.Unlock()
 	turn(setting)
 	b.waitFor("refused", func() bool {
-		s, _ := b.puller.Status(zoneName)
+		s, _ := b.secondary.Status(zoneName)
 		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
 	})
 	if at := b.currentZone().Serial; at != 2 {
 		t.Errorf("serial %d", at)
 	}
-	must(t, b.puller.Refresh(t.Context(), zoneName, true))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, true))
 	b.waitForSerial(1)
 }
 
 // RFC 1035 section 3.3.13: an expired zone is not served, so a lower serial of its primary is
 // accepted.
 func TestExpiredZoneAcceptsLowerSerial(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
 	b.waitFor("pulled", func() bool { return b.currentZone().Serial > 0 })
-	must(t, b.puller.Refresh(t.Context(), zoneName, false))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitForSerial(2)
 	b.primary.mu.Lock()
 	b.serial = 1
 	b.primary.mu.Unlock()
 	b.clockOffset.Store(1 << 24) // half a year
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 || b.currentZone().Serial == 1 })
-	must(t, b.puller.Refresh(t.Context(), zoneName, false))
+	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitForSerial(1)
 	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
 }
 
 // An unreachable primary is tracked only for unreachableTime, even if it is no longer in use.
 func TestUnreachablePrimaryIsForgotten(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	late, gone := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}, Primary{Addr: netip.MustParseAddrPort("192.0.2.2:53")}
-	b.puller.recordReachability(late, os.ErrDeadlineExceeded)
-	b.puller.unreachableSince.Store(gone, time.Now().Add(-unreachableTime))
+	b.secondary.recordReachability(late, os.ErrDeadlineExceeded)
+	b.secondary.unreachableSince.Store(gone, time.Now().Add(-unreachableTime))
 	b.waitFor("the old entry is removed", func() bool {
-		_, known := b.puller.unreachableSince.Load(gone)
+		_, known := b.secondary.unreachableSince.Load(gone)
 		return !known
 	})
-	if !b.puller.isUnreachable(late) {
+	if !b.secondary.isUnreachable(late) {
 		t.Error("the recent entry was removed")
 	}
-	if other := (Primary{Addr: late.Addr, TLS: true, Server: "ns1.test"}); b.puller.isUnreachable(other) {
+	if other := (Primary{Addr: late.Addr, TLS: true, Server: "ns1.test"}); b.secondary.isUnreachable(other) {
 		t.Error("another configuration of the same address is reported as unreachable")
 	}
 }
@@ -366,9 +366,9 @@ func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 // A zone that was primary between two polls is transferred immediately instead of at the next
 // refresh. A zone that was never transferred keeps its retry delay when other settings change.
 func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
-	b.waitFor("the transfer has finished", func() bool { s, _ := b.puller.Status(zoneName); return s.Checked > 0 && !s.Pulling })
+	b.waitFor("the transfer has finished", func() bool { s, _ := b.secondary.Status(zoneName); return s.Checked > 0 && !s.Pulling })
 	b.clockOffset.Store(-3600) // so that the next refresh is an hour away
 	silent := record.MustName("silent.test")
 	nobody, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("127.0.0.1:1")}})
@@ -383,11 +383,11 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 		}
 	}
 	propose(Create(silent, nobody)...)
-	b.waitFor("the refresh has failed", func() bool { s, _ := b.puller.Status(silent); return s.Failures > 0 && !s.Pulling })
+	b.waitFor("the refresh has failed", func() bool { s, _ := b.secondary.Status(silent); return s.Failures > 0 && !s.Pulling })
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
 
-	b.puller.mu.Lock() // prevents a poll in between
-	before, waits := b.currentZone(), b.puller.tasks[silent]
+	b.secondary.mu.Lock() // prevents a poll in between
+	before, waits := b.currentZone(), b.secondary.tasks[silent]
 	v := b.store.View()
 	primaries := slices.Clone(v.ZoneSetting(zoneName, record.ZoneSecondary))
 	v.Close()
@@ -399,17 +399,17 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	if z := b.currentZone(); z.ID != before.ID || z.Serial != 2 {
 		t.Fatalf("after an edit: %+v, before %+v", z, before)
 	}
-	b.puller.mu.Unlock()
+	b.secondary.mu.Unlock()
 	b.waitForSerial(3)
-	b.puller.mu.Lock()
-	defer b.puller.mu.Unlock()
-	if b.puller.tasks[silent] != waits {
+	b.secondary.mu.Lock()
+	defer b.secondary.mu.Unlock()
+	if b.secondary.tasks[silent] != waits {
 		t.Error("the zone that was never transferred lost its retry delay")
 	}
 }
 
 func TestFailureEndsWithItsPrimaries(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	silent := record.MustName("silent.test")
 	nobody, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("127.0.0.1:1")}})
@@ -417,11 +417,11 @@ func TestFailureEndsWithItsPrimaries(t *testing.T) {
 	_, err = b.Propose(t.Context(), []record.Change{{Ops: Create(silent, nobody)}})
 	must(t, err)
 	isReported := func() bool {
-		failing, _ := b.puller.Failing(2)
+		failing, _ := b.secondary.Failing(2)
 		return slices.ContainsFunc(failing, func(f Failure) bool { return f.Zone == silent.String() })
 	}
 	b.waitFor("the refresh has failed", isReported)
-	b.puller.Close() // no poll removes the task
+	b.secondary.Close() // no poll removes the task
 	makePrimary := []record.Op{{Kind: record.OpZoneSetting, Owner: silent, Type: record.ZoneSecondary}}
 	_, err = b.Propose(t.Context(), []record.Change{{Ops: makePrimary}})
 	must(t, err)
@@ -433,30 +433,30 @@ func TestFailureEndsWithItsPrimaries(t *testing.T) {
 // A zone without a responding primary expires on time on all nodes, and is served again after a
 // refresh.
 func TestExpiry(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
-	if _, ok := b.puller.Left(b.currentZone().ID + 1); ok {
+	if _, ok := b.secondary.Left(b.currentZone().ID + 1); ok {
 		t.Error("unknown content has a lifetime")
 	}
 	b.waitFor("the zone's secondaries receive an EXPIRE of 60 s",
-		func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
+		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
 	b.frozenClock.Store(time.Now().UnixNano())
 	b.leading.Store(false)
-	b.waitFor("another node is the leader", func() bool { s, _ := b.puller.Status(zoneName); return !s.Leading })
+	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
 	b.clockOffset.Store(30)
-	must(t, b.puller.Refresh(t.Context(), zoneName, false))
-	if note, _ := b.leaderRequest.Load().(string); note != "r"+string(zoneName) {
-		t.Errorf("request to the leader: %q", note)
+	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+	if message, _ := b.leaderRequest.Load().(string); message != "r"+string(zoneName) {
+		t.Errorf("request to the leader: %q", message)
 	}
-	if s, _ := b.puller.Status(zoneName); s.Expired {
+	if s, _ := b.secondary.Status(zoneName); s.Expired {
 		t.Error("expired too early")
 	}
 	b.waitFor("RFC 7314 4: they receive the remaining lifetime",
-		func() bool { left, ok := b.puller.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
+		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
 	b.clockOffset.Store(70)
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
-	if err := b.puller.Told([]byte("r" + string(zoneName))); err == nil {
+	if err := b.secondary.Told([]byte("r" + string(zoneName))); err == nil {
 		t.Error("accepted a request although this node is not the leader")
 	}
 	b.leading.Store(true)
@@ -465,13 +465,13 @@ func TestExpiry(t *testing.T) {
 
 // Invalid requests, and those of other releases, are rejected.
 func TestToldRejectsInvalidRequests(t *testing.T) {
-	b := newTestPuller(t, nil)
-	for _, note := range []string{"", "r", "x\x00", "r\x01", "r\x00\x00"} {
-		if b.puller.Told([]byte(note)) == nil {
-			t.Errorf("%q was accepted", note)
+	b := newTestSecondary(t, nil)
+	for _, message := range []string{"", "r", "x\x00", "r\x01", "r\x00\x00"} {
+		if b.secondary.Told([]byte(message)) == nil {
+			t.Errorf("%q was accepted", message)
 		}
 	}
-	must(t, b.puller.Told([]byte("r\x05other\x00")))
+	must(t, b.secondary.Told([]byte("r\x05other\x00")))
 }
 
 // addZONEMD adds a ZONEMD record (RFC 8976) to the lines of a zone.
@@ -502,7 +502,7 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			second, third := addZONEMD(t, 2, a, b2), addZONEMD(t, 3, strings.Replace(a, "60", "300", 1), c)
-			b := newTestPuller(t, func(b *testPuller, q *dns.Msg) []*dns.Msg {
+			b := newTestSecondary(t, func(b *testSecondary, q *dns.Msg) []*dns.Msg {
 				lines := []string{"SOA 3", "SOA 1", "SOA 2"}
 				lines = append(append(lines, second...), "SOA 2")
 				lines = append(append(append(lines, second...), "SOA 3"), third...)
@@ -513,10 +513,10 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 			})
 			b.waitForSerial(1)
 			b.addVersions(second, third)
-			must(t, b.puller.Refresh(t.Context(), zoneName, false))
+			must(t, b.secondary.Refresh(t.Context(), zoneName, false))
 			b.waitForSerial(3)
-			b.waitFor("the transfer is counted", func() bool { s := b.puller.Stats(); return s.IXFR+s.Fallback == 1 })
-			if s := b.puller.Stats(); s.Fallback != tt.fallback {
+			b.waitFor("the transfer is counted", func() bool { s := b.secondary.Stats(); return s.IXFR+s.Fallback == 1 })
+			if s := b.secondary.Stats(); s.Fallback != tt.fallback {
 				t.Errorf("statistics: %+v", s)
 			}
 		})
@@ -525,10 +525,10 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 
 // A zone expires by the agreed time, and a refresh starts its lifetime at that time.
 func TestZonesExpireByAgreedTime(t *testing.T) {
-	b := newTestPuller(t, nil)
+	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	b.leading.Store(false)
-	b.waitFor("another node is the leader", func() bool { s, _ := b.puller.Status(zoneName); return !s.Leading })
+	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
 	b.agreedOffset.Store(40 * 86400) // the local clock is behind
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 	b.leading.Store(true)

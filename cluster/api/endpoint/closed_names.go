@@ -22,8 +22,8 @@ func (v *restrictedView) isClosedName(name record.Name) bool {
 	return v.rules.IsNameClosedTo(v.identity, name, zone.Apex)
 }
 
-// isClosedClaim reports whether a claim is that of an automatic PTR record with such a name.
-func (v *restrictedView) isClosedClaim(t record.Type, c record.Claim) bool {
+// isClosedOwnership reports whether c belongs to an automatic PTR record with such a name.
+func (v *restrictedView) isClosedOwnership(t record.Type, c record.Claim) bool {
 	return t == record.TypePTR && c.Owner == record.OwnerReverse && v.isClosedName(record.Name(c.RData))
 }
 
@@ -31,7 +31,7 @@ func (v *restrictedView) isClosedClaim(t record.Type, c record.Claim) bool {
 func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && t == record.TypePTR &&
-		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedClaim(t, c) })
+		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedOwnership(t, c) })
 }
 
 // WithoutClosedNames returns the RRsets of a zone without the automatic PTR records that the view
@@ -47,8 +47,8 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 				return
 			}
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
-				claims := v.all.ClaimsOf(apex, set.Owner, set.Type)
-				isClosed := func(d []byte) bool { return v.isClosedClaim(set.Type, claims.Of(set.Type, d)) }
+				ownerships := v.all.ClaimsOf(apex, set.Owner, set.Type)
+				isClosed := func(d []byte) bool { return v.isClosedOwnership(set.Type, ownerships.Of(set.Type, d)) }
 				set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil
 				if len(set.Data) == 0 {
 					continue

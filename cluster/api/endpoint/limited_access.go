@@ -89,9 +89,9 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 }
 
 // ownedBy returns the records in data that belong to an owner.
-func ownedBy(id record.OwnerID, claims record.Claims, t record.Type, data [][]byte) (own [][]byte) {
+func ownedBy(id record.OwnerID, ownerships record.Claims, t record.Type, data [][]byte) (own [][]byte) {
 	for _, d := range data {
-		if claims.Of(t, d).Owner == id {
+		if ownerships.Of(t, d).Owner == id {
 			own = append(own, d)
 		}
 	}
@@ -107,34 +107,35 @@ func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t re
 	return len(v.all.ClaimsOf(apex, name, t).OwnedBy(id)) > 0
 }
 
-// visibleNote returns the part of the note of an RRset that the caller sees. A limited caller sees
-// its own disabled records, and the comments if all records of the RRset are its own.
-func (v *restrictedView) visibleNote(apex, name record.Name, t record.Type, note record.Note) record.Note {
+// visibleComments returns the comments and disabled records of an RRset that the caller sees. A
+// limited caller sees its own disabled records, and the comments if all records of the RRset are its
+// own.
+func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, comments record.Note) record.Note {
 	w := v.writerIn(apex)
-	if !w.Limited || note.Empty() {
-		return note
+	if !w.Limited || comments.Empty() {
+		return comments
 	}
 	if isZoneData(apex, name, t) {
 		return record.Note{}
 	}
-	claims := v.all.ClaimsOf(apex, name, t)
-	if len(claims.OwnedBy(w.ID)) == 0 {
+	ownerships := v.all.ClaimsOf(apex, name, t)
+	if len(ownerships.OwnedBy(w.ID)) == 0 {
 		return record.Note{}
 	}
 	if operator.FeatureLevel(v) < record.GrantLevel { // disabled records have no owner yet
-		return note
+		return comments
 	}
 	zone, _ := record.ZoneAt(v, apex)
-	all := slices.Concat(draft.RRsetIn(v.all, zone.ID, name, t).Data, note.Disabled)
-	if len(ownedBy(w.ID, claims, t, all)) < len(all) {
-		note.Comments = nil
+	all := slices.Concat(draft.RRsetIn(v.all, zone.ID, name, t).Data, comments.Disabled)
+	if len(ownedBy(w.ID, ownerships, t, all)) < len(all) {
+		comments.Comments = nil
 	}
-	note.Disabled = ownedBy(w.ID, claims, t, note.Disabled)
-	return note
+	comments.Disabled = ownedBy(w.ID, ownerships, t, comments.Disabled)
+	return comments
 }
 
 func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
-	return v.visibleNote(apex, name, t, v.all.NoteOf(apex, name, t))
+	return v.visibleComments(apex, name, t, v.all.NoteOf(apex, name, t))
 }
 
 func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
@@ -143,7 +144,7 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 			if v.isPastEnd(set.Owner) {
 				return
 			}
-			set.Note = v.visibleNote(apex, set.Owner, set.Type, set.Note)
+			set.Note = v.visibleComments(apex, set.Owner, set.Type, set.Note)
 			if !set.Note.Empty() && !yield(set) {
 				return
 			}
@@ -151,17 +152,17 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 	}
 }
 
-// ClaimsOf returns the claims of the visible records of an RRset.
+// ClaimsOf returns the owners and leases of the visible records of an RRset.
 func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	return v.visibleClaims(v.writerIn(apex), t, v.all.ClaimsOf(apex, name, t))
+	return v.visibleOwnerships(v.writerIn(apex), t, v.all.ClaimsOf(apex, name, t))
 }
 
-// Claims iterates over the claims of the visible records of a zone.
+// Claims iterates over the owners and leases of the visible records of a zone.
 func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSet] {
 	return func(yield func(store.ClaimedSet) bool) {
 		w := v.writerIn(apex)
 		for set := range v.all.Claims(apex, from) {
-			set.Claims = v.visibleClaims(w, set.Type, set.Claims)
+			set.Claims = v.visibleOwnerships(w, set.Type, set.Claims)
 			if len(set.Claims) > 0 && !yield(set) {
 				return
 			}
@@ -169,8 +170,8 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 	}
 }
 
-func (v *restrictedView) visibleClaims(w record.Writer, t record.Type, list record.Claims) record.Claims {
-	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedClaim(t, c) })
+func (v *restrictedView) visibleOwnerships(w record.Writer, t record.Type, list record.Claims) record.Claims {
+	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedOwnership(t, c) })
 }
 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the

@@ -17,17 +17,17 @@ import (
 // that they still do when a change is applied. view is not restricted.
 func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
 	caller := c.Caller
-	trials := history.OpenTrials(view)
-	i := slices.IndexFunc(trials, func(t history.OpenTrial) bool { return t.ID == id })
+	unconfirmed := history.OpenTrials(view)
+	i := slices.IndexFunc(unconfirmed, func(t history.OpenTrial) bool { return t.ID == id })
 	if i < 0 {
 		return caller, NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
 	}
-	sets, err := c.trialRRsets(view, &trials[i], isUndo)
+	sets, err := c.unconfirmedRRsets(view, &unconfirmed[i], isUndo)
 	if err != nil {
 		return caller, err
 	}
 	check := func(rules *access.Snapshot) error {
-		if err := c.checkTrialZones(rules, &trials[i]); err != nil {
+		if err := c.checkUnconfirmedZones(rules, &unconfirmed[i]); err != nil {
 			return err
 		}
 		return c.checkRRsets(rules, sets)
@@ -53,9 +53,10 @@ func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operat
 	return caller, check(c.Rules(view))
 }
 
-// checkTrialZones returns an error unless the caller has an access rule for each zone of a pending
-// change. A rule that limits the caller to its own records covers only changes made as their owner.
-func (c *Call) checkTrialZones(rules *access.Snapshot, t *history.OpenTrial) error {
+// checkUnconfirmedZones returns an error unless the caller has an access rule for each zone of a
+// pending change. A rule that limits the caller to its own records covers only changes made as their
+// owner.
+func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.OpenTrial) error {
 	identity := c.AccessIdentity()
 	for _, z := range t.Zones {
 		apex, err := record.ParseName(z.Zone)
@@ -69,9 +70,9 @@ func (c *Call) checkTrialZones(rules *access.Snapshot, t *history.OpenTrial) err
 	return nil
 }
 
-// trialRRsets returns the RRsets that the reverse of a pending change modifies. It returns an error
-// if that has effects which no access rule can allow.
-func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bool) (sets []rrsetRef, err error) {
+// unconfirmedRRsets returns the RRsets that the reverse of a pending change modifies. It returns an
+// error if that has effects which no access rule can allow.
+func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isUndo bool) (sets []rrsetRef, err error) {
 	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoTrial(t)
 	reverse := plan.Change
 	if err != nil {

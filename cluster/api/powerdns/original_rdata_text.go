@@ -125,15 +125,15 @@ func newAnnotationReader(state operator.Reader, apex record.Name) *annotationRea
 
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
 // existing ones if comments is nil, followed by the original texts of its records. The original
-// texts are omitted if the note would exceed record.MaxNote.
+// texts are omitted if the encoded comments would exceed record.MaxNote.
 func (z *annotationReader) commentsAfter(
 	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
 ) []record.Comment {
 	if z == nil || changeType == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
 		return comments
 	}
-	note := z.state.NoteOf(z.apex, op.Owner, op.Type)
-	existing, oldOriginals := SplitComments(note.Comments)
+	annotation := z.state.NoteOf(z.apex, op.Owner, op.Type)
+	existing, oldOriginals := SplitComments(annotation.Comments)
 	if changeType == "EXTEND" || set.Records == nil {
 		originals = append(oldOriginals, originals...)
 	}
@@ -145,7 +145,10 @@ func (z *annotationReader) commentsAfter(
 		result = append([]record.Comment{}, existing...)
 	}
 	z.copiedExisting = z.copiedExisting || comments == nil || set.Records == nil || changeType == "EXTEND"
-	updated := record.Note{Comments: append(slices.Clone(result), originals...), Disabled: append(slices.Clone(note.Disabled), disabled...)}
+	updated := record.Note{
+		Comments: append(slices.Clone(result), originals...),
+		Disabled: append(slices.Clone(annotation.Disabled), disabled...),
+	}
 	if b, err := updated.Append(nil); err != nil || len(b) > record.MaxNote {
 		return result
 	}
@@ -159,8 +162,8 @@ func (z *annotationReader) ttlOf(op *record.Op) uint32 {
 		if set, _, ok := operator.LookupRRset(z.state, op.Owner, op.Type); ok && len(set.Data) > 0 {
 			return set.TTL
 		}
-		if note := z.state.NoteOf(z.apex, op.Owner, op.Type); len(note.Disabled) > 0 {
-			return note.TTL
+		if annotation := z.state.NoteOf(z.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
+			return annotation.TTL
 		}
 	}
 	return op.TTL
@@ -181,7 +184,7 @@ func parseComments(set *rrset) (list []record.Comment, err error) {
 	return list, nil
 }
 
-// hasNoVisibleAnnotation reports whether a note has neither visible comments nor disabled records.
+// hasNoVisibleAnnotation reports whether an RRset has neither visible comments nor disabled records.
 func hasNoVisibleAnnotation(n *record.Note) bool {
 	visible, _ := SplitComments(n.Comments)
 	return len(visible) == 0 && len(n.Disabled) == 0

@@ -18,7 +18,7 @@ var placeholderMark = record.Comment{Time: 1, Account: originalTextAccount}
 
 // isPlaceholderNS reports whether the RRset is the placeholder.
 func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
-	if n.Type != record.TypeNS || len(n.Data) != 1 || !n.Owner.Equal(apex) || !slices.Contains(n.note.Comments, placeholderMark) {
+	if n.Type != record.TypeNS || len(n.Data) != 1 || !n.Owner.Equal(apex) || !slices.Contains(n.annotation.Comments, placeholderMark) {
 		return false
 	}
 	defaults, err := zoneconfig.DefaultZoneData(apex)
@@ -45,9 +45,9 @@ func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationRe
 	if err != nil {
 		return nil, err
 	}
-	note, err := markPlaceholder(apex)
+	commentOp, err := markPlaceholder(apex)
 	add := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeNS, TTL: zoneconfig.DefaultTTL, Data: data[1:]}
-	return append(ops, add, note), err
+	return append(ops, add, commentOp), err
 }
 
 // markPlaceholder returns the op that marks the NS RRset of a zone as a placeholder.

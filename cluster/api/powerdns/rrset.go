@@ -60,20 +60,20 @@ type comment struct {
 
 // formatRRset returns an RRset with its comments and disabled records. A record that is both served
 // and disabled is shown as served.
-func formatRRset(set *record.RRset, note *record.Note, includeDisabled bool) rrset {
-	visible, originals := SplitComments(note.Comments)
+func formatRRset(set *record.RRset, annotation *record.Note, includeDisabled bool) rrset {
+	visible, originals := SplitComments(annotation.Comments)
 	format := newContentFormatter(set.Owner, set.Type, originals)
 	out := rrset{
 		Name: formatName(set.Owner), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
-		Records: make([]recordContent, 0, len(set.Data)+len(note.Disabled)), Comments: make([]comment, 0, len(visible)),
+		Records: make([]recordContent, 0, len(set.Data)+len(annotation.Disabled)), Comments: make([]comment, 0, len(visible)),
 	}
 	for _, data := range set.Data {
 		out.Records = append(out.Records, recordContent{Content: format(data)})
 	}
 	if len(set.Data) == 0 {
-		out.TTL = numberOf(note.TTL)
+		out.TTL = numberOf(annotation.TTL)
 	}
-	for _, data := range note.Disabled {
+	for _, data := range annotation.Disabled {
 		served := slices.ContainsFunc(set.Data, func(d []byte) bool { return record.EqualRData(set.Type, d, data) })
 		if includeDisabled && !served {
 			out.Records = append(out.Records, recordContent{Content: format(data), Disabled: true})
@@ -91,7 +91,7 @@ func formatRRset(set *record.RRset, note *record.Note, includeDisabled bool) rrs
 // annotatedRRset is an RRset with its comments and disabled records. Either part may be empty.
 type annotatedRRset struct {
 	record.RRset // without data if no record is served
-	note         record.Note
+	annotation   record.Note
 	generated    []string // current addresses of a POOL or ALIAS
 }
 
@@ -102,7 +102,7 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 	return func(yield func(annotatedRRset) bool) {
 		next, stop := iter.Pull(state.Notes(z.Apex, from))
 		defer stop()
-		note, hasNote := next()
+		annotation, hasAnnotation := next()
 		isSOA := func(s *record.RRset) bool {
 			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
 		}
@@ -111,28 +111,28 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				continue // only signatures
 			}
 			if isSOA(&set) {
-				if !yield(annotatedRRset{RRset: set, note: state.NoteOf(z.Apex, set.Owner, set.Type)}) {
+				if !yield(annotatedRRset{RRset: set, annotation: state.NoteOf(z.Apex, set.Owner, set.Type)}) {
 					return
 				}
 				continue
 			}
 			current := annotatedRRset{RRset: set, generated: endpoint.GeneratedAddresses(state, &set, addresses)}
-			for hasNote {
-				order := compareRRsets(&note.RRset, &set)
+			for hasAnnotation {
+				order := compareRRsets(&annotation.RRset, &set)
 				if order > 0 {
 					break
 				}
 				if order == 0 {
-					current.note = note.Note
-				} else if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) &&
-					!yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+					current.annotation = annotation.Note
+				} else if !isSOA(&annotation.RRset) && !hasNoVisibleAnnotation(&annotation.Note) &&
+					!yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note}) {
 					return
 				}
-				note, hasNote = next()
+				annotation, hasAnnotation = next()
 			}
 			if current.isPlaceholderNS(z.Apex) {
 				current.Data = nil
-				if hasNoVisibleAnnotation(&current.note) {
+				if hasNoVisibleAnnotation(&current.annotation) {
 					continue
 				}
 			}
@@ -140,8 +140,9 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 				return
 			}
 		}
-		for ; hasNote; note, hasNote = next() {
-			if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+		for ; hasAnnotation; annotation, hasAnnotation = next() {
+			isListed := !isSOA(&annotation.RRset) && !hasNoVisibleAnnotation(&annotation.Note)
+			if isListed && !yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note}) {
 				return
 			}
 		}
@@ -153,7 +154,7 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 func annotationsOnly(state operator.Reader, z record.Zone) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		for set := range state.Notes(z.Apex, "") {
-			if !hasNoVisibleAnnotation(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, note: set.Note}) {
+			if !hasNoVisibleAnnotation(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, annotation: set.Note}) {
 				return
 			}
 		}

@@ -239,11 +239,11 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	if !set.TTL.present {
 		op.TTL = annotations.ttlOf(&op)
 	}
-	note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
+	commentOp, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
 	if err != nil {
 		return nil, endpoint.Invalidf("RRset %s IN %s: %v", set.Name, set.Type, err)
 	}
-	return append(ops, note), nil
+	return append(ops, commentOp), nil
 }
 
 // parseRecordData parses the records of an RRset. It returns the data of served and disabled

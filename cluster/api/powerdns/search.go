@@ -127,7 +127,7 @@ func (s *search) searchZone(z record.Zone) bool {
 }
 
 func (s *search) searchRRset(id, apex string, set *annotatedRRset) {
-	formatted := formatRRset(&set.RRset, &set.note, true)
+	formatted := formatRRset(&set.RRset, &set.annotation, true)
 	nameMatches := s.match(formatted.Name)
 	for _, rec := range formatted.Records {
 		if s.records && (nameMatches || s.match(rec.Content)) {

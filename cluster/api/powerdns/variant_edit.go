@@ -83,8 +83,9 @@ func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []recor
 	})
 }
 
-// checkCopies notes the default RRsets that the new VIEW records of a name copy, since a view can only
-// hide all of them. It refuses to copy records with an owner or a lease, which a copy would outlive.
+// checkCopies records the default RRsets that the new VIEW records of a name copy, since a view can
+// only hide all of them. It refuses to copy records with an owner or a lease, which a copy would
+// outlive.
 func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []record.Op) error {
 	before := e.typesInView(n.viewData)
 	for _, t := range e.typesInView(viewData) {

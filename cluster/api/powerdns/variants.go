@@ -151,13 +151,13 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 				if set.Owner == "" {
 					annotated.Owner = n.owner
 				} else {
-					note := state.NoteOf(z.Apex, set.Owner, set.Type)
-					annotated.note = note
+					annotation := state.NoteOf(z.Apex, set.Owner, set.Type)
+					annotated.annotation = annotation
 					if annotated.isPlaceholderNS(z.Apex) {
 						continue
 					}
-					_, annotated.note.Comments = SplitComments(note.Comments)
-					annotated.note.Disabled = nil
+					_, annotated.annotation.Comments = SplitComments(annotation.Comments)
+					annotated.annotation.Disabled = nil
 				}
 				if set.Type.IsAddressSource() && set.Owner != "" {
 					annotated.generated = endpoint.GeneratedAddresses(state, &set,

@@ -47,7 +47,7 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 	classes := record.NewClassifier(state, z.Apex)
 	for set := range annotatedRRsets(state, z, "") {
 		has := func(t record.Type) bool { return slices.Contains(sent[set.Owner.Lower()], t) }
-		hasOnlyComments := len(set.Data) == 0 && len(set.note.Disabled) == 0
+		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
 		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) ||
 			hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type) {
 			continue
@@ -61,12 +61,12 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		if annotations != nil {
 			op.Flags = record.OpNoted
 		}
-		claims := operator.ClaimsOf(state, z.Apex, set.Owner, set.Type)
+		ownerships := operator.ClaimsOf(state, z.Apex, set.Owner, set.Type)
 		written := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-			return classes.ClassOf(set.Owner, set.Type, claims.Of(set.Type, data)) == record.ClassGenerated
+			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
 		})
 		if len(written) < len(set.Data) && record.SurvivesReplacement(set.Type, has) {
-			op.Kind, op.Data = record.OpRemove, append(written, set.note.Disabled...)
+			op.Kind, op.Data = record.OpRemove, append(written, set.annotation.Disabled...)
 		}
 		if op.Kind == record.OpRemoveRRset || len(op.Data) > 0 {
 			ops = append(ops, op)

@@ -275,8 +275,8 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || annotations == nil {
 		return change, nil
 	}
-	note, err := markPlaceholder(apex)
-	change.Ops = append(change.Ops, note)
+	commentOp, err := markPlaceholder(apex)
+	change.Ops = append(change.Ops, commentOp)
 	return change, err
 }
 

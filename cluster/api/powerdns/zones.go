@@ -197,11 +197,11 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 			break
 		}
 		otherType := t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView
-		onlyDisabled := len(set.Data) == 0 && len(set.note.Comments) == 0
+		onlyDisabled := len(set.Data) == 0 && len(set.annotation.Comments) == 0
 		if otherType || onlyDisabled && !includeDisabled {
 			continue
 		}
-		row := formatRRset(&set.RRset, &set.note, includeDisabled)
+		row := formatRRset(&set.RRset, &set.annotation, includeDisabled)
 		row.Answered = set.generated
 		if !out.Add(row) {
 			return nil

@@ -40,26 +40,26 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: invalid name or type for this zone", set.name, set.kind)
 			continue
 		}
-		note := record.Note{Comments: set.comments}
+		annotation := record.Note{Comments: set.comments}
 		for _, line := range set.disabled {
 			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line),
 				zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true}, func(rr zonefile.RR) error {
-					note.TTL, note.Disabled = rr.TTL, append(note.Disabled, rr.Data)
+					annotation.TTL, annotation.Disabled = rr.TTL, append(annotation.Disabled, rr.Data)
 					return nil
 				})
 			if err != nil {
 				r.plan.NotImported(d.at, "", "a disabled record of %s %s: %v", set.name, set.kind, err)
 			}
 		}
-		if note.Empty() {
+		if annotation.Empty() {
 			continue
 		}
-		if size, err := note.Append(nil); err != nil || len(size) > record.MaxNote {
+		if size, err := annotation.Append(nil); err != nil || len(size) > record.MaxNote {
 			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total",
 				set.name, set.kind, record.MaxNote)
 			continue
 		}
-		op, err := record.NoteOp(apex, owner, t, note.TTL, note.Comments, note.Disabled)
+		op, err := record.NoteOp(apex, owner, t, annotation.TTL, annotation.Comments, annotation.Disabled)
 		if err != nil {
 			r.plan.NotImported(d.at, "", "comments of %s %s: %v", set.name, set.kind, err)
 			continue

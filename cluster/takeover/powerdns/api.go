@@ -205,8 +205,8 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 			r.addRecord(&d, row{set.Name, set.Type, rr.Content, set.TTL, rr.Disabled})
 		}
 		for _, c := range set.Comments {
-			note := d.annotationsFor(set.Name, set.Type)
-			note.comments = append(note.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
+			raw := d.annotationsFor(set.Name, set.Type)
+			raw.comments = append(raw.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
 		}
 	}
 	r.endZone(&d)

@@ -3,7 +3,7 @@
 import { displayName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { unescapeBytes } from './idna.js';
-import { claimOf, ownerName } from './owners.js';
+import { ownershipOf, ownerName } from './owners.js';
 import * as staged from './staged.js';
 import { relativeTime, t, userName } from './text.js';
 import { VIEW, parseRecord, typeName, zoneFileLine } from './view_records.js';
@@ -58,7 +58,7 @@ export function conflictSection(c, choose) {
   const { entry, is } = c;
   const { theirs, mine, both } = versionsOf(c);
   const line = (/** @type {Version} */ v, /** @type {string} */ record) => {
-    const owner = ownerName(claimOf(is, record));
+    const owner = ownerName(ownershipOf(is, record));
     const text = entry.type === VIEW ? zoneFileLine('@', entry, record) : `${shortTTL(v.ttl)} ${record}`;
     return h('p.mono', null, unescapeBytes(text), owner && h('small.said', null, t.ownerMark(owner)));
   };

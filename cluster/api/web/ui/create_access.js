@@ -173,7 +173,7 @@ const fields = {
     ]),
   ],
   people: () => [
-    formField(form.fields, 'name', t.nameOrEmail, t.personName, { required: true }),
+    formField(form.fields, 'name', t.nameOrEmail, t.userNameHint, { required: true }),
     selectField('role', t.role, roleOptions(['rules', 'read', 'admin'])),
     h('p.muted', null, t.rolesHow[form.fields.role]),
   ],

@@ -22,7 +22,7 @@ import {
 import * as fields from './fields.js';
 import { openRuleForm } from './grant_access.js';
 import { recordHint } from './record_hint.js';
-import { hasClaims, views } from './record_rows.js';
+import { hasOwnership, views } from './record_rows.js';
 import { canSave, saving } from './review.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
@@ -219,7 +219,7 @@ function attributeFields(one, fixed) {
           ...fieldProps('expires'),
           value: one.expires,
           title: t.expiresAfterHow,
-          placeholder: one.row?.claim?.expires ? t.leaseStays : 'never',
+          placeholder: one.row?.ownership?.expires ? t.leaseStays : 'never',
         }),
       ),
   );
@@ -306,7 +306,7 @@ export function editorRow(i) {
     { key: `form ${row?.id}`, role: 'row', 'data-row': i },
     h(
       'td',
-      { colspan: hasClaims ? 7 : 6, role: 'cell' },
+      { colspan: hasOwnership ? 7 : 6, role: 'cell' },
       h(
         'form.fields',
         { class: parts || type === 'TXT' ? 'apart' : '', 'aria-busy': editing.busy && 'true', onsubmit: stageEdit, onkeydown: onKey },

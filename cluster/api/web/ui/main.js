@@ -35,7 +35,7 @@ import { afterPending } from './staged.js';
 import * as statistics from './statistics.js';
 import { t, userName } from './text.js';
 import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
-import { trialNotices } from './pending_changes.js';
+import { unconfirmedNotices } from './pending_changes.js';
 import * as views from './views.js';
 import { zoneActions } from './zone_actions.js';
 import * as zones from './zones.js';
@@ -258,7 +258,7 @@ function renderFrame() {
       { key: 'main', id: 'page' },
       clusterNotices(),
       movedNotice(),
-      state.session.role !== 'unready' && trialNotices(),
+      state.session.role !== 'unready' && unconfirmedNotices(),
       h('div.page', { key: 'page' }, currentPage(), helpLink()),
     ),
     changeTray(),

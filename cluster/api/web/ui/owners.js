@@ -4,18 +4,18 @@ import { state } from './state.js';
 import { formatTime, relativeTime, t } from './text.js';
 import { reloadRRsets, zone } from './zone.js';
 
-/** The owner and the lease of a record. @typedef {{record: string, owned_by?: string, expires?: string}} Claim */
+/** The owner and the lease of a record. @typedef {{record: string, owned_by?: string, expires?: string}} Ownership */
 
 /** The owner of the PTR records that the cluster maintains. */
 const reverseOwner = 'auto:reverse';
 
-/** The claims of each RRset by record. @type {WeakMap<Claim[], Map<string | null, Claim>>} */
+/** The owners and leases of each RRset by record. @type {WeakMap<Ownership[], Map<string | null, Ownership>>} */
 const indexes = new WeakMap();
 
 /** @param {import('./state.js').RRset} set @param {string | null} record */
-export function claimOf({ claims }, record) {
+export function ownershipOf({ claims }, record) {
   if (!claims) return undefined;
-  if (!indexes.has(claims)) indexes.set(claims, new Map(claims.map((claim) => [claim.record, claim])));
+  if (!indexes.has(claims)) indexes.set(claims, new Map(claims.map((ownership) => [ownership.record, ownership])));
   return indexes.get(claims)?.get(record);
 }
 
@@ -23,21 +23,25 @@ export function claimOf({ claims }, record) {
 export const ownerName = (of) =>
   of?.owned_by === reverseOwner ? t.automaticPTR : (of?.owned_by ?? '').replace(/^user:/, '').replace(/^(key|token):/, '$1 ');
 
-/** The remaining time of a lease in ms. @param {Claim} [claim] */
-const timeLeft = (claim) => (claim?.expires ? Date.parse(claim.expires) - Date.now() : Infinity);
+/** The remaining time of a lease in ms. @param {Ownership} [ownership] */
+const timeLeft = (ownership) => (ownership?.expires ? Date.parse(ownership.expires) - Date.now() : Infinity);
 
-/** @param {Claim} [claim] */
-export const claimCell = (claim) => [
-  ownerName(claim),
-  claim?.expires &&
-    h('small', { title: formatTime(claim.expires) }, timeLeft(claim) < 60_000 ? t.leaseEndsSoon : t.leaseEnds(relativeTime(claim.expires))),
+/** @param {Ownership} [ownership] */
+export const ownershipCell = (ownership) => [
+  ownerName(ownership),
+  ownership?.expires &&
+    h(
+      'small',
+      { title: formatTime(ownership.expires) },
+      timeLeft(ownership) < 60_000 ? t.leaseEndsSoon : t.leaseEnds(relativeTime(ownership.expires)),
+    ),
 ];
 
-/** Explains the effect of editing a record. @param {Claim} [claim] */
-export function claimHint(claim) {
-  if (claim?.owned_by === reverseOwner) return t.isAutomaticPTR;
-  const isOwn = claim?.owned_by === state.session?.who.replace(/^person /, 'user ').replace(' ', ':');
-  return [claim?.owned_by && !isOwn && t.belongsTo(ownerName(claim)), claim?.expires && t.hasLease].filter(Boolean).join(' ');
+/** Explains the effect of editing a record. @param {Ownership} [ownership] */
+export function ownershipHint(ownership) {
+  if (ownership?.owned_by === reverseOwner) return t.isAutomaticPTR;
+  const isOwn = ownership?.owned_by === state.session?.who.replace(/^person /, 'user ').replace(' ', ':');
+  return [ownership?.owned_by && !isOwn && t.belongsTo(ownerName(ownership)), ownership?.expires && t.hasLease].filter(Boolean).join(' ');
 }
 
 const reloadInterval = 10_000; // ms
@@ -46,7 +50,7 @@ let lastReload = 0;
 
 /** Reloads rows whose lease is about to end, because renewals send no event. @param {import('./record_rows.js').Row[]} rows */
 export function reloadIfExpired(rows) {
-  const sets = [...new Set(rows.filter((row) => timeLeft(row.claim) < 60_000).map((row) => row.set))];
+  const sets = [...new Set(rows.filter((row) => timeLeft(row.ownership) < 60_000).map((row) => row.set))];
   if (!sets.length || !zone.done || Date.now() - lastReload < reloadInterval) return;
   lastReload = Date.now();
   reloadRRsets(zone.apex, sets.slice(0, maxReloaded)).catch(() => undefined); // the next attempt follows

@@ -5,11 +5,11 @@ import { h } from './dom.js';
 import { onChange } from './cluster_status.js';
 import { redraw, announce, state } from './state.js';
 import { t } from './text.js';
-import { undoTrial } from './undo.js';
+import { undoUnconfirmed } from './undo.js';
 
-/** @typedef {import('./undo.js').Trial} Trial */
+/** @typedef {import('./undo.js').UnconfirmedChange} UnconfirmedChange */
 
-let list = /** @type {Trial[]} */ ([]);
+let list = /** @type {UnconfirmedChange[]} */ ([]);
 let read = 0;
 let ticking = 0;
 const every = 10_000; // ms
@@ -26,7 +26,7 @@ export async function load(now) {
 onChange(() => load(true));
 
 /** Confirms a pending change, or what remains of one that was partly undone. @param {string} id */
-export async function confirmTrial(id) {
+export async function confirmChange(id) {
   try {
     await requestJSON('POST', `/eider/v1/trials/${id}/confirm`);
     announce(t.changeConfirmed);
@@ -36,27 +36,27 @@ export async function confirmTrial(id) {
   await load(true);
 }
 
-/** The remaining time, such as 9:41. @param {Trial} trial */
-function timeLeft(trial) {
-  const s = Math.max(0, Math.round((Date.parse(trial.until) - Date.now()) / 1000));
+/** The remaining time, such as 9:41. @param {UnconfirmedChange} unconfirmed */
+function timeLeft(unconfirmed) {
+  const s = Math.max(0, Math.round((Date.parse(unconfirmed.until) - Date.now()) / 1000));
   return `${Math.floor(s / 60)}:${String(s % 60).padStart(2, '0')}`;
 }
 
 /** The pending changes of the signed-in user. */
-export function trialNotices() {
+export function unconfirmedNotices() {
   load();
   return list
     .filter((one) => one.mine)
     .map((one) =>
       h(
         'div.notice',
-        { key: `trial ${one.id}`, role: 'region', 'aria-label': t.needsConfirmation(one.zones.map(displayName)) },
+        { key: `unconfirmed ${one.id}`, role: 'region', 'aria-label': t.needsConfirmation(one.zones.map(displayName)) },
         h('p', null, h('b', null, t.needsConfirmation(one.zones.map(displayName))), ` ${t.undoneIn} `, h('span.mono', null, timeLeft(one))),
         h(
           'div.acts',
           null,
-          h('button.primary', { type: 'button', onclick: () => confirmTrial(one.id) }, t.confirm),
-          h('button', { type: 'button', onclick: () => undoTrial(one, () => load(true)) }, t.trialUndo),
+          h('button.primary', { type: 'button', onclick: () => confirmChange(one.id) }, t.confirm),
+          h('button', { type: 'button', onclick: () => undoUnconfirmed(one, () => load(true)) }, t.undoNow),
         ),
       ),
     );

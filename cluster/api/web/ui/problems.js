@@ -3,7 +3,7 @@ import { badge, withCode } from './components.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
-import { confirmTrial } from './pending_changes.js';
+import { confirmChange } from './pending_changes.js';
 import { isAdmin } from './rights.js';
 import { state } from './state.js';
 import { sentence, t, withLocalTimes } from './text.js';
@@ -62,7 +62,7 @@ function problemItem(p) {
     null,
     h('p', { title: p.code }, problemText(p), badge(p.severity, p.severity === 'critical' ? 'stop' : 'off')),
     placeLink(p),
-    change && isAdmin() && h('button', { type: 'button', onclick: () => confirmTrial(change) }, t.confirmRemains),
+    change && isAdmin() && h('button', { type: 'button', onclick: () => confirmChange(change) }, t.confirmRemains),
   );
 }
 

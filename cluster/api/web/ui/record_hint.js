@@ -1,7 +1,7 @@
 // The hint below the record form: an error, a warning, or the resulting data. Warnings about other
 // records of the zone are only a forecast: the review has those of the server.
 import { isInZone } from './dns.js';
-import { claimHint } from './owners.js';
+import { ownershipHint } from './owners.js';
 import { rowID } from './record_rows.js';
 import { currentRRset, siblingRecords } from './staged_records.js';
 import { sentence, t } from './text.js';
@@ -56,6 +56,6 @@ export function recordHint(one, target) {
   const changesTTL = all > 1 && parsed?.ttl !== undefined && parsed.ttl !== siblings[0].ttl;
   const data = parsed?.type === one.type && parsed.readable_data;
   const becomes = data && data !== (parts?.join(' ') ?? one.data).trim() && parsed.data !== row?.now && t.becomes(data);
-  const texts = [parsed?.meaning ? sentence(parsed.meaning) : becomes, changesTTL && t.ttlAll(all), claimHint(row?.claim)];
+  const texts = [parsed?.meaning ? sentence(parsed.meaning) : becomes, changesTTL && t.ttlAll(all), ownershipHint(row?.ownership)];
   return { severity: '', text: texts.filter(Boolean).join('\n') };
 }

@@ -3,7 +3,7 @@ import { canonicalAddress, hasAddress, hasAddressLabels } from './addresses.js';
 import { relativeName, displayName, withoutDot, withoutSerial } from './dns.js';
 import { addressKey, isReverse, numericKey, searchable, sortedBy } from './search_text.js';
 import { VIEW, parseRecord, recordKey } from './view_records.js';
-import { claimOf, ownerName } from './owners.js';
+import { ownershipOf, ownerName } from './owners.js';
 import { isRestricted, mayChange } from './rights.js';
 import * as staged from './staged.js';
 import { findPosition, zone } from './zone.js';
@@ -13,7 +13,7 @@ import { findPosition, zone } from './zone.js';
  * @typedef {{id: string, set: RRset, key: string, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
  *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], isDisabled?: boolean,
- * claim?: import('./owners.js').Claim, dataKey?: string}} Row
+ * ownership?: import('./owners.js').Ownership, dataKey?: string}} Row
  * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values
  * (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
@@ -32,9 +32,9 @@ export let types = [];
 /** The views that have records in the zone. @type {string[]} */
 export let views = [];
 /** Whether any record of the zone has an owner or a lease. */
-export let zoneHasClaims = false;
+export let zoneHasOwnership = false;
 /** Whether any of the rows has. */
-export let hasClaims = false;
+export let hasOwnership = false;
 /** The number of characters of the longest name in the rows. */
 export let longestName = 0;
 /** The filter value for records without a view. It is not a valid view name. */
@@ -99,7 +99,7 @@ function newRow(set, name, was, now, ttl, hadTTL, how) {
     first: false,
     last: false,
     says: [],
-    claim: claimOf(set, was),
+    ownership: ownershipOf(set, was),
   };
   if (set.type !== VIEW) return one;
   const had = was === null ? null : parseRecord(set, was);
@@ -124,9 +124,9 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
   const [ofTypes, ofViews] = [new Set(), new Set()];
   rows = [];
-  [total, zoneHasClaims] = [0, false];
+  [total, zoneHasOwnership] = [0, false];
   for (const set of listedSets(mine)) {
-    zoneHasClaims ||= Boolean(set.claims);
+    zoneHasOwnership ||= Boolean(set.claims);
     total += set.records.length + (set.disabled?.length ?? 0);
     const forViews = set.type === VIEW;
     if (!forViews) ofTypes.add(set.type);
@@ -152,7 +152,7 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
     const own = new Set(rows.filter((one) => mayChange(one.set)));
     rows = [...own, ...(onlyOwn ? [] : rows.filter((one) => !own.has(one)))];
   }
-  hasClaims = zoneHasClaims && rows.some((one) => one.claim);
+  hasOwnership = zoneHasOwnership && rows.some((one) => one.ownership);
   longestName = rows.reduce((most, one) => Math.max(most, one.name.length), 0);
   rows.forEach((one, i) => {
     one.first = rows[i - 1]?.name !== one.name;
@@ -171,7 +171,7 @@ function relativeNeedle(needle) {
 }
 
 /** @param {Row} one */
-const rowText = (one) => searchable([one.now, one.view, ownerName(one.claim), ...one.says].join('\n'));
+const rowText = (one) => searchable([one.now, one.view, ownerName(one.ownership), ...one.says].join('\n'));
 
 /** @param {Row} one */
 const dataKey = (one) => (one.dataKey ??= numericKey(one.now ?? one.was ?? ''));

@@ -10,7 +10,7 @@ import { VIEW, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { tableHead, viewLabel, loadError, badge, wrapName } from './components.js';
-import { claimCell, claimOf } from './owners.js';
+import { ownershipCell, ownershipOf } from './owners.js';
 import { afterProgress } from './progress.js';
 import { stageAndReview } from './review.js';
 import { mayChange } from './rights.js';
@@ -260,7 +260,7 @@ function hitRow(hit, at) {
       longText(unescapeBytes(one.data), id),
       hit.isDisabled && badge(t.disabledMark, 'off'),
       viewLabel(one.view),
-      h('span.claim', null, claimCell(claimOf(set, hit.isDisabled ? one.data : set.records[i]))),
+      h('span.ownership', null, ownershipCell(ownershipOf(set, hit.isDisabled ? one.data : set.records[i]))),
       !hit.isDisabled && staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
       i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text)),
     ),

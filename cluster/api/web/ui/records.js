@@ -17,11 +17,11 @@ import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { emptyState, viewLabel, searchField, iconButton, loadError, badge, wrapName } from './components.js';
-import { claimCell, reloadIfExpired } from './owners.js';
+import { ownershipCell, reloadIfExpired } from './owners.js';
 import { afterProgress } from './progress.js';
 import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
-import { noView, findRows, hasClaims, total, types, views, zoneHasClaims, longestName } from './record_rows.js';
+import { noView, findRows, hasOwnership, total, types, views, zoneHasOwnership, longestName } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, redrawNow } from './state.js';
 import { capitalize, t } from './text.js';
@@ -39,7 +39,7 @@ const view = {
   /** The row where a range starts. */ anchor: '',
   ttl: '',
   ttlError: '',
-  pulled: '',
+  refreshStatus: '',
   doing: '',
   picked: /** @type {Set<string>} */ (new Set()),
   /** Incremented when the selection changes. */ picks: 0,
@@ -73,7 +73,7 @@ export function reset(find) {
   discardEdit();
   loadLayouts();
   if (isAdmin()) load(); // users and keys for access rules
-  Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', ttlError: '', pulled: '' });
+  Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', ttlError: '', refreshStatus: '' });
   view.picked.clear();
   view.picks++;
   applied = { ...view };
@@ -82,13 +82,13 @@ export function reset(find) {
 
 /** Requests a zone transfer from the primaries and shows the result. */
 async function refreshZone() {
-  view.pulled = t.loading;
+  view.refreshStatus = t.loading;
   redraw();
   try {
     await requestJSON('PUT', `/api/v1/servers/localhost/zones/${encodeURIComponent(zone.apex)}/axfr-retrieve`);
-    view.pulled = t.refreshRequested;
+    view.refreshStatus = t.refreshRequested;
   } catch (e) {
-    view.pulled = /** @type {Error} */ (e).message;
+    view.refreshStatus = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -146,7 +146,7 @@ function toolbar(rows) {
     'div.tools.sticky',
     { key: 'tools' },
     name,
-    searchField(zoneHasClaims ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
+    searchField(zoneHasOwnership ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
     filter('type', t.typeFilter, [['', t.allTypes], ...types.map((type) => [type, type])]),
     (views.length > 0 || view.whom) &&
       filter('whom', t.viewFilter, [
@@ -335,8 +335,13 @@ function recordRow(row, at) {
       row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
       row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
     ),
-    hasClaims &&
-      h('td.owner', { key: 'owner', role: 'cell' }, row.claim?.owned_by && h('span.unit', null, `${t.colOwner} `), claimCell(row.claim)),
+    hasOwnership &&
+      h(
+        'td.owner',
+        { key: 'owner', role: 'cell' },
+        row.ownership?.owned_by && h('span.unit', null, `${t.colOwner} `),
+        ownershipCell(row.ownership),
+      ),
     h(
       'td.do',
       { role: 'cell' },
@@ -382,7 +387,7 @@ function table(rows) {
   const form = editorPosition(rows);
   for (let i = from; i < to; i++) shown.push(form.replaces === i ? editorRow(i) : recordRow(rows[i], i));
   if (form.before >= 0) shown.splice(Math.max(form.before - from, 0), 0, editorRow());
-  if (hasClaims) reloadIfExpired(rows.slice(from, to));
+  if (hasOwnership) reloadIfExpired(rows.slice(from, to));
   return h(
     'table.records',
     {
@@ -422,7 +427,7 @@ function table(rows) {
         columnHeader('type', t.colType),
         columnHeader('ttl', t.colTTL),
         columnHeader('data', t.colData),
-        hasClaims && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
+        hasOwnership && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
         h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)),
       ),
     ),
@@ -469,7 +474,7 @@ export function recordsPage() {
     zone.secondary &&
       h(
         'div.notice',
-        { key: 'pulled' },
+        { key: 'refreshStatus' },
         h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp),
         problemsOf(zone.apex)
           .filter((p) => p.kind === 'transfer')
@@ -479,7 +484,7 @@ export function recordsPage() {
             'div.acts',
             null,
             h('button', { type: 'button', onclick: refreshZone }, t.refreshNow),
-            h('span', { role: 'status' }, view.pulled),
+            h('span', { role: 'status' }, view.refreshStatus),
           ),
       ),
     ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),

@@ -34,7 +34,7 @@ const commit = {
   /** The kinds of them that the user has overridden. @type {string[]} */
   forced: [],
   /** Undo the change unless it is confirmed. */
-  trial: false,
+  needsConfirmation: false,
   /** The errors of each RRset, if the server returned several. @type {{what: string, why: string}[]} */
   rrsetErrors: [],
   /** The transactions that passed the dry run. There are several if one would be too large. @type {Entry[][]} */
@@ -191,7 +191,7 @@ async function showReview() {
 
 function resetOptions() {
   clearResult();
-  Object.assign(commit, { conflicts: [], interrupted: false, forced: [], trial: false });
+  Object.assign(commit, { conflicts: [], interrupted: false, forced: [], needsConfirmation: false });
 }
 
 /** Whether Save is in progress. No other edit may be staged in the meantime. */
@@ -309,7 +309,7 @@ async function differsFromReview(part) {
  * @param {Entry[]} part
  */
 async function sendPart(part) {
-  const query = { ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) };
+  const query = { ...(commit.needsConfirmation && commit.parts.length === 1 && { confirm: '10m' }) };
   const key = staged.id;
   let conditions = reviewed.get(part)?.expect ?? [];
   let unknown = null; // an attempt that may have been applied, whatever later ones report
@@ -547,7 +547,11 @@ function reviewDialog() {
         h(
           'label.check',
           null,
-          h('input', { type: 'checkbox', checked: commit.trial, onchange: (/** @type {any} */ e) => (commit.trial = e.target.checked) }),
+          h('input', {
+            type: 'checkbox',
+            checked: commit.needsConfirmation,
+            onchange: (/** @type {any} */ e) => (commit.needsConfirmation = e.target.checked),
+          }),
           ' ',
           t.undoUnlessConfirmed,
         ),

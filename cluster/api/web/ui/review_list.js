@@ -3,7 +3,7 @@ import { iconButton, viewLabel, wrapName } from './components.js';
 import { displayName, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { toUnicode, unescapeBytes } from './idna.js';
-import { claimOf, ownerName } from './owners.js';
+import { ownershipOf, ownerName } from './owners.js';
 import * as staged from './staged.js';
 import { formatTime, sentence, t } from './text.js';
 import { VIEW, parseRecord, recordKey, typeName } from './view_records.js';
@@ -35,13 +35,13 @@ function recordLines(e, after) {
   let unchanged = 0;
   const resulting = after.records.map((record) => {
     const key = recordKey(e, record);
-    const [was, one, claim] = [old.get(key), parseRecord(after, record), claimOf(after, record)];
+    const [was, one, ownership] = [old.get(key), parseRecord(after, record), ownershipOf(after, record)];
     old.delete(key);
     const lease = e.notes?.[key]?.expires;
     const isChanged = was?.ttl !== one.ttl || Boolean(lease);
     if (!isChanged && ++unchanged > maxUnchanged) return null;
-    const expiry = claim?.expires ? t.leaseEnds(formatTime(claim.expires)) : lease && t.stagedLease(lease);
-    const marks = [claim?.owned_by && t.ownerMark(ownerName(claim)), expiry].filter(Boolean).join(', ');
+    const expiry = ownership?.expires ? t.leaseEnds(formatTime(ownership.expires)) : lease && t.stagedLease(lease);
+    const marks = [ownership?.owned_by && t.ownerMark(ownerName(ownership)), expiry].filter(Boolean).join(', ');
     const oldTTL = was && was.ttl !== one.ttl ? [h('del', null, shortTTL(was.ttl)), ' '] : [];
     return line(isChanged ? '+' : '', ...oldTTL, ...describe(one), marks && h('small', null, ` (${marks})`));
   });

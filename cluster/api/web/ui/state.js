@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{name: string, type: string, ttl: number, records: string[], comments?: {text: string,
- * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Claim[],
+ * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Ownership[],
  * version?: string, readable_records?: string[], disabled?: string[], read_only?: boolean}} RRset
  * answered: the current addresses of a POOL or ALIAS. records is empty if all are disabled.
  * @typedef {{id: string, version?: string, role: string, leader: string, voter: boolean, term:

@@ -7,7 +7,7 @@ import { state } from './state.js';
 import { t } from './text.js';
 
 /**
- * @typedef {{id: string, mine: boolean, until: string, index: number, zones: string[]}} Trial
+ * @typedef {{id: string, mine: boolean, until: string, index: number, zones: string[]}} UnconfirmedChange
  * A change in the history, or in the response to a commit.
  * @typedef {{zone: string, index: number, change?: number, trial?: string}} ChangeRef
  */
@@ -29,16 +29,16 @@ const confirmUndo = (title, path, then) =>
     },
   });
 
-/** Undoes a pending change. @param {Trial} trial @param {() => void} then */
-export const undoTrial = (trial, then) => confirmUndo(t.undoPendingTitle, `/eider/v1/trials/${trial.id}/undo`, then);
+/** Undoes a pending change. @param {UnconfirmedChange} unconfirmed @param {() => void} then */
+export const undoUnconfirmed = (unconfirmed, then) => confirmUndo(t.undoPendingTitle, `/eider/v1/trials/${unconfirmed.id}/undo`, then);
 
 /** Undoes a change of the history. @param {ChangeRef} e @param {() => void} then */
 export async function undoChange(e, then) {
-  /** @type {Trial[]} */
-  const trials = e.trial === 'pending' ? await get('/eider/v1/trials').catch(() => []) : [];
-  const [trial, another] = trials.filter((one) => one.mine && one.index === e.index && one.zones.includes(e.zone));
-  if (trial && !another)
-    await undoTrial(trial, then); // restricted users can undo a pending change only this way
+  /** @type {UnconfirmedChange[]} */
+  const changes = e.trial === 'pending' ? await get('/eider/v1/trials').catch(() => []) : [];
+  const [unconfirmed, another] = changes.filter((one) => one.mine && one.index === e.index && one.zones.includes(e.zone));
+  if (unconfirmed && !another)
+    await undoUnconfirmed(unconfirmed, then); // restricted users can undo a pending change only this way
   else await confirmUndo(t.undoTitle(e.change ?? 0), `/eider/v1/changes/${e.change}/undo`, then);
 }
 
