@@ -47,7 +47,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Reader:                    stdin,
 		Writer:                    stdout,
 		ErrWriter:                 stderr,
-		ExitErrHandler:            func(*cli.Context, error) {}, // run determines the exit status
+		ExitErrHandler:            func(*cli.Context, error) {}, // runApp determines the exit status
 		OnUsageError:              syntax.OnUsageError,
 		Action:                    syntax.UnknownCommand,
 		// Help sorts the categories by name.

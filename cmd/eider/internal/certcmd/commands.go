@@ -151,6 +151,7 @@ func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force b
 	return certFile, Issue(ca, name, hosts, certFile, keyFile, life, force)
 }
 
+// Issue writes a new certificate and its key. Only with force does it replace existing files.
 func Issue(ca *pki.CA, name pki.Name, hosts []string, certFile, keyFile string, life time.Duration, force bool) error {
 	now := time.Now()
 	if left := ca.Cert.NotAfter.Sub(now); left < life {

@@ -23,7 +23,7 @@ import (
 )
 
 // Commands for the health checks of POOL addresses. `eider check` lists them, too, unless it has a
-// data directory to verify (check.go).
+// data directory to verify (commands.go).
 
 const checksPath = "/eider/v1/checks"
 

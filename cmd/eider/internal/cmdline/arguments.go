@@ -28,6 +28,7 @@ func SplitLists(values []string) (out []string) {
 	return out
 }
 
+// NoArgs is the parser of a command without arguments.
 func NoArgs(c *cli.Context) (none struct{}, err error) {
 	return none, CheckArgs(c, 0, 0, "no argument")
 }
@@ -42,6 +43,7 @@ func OptionalArg(what string) func(*cli.Context) (string, error) {
 	return func(c *cli.Context) (string, error) { return c.Args().First(), CheckArgs(c, 0, 1, what) }
 }
 
+// OptionalZoneArg parses ZONE, the only argument, and returns "" if it is omitted.
 func OptionalZoneArg(c *cli.Context) (record.Name, error) {
 	if c.NArg() == 0 {
 		return "", nil
@@ -113,6 +115,7 @@ func ServerAddress(s string) string {
 	return s
 }
 
+// IsFile reports whether path is a regular file.
 func IsFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()

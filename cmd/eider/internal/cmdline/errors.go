@@ -45,6 +45,7 @@ func CommandName(c *cli.Context) string {
 	return strings.TrimPrefix(strings.TrimPrefix(CommandPath(c), "eider"), " ")
 }
 
+// CommandPath is CommandName with the name of the program, for example "eider record add".
 func CommandPath(c *cli.Context) string {
 	if name := c.Command.HelpName; name != "" {
 		return name

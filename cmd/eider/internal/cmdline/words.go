@@ -132,11 +132,13 @@ func flagsTakingValues(known []cli.Flag) map[string]bool {
 	return takesValue
 }
 
+// NeedsValue reports whether a flag takes a value. f may be nil.
 func NeedsValue(f cli.Flag) bool {
 	doc, ok := f.(cli.DocGenerationFlag)
 	return ok && doc.TakesValue()
 }
 
+// IsRepeatable reports whether a flag collects the values of all its occurrences.
 func IsRepeatable(f cli.Flag) bool {
 	_, ok := f.(*cli.StringSliceFlag)
 	return ok

@@ -174,7 +174,7 @@ func namesFromNode(c *cli.Context, list func(*client.Client) []string) []string 
 	if err != nil {
 		return nil
 	}
-	node, err := t.Connect(c) // without the notices of connect
+	node, err := t.Connect(c)
 	if err != nil {
 		return nil
 	}

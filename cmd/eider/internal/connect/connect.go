@@ -61,6 +61,7 @@ type Target struct {
 	moreHint    string         // appended to the advice if no node responds
 }
 
+// ParseTarget returns the nodes that the command selects, without connecting to them.
 func ParseTarget(c *cli.Context) (*Target, error) {
 	given, err := ParseCredentials(c)
 	if err != nil {
@@ -99,6 +100,7 @@ func (t *Target) isRemoteCluster() bool {
 	})
 }
 
+// Connect returns the client of one of the nodes. Unlike Node, it prints no notices and opens no sandbox.
 func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 	nodes := make([]*client.Client, len(t.Addresses))
 	for i, p := range t.Addresses {
@@ -131,7 +133,7 @@ func (t *Target) Connect(c *cli.Context) (*client.Client, error) {
 }
 
 // selectNode returns the first node that responds. In a remote cluster, it prefers the node with the
-// nodeID, or else one that knows a leader.
+// NodeID, or else one that knows a leader.
 func (t *Target) selectNode(ctx context.Context, nodes []*client.Client) client.Selection {
 	preferred := client.KnowsLeader
 	if t.NodeID != "" {
@@ -160,7 +162,7 @@ func (t *Target) selectNode(ctx context.Context, nodes []*client.Client) client.
 	return client.Selection{Errors: failures}
 }
 
-// connectThrough connects to the node with the nodeID, whose address it gets from another node.
+// connectThrough connects to the node with the NodeID, whose address it gets from another node.
 func (t *Target) connectThrough(c *cli.Context, other client.Selection) (*client.Client, error) {
 	if !t.isRemoteCluster() {
 		return nil, fmt.Errorf("-n %s: the node on this host is %s; to connect to other hosts, create a context: eider context add",

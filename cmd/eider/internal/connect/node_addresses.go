@@ -28,7 +28,7 @@ type nodeAddress struct {
 	source string // describes the origin of the address
 }
 
-// NodeAddresses returns the addresses to try, the most likely first; see connect.
+// NodeAddresses returns the addresses to try, the most likely first; see Node.
 func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	dir := c.String(option.DataDir)
 	switch {

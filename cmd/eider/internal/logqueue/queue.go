@@ -28,7 +28,7 @@ const (
 // reading. Each Write is one line. It is safe for concurrent use.
 type Queue struct {
 	Out io.Writer
-	// Resumed is called when out has caught up after lines were dropped. It may call Write.
+	// Resumed is called when Out has caught up after lines were dropped. It may call Write.
 	Resumed func(dropped uint64)
 
 	mu       sync.Mutex
@@ -36,12 +36,12 @@ type Queue struct {
 	size     int           // of chunks, in bytes
 	drained  chan struct{} // closed when drain returns; nil unless it is running or scheduled
 	dropped  uint64
-	reported uint64        // the part of dropped that was passed to resumed
+	reported uint64        // the part of dropped that was passed to Resumed
 	period   time.Time     // start of the current second of waitBudget
 	waited   time.Duration // since period
 }
 
-// Write queues or drops a line. If out is idle, Write waits for it within waitBudget, so that a
+// Write queues or drops a line. If Out is idle, Write waits for it within waitBudget, so that a
 // crash does not lose the lines that explain it.
 func (q *Queue) Write(line []byte) (int, error) {
 	if budget := q.enqueue(line); budget > 0 {

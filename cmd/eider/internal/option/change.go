@@ -57,10 +57,6 @@ func ConfirmFlag() cli.Flag {
 	}
 }
 
-const DryRun = "dry-run"
-
-const Reason = "reason"
-
 // maxWait is the maximum of --wait.
 const maxWait = 10 * time.Minute
 

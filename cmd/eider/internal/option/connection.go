@@ -7,12 +7,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 )
 
-// RequestFlags adds the flags of a command that connects to a node, and --timeout and --json.
-func RequestFlags(more ...cli.Flag) []cli.Flag {
-	return ConnectionFlags(append(more, TimeoutFlag(DefaultTimeout), JSONFlag())...)
-}
-
-const Context = "context"
+// SocketVariable is the environment variable for the admin socket. It is not a default value of
+// --socket, since other flags take precedence.
+const SocketVariable = "EIDER_SOCKET"
 
 // ContextVariable is the environment variable for the context. It is not a default value of
 // --context, since other flags take precedence.
@@ -58,6 +55,11 @@ func RemoteFlags() []cli.Flag {
 	}
 }
 
+// RequestFlags adds the flags of a command that connects to a node, and --timeout and --json.
+func RequestFlags(more ...cli.Flag) []cli.Flag {
+	return ConnectionFlags(append(more, TimeoutFlag(DefaultTimeout), JSONFlag())...)
+}
+
 // ReadFlags adds the flags of a command that reads at a consistency level; see command.Read.
 func ReadFlags(more ...cli.Flag) []cli.Flag {
 	return ConnectionFlags(append(more,
@@ -68,6 +70,7 @@ func ReadFlags(more ...cli.Flag) []cli.Flag {
 		BoolFlag("show-index", "append the index of the read state, as a comment or a JSON object"))...)
 }
 
+// ParseConsistency returns the consistency level that ReadFlags describe.
 func ParseConsistency(c *cli.Context) (l client.Level, err error) {
 	wait := c.Duration("wait")
 	if wait <= 0 {
@@ -78,7 +81,3 @@ func ParseConsistency(c *cli.Context) (l client.Level, err error) {
 	}
 	return l, nil
 }
-
-// SocketVariable is the environment variable for the admin socket. It is not a default value of
-// --socket, since other flags take precedence.
-const SocketVariable = "EIDER_SOCKET"

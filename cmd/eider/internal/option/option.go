@@ -1,6 +1,7 @@
 // Package option defines the flags and environment variables that several commands share.
 //
 // A constant such as Node is the name of a flag, and a function such as NodeFlag returns the flag.
+// Each command needs its own value of a flag, since package cli stores state in it.
 package option
 
 import (
@@ -31,8 +32,13 @@ const (
 	Witness   = "witness"
 )
 
-// Flags that several commands share. Each command needs its own value, since cli stores state in
-// it.
+// Names of the flags of commands that connect to a node.
+const (
+	Context  = "context"
+	DryRun   = "dry-run"
+	Reason   = "reason"
+	RetryFor = "retry-for"
+)
 
 func NodeFlag() cli.Flag {
 	return &cli.StringFlag{Name: Node, Aliases: []string{"n"}, Usage: "node `ID`, a key under \"nodes\" in the configuration"}
@@ -72,8 +78,6 @@ const DefaultTimeout = 5 * time.Second
 func TimeoutFlag(value time.Duration) cli.Flag {
 	return &cli.DurationFlag{Name: "timeout", Value: value, Usage: "time limit `DURATION`"}
 }
-
-const RetryFor = "retry-for"
 
 func RetryFlag(value time.Duration) cli.Flag {
 	return &cli.DurationFlag{

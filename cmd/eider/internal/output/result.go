@@ -22,6 +22,7 @@ type Answer struct {
 	Change uint64 `json:"change,omitempty"` // number for `eider undo`
 }
 
+// ZoneSerial is a zone and its serial after a change.
 type ZoneSerial struct {
 	Zone   string `json:"zone"`
 	Serial uint32 `json:"serial"`
@@ -32,6 +33,7 @@ func (a Answer) Succeeded() bool {
 	return a.Status == "OK" || a.Status == "UNCHANGED"
 }
 
+// ParseAnswer parses the answer to an input line. It ignores unknown fields.
 func ParseAnswer(text string) Answer {
 	status, rest, _ := strings.Cut(text, " ")
 	if name, isError := strings.CutSuffix(status, ":"); isError {
@@ -125,6 +127,7 @@ func Changed(c *cli.Context, done client.Changed, err error) error {
 	return nil
 }
 
+// OldNodeMessage is the reason of a refusal if the node lacks a feature.
 const OldNodeMessage = "the connected node runs an older release that does not support this; " +
 	"connect to an upgraded node. Nothing was changed"
 

@@ -15,8 +15,8 @@ import (
 
 // ZoneChange prints a change of a zone, and with --diff its records. If withZone is set, the
 // line includes the zone and the changed RRsets.
-func ZoneChange(c *cli.Context, w io.Writer, e history.ChangeEntry, others bool) error {
-	if _, err := fmt.Fprintln(w, FormatZoneChange(e, others)); err != nil || !c.Bool("diff") {
+func ZoneChange(c *cli.Context, w io.Writer, e history.ChangeEntry, withZone bool) error {
+	if _, err := fmt.Fprintln(w, FormatZoneChange(e, withZone)); err != nil || !c.Bool("diff") {
 		return err
 	}
 	for _, l := range formatDiffLines(&e) {
@@ -55,7 +55,8 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 	return lines
 }
 
-func FormatZoneChange(e history.ChangeEntry, others bool) string {
+// FormatZoneChange returns the line of ZoneChange.
+func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 	zone, what := "", ""
 	switch {
 	case e.Deleted:
@@ -67,14 +68,14 @@ func FormatZoneChange(e history.ChangeEntry, others bool) string {
 		if e.Annotated > 0 {
 			what = strings.TrimPrefix(fmt.Sprintf("%s ~%d", what, e.Annotated), "SOA ")
 		}
-		if others && len(e.RRsets) > 0 {
+		if withZone && len(e.RRsets) > 0 {
 			what += " " + strings.Join(e.RRsets, ", ")
 		}
-		if others && e.More > 0 {
+		if withZone && e.More > 0 {
 			what += fmt.Sprintf(" and %d more", e.More)
 		}
 	}
-	if others {
+	if withZone {
 		zone = " zone=" + e.Zone
 	}
 	if e.OwnerID != "" {

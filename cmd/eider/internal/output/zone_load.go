@@ -38,10 +38,12 @@ func SigningProgress(c *cli.Context) func(how string) {
 	}
 }
 
+// WarningPrinter returns a function that prints the warnings about a zone file.
 func WarningPrinter(c *cli.Context) func(zonefile.Warning) {
 	return func(w zonefile.Warning) { Warning(c, "%s", w) }
 }
 
+// Loaded prints the result of loading one zone.
 func Loaded(c *cli.Context, o zoneload.Loaded) {
 	r := LoadResult{
 		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index, Change: o.Change,

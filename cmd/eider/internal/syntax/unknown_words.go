@@ -99,6 +99,7 @@ func didYouMean(alternatives []string) string {
 	return "did you mean " + strings.Join(alternatives[:last], ", ") + " or " + alternatives[last] + "?"
 }
 
+// OnUsageError is called when package cli cannot parse the flags of a command.
 func OnUsageError(c *cli.Context, err error, _ bool) error {
 	return cmdline.Errorf(c, "%w", explainFlagError(c.Command, err))
 }
