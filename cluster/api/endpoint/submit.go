@@ -3,7 +3,6 @@ package endpoint
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -237,16 +236,6 @@ func ParseIfMatch(text string) (serial uint32, ok bool, err error) {
 		return 0, false, Errorf(http.StatusPreconditionFailed, `If-Match: invalid zone ETag %.40q; for example "2026122001"`, text)
 	}
 	return uint32(n), true, nil
-}
-
-// maxAttempts is the number of times that a change is rebuilt because other clients changed the
-// zone.
-const maxAttempts = 16
-
-// ShouldRetry reports whether a change failed because of a concurrent change and should be rebuilt.
-func (c *Call) ShouldRetry(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt < maxAttempts
 }
 
 // EditVersioned submits the change that build returns for settings with a version counter, such as
