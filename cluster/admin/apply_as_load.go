@@ -39,7 +39,8 @@ func (s *Server) DoWhole(ctx context.Context, caller operator.Caller, c record.C
 }
 
 // LostRace reports whether a change was refused because the zone changed while DoWhole was loading
-// it, now or in an earlier attempt. It may be proposed again with another ID.
+// it, now or in an earlier attempt. In this case of record.Result.LostRace, the change need not be
+// built again: it may be proposed as it is, with another ID.
 func LostRace(c *record.Change, res record.Result) bool {
 	return res.Cause == record.CauseSerial && changesOnlyContent(c) &&
 		// The caller requires a serial.

@@ -61,18 +61,19 @@ func (noCommit) Propose(_ context.Context, changes []record.Change) ([]record.Re
 // planner builds an undo or a rollback, including its options.
 type planner func(view operator.Reader) (history.Plan, error)
 
-// maxUndoAttempts limits the retries after concurrent changes.
-const maxUndoAttempts = 20
+// undoBasis lacks the settings: if that of an unconfirmed change differs, another caller has confirmed
+// or undone the change.
+const undoBasis = record.BasisRecords | record.BasisZoneAbsent | record.BasisZonePresent
 
-// applyPlan proposes the change of a plan, unless it is empty. After a conflict with another change,
-// it builds the plan again. A change with more than maxOps ops is refused with CauseSignatures.
+// applyPlan proposes the change of a plan, unless it is empty. After a lost race, it builds the plan
+// again. A change with more than maxOps ops is refused as too large (record.Result.TooLarge).
 func (s *Server) applyPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
-	for attempt := 1; ; attempt++ {
-		res, plan, err := s.attemptPlan(ctx, caller, maxOps, build)
-		if err != nil || res.Status != record.Refused || !isConflict(res.Cause) || attempt == maxUndoAttempts {
-			return res, plan, err
-		}
-	}
+	var plan history.Plan
+	res, err := record.Retry(undoBasis, func() (res record.Result, err error) {
+		res, plan, err = s.attemptPlan(ctx, caller, maxOps, build)
+		return res, err
+	})
+	return res, plan, err
 }
 
 func (s *Server) attemptPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
@@ -104,15 +105,6 @@ func (s *Server) confirmedView(ctx context.Context) (operator.Reader, error) {
 		return nil, operator.ErrNoLeader
 	}
 	return view, err
-}
-
-// isConflict reports whether a change was refused because the zone has changed.
-func isConflict(c record.Cause) bool {
-	switch c {
-	case record.CauseSerial, record.CauseNXRRset, record.CauseYXRRset, record.CauseExists, record.CauseNoZone:
-		return true
-	}
-	return false
 }
 
 // PlanUndo returns the undo of a change. The options are not added to its change.

@@ -122,12 +122,8 @@ func postChanges(c *endpoint.Call) error {
 			`"type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	isConditional := len(body.Expect) > 0 || c.R.Header.Get("If-Match") != ""
-	for ; ; c.Attempt++ { // some steps require that their RRset does not change until they are applied
-		err := submitTransaction(c, &body)
-		if isConditional || !c.ShouldRetry(err) {
-			return err
-		}
-	}
+	// Some steps require that their RRset does not change until they are applied.
+	return c.Retry(isConditional, func() error { return submitTransaction(c, &body) })
 }
 
 // submitTransaction builds the change of a transaction from the current state, and submits it.

@@ -101,12 +101,11 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	for ; ; c.Attempt++ { // retry after concurrent changes, unless the request requires a serial
-		err := applyImport(c, &file, serial, hasSerial)
-		if hasSerial || endpoint.IsPreview(c.R) || !c.ShouldRetry(err) {
-			return err
-		}
+	submit := func() error { return applyImport(c, &file, serial, hasSerial) }
+	if endpoint.IsPreview(c.R) { // it is built and evaluated on one view
+		return submit()
 	}
+	return c.Retry(hasSerial, submit)
 }
 
 // acquireImportSlot waits until no other import is in progress, to limit memory use. The caller must

@@ -266,11 +266,7 @@ func postOwners(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	for ; ; c.Attempt++ {
-		if err := r.apply(c); !c.ShouldRetry(err) {
-			return err
-		}
-	}
+	return c.Retry(false, func() error { return r.apply(c) })
 }
 
 func (r *reassignment) apply(c *endpoint.Call) error {

@@ -93,13 +93,11 @@ func (g changeGroup) change() *record.Change {
 func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
 	defer cancel()
-	for range maxTTLAttempts {
-		groups, err = c.proposeOnce(ctx, groups)
-		if len(groups) == 0 {
-			return err
-		}
-	}
-	for _, group := range groups {
+	lost := record.RetryEach(groups, func(_ int, groups []changeGroup) (retry []changeGroup) {
+		retry, err = c.proposeOnce(ctx, groups)
+		return retry
+	})
+	for _, group := range lost {
 		for _, pending := range group {
 			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again",
 				pending.ops[0].Owner, pending.ops[0].Type)
@@ -141,7 +139,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	for i, group := range proposed {
 		first := group[0]
 		switch {
-		case i < len(results) && first.setsTTL && rrsetChanged(results[i]):
+		case i < len(results) && first.setsTTL && results[i].LostRace(record.BasisRecords):
 			retry = append(retry, group)
 		case i < len(results) && len(group) > 1 && results[i].Status == record.Refused: // a single line may have caused it
 			for j := range group {

@@ -11,15 +11,7 @@ import (
 // the TTL of its RRset. The records are read before the change, which requires that they are
 // unchanged. Until then, it is represented by an OpAdd without Data.
 
-// maxTTLAttempts limits the retries after concurrent changes of the same RRset.
-const maxTTLAttempts = 8
-
 func isTTLChange(op *record.Op) bool { return op.Kind == record.OpAdd && len(op.Data) == 0 }
-
-// rrsetChanged reports whether a change was refused because the RRset changed after it was read.
-func rrsetChanged(res record.Result) bool {
-	return res.Status == record.Refused && (res.Cause == record.CauseNXRRset || res.Cause == record.CauseYXRRset)
-}
 
 // setTTL adds the missing data and preconditions to TTL changes. If that is not possible, it
 // returns the response.

@@ -126,7 +126,7 @@ func TestTTLChangeRetriesAfterConflicts(t *testing.T) {
 	}{
 		{1, "OK index=", 2, " 5 IN A "},
 		{3, "OK index=", 4, " 5 IN A "},
-		{100, "REFUSED: www.example.org. A is changed too often", 1 + maxTTLAttempts, " 60 IN A "},
+		{100, "REFUSED: www.example.org. A is changed too often", 1 + record.MaxAttempts, " 60 IN A "},
 	} {
 		s, d := newStoreConsole(t, "example.org")
 		b := &interferingProposer{storeProposer: d}

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -50,10 +51,6 @@ type AppliedProposer interface {
 	ClusterLevel() uint16 // feature level of the cluster
 }
 
-// maxCredentialAttempts is the maximum number of attempts to propose a change while the settings
-// behind a valid credential keep changing.
-const maxCredentialAttempts = 16
-
 // ProposeAsCaller proposes changes on the condition that the Credential of the caller of ctx is
 // still valid when they are applied, however far this node lags. If it is not, the error wraps
 // ErrRevoked or ErrDemoted, and the changes without a result were not applied.
@@ -76,42 +73,58 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 // proposeIfValid adds the preconditions of a credential to changes and proposes them. If these fail
 // although the credential is still valid, it proposes the refused changes again.
 func proposeIfValid(ctx context.Context, p AppliedProposer, credential Credential, changes []record.Change) ([]record.Result, error) {
-	var done []record.Result
 	pre, err := credential()
 	if err != nil {
 		return nil, err
 	}
-	for range maxCredentialAttempts {
-		conditional := slices.Clone(changes)
-		for i := range conditional {
-			conditional[i].Pre = slices.Concat(pre, changes[i].Pre) // first, so that other refusals reveal nothing
-		}
-		applied := p.Applied()
-		results, err := p.Propose(ctx, conditional)
-		n := len(results) // once the preconditions fail, they fail for all later changes
-		for n > 0 && results[n-1].Cause == record.CauseSetting {
-			n--
-		}
-		if n == len(results) {
-			return append(done, results...), err
-		}
-		current, invalid := credential() // this node has applied the refusals, and thus their cause
-		// The result of an earlier request with this ID may be due to other preconditions.
-		isStoredResult := results[n].Index != 0 && results[n].Index <= applied
-		if invalid == nil && !isStoredResult && reflect.DeepEqual(current, pre) {
-			return append(done, results...), err // a precondition of the caller failed
-		}
-		done = append(done, results[:n]...)
-		if err != nil {
-			return done, err
-		}
-		if invalid != nil {
-			return done, invalid
-		}
-		pre, changes = current, slices.Clone(changes[n:])
-		for i := range changes {
-			changes[i].ID = NextRequestID(changes[i].ID)
-		}
+	proposal := credentialProposal{credential: credential, pre: pre}
+	lost := record.RetryEach(changes, func(_ int, pending []record.Change) (lost []record.Change) {
+		lost, err = proposal.attempt(ctx, p, pending)
+		return lost
+	})
+	if len(lost) > 0 {
+		err = fmt.Errorf("%w: users or sessions are changed too frequently", ErrNoLeader)
 	}
-	return done, fmt.Errorf("%w: users or sessions are changed too frequently", ErrNoLeader)
+	return proposal.results, err
+}
+
+// credentialProposal is the state of proposeIfValid between its attempts.
+type credentialProposal struct {
+	credential Credential
+	pre        []record.Precondition // from the last call of credential
+	results    []record.Result       // final results of the first changes
+}
+
+// attempt proposes changes once. Unless it fails, it returns those that lost a race against a harmless
+// change of the credential, with their next IDs.
+func (c *credentialProposal) attempt(ctx context.Context, p AppliedProposer, changes []record.Change) (lost []record.Change, err error) {
+	conditional := slices.Clone(changes)
+	for i := range conditional {
+		conditional[i].Pre = slices.Concat(c.pre, changes[i].Pre) // first, so that other refusals reveal nothing
+	}
+	applied := p.Applied()
+	results, err := p.Propose(ctx, conditional)
+	n := len(results) // once the preconditions fail, they fail for all later changes
+	for n > 0 && results[n-1].LostRace(record.BasisSettings) {
+		n--
+	}
+	c.results = append(c.results, results[:n]...)
+	if n == len(results) {
+		return nil, err
+	}
+	current, invalid := c.credential() // this node has applied the refusals, and thus their cause
+	// The result of an earlier request with this ID may be due to other preconditions.
+	isStoredResult := results[n].Index != 0 && results[n].Index <= applied
+	if invalid == nil && !isStoredResult && reflect.DeepEqual(current, c.pre) {
+		c.results = append(c.results, results[n:]...) // a precondition of the caller failed
+		return nil, err
+	}
+	if err := cmp.Or(err, invalid); err != nil {
+		return nil, err
+	}
+	c.pre, lost = current, slices.Clone(changes[n:])
+	for i := range lost {
+		lost[i].ID = NextRequestID(lost[i].ID)
+	}
+	return lost, nil
 }

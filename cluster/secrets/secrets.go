@@ -32,8 +32,6 @@ const (
 	pollInterval = time.Second
 	// proposeTimeout limits each proposal. The leader tries again after pollInterval.
 	proposeTimeout = 5 * time.Second
-	// maxRotateAttempts is the number of attempts of Rotate during concurrent rotations.
-	maxRotateAttempts = 3
 )
 
 // Key is a secret key.
@@ -214,17 +212,15 @@ func randomKey() (k Key) {
 // Rotate rotates the keys now, on any node. When it returns, this node uses the new keys. Others
 // follow within a second and accept both in the meantime. To revoke a leaked key, rotate twice.
 func (k *Keeper) Rotate(ctx context.Context) (record.Result, error) {
-	for range maxRotateAttempts {
-		res, err := k.propose(ctx, k.publish())
-		switch {
-		case err != nil:
-			return res, fmt.Errorf("rotate the cookie secrets: %w", err)
-		case res.Status == record.OK:
-			k.publish()
-			return res, nil
-		case res.Cause != record.CauseSetting:
-			return res, fmt.Errorf("rotate the cookie secrets: %v: %s", res.Status, res.Reason)
-		}
+	res, err := record.Retry(record.BasisSettings, func() (record.Result, error) { return k.propose(ctx, k.publish()) })
+	switch {
+	case err != nil:
+		return res, fmt.Errorf("rotate the cookie secrets: %w", err)
+	case res.LostRace(record.BasisSettings):
+		return record.Result{}, errors.New("rotate the cookie secrets: too many concurrent rotations; check the keys before you try again")
+	case res.Status != record.OK:
+		return res, fmt.Errorf("rotate the cookie secrets: %v: %s", res.Status, res.Reason)
 	}
-	return record.Result{}, errors.New("rotate the cookie secrets: too many concurrent rotations; check the keys before you try again")
+	k.publish()
+	return res, nil
 }

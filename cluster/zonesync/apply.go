@@ -45,15 +45,13 @@ func formatList(items []string) string {
 	return text
 }
 
-const (
-	// maxAttempts is the number of times that a zone is verified and proposed if concurrent changes
-	// break the preconditions.
-	maxAttempts = 8
-	// maxSerialAttempts is the number of those attempts in which a change of a TTL or the SOA
-	// requires the verified serial, which works at every feature level. In a zone that changes
-	// constantly, it would never succeed, so later attempts use record.PreRRsetAndTTL.
-	maxSerialAttempts = 4
-)
+// syncBasis is the state that an update is verified against. The deletion of its zone is final.
+const syncBasis = record.BasisRecords | record.BasisZoneAbsent
+
+// maxSerialAttempts is the number of attempts in which a change of a TTL or the SOA requires the
+// verified serial, which works at every feature level. In a zone that changes constantly, it would
+// never succeed, so later attempts use record.PreRRsetAndTTL.
+const maxSerialAttempts = 4
 
 // Verify returns a StaleError if the plan no longer matches the cluster. pending reports whether
 // any of its changes remain to be made.
@@ -123,27 +121,31 @@ func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	trials := &trialTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
 	proposer := operator.ChangeOptions{Force: s.Options.Force, ForceOnly: s.Options.ForceOnly}.WrapProposer(trials)
 	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
-	pending := slices.Clone(updates)
-	for attempt := 1; len(pending) > 0; attempt++ {
+	record.RetryEach(slices.Clone(updates), func(earlier int, pending []*update) []*update {
+		if earlier > 0 {
+			pending = s.prepareRetry(ctx, pending, earlier)
+		}
 		propose(ctx, sender, pending)
-		pending = slices.DeleteFunc(pending, func(u *update) bool { return !u.canRetry() })
-		if attempt == maxAttempts {
-			break
-		}
-		for _, u := range pending {
-			u.ignoreSerial = attempt >= maxSerialAttempts
-			u.tooManySignatures = u.tooManySignatures || u.result.Cause == record.CauseSignatures
-		}
-		if s.refresh(ctx, pending) != nil {
-			break // the refusals remain the results
-		}
-		pending = slices.DeleteFunc(pending, func(u *update) bool { return u.err != nil })
-	}
+		return slices.DeleteFunc(pending, func(u *update) bool { return !u.canRetry() })
+	})
 	results := make([]Result, len(updates))
 	for i, u := range updates {
 		results[i] = trials.withTrials(u, u.outcome())
 	}
 	return results
+}
+
+// prepareRetry verifies refused updates again after a number of attempts, and returns those that
+// still match their plan.
+func (s *Syncer) prepareRetry(ctx context.Context, refused []*update, attempts int) []*update {
+	for _, u := range refused {
+		u.ignoreSerial = attempts >= maxSerialAttempts
+		u.tooManySignatures = u.tooManySignatures || u.result.Cause == record.CauseSignatures
+	}
+	if s.refresh(ctx, refused) != nil {
+		return nil // the refusals remain the results
+	}
+	return slices.DeleteFunc(refused, func(u *update) bool { return u.err != nil })
 }
 
 // propose proposes updates and sets their results: first the content, then remaining adoptions.
@@ -222,17 +224,8 @@ func (u *update) addResult(res record.Result) {
 	}
 }
 
-// lostRace reports whether a change was refused because the zone changed after it was verified.
-func lostRace(res record.Result) bool {
-	switch res.Cause {
-	case record.CauseSerial, record.CauseNXRRset, record.CauseYXRRset, record.CauseExists:
-		return true
-	}
-	return false
-}
-
 func (u *update) canRetry() bool {
-	return u.err == nil && (lostRace(u.result) || u.result.Cause == record.CauseSignatures)
+	return u.err == nil && (u.result.LostRace(syncBasis) || u.result.Cause == record.CauseSignatures)
 }
 
 func (u *update) outcome() Result {
@@ -240,7 +233,7 @@ func (u *update) outcome() Result {
 	switch res := u.result; {
 	case u.err != nil:
 		out.Reason = u.err.Error()
-	case lostRace(res):
+	case res.LostRace(syncBasis):
 		out.Reason = "the zone changes too frequently; try again, or with fewer changes: " + res.Reason
 	case res.Status == record.Refused:
 		out.Reason = "refused: " + res.Reason

@@ -49,9 +49,6 @@ const (
 	// socket counts as repeated. Clients wait longer before they repeat a message, and those that
 	// don't sign it again use the same socket.
 	sameSocketTime = time.Second
-	// maxTries is the maximum number of checks of a message whose keys or rules have changed in the
-	// meantime.
-	maxTries = 16
 	// replyUDP is the UDP payload size in the OPT record of responses.
 	replyUDP = 1232
 
@@ -161,14 +158,16 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 		ctx = s.options.WithClient(ctx, from)
 	}
 	isCurrent := s.options.CatchUp == nil
-	for tries := uint8(0); len(pending) > 0 && tries < maxTries; tries++ {
+	// A message that loses every race gets no response.
+	record.RetryEach(pending, func(earlier int, pending []*request) []*request {
+		tries := uint8(earlier)
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)
 		if outdated && s.CatchUp(ctx) {
 			isCurrent = true
 			allowed, _ = s.checkAll(pending, tries, isCurrent, replies)
 		}
-		pending = s.propose(ctx, allowed, replies)
-	}
+		return s.propose(ctx, allowed, replies)
+	})
 	return replies
 }
 
@@ -384,7 +383,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 	}
 	results, err := s.options.Propose(ctx, changes)
 	for i := range results {
-		if results[i].Cause == record.CauseSetting {
+		if results[i].LostRace(record.BasisSettings) { // preconditions on records are those of the client
 			again = append(again, proposed[i])
 			continue
 		}

@@ -197,7 +197,8 @@ func RefusalError(res record.Result) error {
 		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOthersRecords}
 	case record.CauseGuard:
 		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOverrideRequired}
-	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:
+	}
+	if res.LostRace(handlerBasis) { // or a precondition of the client on the same state has failed
 		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
 	}
 	return Invalidf("%s", res.Reason)

@@ -11,30 +11,50 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxAttempts is the number of times that a change is rebuilt because other clients changed the
-// zone.
-const maxAttempts = 16
+// A repeated request finds its result by going through the stored refusals of its earlier attempts,
+// possibly on a node of another release. Which ID follows a refusal must therefore never change, or
+// the request would be applied twice: Retry derives it from Call.Attempt, propose from the previous ID.
 
-// ShouldRetry reports whether a change failed because of a concurrent change and should be rebuilt.
-func (c *Call) ShouldRetry(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt < maxAttempts
+// handlerBasis is the state from which handlers build changes. That a zone exists or is absent is
+// required by the client, which gets 404 or 409.
+const handlerBasis = record.BasisRecords | record.BasisSettings
+
+// Retry is record.Retry for a handler: submit builds a change from the current state and submits it.
+// A request with a precondition of the client (isConditional) has one attempt, since a refusal does
+// not identify the precondition that failed.
+func (c *Call) Retry(isConditional bool, submit func() error) error {
+	for ; ; c.Attempt++ {
+		if err := submit(); isConditional || !c.ShouldRetry(err) {
+			return err
+		}
+	}
 }
 
+// ShouldRetry reports whether a change lost a race, and the request has attempts left.
+func (c *Call) ShouldRetry(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt+1 < record.MaxAttempts
+}
+
+// These limits apply to proposing the same ops again.
 const (
-	// maxRuleAttempts is the number of attempts when access rules change at the same time.
+	// maxRuleAttempts is the number of attempts of a restricted caller while settings change. The
+	// setting need not be an access rule, so the refusal then goes to Retry. The value thus decides
+	// which ID follows, and must stay.
 	maxRuleAttempts = 4
-	// maxWholeZoneAttempts is the number of attempts to sign and replace the whole zone
-	// (admin.Server.DoWhole) when it changes at the same time.
+	// maxWholeZoneAttempts is the number of times that one request may sign and replace a whole zone
+	// (admin.Server.DoWhole), which can take minutes.
 	maxWholeZoneAttempts = 5
-	// maxRaces limits all attempts that lose a race, including those whose results a repeated request
-	// finds stored.
+	// maxRaces limits the lost races of all repetitions of a request together, since each repetition
+	// finds those of the earlier ones stored.
 	maxRaces = 100
 )
 
 // propose checks the permissions of the caller, and passes a change to commit or to a preview. It
-// overrides owners and guards only after they have refused the change. If a concurrent change
-// interferes, it tries again under the next request ID.
+// overrides owners and guards only after they have refused the change.
+//
+// The node adds preconditions of its own: on the access rules, and on the serial for a load or a
+// validation. If they fail, propose tries again with the same ops and preconditions of the handler.
 func (c *Call) propose(original record.Change, options operator.ChangeOptions, apply func(record.Change) (record.Result, error),
 ) (record.Result, error) {
 	override := options.Overrides()
@@ -46,12 +66,13 @@ func (c *Call) propose(original record.Change, options operator.ChangeOptions, a
 		}
 		loads := c.wholeZoneAttempts
 		res, err := apply(change)
+		// PreNamesUnchanged fails with the same cause as the serial of a load, but would fail again.
 		isOutdatedUndo := c.wholeZoneAttempts == loads &&
 			slices.ContainsFunc(change.Pre, func(p record.Precondition) bool { return p.Kind == record.PreNamesUnchanged })
 		switch {
 		case err != nil:
 			return res, ChangeError(err)
-		case res.Cause == record.CauseSetting && c.IsRestricted() && ruleAttempts < maxRuleAttempts:
+		case res.LostRace(record.BasisSettings) && c.IsRestricted() && ruleAttempts < maxRuleAttempts:
 			ruleAttempts++
 		case res.Cause == record.CauseGuard && override != 0:
 			original.Ops, override = append(slices.Clip(original.Ops), override.Op()), 0

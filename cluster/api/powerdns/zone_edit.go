@@ -20,28 +20,23 @@ func editOpenedZone(
 	c *endpoint.Call, open func() (operator.Reader, record.Zone, error),
 	build func(state operator.Reader, z record.Zone) (record.Change, error),
 ) (record.Result, error) {
-	for ; ; c.Attempt++ {
+	var res record.Result
+	_, hasSerial, invalid := endpoint.ParseIfMatch(c.R.Header.Get("If-Match")) // SubmitForZone returns the error
+	err := c.Retry(hasSerial || invalid != nil, func() error {
+		res = record.Result{}
 		state, z, err := open()
 		if err != nil {
-			return record.Result{}, err
+			return err
 		}
 		change, err := build(state, z)
 		state.Close()
 		if err != nil || len(change.Ops) == 0 && !endpoint.IsPreview(c.R) {
-			return record.Result{}, err
+			return err
 		}
-		serial, conditional, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))
-		if err != nil {
-			return record.Result{}, err
-		}
-		if conditional {
-			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: serial})
-		}
-		res, err := c.Submit(change)
-		if conditional || !c.ShouldRetry(err) {
-			return res, err
-		}
-	}
+		res, err = c.SubmitForZone(z.Apex, change)
+		return err
+	})
+	return res, err
 }
 
 // settingUnchanged returns the precondition that a zone setting still has its value in state.
