@@ -16,7 +16,7 @@ import (
 // signatures.
 func (s *Server) doOrLoad(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
 	res, err := s.Do(ctx, caller, c)
-	if err != nil || res.Cause != record.CauseSignatures {
+	if err != nil || !res.TooLarge() {
 		return res, err
 	}
 	return s.DoWhole(ctx, caller, c, res)

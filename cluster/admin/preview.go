@@ -175,7 +175,7 @@ func (a previewApplier) apply(ctx context.Context, c record.Change) (record.Resu
 		return record.Result{}, err
 	}
 	refusal, refused, err := p.server.previewSigning(p.Preview, c)
-	mayLoad := a.isRequest && refusal.Cause == record.CauseSignatures
+	mayLoad := a.isRequest && refusal.TooLarge()
 	if err != nil || refused && !mayLoad {
 		return refusal, err
 	}

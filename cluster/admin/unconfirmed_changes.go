@@ -89,9 +89,9 @@ func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, hist
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
-	if plan.Change.Fits() == nil {
+	if !plan.Change.TooLarge(0) {
 		res, err := p.Do(ctx, plan.Change)
-		if err != nil || res.Cause != record.CauseSignatures {
+		if err != nil || !res.TooLarge() {
 			return res, plan.Omissions, err
 		}
 	}
@@ -186,7 +186,7 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 		maxOps = maxCombinedUndoOps
 	}
 	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.trialPlanner(caller, t, nil))
-	if err != nil || res.Cause != record.CauseSignatures {
+	if err != nil || !res.TooLarge() {
 		return res, plan.Omissions, err
 	}
 	ctx = operator.WithoutRequest(ctx)

@@ -140,7 +140,7 @@ func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 func (s *Syncer) prepareRetry(ctx context.Context, refused []*update, attempts int) []*update {
 	for _, u := range refused {
 		u.ignoreSerial = attempts >= maxSerialAttempts
-		u.tooManySignatures = u.tooManySignatures || u.result.Cause == record.CauseSignatures
+		u.tooManySignatures = u.tooManySignatures || u.result.TooLarge()
 	}
 	if s.refresh(ctx, refused) != nil {
 		return nil // the refusals remain the results
@@ -225,7 +225,7 @@ func (u *update) addResult(res record.Result) {
 }
 
 func (u *update) canRetry() bool {
-	return u.err == nil && (u.result.LostRace(syncBasis) || u.result.Cause == record.CauseSignatures)
+	return u.err == nil && (u.result.LostRace(syncBasis) || u.result.TooLarge())
 }
 
 func (u *update) outcome() Result {

@@ -41,7 +41,7 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 		var reported *update
 		for i, res := range results {
 			u := origins[i]
-			handledByApply := res.LostRace(syncBasis) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures
+			handledByApply := res.LostRace(syncBasis) || res.Cause == record.CauseSigning || res.TooLarge()
 			if u == reported || res.Status != record.Refused || handledByApply {
 				continue
 			}

@@ -151,7 +151,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		change.Pre = append(change.Pre, u.serialPrecondition())
 	}
 	change.Ops = slices.Concat(change.Ops, additions, u.markers())
-	return change, change.Fits() == nil && change.Size() < record.MaxChange-reservedBytes
+	return change, !change.TooLarge(reservedBytes)
 }
 
 // reservedBytes is the room in a change for the author and the markers that are added later.

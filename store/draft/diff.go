@@ -196,10 +196,7 @@ func (d *Diff) Ops() []record.Op { return slices.Concat(d.removes, d.adds) }
 // false if it is too large; the caller must then load the whole zone.
 func (d *Diff) Change(pre []record.Precondition, more ...record.Op) (c record.Change, ok bool) {
 	c = record.Change{Pre: pre, Ops: append(d.Ops(), more...)}
-	if len(c.Ops) > record.MaxOps {
-		return record.Change{}, false
-	}
-	return c, c.Fits() == nil
+	return c, !c.TooLarge(0)
 }
 
 // Count returns the number of removed and added records, including signatures.

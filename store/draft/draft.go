@@ -11,7 +11,6 @@ import (
 	"context"
 	"iter"
 	"math"
-	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -55,14 +54,15 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whole bool, err error) {
 	steps := false
 	if d.Diff != nil {
-		if change, ok := d.Diff.Change(d.Pre, d.More...); ok && fitsWithAuthor(&change, d.By) {
-			change.ID = d.ID
+		change, ok := d.Diff.Change(d.Pre, d.More...)
+		change.By, change.ID = d.By, d.ID
+		if ok && !change.TooLarge(credentialBytes) {
 			if change.ID == (record.RequestID{}) {
 				change.ID = newID()
 			}
 			sender := Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}
 			res, err := sender.proposeOne(ctx, change)
-			if err != nil || res.Cause != record.CauseSignatures {
+			if err != nil || !res.TooLarge() {
 				return res, false, err
 			}
 			steps = true
@@ -80,11 +80,6 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 	return res, true, err
 }
 
-// fitsWithAuthor sets the author of c and reports whether c is within the limits. It leaves room for
-// the preconditions on the credential of the caller, which the node adds.
-func fitsWithAuthor(c *record.Change, by string) bool {
-	c.By = by
-	padded := *c
-	padded.Pre = append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSettingIs, Data: [][]byte{make([]byte, record.MaxSetting)}})
-	return padded.Fits() == nil
-}
+// credentialBytes is the room in a change for the preconditions on the credential of the caller, which
+// the node adds: the longest setting, and the other fields of a precondition.
+const credentialBytes = record.MaxSetting + 13

@@ -224,7 +224,7 @@ func (l *Loader) loadSeparately(ctx context.Context, zones []*Zone) error {
 		pending[i].Result = res
 	}
 	for i := range results {
-		if err == nil && results[i].Cause == record.CauseSignatures {
+		if err == nil && results[i].TooLarge() {
 			z := pending[i]
 			z.Result = record.Result{}
 			err = l.loadParts(ctx, pending[i:i+1], func(add Adder) error {

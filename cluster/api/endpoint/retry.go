@@ -92,7 +92,7 @@ func (c *Call) commit(change record.Change) (record.Result, error) {
 	ctx, cancel := c.changeContext(&change)
 	defer cancel()
 	res, err := c.Backend.Do(ctx, c.Caller, change)
-	if err != nil || res.Cause != record.CauseSignatures {
+	if err != nil || !res.TooLarge() {
 		return res, err
 	}
 	c.wholeZoneAttempts++
