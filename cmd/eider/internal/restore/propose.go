@@ -19,10 +19,6 @@ const maxSettingsData = 64 << 10
 // leaderRetryInterval is the interval between attempts while there is no leader.
 const leaderRetryInterval = 200 * time.Millisecond
 
-// maxPlanAttempts is the number of times that settings are planned if others change them
-// concurrently.
-const maxPlanAttempts = 5
-
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
 func (r *Restorer) forceProposer() operator.Proposer {
 	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
@@ -74,29 +70,30 @@ func (r *Restorer) retryWithoutLeader(ctx context.Context, do func() error) erro
 // planFunc returns the changes that restore some settings. Their preconditions require current.
 type planFunc func(current *store.View) ([]record.Change, error)
 
-// applyPlan proposes the changes of plan one after the other. After a concurrent change, it plans
+// applyPlan proposes the changes of plan one after the other. After a lost race, it plans
 // again. what describes the settings.
 func (r *Restorer) applyPlan(ctx context.Context, what string, plan planFunc) error {
-	for attempt := 1; ; attempt++ {
+	res, err := record.Retry(record.BasisSettings, func() (res record.Result, err error) {
 		current, err := r.currentState(ctx)
 		if err != nil {
-			return err
+			return res, err
 		}
 		changes, err := plan(current)
-		var res record.Result
 		for i := 0; i < len(changes) && err == nil && res.Status != record.Refused; i++ {
 			res, err = r.proposeChange(ctx, changes[i])
 		}
-		switch {
-		case err != nil:
-			return fmt.Errorf("%s: %w", what, err)
-		case res.Status != record.Refused:
-			return nil
-		case res.Cause != record.CauseSetting || attempt == maxPlanAttempts:
-			return fmt.Errorf("%s: %s", what, res.Reason)
+		if err != nil {
+			return res, fmt.Errorf("%s: %w", what, err)
 		}
-		r.discardCurrent()
+		if res.LostRace(record.BasisSettings) {
+			r.discardCurrent()
+		}
+		return res, nil
+	})
+	if res.Status == record.Refused {
+		return fmt.Errorf("%s: %s", what, res.Reason)
 	}
+	return err
 }
 
 // chunkOps splits ops into parts that fit into one change each.
