@@ -22,6 +22,7 @@ func (s *versions) changesAfter(i int) laterChanges {
 		authors: map[string][]*record.Attribution{}, expired: map[string]bool{}, expiredComments: map[string]bool{},
 		added: map[recordID]bool{}, status: newUndoStatus(s.view),
 	}
+	// A separate pass, since addRecords must know whether an even later change has undone an entry.
 	for _, v := range slices.Backward(s.list[i+1:]) {
 		if v.entry != nil {
 			later.status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)

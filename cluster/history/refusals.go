@@ -31,6 +31,8 @@ func (z *zoneRestore) restoreNames(names nameSet, restoreName func(record.Name) 
 	if z.returnsToVersion() {
 		z.addRelatedNames(names)
 	}
+	// Every round plans all names again, starting with the same omissions. The loop ends, since it
+	// continues only if z.refused has grown.
 	sorted, omissions := names.sorted(), z.plan.clipped()
 	for {
 		z.plan.Omissions, z.written, z.names = omissions, restoreOps{}, nil
@@ -149,6 +151,7 @@ func (z *zoneRestore) findRefusals() error {
 		}
 		pending = incomplete
 	}
+	// The last round applied nothing, so its refusals cannot be due to a step that was still missing.
 	maps.Copy(z.refused, s.refusals)
 	return nil
 }

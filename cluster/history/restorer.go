@@ -171,6 +171,7 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)),
 		record.OpLenient, false).Ops()
 	for _, op := range ops {
+		// The removals of all names precede the additions, which they may make room for.
 		if op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset {
 			out.removals = append(out.removals, op)
 		} else {
@@ -210,6 +211,7 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 	if want.Note.Equal(&left.Note) {
 		return nil
 	}
+	// Below record.AttributesLevel, only comments and disabled records can be restored.
 	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
 	if len(enabled) > 0 { // before they are added again
 		out.removals = append(out.removals,

@@ -105,6 +105,8 @@ func (z *rollback) restoreName(name record.Name) error {
 // restoreRRset returns the wanted state of an RRset.
 func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetState {
 	wanted := *past
+	// The TTL, comments and signatures start as they were, but the records as they are: those of other
+	// owners and generated ones then stay without further work.
 	wanted.records = current.records
 	holdsTTL := func(r recordState) bool {
 		return r.isServed() || r.exists && !current.servesWritten() && !past.servesWritten()
@@ -125,6 +127,7 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 			}
 		}
 	}
+	// All records of an RRset share the TTL, so restoring it would change those of other owners.
 	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) })
 	if !past.servesWritten() && len(past.sigs) == 0 || servesForeign {
 		wanted.owner, wanted.servedTTL = current.owner, current.servedTTL

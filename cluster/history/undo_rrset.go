@@ -51,10 +51,13 @@ func (u *rrsetUndo) revertsRecords() bool {
 // undoRecords restores the records that the change affected. overtaken reports whether a later
 // change has already reverted a record that it wrote.
 func (u *rrsetUndo) undoRecords() (overtaken bool) {
+	// A three-way merge: wanted starts as the current RRset, so records that only later changes have
+	// added stay. After a conflict, run discards everything that was restored here.
 	for _, data := range rdataOf(u.t, &u.before, &u.after) {
 		before, after, current := u.before.written(u.t, data), u.after.written(u.t, data), u.current.written(u.t, data)
 		switch {
 		case before.same(after) && before.Expires <= after.Expires:
+			// The change left the record alone, or only renewed its lease.
 		case current.same(after) && after.isServed() && u.addedLater(data): // it is no longer the record of the change
 			u.conflict = true
 		case current.same(after):
@@ -64,6 +67,7 @@ func (u *rrsetUndo) undoRecords() (overtaken bool) {
 				u.endedLeases++
 			}
 		case after.Expires != 0 && !current.exists && u.expired(data):
+			// The end of a lease is no conflict.
 			restored, _ := u.restoredRecord(before, current)
 			u.wanted.put(u.t, data, restored)
 		case !after.exists: // it was added again
@@ -89,11 +93,13 @@ func (u *rrsetUndo) undoTTL() {
 	changedTTL := hadRecords && leftRecords && u.before.ttl != u.after.ttl
 	switch {
 	case !u.current.hasWritten():
+		// No remaining record has a TTL to keep.
 		u.wanted.ttl, u.changedAgain = u.before.ttl, u.changedAgain || changedTTL
 		if hadRecords {
 			u.wanted.ttl = u.earlierTTL.ttl
 		}
 	case !leftRecords:
+		// All current records were added later, with their own TTL.
 	case u.current.ttl == u.after.ttl:
 		if u.earlierTTL.exists && (changedTTL || !hadRecords) {
 			u.wanted.ttl = u.earlierTTL.ttl

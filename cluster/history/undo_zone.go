@@ -179,6 +179,8 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 // restores the differences of the load if these are fewer than the later changes, or if the version
 // before the load cannot return as a whole.
 func (u *zoneUndo) undoContent(zone record.Zone) error {
+	// The plan may already cover other zones. Its slices are clipped, so that a second way of planning
+	// this zone does not overwrite what the first one has appended.
 	empty := Plan{u.plan.Change, u.plan.clipped()}
 	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
 	err := u.planContent(zone)
@@ -219,6 +221,7 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
 	switch previous := s.reachable(first); {
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
+		// Diffs lead through the change, so they contain every name that it affected.
 		for _, d := range s.path(previous, last) {
 			names.addDiff(&d)
 		}
@@ -286,6 +289,9 @@ func (c *contentUndo) addReleasedComments() nameSet {
 
 func (c *contentUndo) undoName(name record.Name) error {
 	before, after, current := c.before.at(name), c.after.at(name), c.restore.current.at(name)
+	// Each RRset is first undone separately. The rules that relate RRsets then put some of them back to
+	// their current state. Comments and generated records come last, since they depend on which records
+	// remain.
 	wanted := maps.Clone(current)
 	var left []rrsetID
 	for _, id := range rrsetsOf(before, after) {
@@ -320,6 +326,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	}
 	for _, id := range append(kept, c.restore.keepRefused(name, wanted, current)...) {
 		left = append(left, id)
+		// The obstacle may be any RRset of the name, such as a CNAME.
 		for _, other := range rrsetsOf(current) {
 			if err := c.checkLaterUnconfirmed(name, other); err != nil {
 				return err

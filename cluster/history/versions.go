@@ -37,6 +37,7 @@ func versionsOf(view View, zone record.Zone) *versions {
 		if d.Deleted {
 			continue
 		}
+		// At the start of the journal and after a gap, no entry leads to the version before this one.
 		if n := len(s.list); (n == 0 || s.list[n-1].serial != d.From) && (!d.Start || d.From != 0) {
 			add(version{serial: d.From, restoredFrom: -1})
 		}
@@ -128,6 +129,8 @@ func (s *versions) reachable(from int) []int {
 			restoredBy[v.restoredFrom] = append(restoredBy[v.restoredFrom], i)
 		}
 	}
+	// A breadth-first search. A diff connects two neighbors, and a restore connects a version with its
+	// source; both work in either direction. Only the start refers to itself, which ends a path.
 	previous[from] = from
 	for queue := []int{from}; len(queue) > 0; queue = queue[1:] {
 		i := queue[0]
@@ -226,6 +229,8 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 	if fromStart[to] >= 0 {
 		return s.path(fromStart, to).condense(), nil
 	}
+	// No diffs connect the two. The path leads from each of them to a retained version, and the
+	// comparison of these closes the gap.
 	fromEnd := s.reachable(to)
 	a, b := s.latestRetained(fromStart), s.latestRetained(fromEnd)
 	if a < 0 || b < 0 {

@@ -170,6 +170,7 @@ func (r *loadRun) loadFile(ctx context.Context, f *readFile) error {
 	if len(sum.Apexes) != 1 || !f.records.fits() {
 		return r.loadLarge(ctx, src, sum, f.records, time.Now().Add(-f.duration))
 	}
+	// An earlier file may have queued the same zone. The precondition of this one needs its result.
 	if err := r.zones.Settle(ctx, sum.Apexes[0]); err != nil {
 		return err
 	}
@@ -188,6 +189,7 @@ func (r *loadRun) loadLarge(ctx context.Context, src Source, sum zonefile.Summar
 	for apexes := range slices.Chunk(sum.Apexes, draft.MaxTogether) {
 		zones, byApex := make([]*draft.Zone, len(apexes)), make(fileZones, len(sum.Apexes))
 		for _, apex := range sum.Apexes {
+			// Without this entry, the records of a child zone in another pass would go to its parent.
 			byApex[apex.Lower()] = nil
 		}
 		for i, apex := range apexes {
@@ -214,6 +216,8 @@ func (r *loadRun) sendRecords(src Source, file *recordBuffer, zones fileZones, a
 		}
 		return sendErr
 	})
+	// file.each returns the errors of the cluster, too, which must not be reported as those of the
+	// file.
 	if err != nil && sendErr == nil {
 		return rereadError{err}
 	}
@@ -245,6 +249,7 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 	if r.Settings != nil {
 		z.More = r.Settings(apex)
 	}
+	// Done may be called after later files have replaced r.marked.
 	marked := r.marked
 	z.Done = func(z *draft.Zone) error {
 		outcome := LoadedZone(src, z)

@@ -80,6 +80,7 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 
 // collect returns the callback that stores and checks the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
+	// read may call collect twice for one file, so the records of the first pass are discarded.
 	f.records, f.marked = new(recordBuffer), nil
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
@@ -165,6 +166,9 @@ func (r *loadRun) readInBackground(ctx context.Context, sources []Source) (next 
 	for i := range results {
 		results[i] = make(chan []*readFile, 1)
 	}
+	// A reader reserves room before it takes the number of a batch, and next frees it in the order of
+	// the batches. Batch i therefore starts only after batch i-maxBatchesAhead was received: its
+	// channel is empty, and the send never blocks.
 	room := make(chan struct{}, maxBatchesAhead)
 	var started atomic.Int64
 	var reading sync.WaitGroup

@@ -187,6 +187,7 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		case u.result.Status == 0:
 			u.err = cmp.Or(u.err, fmt.Errorf("not applied after the failure of another zone: %w", cmp.Or(err, operator.ErrNoResult)))
 		case u.result.Status != record.Refused:
+			// The preconditions of adoptions require the new content, so they wait for its result.
 			for _, change := range u.adoptionChanges(adoptions[i]) {
 				changes, origins = append(changes, change), append(origins, u)
 			}

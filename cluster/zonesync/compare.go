@@ -62,6 +62,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 		}
 		wanted.add(claimedSet{RRset: c.withoutMarked(set)})
 	}
+	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
+	// additions and removals.
 	for name := range c.zone.names {
 		if _, ok := wanted[name]; !ok {
 			wanted[name] = nil
@@ -87,6 +89,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 			}
 		}
 	}
+	// The names came in map order. verify needs the changes of each name next to each other.
 	sortChanges(plan.Changes)
 	slices.Sort(plan.Conflicts)
 	plan.Notes = slices.Sorted(slices.Values(c.notes))
@@ -186,6 +189,7 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 		TTL:    want.TTL,
 		Add:    record.WithoutRDataFold(t, want.Data, current.Data),
 	}
+	// Another serial alone is no difference.
 	if t == record.TypeSOA && len(current.Data) == 1 {
 		current.Data = [][]byte{record.WithSerial(current.Data[0], c.plan.Serial)}
 		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
@@ -201,6 +205,7 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 		case generated:
 			change.generated = append(change.generated, data)
 		case isWanted && (ownership.Owner == "" || ownership.Owner == c.owner):
+			// The record is not managed only because it lacks the owner or has a lease.
 			change.Adopt = append(change.Adopt, data)
 			if ownership.Expires != 0 {
 				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
@@ -261,6 +266,8 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 	case !c.zone.Exists && !plan.Create:
 		return nil, []string{fmt.Sprintf("the zone %s does not exist", plan.Apex)}
 	}
+	// A name is compared as a whole, since its RRsets may exclude each other. compareName keeps their
+	// order, so changes[i] belongs to rest[i].
 	for rest := plan.Changes; len(rest) > 0; {
 		var wanted nameSets
 		name := rest[0].Name.Lower()
@@ -282,6 +289,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		}
 		rest = rest[len(wanted):]
 	}
+	// If nothing remains, an earlier run of this plan may have created the zone.
 	if plan.Create && c.zone.Exists && len(remaining)+len(stale) > 0 {
 		return nil, []string{fmt.Sprintf("the zone %s was created in the meantime", plan.Apex)}
 	}

@@ -63,6 +63,7 @@ func (u *update) contentChange() (change record.Change, ok bool, adoptions []RRs
 	if len(content) == 0 {
 		return change, false, adoptions
 	}
+	// A load is the last resort, since any concurrent change of the zone makes it fail.
 	if !u.plan.Create && !u.tooManySignatures && !u.needsFileSerial() {
 		if change, ok = u.changeFor(u.changes); ok {
 			return change, true, nil
@@ -140,6 +141,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		pre := u.precondition(c, set.Data)
 		switch {
 		case c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)):
+			// The leader may change generated addresses at any time, so they get no precondition.
 		case setsTTL && u.ignoreSerial && len(set.Data) > 0:
 			pre.Kind, pre.Serial = record.PreRRsetAndTTL, set.TTL
 			change.Pre = append(change.Pre, pre)
@@ -189,6 +191,7 @@ func (u *update) adoptionOp(c *RRsetChange) record.Op {
 // adoptionChanges returns changes that only give existing records the owner. They follow the
 // change of the content.
 func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Change) {
+	// The initial size makes the first adoption start a change.
 	size := record.MaxEntry
 	for i := range adoptions {
 		c := &adoptions[i]

@@ -124,6 +124,7 @@ func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, no
 			return err
 		}
 	}
+	// Each step requires the serial of the previous one, so a refusal also stops the rest of its batch.
 	for batch := range slices.Chunk(changes, stepsPerProposal) {
 		results, err := p.propose(ctx, batch)
 		for _, res := range results {
@@ -176,6 +177,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		case d.Empty():
 			next.Diff, next.By = d, ""
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
+			// A change must increase the serial. Only a load can keep or lower it.
 			next.Diff = d
 		}
 	}

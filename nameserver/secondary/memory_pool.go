@@ -102,6 +102,8 @@ func (h *reservation) grow(n int) (wait <-chan struct{}, err error) {
 		m.used, h.size, h.spare = m.used+n, h.size+n, h.spare+n
 		return nil, nil
 	}
+	// A canceled transfer keeps its memory until its goroutine releases it. Callers that find it again
+	// wait for that release, and it is counted once.
 	largest := h
 	for other := range m.reservations {
 		if !other.isComplete && other.size > largest.size {

@@ -39,6 +39,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	lowerSerial := -1      // index of the first primary with a lower serial
 	for i, index := range p.primaryOrder(z) {
 		var client *Client
+		// Unreachable primaries are last in the order, so the rest would only add timeouts.
 		if answered >= 0 && p.isUnreachable(z.primaries[index]) {
 			break
 		}
@@ -67,6 +68,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		if cause := context.Cause(ctx); cause != nil {
 			return soa, cause
 		}
+		// These errors concern the local zone or this node, not the primary.
 		if errors.Is(err, errChanged) || errors.Is(err, errMemory) || errors.Is(err, errGuard) {
 			return soa, err
 		}
@@ -208,6 +210,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	if !ok {
 		return numbers, false, errChanged
 	}
+	// The lifetime starts before the query, so that a slow response or transfer does not extend it.
 	queriedAt := p.options.AgreedTime()
 	soa, expire, err := c.SOA(ctx, z.apex)
 	if ctx.Err() == nil {

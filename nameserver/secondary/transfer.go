@@ -129,6 +129,7 @@ func (t *transferReader) addIncremental(r *rr) (done bool, err error) {
 	}
 	switch n := len(t.steps); {
 	case n > 0 && !t.adding:
+		// This is the new SOA of the current step. In the other cases, no step is open.
 		step := &t.steps[n-1]
 		if !record.SerialLess(step.From, soa.Serial) || record.SerialLess(t.newSerial, soa.Serial) {
 			return false, t.errorf("step from serial %d to %d in a transfer to %d", step.From, soa.Serial, t.newSerial)

@@ -315,6 +315,8 @@ func (p *Puller) startRefreshes(ctx context.Context) {
 		z.lastGood = p.primaryOrder(z)[0]
 		if !p.slots.acquire(z.primaries[z.lastGood].Addr.Addr()) {
 			soonest = now
+			// nextDue has passed already, so the next call continues. If only this primary is busy, the
+			// zones of others can still start.
 			if p.slots.used == maxTransfers {
 				return
 			}

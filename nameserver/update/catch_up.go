@@ -55,6 +55,7 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 		}
 	}
 	s.mu.Lock()
+	// Later messages must not join this call: it may miss changes acknowledged before they arrived.
 	s.pendingCatchUp, s.lastCatchUp = nil, time.Now()
 	s.mu.Unlock()
 	c.ok = s.options.CatchUp(ctx) == nil

@@ -111,6 +111,7 @@ func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
 // decode parses the other sections, without the last `signed` records of the additional section.
 func (m *message) decode(c cursor, signed int) rcode {
 	count := func(at int) int { return int(binary.BigEndian.Uint16(c.msg[at:])) }
+	// The first error of a record decides, but parsing continues: a malformed message gets FORMERR.
 	code := noError
 	for range count(6) {
 		r, ok := c.next()

@@ -162,6 +162,8 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 	record.RetryEach(pending, func(earlier int, pending []*request) []*request {
 		tries := uint8(earlier)
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)
+		// One catch-up is enough, since it includes everything acknowledged before the messages
+		// arrived. All of them are checked again, which keeps their order.
 		if outdated && s.CatchUp(ctx) {
 			isCurrent = true
 			allowed, _ = s.checkAll(pending, tries, isCurrent, replies)
@@ -273,6 +275,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	case a.message.class != classIN:
 		return notAuth, true
 	case !ok || ref.KeyLen != len(key):
+		// The zone section must name an apex, not a name within a zone.
 		a.mayBeOutdated = true
 		return notAuth, true
 	case !a.snapshot.Allows(a.client, access.Update, a.message.zone, "", 0):
@@ -375,6 +378,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 		if !ok {
 			break // later messages may depend on this one
 		}
+		// The message counts as waiting until Propose has returned.
 		defer release()
 		changes, proposed = append(changes, change), append(proposed, a)
 	}
@@ -456,6 +460,7 @@ func (a *request) requestID() record.RequestID {
 		h.Write(a.sig.Sum())
 		if now.Sub(a.sig.Time()).Abs() < sameSocketTime {
 			socket := sha256.Sum256([]byte(from))
+			// Neither 0 nor the largest value, which record.SenderID reserves.
 			sender = binary.BigEndian.Uint32(socket[:])>>1 | 1
 		}
 	} else { // the hash includes the socket
