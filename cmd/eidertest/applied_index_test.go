@@ -25,12 +25,16 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 			runEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "--index", index)
 			var status monitor.ClusterStatus
 			if err := eidertest.Until("all nodes report the same index", func() bool {
-				must(t, c.Nodes[0].Get("/v1/cluster", &status))
+				status = monitor.ClusterStatus{} // decoding keeps the fields that a response omits
+				if c.Nodes[0].Get("/v1/cluster", &status) != nil {
+					return false
+				}
 				first := status.Nodes[0].Applied
 				return !slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool {
 					return n.Applied != first || n.Commit != first || n.Checkpointed > first || n.Lag != 0
 				})
 			}); err != nil {
+				t.Error(err)
 				for _, n := range status.Nodes {
 					t.Errorf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d",
 						n.ID, n.Applied, n.Commit, n.Checkpointed, n.Lag)

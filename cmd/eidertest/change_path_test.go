@@ -79,10 +79,7 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			w.readCounters(t)
 		}
 		start := time.Now()
-		response, err := c.Nodes[follower].Line(fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i))
-		if err != nil || !strings.HasPrefix(response, "OK") {
-			t.Fatal(response, err)
-		}
+		wantLine(t, c.Nodes[follower], fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i), "OK")
 		elapsed := time.Since(start)
 		for _, w := range paths {
 			w.addChangeSample(w.readCounters(t))

@@ -36,6 +36,8 @@ func TestLongManualContainers(t *testing.T) {
 	must(t, err)
 	must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
 	script := strings.Join([]string{
+		// Another node serves a change a moment after it was acknowledged.
+		`dig() { for _ in $(seq 600); do answer=$(command dig "$@") && [ -n "$answer" ] && break; sleep 0.2; done; echo "$answer"; }`,
 		load, singleNode, "podman rm -f ns",
 		files, podman, change, "podman rm -f ns1 ns2 ns3", "podman volume rm ns1 ns2 ns3",
 		compose, change,

@@ -118,8 +118,11 @@ func (b *damageFixture) round(n int) bool {
 		}
 	}
 	description, kind := "", b.rand.IntN(8)
-	if kind == 0 {
+	switch kind {
+	case 0:
 		description = b.deleteWhileRunning(victim)
+	case 1:
+		requireSameStores(t, b.c) // a reverted node could elect one that lags, which loses changes
 	}
 	if b.rand.IntN(4) == 0 {
 		victim.Kill()
@@ -306,7 +309,7 @@ func (b *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong s
 		select {
 		case <-stop:
 			return wrong
-		default:
+		case <-time.After(time.Millisecond):
 		}
 		for _, name := range []string{"www.zone.test.", "stranger.zone.test.", "count.zone.test."} {
 			qtype := dns.TypeA
@@ -315,7 +318,6 @@ func (b *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong s
 			}
 			r, err := node.Ask("udp", name, qtype)
 			if err != nil || r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure {
-				<-time.After(time.Millisecond)
 				continue
 			}
 			if bad := b.checkResponse(name, r); bad != "" && wrong == "" {

@@ -98,6 +98,7 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 		if err != nil || !strings.Contains(out, "fully validated") {
 			t.Fatalf("%s, %v before the deadline: %v %s", q.description, time.Until(deadline), err, out)
 		}
+		pause(t.Context(), 250*time.Millisecond)
 	}
 	before := signatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration
 	for _, node := range c.Nodes[1:] {

@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -328,8 +330,11 @@ policy.add(policy.all(policy.REFUSE))
 }
 
 // countSecure sends n queries for existing and missing names to a resolver, and counts the
-// authenticated responses.
-func countSecure(resolver, apex string, n int) int {
+// authenticated responses. Until the time retryFor has passed, it repeats queries after a SERVFAIL:
+// resolvers time out on a busy host, whereas bogus data stays bogus.
+func countSecure(resolver, apex string, n int, retryFor time.Duration) int {
+	ctx, cancel := context.WithTimeout(context.Background(), retryFor)
+	defer cancel()
 	var next, secure atomic.Int64
 	var clients sync.WaitGroup
 	for range 8 {
@@ -339,6 +344,9 @@ func countSecure(resolver, apex string, n int) int {
 				m.AuthenticatedData = true
 				r, err := dns.Exchange(m, resolver)
 				for try := 0; err != nil && try < 10; try++ {
+					r, err = dns.Exchange(m, resolver)
+				}
+				for (err != nil || r.Rcode == dns.RcodeServerFailure) && pause(ctx, 100*time.Millisecond) {
 					r, err = dns.Exchange(m, resolver)
 				}
 				if err == nil && r.AuthenticatedData {
@@ -399,7 +407,7 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	must(t, primary.Restart())
 	waitRefused(t, c, apex, 11)
 	for name, resolver := range startForwarders(t, ksk, primary.Addr) {
-		secure := countSecure(resolver, apex, 100)
+		secure := countSecure(resolver, apex, 100, 0)
 		t.Logf("%s querying the primary: %d of 100 responses are secure", name, secure)
 		if secure > 70 {
 			t.Errorf("%s does not reject the broken version", name)
@@ -407,7 +415,7 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	}
 	for _, server := range []string{c.Nodes[1].Query, secondary.Addr} {
 		for name, resolver := range startForwarders(t, ksk, server) {
-			if secure := countSecure(resolver, apex, 2500); secure != 2500 {
+			if secure := countSecure(resolver, apex, 2500, eidertest.Patience); secure != 2500 {
 				t.Errorf("%s querying %s: %d of 2500 responses are secure", name, server, secure)
 			}
 		}

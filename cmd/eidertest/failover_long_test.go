@@ -70,6 +70,9 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 	}
 	healthy, _, _ := net.SplitHostPort(web[0].addr)
 	setPool(healthy)
+	for _, node := range c.Nodes {
+		waitData(t, node, name, dns.TypeA, healthy)
+	}
 	stop := startValidatingClient(t, unbound, c, name)
 	var slowest, slowestWithElection, secondary, secondaryWithElection time.Duration
 	for i, victim := range web[1:] {

@@ -164,6 +164,7 @@ func startClusterOnDiskImages(t *testing.T) *eidertest.Cluster {
 	}
 	for _, node := range c.Nodes {
 		waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+		waitVoters(t, node, "0 1 2")
 	}
 	return c
 }

@@ -17,6 +17,7 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	runLines(t, c, "key add shared", "zone create closed.test", "acl add --zone closed.test --realm ZONE.TEST --allow update",
 		"acl add --zone closed.test --key shared --allow query", "acl add --zone zone.test --prefix 127.0.0.0/8 --allow transfer")
 	client := negotiateAs(t, c.Nodes[0], pc1)
+	requireSameStores(t, c)
 	want := func(client *gsstest.Client, node int, network, name string, qtype uint16, want string) {
 		t.Helper()
 		got, err := client.Exchange(dns.Client{Net: network}, new(dns.Msg).SetQuestion(name, qtype), c.Nodes[node].Query)
@@ -49,6 +50,6 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	want(client, 0, "tcp", "zone.test.", dns.TypeSOA, "BADTIME")
 	client.Ahead = 0
 	run(t, c, "keytab", "remove", dnsService.Principal, "--kvno", "2")
-	run(t, c, "cluster", "wait", "--all")
+	requireSameStores(t, c)
 	want(client, 0, "tcp", "zone.test.", dns.TypeSOA, "BADKEY")
 }

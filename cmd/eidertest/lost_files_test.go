@@ -56,8 +56,10 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 					return len(files) > 0
 				}))
 			}
-			_, err = os.Stat(path("commit-hint"))
-			must(t, err)
+			must(t, eidertest.Until("the commit hint exists", func() bool {
+				_, err := os.Stat(path("commit-hint"))
+				return err == nil
+			}))
 			node.Kill()
 			must(t, node.Start())
 			waitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
@@ -87,14 +89,18 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			}))
 			must(t, os.Rename(filepath.Join(c.Dir, "original", "admin.sock"), filepath.Join(c.Dir, returns, "admin.sock")))
 			must(t, os.Rename(filepath.Join(c.Dir, returns), node.DataDir))
+			hasExpectedLog := func() bool {
+				after, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
+				return err == nil && after.Admitted && (after.LogID == before.LogID) == (returns == "original")
+			}
+			// The node names the remedy before it has stopped Raft, so an early change could reach the old log.
+			must(t, eidertest.Until("only the original log is kept", hasExpectedLog))
 			must(t, eidertest.Until("the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 			}))
-			after, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
-			must(t, err)
-			if kept := after.LogID == before.LogID; kept != (returns == "original") {
-				t.Errorf("the log was kept: %t", kept)
+			if !hasExpectedLog() {
+				t.Error("the node has changed its log after the directory returned")
 			}
 			node.Kill()
 			must(t, node.Start())

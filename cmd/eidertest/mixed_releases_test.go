@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -126,11 +127,22 @@ func (m *mixedCluster) run(changes int) {
 			leader := leaderIndex(m.T, m.c)
 			leaderCounts[filepath.Base(m.c.Nodes[leader].Bin)]++
 			m.c.Bin = eider
-			runEider(m.T, m.c, "cluster", "transfer", "-c", m.c.Config, m.c.Nodes[(leader+1)%len(m.c.Nodes)].ID)
+			m.transferLeadership(m.c.Nodes[(leader+1)%len(m.c.Nodes)])
 		}
 	}
 	m.Logf("%d changes; terms as leader: %v; outcomes: %v", m.total, leaderCounts, m.outcomes)
 	m.compareDataDirs()
+}
+
+// transferLeadership repeats the transfer, which Raft abandons after an election timeout.
+func (m *mixedCluster) transferLeadership(to *eidertest.Node) {
+	must(m.T, eidertest.Until("node "+to.ID+" takes over", func() bool {
+		out, err := m.c.Run("cluster", "transfer", "-c", m.c.Config, to.ID)
+		if err != nil {
+			m.Log(out)
+		}
+		return err == nil
+	}))
 }
 
 func (m *mixedCluster) count(source, outcome string) {
@@ -225,33 +237,51 @@ func (m *mixedCluster) compareDataDirs() {
 	if err != nil || strings.Contains(status, "diverged") {
 		m.Errorf("cluster status: %v\n%s", err, status)
 	}
+	var stores []stoppedStore
+	must(m.T, eidertest.Until("no change is committed while the nodes stop", func() bool {
+		if stores != nil {
+			must(m.T, m.c.StartAll())
+			run(m.T, m.c, "cluster", "wait", "--all")
+			requireSameStores(m.T, m.c)
+		}
+		stores = m.stopAndReadStores()
+		return !slices.ContainsFunc(stores, func(s stoppedStore) bool { return s.Index != stores[0].Index && s.digest != stores[0].digest })
+	}))
+	for i, s := range stores {
+		if s.digest != stores[0].digest {
+			m.Errorf("nodes 0 and %d have different data: %s", i, firstDifferentLine(stores[0].zones, s.zones))
+		}
+		if result, at := stores[0].Chain.Compare(&s.Chain); result != record.Agree {
+			m.Errorf("nodes 0 and %d: comparing their hash chains returned %v at index %d", i, result, at)
+		}
+	}
+}
+
+// stoppedStore describes the checkpoint of a stopped node.
+type stoppedStore struct {
+	store.Meta
+	digest, zones string
+}
+
+func (m *mixedCluster) stopAndReadStores() (stores []stoppedStore) {
 	for _, node := range m.c.Nodes {
 		_, err := node.Stop()
 		must(m.T, err)
 	}
-	var first record.Chain
-	var digest, zones string
-	for i, node := range m.c.Nodes {
+	for _, node := range m.c.Nodes {
 		s, err := store.Open(filepath.Join(node.DataDir, "store.db"), store.Options{})
 		must(m.T, err)
 		must(m.T, s.Load(m.Context()))
-		chain, view := s.Durable().Chain, s.View()
-		nodeDigest, dump := fmt.Sprint(view.Digest()), ""
+		view := s.View()
+		stopped := stoppedStore{Meta: s.Durable(), digest: fmt.Sprint(view.Digest())}
 		for _, apex := range generatedApexes {
-			dump += storetest.Dump(view, apex)
+			stopped.zones += storetest.Dump(view, apex)
 		}
 		view.Close()
-		if i == 0 {
-			first, digest, zones = chain, nodeDigest, dump
-		}
-		if nodeDigest != digest {
-			m.Errorf("nodes 0 and %s have different data: %s", node.ID, firstDifferentLine(zones, dump))
-		}
-		if result, at := first.Compare(&chain); result != record.Agree {
-			m.Errorf("nodes 0 and %s: comparing their hash chains returned %v at index %d", node.ID, result, at)
-		}
 		must(m.T, s.Close())
+		stores = append(stores, stopped)
 	}
+	return stores
 }
 
 // firstDifferentLine describes the first line in which two dumps differ.

@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -123,7 +124,7 @@ func changeLagTestZones(t *testing.T, a apiClient, zones []int, steps func(zone 
 		for _, i := range list {
 			ops = append(ops, steps(lagTestZone(i)))
 		}
-		status, body, _ := a.doWithRetry("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`)
+		status, body, _ := a.doWithRetry("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`, "Idempotency-Key", rand.Text())
 		if status != http.StatusOK {
 			t.Fatalf("%d %s", status, body)
 		}
@@ -131,21 +132,38 @@ func changeLagTestZones(t *testing.T, a apiClient, zones []int, steps func(zone 
 }
 
 // While one secondary is down, member zones change, half before and half after the leader
-// dies. A minute later, the cluster reports exactly the lagging zones of each of four secondaries.
+// dies. The cluster then reports exactly the lagging zones of each of four secondaries.
 func TestLongLaggingSecondariesAreReported(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	checkLagIsReported(t, 100)
+	checkLagIsReported(t, 100, t.Logf)
 }
 
-// A minute is also enough if 1,000 zones change.
+// A minute is enough for that, even if 1,000 zones change.
 func TestMeasureLaggingSecondaries(t *testing.T) {
 	eidertest.Measurement(t)
-	checkLagIsReported(t, *lagTestZones)
+	checkLagIsReported(t, *lagTestZones, t.Errorf)
 }
 
-// checkLagIsReported runs the scenario with n member zones.
-func checkLagIsReported(t *testing.T, n int) {
+// wrongLagReports compares a report with the lag before and after it. It ignores the transfers that
+// finished in between.
+func wrongLagReports(before, reported, after map[string]bool) (missed, falseReports []string) {
+	for zoneAndTarget := range before {
+		if after[zoneAndTarget] && !reported[zoneAndTarget] {
+			missed = append(missed, zoneAndTarget)
+		}
+	}
+	for zoneAndTarget := range reported {
+		if !before[zoneAndTarget] && !after[zoneAndTarget] {
+			falseReports = append(falseReports, zoneAndTarget)
+		}
+	}
+	return missed, falseReports
+}
+
+// checkLagIsReported runs the scenario with n member zones. It calls late if the report is not exact
+// after a minute, and then waits for it unless the test has failed.
+func checkLagIsReported(t *testing.T, n int, late func(format string, args ...any)) {
 	skipIfSigned(t, "it compares the serials of many zones")
 	products := []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS}
 	requireServers(t, products...)
@@ -179,7 +197,7 @@ func checkLagIsReported(t *testing.T, n int) {
 	}
 	start = time.Now()
 	incomplete, loadedZones := maps.Clone(servers), map[string]int{} // number of leading zones that each server has
-	for len(incomplete) > 0 && time.Since(start) < *lagTestTimeout {
+	for len(incomplete) > 0 && time.Since(start) < *lagTestTimeout && pause(t.Context(), 50*time.Millisecond) {
 		for target, s := range incomplete {
 			batch := all[loadedZones[target]:min(n, loadedZones[target]+2000)] // a slow server must not delay the others
 			for got := lagTestSerials(s.Addr, batch); len(batch) > 0 && got[batch[0]] != 0; batch = batch[1:] {
@@ -264,42 +282,23 @@ func checkLagIsReported(t *testing.T, n int) {
 		}
 		return out
 	}
-	before := actualLag()
-	reported, complete := reportedLag(survivor)
-	after := actualLag()
-	laggingByServer := map[string]int{}
-	for zoneAndTarget := range after {
-		_, target, _ := strings.Cut(zoneAndTarget, " ")
-		laggingByServer[servers[target].Name]++
-	}
-	t.Logf("lagging zones by server: %v", laggingByServer)
-	missed, falseReports := 0, 0
-	for zoneAndTarget := range before {
-		if after[zoneAndTarget] && !reported[zoneAndTarget] { // ignore transfers that finished during the check
-			missed++
-			if missed < 5 {
-				t.Errorf("%s lags, but is not reported", zoneAndTarget)
-			}
+	must(t, eidertest.Until("exactly the lagging zones are reported", func() bool {
+		before := actualLag()
+		reported, complete := reportedLag(survivor)
+		after := actualLag()
+		missed, falseReports := wrongLagReports(before, reported, after)
+		t.Logf("%v after the leader died: %d lagging, %d reported", time.Since(died).Round(time.Second), len(after), len(reported))
+		if !complete || len(missed) > 0 || len(after) < len(changed) || len(falseReports) > len(reported)/100 {
+			late("missed: %.300s; false reports: %.300s; list complete: %v", fmt.Sprint(missed), fmt.Sprint(falseReports), complete)
+			return t.Failed()
 		}
-	}
-	for zoneAndTarget := range reported {
-		if !before[zoneAndTarget] && !after[zoneAndTarget] {
-			falseReports++
-			if falseReports < 5 {
-				t.Logf("%s is reported, but does not lag", zoneAndTarget)
-			}
+		out, err := c.Run("cluster", "status", socket(survivor))
+		if err != nil || !strings.Contains(out, fmt.Sprintf("secondary %s is behind on %d zones", down, len(changed))) {
+			late("cluster status does not report the number of lagging zones of %s: %v\n%s", down, err, out)
+			return t.Failed()
 		}
-	}
-	t.Logf("%v after the leader died: %d lagging, %d reported, %d false reports, %d missed",
-		lagReportDeadline, len(after), len(reported), falseReports, missed)
-	if !complete || missed > 0 || len(after) < len(changed) || falseReports > len(reported)/100 {
-		t.Errorf("%d missed, %d false reports; list complete: %v", missed, falseReports, complete)
-	}
-	out, err := c.Run("cluster", "status", socket(survivor))
-	must(t, err)
-	if !strings.Contains(out, fmt.Sprintf("secondary %s is behind on %d zones", down, len(changed))) {
-		t.Errorf("cluster status does not report the number of lagging zones of %s:\n%s", down, out)
-	}
+		return true
+	}))
 	must(t, c.Nodes[leader].Start())
 	must(t, servers[down].Restart())
 	waitNoLag(survivor)

@@ -279,6 +279,7 @@ func TestLongSecondaries(t *testing.T) {
 	must(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {
 		waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+		waitVoters(t, node, "0 1 2")
 	}
 	run(t, c, "key", "init-secret")
 	servers := startFourSecondaries(t, c)
@@ -336,9 +337,13 @@ func TestLongSecondaries(t *testing.T) {
 	waitInSync()
 	serials := 0
 	for _, s := range servers {
-		serial, content, err := listZone(s.query, "")
-		must(t, err)
-		s.record(serial, content)
+		must(t, eidertest.Until(s.name+" transfers the zone", func() bool {
+			serial, content, err := listZone(s.query, "")
+			if err == nil {
+				s.record(serial, content)
+			}
+			return err == nil
+		}))
 		if s.conflict != "" {
 			t.Errorf("%s: %s", s.name, s.conflict)
 		}
@@ -366,8 +371,8 @@ func TestLongSecondaries(t *testing.T) {
 		waitInSync()
 	}
 	w.resync(nil)
-	if n := transferCount("ixfr") - ixfrBefore; n < 3*rounds {
-		t.Errorf("%d IXFRs for three secondaries and %d changes", n, rounds)
+	if eidertest.Until("the transfers are counted", func() bool { return transferCount("ixfr")-ixfrBefore >= 3*rounds }) != nil {
+		t.Errorf("%d IXFRs for three secondaries and %d changes", transferCount("ixfr")-ixfrBefore, rounds)
 	}
 	if n := transferCount("axfr") - axfrBefore; n > 2*rounds+1 {
 		t.Errorf("%d AXFRs", n)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -74,6 +75,8 @@ func (u *undoScenario) startWriters() (stop func()) {
 				owner := fmt.Sprintf("w%d-%d.zone.test.", i, k)
 				if got, err := n.Line("ADD: " + owner + " A 192.0.2.9"); err == nil && strings.HasPrefix(got, "OK") {
 					written[i] = append(written[i], owner)
+				} else {
+					pause(ctx, 10*time.Millisecond)
 				}
 			}
 		})
@@ -81,6 +84,7 @@ func (u *undoScenario) startWriters() (stop func()) {
 	return func() {
 		cancel()
 		writers.Wait()
+		requireSameStores(u.T, u.c)
 		dump, total := runEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test"), 0
 		for _, owners := range written {
 			for _, owner := range owners {

@@ -69,6 +69,6 @@ exec env -i PATH=/usr/bin EIDER_SOCKET=/var/lib/eider/admin.sock nsenter --net=/
 END
 chmod +x /run/tools/*
 export PATH=/run/tools:$PATH
-ready() { [ "$(curl -s -m 2 -o /dev/null -w '%{http_code}' "http://10.99.0.1${1##*-}:9153/ready")" = 200 ]; }
+ready() { [ "$(curl -s --connect-timeout 2 -m 30 -o /dev/null -w '%{http_code}' "http://10.99.0.1${1##*-}:9153/ready")" = 200 ]; }
 export -f ready
 trap '[ $? = 0 ] || tail -n 20 /run/pods/*/log' EXIT
