@@ -54,13 +54,13 @@ FOLDERS  ?= 1000
 DAMAGESEED ?= 1
 
 damage: ## start nodes with FOLDERS (1000) damaged data directories, chosen by DAMAGESEED
-	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 \
+	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest/nodes -folders $(FOLDERS) -folder-clusters 6 \
 		-folder-seed $(DAMAGESEED)
 
 SECONDARIES ?= 10m
 
 secondaries: ## test NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES (10m) while leaders fail
-	$(GO) test -run 'TestLongSecondaries$$' -v -timeout 0 ./cmd/eidertest -secondaries $(SECONDARIES)
+	$(GO) test -run 'TestLongSecondaries$$' -v -timeout 0 ./cmd/eidertest/protocol -secondaries $(SECONDARIES)
 
 demo: build ## show in 30 s what happens when nodes fail
 	@sh examples/demo.sh $(BIN)/eider
@@ -90,6 +90,10 @@ CORE     := $(call alternatives,LegacyInterface ChangeAtEveryNode KillTwoOfThree
 # Returns the packages whose tests contain a text.
 packages_with = $(shell grep -rlF --include='*_test.go' '$1' . | xargs -n1 dirname | sort -u)
 
+# The directories of end-to-end tests, the slowest first, and those of them with tests that match an expression.
+E2E      := $(addprefix ./cmd/eidertest/,nodes protocol deployment api dnssec migration zones)
+e2e_with = $(foreach dir,$(E2E),$(if $(shell grep -lE '^func \w*($1)' $(dir)/*_test.go),$(dir)))
+
 # Many unit tests mostly wait, so several packages run at a time, and the slowest start first.
 SLOWEST  := ./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster ./cluster/api ./nameserver
 UNITS    = $(SLOWEST) $$($(GO) list ./... | grep -vE '$(PROCESSES)')
@@ -98,7 +102,7 @@ test: ## unit tests, golden zones and core end-to-end tests; three to four minut
 	@echo "Running the unit tests and the core end-to-end tests: three to four minutes on two cores, once they are compiled." \
 		"make test-all runs more."
 	$(TEST) -short -p 6 -timeout 15m $(UNITS)
-	$(TEST) -timeout 15m -run '^Test($(CORE))$$' ./cmd/eidertest
+	$(TEST) -p 6 -timeout 15m -run '^Test($(CORE))$$' $(call e2e_with,$(CORE))
 
 test-all: test test-rest ## make test and all other end-to-end tests, also with other name servers
 
@@ -107,14 +111,14 @@ SHORTENED = $(shell grep -rlE --include='*_test.go' 'testing\.Short\(\)|startRem
 FULL      = $(filter-out TestLong% TestMeasure%,$(shell grep -ohE '\bTest[A-Z]\w+' $(SHORTENED)))
 
 test-rest:
-	$(TEST) -timeout 30m $$($(GO) list ./... | grep -E '$(PROCESSES)')
-	$(TEST) -timeout 15m -run '^TestMatrix|^($(call alternatives,$(FULL)))$$' ./cmd/eidertest $(sort $(dir $(SHORTENED)))
+	$(TEST) -timeout 30m -p 2 -parallel 4 $(E2E) $$($(GO) list ./... | grep -E '$(PROCESSES)')
+	$(TEST) -timeout 15m -run '^TestMatrix|^($(call alternatives,$(FULL)))$$' $(call e2e_with,TestMatrix) $(sort $(dir $(SHORTENED)))
 
 BROWSER  := ./cmd/eidertest/browser
 
-# The two slowest packages start first.
+# The slowest packages start first.
 test-long: ## fault injection, wrong clocks, mixed releases, damaged data directories
-	$(TEST) -timeout 30m -p 2 -parallel 5 -run '^TestLong' ./cmd/eidertest ./cmd/eider-chaos \
+	$(TEST) -timeout 30m -p 2 -parallel 5 -run '^TestLong' ./cmd/eider-chaos $(call e2e_with,TestLong) \
 		$(filter-out $(BROWSER),$(call packages_with,eidertest.Long(t)))
 
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
@@ -127,7 +131,7 @@ skips: ## fail if the runs with RESULTS=FILE skipped a test that .ci/skips.txt d
 	$(TESTLOG) check .ci/skips.txt
 
 test-signed: ## the end-to-end tests with every zone signed
-	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m ./cmd/eidertest
+	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 $(E2E)
 
 # The fastest checks run first. SKIP omits targets.
 CHECKS := fmt vet cross lint apidiff test-all race fuzz-short test-long test-browser
@@ -177,12 +181,13 @@ UNRACED   := $(call alternatives,LargeImport CompletionRunsNoCommand WorldDataba
 
 # Fills the build cache for make race.
 race-build:
-	CGO_ENABLED=1 $(GO) list -race -test -export $(UNITS) ./cmd/eidertest >/dev/null
+	CGO_ENABLED=1 $(GO) list -race -test -export $(UNITS) $(call e2e_with,$(RACED)) >/dev/null
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
 race: ## unit tests and some end-to-end tests with the race detector
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -short -p 3 -timeout 20m -skip '^Test($(UNRACED))$$' $(UNITS)
-	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -timeout 10m -run '$(RACED)' ./cmd/eidertest
+	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -p 2 -parallel 4 -timeout 10m -run '$(RACED)' \
+		$(call e2e_with,$(RACED))
 
 cross: ## build for systems without a test host
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/eider

@@ -65,7 +65,7 @@ var stages = []stage{
 		command: func(r request) []string {
 			return []string{
 				"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedDataDirs",
-				"./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed),
+				"./cmd/eidertest/nodes", "-folders", "18", "-folder-seed", decimal(r.seed),
 			}
 		},
 		statsLine: testResults,
@@ -88,7 +88,7 @@ var stages = []stage{
 		command: func(request) []string {
 			return []string{
 				"go", "test", "-count", "1", "-v", "-timeout", "0",
-				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos",
+				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest/nodes", "./cmd/eider-chaos",
 			}
 		},
 		statsLine: testResults,

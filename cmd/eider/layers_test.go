@@ -402,14 +402,25 @@ var allowedImports = map[string][]string{
 	"cmd/eider-report":           {},
 	"cmd/eider/node":             {"*"}, // wires all components
 	"cmd/eidertest":              {"cluster/clustertest/ports", "cluster/clustertest/testenv", "github.com/miekg/dns", "golang.org/x/sys"},
-	"cmd/eidertest/browser":      {},
-	"cmd/eidertest/mapfile":      {"github.com/maxmind/mmdbwriter"},
-	"cmd/eidertest/mesh":         {"cmd/eidertest"},
-	"cmd/internal/testlog":       {},
-	"cmd/internal/model":         {}, // shares no code with Eider
-	"cmd/internal/modeltest":     {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
-	"cmd/eidertest/odd":          {"store/record"},
-	"cmd/eidertest/others":       {"cmd/eidertest", "github.com/miekg/dns"},
+	"cmd/eidertest/internal/e2e": {
+		"cluster/pki", "cmd/eidertest", "cmd/eidertest/mapfile", "cmd/eidertest/others", "github.com/miekg/dns",
+		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/sys",
+	},
+	"cmd/eidertest/api":        {},
+	"cmd/eidertest/deployment": {},
+	"cmd/eidertest/dnssec":     {},
+	"cmd/eidertest/migration":  {},
+	"cmd/eidertest/nodes":      {},
+	"cmd/eidertest/protocol":   {},
+	"cmd/eidertest/zones":      {},
+	"cmd/eidertest/browser":    {},
+	"cmd/eidertest/mapfile":    {"github.com/maxmind/mmdbwriter"},
+	"cmd/eidertest/mesh":       {"cmd/eidertest"},
+	"cmd/internal/testlog":     {},
+	"cmd/internal/model":       {}, // shares no code with Eider
+	"cmd/internal/modeltest":   {"cmd/eidertest", "cmd/internal/model", "github.com/miekg/dns"},
+	"cmd/eidertest/odd":        {"store/record"},
+	"cmd/eidertest/others":     {"cmd/eidertest", "github.com/miekg/dns"},
 }
 
 // commandImports adds the imports that every group of commands may have.

@@ -71,7 +71,7 @@ release-check: ## rebuild the release in a fresh clone without a build cache and
 		echo "release-check: all $$(wc -l < $(DIST)/SHA256SUMS) files are identical"
 
 packages-check: $(BIN)/nfpm ## check the packages with lintian and rpm, and run the commands of docs/install.md
-	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest
+	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest/deployment
 
 # Tests set BUILT to package an existing binary.
 $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:

@@ -1,0 +1,127 @@
+package api_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The audit log records the actor, action and outcome of every membership operation, including
+// refused ones.
+func TestMembershipOperationsAreAudited(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	text, err := os.ReadFile(c.Config)
+	Must(t, err)
+	var conf map[string]any
+	Must(t, json.Unmarshal(text, &conf))
+	for id, keys := range conf["nodes"].(map[string]any) {
+		keys.(map[string]any)["audit_file"] = filepath.Join(c.Dir, "audit-"+id)
+	}
+	text, err = json.Marshal(conf)
+	Must(t, err)
+	Must(t, os.WriteFile(c.Config, text, 0o644))
+	Must(t, c.StartAll())
+	leader := c.Nodes[LeaderIndex(t, c)]
+	Must(t, eidertest.Until("three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	target, other := c.Nodes[(LeaderIndex(t, c)+1)%3], c.Nodes[(LeaderIndex(t, c)+2)%3]
+	operations := []struct {
+		what, outcome string
+		args          []string
+	}{
+		{"member join 9", "OK", []string{"cluster", "join", "9", "--no-vote"}},
+		{"member remove 9", "OK", []string{"cluster", "remove", "9"}},
+		{"member remove 7", "FAILED", []string{"cluster", "remove", "7"}},
+		{"member demote " + other.ID, "OK", []string{"cluster", "demote", other.ID}},
+		{"member promote " + other.ID, "OK", []string{"cluster", "promote", other.ID}},
+		{"member cleanup", "OK", []string{"cluster", "cleanup", "24h"}},
+		{"recover anyway=false", "FAILED", []string{"cluster", "recover", "--yes"}},
+		{"leadership transfer " + other.ID, "OK", []string{"cluster", "transfer", other.ID}},
+		{"member leave", "OK", []string{"cluster", "leave"}},
+	}
+	for _, a := range operations {
+		out, err := c.Run(append(a.args, SocketOption(target))...)
+		if (err == nil) != (a.outcome == "OK") {
+			t.Fatalf("eider %s: %v\n%s", strings.Join(a.args, " "), err, out)
+		}
+	}
+	file := filepath.Join(c.Dir, "audit-"+target.ID)
+	Must(t, eidertest.Until("the last operation is in the audit log", func() bool {
+		b, err := os.ReadFile(file)
+		return err == nil && strings.Contains(string(b), `"what":"member leave"`)
+	}))
+	b, err := os.ReadFile(file)
+	Must(t, err)
+	for _, a := range operations {
+		found := false
+		for line := range strings.Lines(string(b)) {
+			var entry struct {
+				Who     string `json:"who"`
+				What    string `json:"what"`
+				Outcome string `json:"outcome"`
+			}
+			Must(t, json.Unmarshal([]byte(line), &entry))
+			found = found ||
+				strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" &&
+					!strings.HasPrefix(entry.Who, "node ")
+		}
+		if !found {
+			t.Errorf("no entry %q with outcome %s and an actor in\n%s", a.what, a.outcome, b)
+		}
+	}
+}
+
+// An audit file that is a pipe without a reader blocks neither the start of a node nor, after
+// SIGHUP, its shutdown.
+func TestAuditPipeWithoutReader(t *testing.T) {
+	t.Parallel()
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	Must(t, syscall.Mkfifo(pipe, 0o600))
+	c := NewCluster(t, 0, nil)
+	node, err := c.Add("0", map[string]any{"audit_file": pipe})
+	Must(t, err)
+	Must(t, node.Start())
+	if !node.Wait(eidertest.Patience) || !strings.Contains(node.Log(), "no process reads the pipe") {
+		t.Fatalf("start without a reader:\n%s", node.Log())
+	}
+	reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	Must(t, err)
+	Must(t, node.Start())
+	LeaderIndex(t, c)
+	Must(t, reader.Close())
+	Must(t, eidertest.Until("the node detects that the pipe has no reader", func() bool {
+		node.Signal(syscall.SIGHUP) // a child process of another test may briefly inherit the reader
+		return strings.Contains(node.Log(), "failed to reopen the audit file")
+	}))
+	if _, err := node.Stop(); err != nil {
+		t.Error(err)
+	}
+}
+
+// The line of a signed update has the address of the client as well as the key.
+func TestUpdatesAreAuditedWithTheirAddress(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	file := filepath.Join(c.Dir, "audit")
+	Must(t, c.Nodes[0].Own(map[string]any{"audit_file": file}))
+	Run(t, c, "key", "init-secret")
+	Must(t, c.StartAll())
+	Run(t, c, "cluster", "wait", "--all")
+	Run(t, c, "zone", "create", "zone.test")
+	Run(t, c, "key", "add", "dhcp", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update")
+	KeyClient{T: t, Node: c.Nodes[0], Key: "dhcp"}.Update(nil, dns.RcodeSuccess, "", "+pc A 192.0.2.1")
+	text, err := os.ReadFile(file)
+	Must(t, err)
+	if !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
+		t.Errorf("audit log:\n%s", text)
+	}
+}

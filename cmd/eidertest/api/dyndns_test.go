@@ -1,0 +1,194 @@
+package api_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// dynDNSRequest sends a request to an address, and returns the status and the lines of the response.
+func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...string) string {
+	t.Helper()
+	req, err := http.NewRequest(method, "http://"+addr+"/nic/update?"+query, nil)
+	Must(t, err)
+	if token != "" {
+		req.SetBasicAuth(token, token)
+	}
+	for pair := range slices.Chunk(headers, 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
+	req.Host = req.Header.Get("Host")
+	res, err := (&http.Client{Timeout: eidertest.Patience}).Do(req)
+	Must(t, err)
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	Must(t, err)
+	if warning := res.Header.Get("Eider-Warning"); warning != "" {
+		t.Logf("%s: %s", query, warning)
+	}
+	return fmt.Sprint(res.StatusCode, " ", strings.ReplaceAll(strings.TrimSpace(string(body)), "\n", "; "))
+}
+
+// dynDNSWithoutHost sends an HTTP/1.0 request without a Host header, and returns the body of the response.
+func dynDNSWithoutHost(t *testing.T, addr, token, query string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", addr)
+	Must(t, err)
+	defer conn.Close()
+	Must(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
+	_, err = fmt.Fprintf(conn, "GET /nic/update?%s HTTP/1.0\r\nAuthorization: Basic %s\r\n\r\n",
+		query, base64.StdEncoding.EncodeToString([]byte(":"+token)))
+	Must(t, err)
+	response, err := io.ReadAll(conn)
+	Must(t, err)
+	_, body, _ := strings.Cut(string(response), "\r\n\r\n")
+	return strings.TrimSpace(body)
+}
+
+func TestDynDNS(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node, auditFile := c.Nodes[0], filepath.Join(c.Dir, "audit.log")
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	addr := fmt.Sprint("127.0.0.1:", ports[0])
+	Must(t, node.Own(map[string]any{"dyndns_loc": addr, "audit_file": auditFile}))
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	Run(t, c, "key", "init-secret")
+	Must(t, node.Start("-z", ZoneFile(c)))
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	tokens := map[string]string{"unknown": "eider_" + strings.Repeat("A", 43), "invalid": "secret-word"}
+	for name, role := range map[string]string{
+		"home.zone.test": "rules", "www.zone.test": "rules", "read.zone.test": "read", "acme": "rules", "wide": "rules", "root": "admin",
+	} {
+		tokens[name] = APIToken(t, c, name, role)
+	}
+	out := Run(t, c, strings.Fields("acl add --zone zone.test --token * --owner self --allow update --type A,AAAA --own --expires 1d")...)
+	if !strings.Contains(out, "2 existing tokens: home.zone.test www.zone.test") {
+		t.Errorf("no warning about existing tokens: %s", out)
+	}
+	RunLines(t, c, "zone create other.test", "zone create child.zone.test", "record add alias.zone.test CNAME www.zone.test.",
+		"record add sub.zone.test NS ns.sub.zone.test.", "record add old.zone.test DNAME other.test.",
+		"record add slow.zone.test 900 A 192.0.2.5", "acl add --zone zone.test,other.test --token wide --allow update")
+	want := func(who, query, want string, headers ...string) {
+		t.Helper()
+		if got := dynDNSRequest(t, http.MethodGet, addr, tokens[who], query, headers...); got != want {
+			t.Errorf("%s, %s %q: got %q, want %q", who, query, headers, got, want)
+		}
+	}
+	const home, update = "home.zone.test", "hostname=home.zone.test&myip=192.0.2.66"
+	want(home, "hostname=home.zone.test", "200 good 127.0.0.1")
+	want(home, "hostname=HOME.zone.test.&myip=2001:db8::1,192.0.2.1", "200 good 192.0.2.1,2001:db8::1")
+	want(home, "hostname=home.zone.test&myip=192.0.2.2&owner=x&expires=1s&confirm=1s", "200 good 192.0.2.2")
+
+	want(home, "hostname=home.zone.test&myipv4=192.0.2.2&myip6=::&ipv6=2001:db8::2", "200 nochg 192.0.2.2")
+	WaitOutput(t, "ignored an address of a DynDNS update", node.Log)
+	if got := dynDNSWithoutHost(t, addr, tokens[home], "hostname=home.zone.test&myip=192.0.2.2"); got != "nochg 192.0.2.2" {
+		t.Errorf("HTTP/1.0 without Host: %s", got)
+	}
+
+	soa, listed := node.Data("zone.test.", dns.TypeSOA), Run(t, c, "record", "list", home)
+	if !strings.Contains(listed, "token:home.zone.test") {
+		t.Errorf("the records have no owner: %s", listed)
+	}
+	Must(t, eidertest.Until("the lease is renewed", func() bool {
+		want(home, "hostname=home.zone.test&myip=192.0.2.2", "200 nochg 192.0.2.2")
+		return Run(t, c, "record", "list", home) != listed
+	}))
+	var link struct{ Link string }
+	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &link))
+	_, secret, _ := strings.Cut(link.Link, "#link=")
+	_, _, header := APIClient{T: t, Node: node}.Do("POST", "/eider/v1/session", `{"link":"`+secret+`"}`)
+	cookie, _, _ := strings.Cut(header.Get("Set-Cookie"), ";")
+	if got := dynDNSRequest(t, http.MethodGet, node.HTTP, "", update, "Cookie", cookie); cookie == "" || got != "401 badauth" {
+		t.Errorf("with the cookie %q: %s", cookie, got)
+	}
+	for _, who := range []string{"", "unknown", "invalid", "read.zone.test"} {
+		want(who, update, "401 badauth")
+	}
+	want("", update, "401 badauth", "X-API-Key", tokens["root"])
+	want("acme", update, "200 nohost")
+	want("acme", "hostname=www.zone.test&myip=192.0.2.80", "200 nohost") // not nochg
+	want("www.zone.test", "hostname=www.zone.test&myip=192.0.2.80", "200 nohost")
+	want("www.zone.test", "hostname=www.zone.test&myip=192.0.2.66", "200 nohost")
+	want("root", update+"&force=1", "200 nohost")
+	want("wide", "hostname=a.child.zone.test,alias.zone.test,a.none.test,good,"+tokens[home],
+		"200 nohost; dnserr; nohost; notfqdn; notfqdn")
+	want("wide", "hostname=sub.zone.test,a.sub.zone.test,a.old.zone.test", "200 dnserr; dnserr; dnserr")
+	want("wide", "hostname=slow.zone.test&myip=192.0.2.5", "200 nochg 192.0.2.5")
+	RunLines(t, c, "record add leased.other.test A 192.0.2.6 --expires 1h", "record add fixed.other.test A 192.0.2.7")
+	want("wide", "hostname=leased.other.test&myip=192.0.2.6", "200 nochg 192.0.2.6")
+	if out := Run(t, c, "record", "list", "leased.other.test"); strings.Contains(out, "expires") {
+		t.Errorf("an update without a lease has left the old one running: %s", out)
+	}
+	RunLines(t, c, "owner set token:acme fixed.other.test", "zone set other.test guard=removals<30%",
+		"acl add --zone other.test --token acme --allow update --own --expires 1d")
+	want("acme", "hostname=fixed.other.test&myip=192.0.2.7", "200 nochg 192.0.2.7")
+	want(home, update+strings.Repeat("&hostname=a.zone.test", 20), "200 numhost")
+	want(home, update, "200 badagent", "Sec-Fetch-Site", "cross-site")
+	want(home, update, "200 badagent", "Host", "dyn.example.com") // unencrypted from another host
+	want(home, "hostname=home.zone.test", "200 badagent", "X-Forwarded-For", "192.0.2.66")
+	if got := dynDNSRequest(t, http.MethodHead, addr, tokens[home], update); got != "405 " {
+		t.Errorf("HEAD: %s", got)
+	}
+	WaitData(t, node, "zone.test.", dns.TypeSOA, soa...)
+	WaitData(t, node, "home.zone.test.", dns.TypeA, "192.0.2.2")
+	WaitData(t, node, "home.zone.test.", dns.TypeAAAA, "2001:db8::1")
+
+	want("wide", "hostname=a.zone.test,a.none.test,a.other.test&myip=192.0.2.3", "200 good 192.0.2.3; nohost; good 192.0.2.3")
+	want("wide", "hostname=ns.sub.zone.test", "200 good 127.0.0.1")
+	var rules []struct{ ID json.Number }
+	admin := APIClient{T: t, Node: node, Token: tokens["root"]}
+	_, body, _ := admin.Do("GET", "/eider/v1/rules", "")
+	Must(t, json.Unmarshal([]byte(body), &rules))
+	path := "/eider/v1/rules/" + rules[1].ID.String() + "/zones/other.test."
+	if status, body, _ := admin.Do("DELETE", path, ""); status != http.StatusNoContent {
+		t.Errorf("removing a zone from a rule: %d %s", status, body)
+	}
+	want("wide", "hostname=a.zone.test,a.other.test&myip=192.0.2.3", "200 nochg 192.0.2.3; nohost")
+	for who, status := range map[string]int{home: http.StatusOK, "acme": http.StatusNotFound} {
+		got, body, _ := APIClient{T: t, Node: node, Token: tokens[who]}.Do("GET", "/api/v1/servers/localhost/zones/zone.test.", "")
+		if got != status || strings.Contains(body, "www") {
+			t.Errorf("%s reads the zone: %d %s", who, got, body)
+		}
+	}
+	for _, path := range []string{"/", "/metrics", "/ui/", "/api/v1/servers", "/eider/v1/zones", "/nic/update/x"} {
+		res, err := http.Get("http://" + addr + path)
+		Must(t, err)
+		res.Body.Close()
+		if res.StatusCode != http.StatusNotFound {
+			t.Errorf("dyndns_loc serves %s: %s", path, res.Status)
+		}
+	}
+
+	Must(t, node.Own(map[string]any{"proxy_from": []string{"127.0.0.1"}}))
+	Run(t, c, "config", "reload")
+	want(home, "hostname=home.zone.test", "200 good 192.0.2.4", "X-Forwarded-For", "192.0.2.66, 192.0.2.4")
+	want(home, "hostname=home.zone.test", "200 badagent")
+	Run(t, c, "token", "remove", home)
+	want(home, update, "401 badauth")
+	audit, err := os.ReadFile(auditFile)
+	Must(t, err)
+	if !strings.Contains(string(audit), "token home.zone.test") || !strings.Contains(string(audit), "192.0.2.4:0") {
+		t.Errorf("the audit log lacks the token or the client: %s", audit)
+	}
+	for name, token := range tokens {
+		if strings.Contains(string(audit)+node.Log(), token) {
+			t.Errorf("a log contains the token %s", name)
+		}
+	}
+}

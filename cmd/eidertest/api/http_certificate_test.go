@@ -1,0 +1,82 @@
+package api_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A node with a certificate for http_loc serves HTTPS, including TLS 1.2, to programs and browsers.
+// It loads a renewed certificate without a restart.
+func TestHTTPCertificate(t *testing.T) {
+	t.Parallel()
+	cert := NewServerCertificate(t)
+	c := NewCluster(t, 1, nil)
+	node := c.Nodes[0]
+	b, err := os.ReadFile(c.Config)
+	Must(t, err)
+	var conf map[string]any
+	Must(t, json.Unmarshal(b, &conf))
+	nodeConf := conf["nodes"].(map[string]any)[node.ID].(map[string]any)
+	nodeConf["http_cert_file"], nodeConf["http_key_file"] = cert.Cert, cert.Key
+	b, err = json.Marshal(conf)
+	Must(t, err)
+	Must(t, os.WriteFile(c.Config, b, 0o644))
+	Must(t, node.Start())
+	RunEider(t, c, "cluster", "wait", "-c", c.Config)
+
+	roots := x509.NewCertPool()
+	ca, err := os.ReadFile(cert.CA)
+	Must(t, err)
+	roots.AppendCertsFromPEM(ca)
+	type response struct {
+		status  int
+		cookies []*http.Cookie
+		cert    *x509.Certificate
+	}
+	request := func(method, path, body string) response {
+		t.Helper()
+		client := http.Client{Timeout: eidertest.Patience, Transport: &http.Transport{
+			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: TLSServerName, MaxVersion: tls.VersionTLS12},
+		}}
+		req, err := http.NewRequest(method, "https://"+node.HTTP+path, strings.NewReader(body))
+		Must(t, err)
+		res, err := client.Do(req)
+		Must(t, err)
+		defer res.Body.Close()
+		return response{res.StatusCode, res.Cookies(), res.TLS.PeerCertificates[0]}
+	}
+	for path, status := range map[string]int{"/health": 200, "/metrics": 200, "/ui/": 200, "/api/v1/servers": 401} {
+		if got := request("GET", path, "").status; got != status {
+			t.Errorf("GET %s: %d, want %d", path, got, status)
+		}
+	}
+	var created struct{ Link string }
+	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &created))
+	base, link, _ := strings.Cut(created.Link, "/ui/#link=")
+	if base != "https://"+node.HTTP { // the name in the certificate does not lead to loopback
+		t.Errorf("the link is %s", created.Link)
+	}
+	cookies := request("POST", "/eider/v1/session", `{"link":"`+link+`"}`).cookies
+	if len(cookies) != 1 || cookies[0].Name != "__Host-eider" || !cookies[0].Secure {
+		t.Errorf("cookies over TLS: %v", cookies)
+	}
+	if res, err := http.Get("http://" + node.HTTP + "/metrics"); err == nil {
+		res.Body.Close()
+		if res.StatusCode == http.StatusOK {
+			t.Error("the node responded to plain HTTP")
+		}
+	}
+	expires := cert.Renew(t, 6*time.Hour)
+	Must(t, eidertest.Until("the node presents the renewed certificate", func() bool {
+		return request("GET", "/health", "").cert.NotAfter.Equal(expires)
+	}))
+}

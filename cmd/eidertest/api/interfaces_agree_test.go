@@ -1,0 +1,241 @@
+package api_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// zoneInterfaces tests that the CLI, admin lines and the HTTP API read and change zones in the same
+// way.
+type zoneInterfaces struct {
+	c   *eidertest.Cluster
+	api APIClient
+}
+
+func TestInterfacesAgree(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	d := &zoneInterfaces{c, APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}}
+	t.Run("the DS record of a local zone belongs to its parent", d.testDS)
+	t.Run("an RRset has the TTL of its first record", d.testTTL)
+	t.Run("a load stops at the first refused record", d.testRefusedLoad)
+	t.Run("a dry run predicts the change", d.testDryRun)
+	t.Run("a rollback preserves case", d.testCase)
+}
+
+// nativeRequest sends a request to the native API, checks the status and returns the body.
+func (d *zoneInterfaces) nativeRequest(t *testing.T, status int, method, path, body string, headers ...string) string {
+	t.Helper()
+	d.api.T = t
+	got, response, _ := d.api.DoWithRetry(method, "/eider/v1/"+path, body, headers...)
+	if got != status {
+		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, response, status)
+	}
+	return response
+}
+
+// changeResponse is the API's response to a change.
+type changeResponse struct {
+	Zones []struct {
+		Zone   string
+		Serial uint32
+	}
+	Diff []struct {
+		Removed, Added int
+		Changes        []struct {
+			Sign, Owner, Type, RData string
+			TTL                      uint32
+		}
+	}
+}
+
+func (d *zoneInterfaces) change(t *testing.T, path, body string, headers ...string) (result changeResponse) {
+	t.Helper()
+	Must(t, json.Unmarshal([]byte(d.nativeRequest(t, 200, "POST", path, body, headers...)), &result))
+	return result
+}
+
+const childZoneDS = "12345 13 2 3F4A6D1A9A0E3A1B5C6D7E8F90123456789ABCDEF0123456789ABCDEF0123456"
+
+// DS records belong to the parent zone (RFC 4035 section 2.4).
+func (d *zoneInterfaces) testDS(t *testing.T) {
+	Run(t, d.c, "zone", "create", "sub.zone.test", "--ns", "ns1.zone.test")
+	Run(t, d.c, "record", "add", "sub.zone.test", "300", "DS", childZoneDS)
+	if got := d.c.Nodes[0].Data("sub.zone.test.", dns.TypeDS); len(got) != 1 {
+		t.Fatalf("a DS query returned %q", got)
+	}
+	for _, args := range []string{"record list sub.zone.test DS", "record list Sub.Zone.Test DS --zone zone.test"} {
+		if out := Run(t, d.c, strings.Fields(args)...); !strings.Contains(out, "12345 13 2") {
+			t.Errorf("eider %s: %q", args, out)
+		}
+	}
+	WantLine(t, d.c.Nodes[0], "TTL: sub.zone.test 301 DS", "OK")
+	parent := d.change(t, "changes?dry_run=1", `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}]}`)
+	if len(parent.Zones) != 1 || parent.Zones[0].Zone != "zone.test." {
+		t.Fatalf("the DS record is in %+v", parent.Zones)
+	}
+	etag := fmt.Sprintf(`"%d"`, parent.Zones[0].Serial-1)
+	d.nativeRequest(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}]}`, "If-Match", etag)
+	for _, dry := range []string{"", "?dry_run=1"} {
+		refusal := d.nativeRequest(t, 412, "POST", "changes"+dry,
+			`{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}],"expect":[{"name":"sub.zone.test.","type":"DS","records":[]}]}`)
+		if !strings.Contains(refusal, "12345 13 2") || !strings.Contains(refusal, `"by":"`) {
+			t.Errorf("response to the failed precondition: %s", refusal)
+		}
+	}
+}
+
+// An RRset has one TTL (RFC 2181 section 5.2). Its records are not adjacent and differ in case, and
+// padding makes some files too large for one change.
+func (d *zoneInterfaces) testTTL(t *testing.T) {
+	text := func(padding int) string {
+		var b strings.Builder
+		fmt.Fprint(&b, "set 700 A 192.0.2.1\n")
+		for i := range padding {
+			fmt.Fprintf(&b, "n%d 60 TXT \"%d\"\n", i, i)
+		}
+		return b.String() + "SET 900 A 192.0.2.2\nother 60 A 192.0.2.3\nset 60 A 192.0.2.4\n"
+	}
+	fullZone := func(padding, serial int) string {
+		return fmt.Sprintf("$TTL 300\n@ SOA ns h %d 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n%s", serial, text(padding))
+	}
+	file := filepath.Join(d.c.Dir, "ttl.zone")
+	load := func(verb string) func(zone, text string) {
+		return func(zone, text string) {
+			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			if verb == "load" {
+				Run(t, d.c, "zone", "load", zone+"="+file)
+				return
+			}
+			Run(t, d.c, "zone", "replace", zone, file)
+		}
+	}
+	for i, tt := range []struct {
+		name   string
+		merges bool // adds records to an existing zone
+		do     func(zone, text string)
+	}{
+		{"zone load", false, load("load")},
+		{"zone replace", false, load("replace")},
+		{"import?mode=replace", false, func(zone, text string) { d.nativeRequest(t, 200, "POST", "zones/"+zone+"/import", text) }},
+		{"import?mode=merge", true, func(zone, text string) { d.nativeRequest(t, 200, "POST", "zones/"+zone+"/import?mode=merge", text) }},
+		{"record add -f", true, func(zone, text string) {
+			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			Run(t, d.c, "record", "add", "-f", file, "--zone", zone)
+		}},
+	} {
+		for _, padding := range []int{0, 1500} {
+			zone := fmt.Sprintf("t%d-%d.test", i, padding)
+			Run(t, d.c, "zone", "create", zone, "--ns", "ns1.zone.test")
+			if tt.merges {
+				tt.do(zone, text(padding))
+			} else {
+				tt.do(zone, fullZone(padding, 5))
+			}
+			if out := Run(t, d.c, "record", "list", "set."+zone, "A"); strings.Count(out, "\t700\t") != 3 {
+				t.Errorf("%s with %d other records:\n%s", tt.name, padding, out)
+			}
+		}
+	}
+}
+
+// If the first names of a zone are invalid, almost nothing of it is proposed.
+func (d *zoneInterfaces) testRefusedLoad(t *testing.T) {
+	var b strings.Builder
+	fmt.Fprint(&b, "@ 300 SOA ns h 1 3600 600 86400 60\n@ 300 NS ns\nns 300 A 192.0.2.1\na 300 CNAME ns\na 300 A 192.0.2.1\n")
+	for i := range 30_000 {
+		fmt.Fprintf(&b, "n%d 60 TXT \"%040d\"\n", i, i)
+	}
+	file := filepath.Join(d.c.Dir, "refused.zone")
+	Must(t, os.WriteFile(file, []byte(b.String()), 0o644))
+	Run(t, d.c, "zone", "create", "refused.test", "--ns", "ns1.zone.test")
+	index := func() int {
+		out := Run(t, d.c, "record", "list", "ns1.zone.test", "A", "--show-index")
+		n, err := strconv.Atoi(regexp.MustCompile(`index[= ](\d+)`).FindStringSubmatch(out)[1])
+		Must(t, err)
+		return n
+	}
+	for _, tt := range []struct {
+		name string
+		do   func()
+	}{
+		{"zone load", func() { _, _ = d.c.Run("zone", "load", "refused.test="+file, "-c", d.c.Config) }},
+		{"zone replace", func() { _, _ = d.c.Run("zone", "replace", "refused.test", file, "-c", d.c.Config) }},
+		{"import", func() { d.nativeRequest(t, 422, "POST", "zones/refused.test/import", b.String()) }},
+	} {
+		before := index()
+		tt.do()
+		if n := index() - before; n > 20 {
+			t.Errorf("%s: %d log entries for a zone whose first names are invalid", tt.name, n)
+		}
+	}
+}
+
+// A dry run in a signed zone includes the signatures that would be removed and added.
+func (d *zoneInterfaces) testDryRun(t *testing.T) {
+	const text = "@ 300 SOA ns h 1 3600 600 86400 60\n@ 300 NS ns\nns 300 A 192.0.2.1\nwww 300 A 192.0.2.2\ngone 300 A 192.0.2.3\n"
+	Run(t, d.c, "zone", "create", "signed.test", "--ns", "ns1.zone.test")
+	d.nativeRequest(t, 200, "POST", "zones/signed.test/import", text)
+	Run(t, d.c, "zone", "set", "signed.test", "dnssec=on")
+	Must(t, eidertest.Until("the zone is signed", func() bool {
+		return strings.Contains(Run(t, d.c, "record", "list", "www.signed.test"), "RRSIG")
+	}))
+	for _, tt := range []struct{ path, body string }{
+		{
+			"changes",
+			`{"ops":[{"do":"replace","name":"www.signed.test.","type":"A","ttl":77,"records":["192.0.2.2"]},{"do":"delete",` +
+				`"name":"gone.signed.test.","type":"A"},{"do":"add","name":"new.signed.test.","type":"A","records":["192.0.2.9"]}]}`,
+		},
+		{"zones/signed.test/import", strings.ReplaceAll(text, "192.0.2.2", "192.0.2.22")},
+		{"zones/signed.test/import?mode=merge", "www 500 A 192.0.2.33\n"},
+		{"zones/signed.test/rollback?serial=1", ""},
+	} {
+		separator := "?"
+		if strings.Contains(tt.path, "?") {
+			separator = "&"
+		}
+		predicted, applied := d.change(t, tt.path+separator+"dry_run=1", tt.body), d.change(t, tt.path, tt.body)
+		a, b := fmt.Sprintf("%+v", predicted), fmt.Sprintf("%+v", applied)
+		if a != b || len(applied.Diff) != 1 || len(applied.Diff[0].Changes) < 3 {
+			t.Errorf("%s: the dry run predicted\n%s\nbut the change was\n%s", tt.path, a, b)
+		}
+	}
+}
+
+func (d *zoneInterfaces) testCase(t *testing.T) {
+	Run(t, d.c, "zone", "create", "letters.test", "--ns", "ns1.zone.test")
+	_, serial, _ := strings.Cut(WantLine(t, d.c.Nodes[0], "ADD: MiXed.letters.test A 192.0.2.1", "OK"), "serial=")
+	serial = strings.Fields(serial)[0]
+	for _, tt := range []struct {
+		name     string
+		rollback func()
+	}{
+		{"zone rollback", func() { Run(t, d.c, "zone", "rollback", "letters.test", serial) }},
+		{"rollback over HTTP", func() { d.change(t, fmt.Sprintf("zones/letters.test/rollback?serial=%s", serial), "") }},
+	} {
+		WantLine(t, d.c.Nodes[0], "REMOVE: mixed.letters.test A", "OK")
+		WantLine(t, d.c.Nodes[0], "ADD: mixed.letters.test A 192.0.2.2", "OK")
+		WantLine(t, d.c.Nodes[0], "REMOVE: mixed.letters.test A", "OK")
+		tt.rollback()
+		if out := Run(t, d.c, "record", "list", "mixed.letters.test"); !strings.HasPrefix(out, "MiXed.") {
+			t.Errorf("%s: %s", tt.name, out)
+		}
+	}
+	Run(t, d.c, "zone", "delete", "letters.test")
+	Run(t, d.c, "zone", "undelete", "letters.test")
+	if out := Run(t, d.c, "record", "list", "mixed.letters.test"); !strings.HasPrefix(out, "MiXed.") {
+		t.Errorf("undelete: %s", out)
+	}
+}

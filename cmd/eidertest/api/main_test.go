@@ -1,0 +1,10 @@
+// End-to-end tests of the HTTP APIs and their clients: credentials, permissions, owners and leases.
+package api_test
+
+import (
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestMain(m *testing.M) { Main(m, CheckAllOperationsTested) }

@@ -1,0 +1,114 @@
+package api_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// startPausableRelay forwards TCP connections, also encrypted ones. Data for the target waits while the
+// returned mutex is locked.
+func startPausableRelay(t *testing.T, addr, target string) *sync.RWMutex {
+	l, err := net.Listen("tcp", addr)
+	Must(t, err)
+	t.Cleanup(func() { l.Close() })
+	var paused sync.RWMutex
+	relay := func(from net.Conn) {
+		defer from.Close()
+		to, err := net.Dial("tcp", target)
+		if err != nil {
+			return
+		}
+		defer to.Close()
+		go func() { _, _ = io.Copy(from, to) }()
+		for buf, n := make([]byte, 32<<10), 0; err == nil; {
+			n, err = from.Read(buf)
+			paused.RLock()
+			_, _ = to.Write(buf[:n])
+			paused.RUnlock()
+		}
+	}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go relay(conn)
+		}
+	}()
+	return &paused
+}
+
+// A follower that has not applied the revocation of a certificate commits no change for it.
+func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}})
+	ports, err := eidertest.FreePorts(len(c.Nodes) + 1)
+	Must(t, err)
+	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
+	for i, node := range c.Nodes {
+		Must(t, node.Own(map[string]any{"operator_loc": addr(i)}))
+	}
+	Run(t, c, "certificate", "init")
+	Run(t, c, "certificate", "operator", "alice")
+	const leader, lagging = 0, 2
+	Must(t, c.Nodes[lagging].Own(map[string]any{"raft_listen": addr(len(c.Nodes))}))
+	replication := startPausableRelay(t, c.Nodes[lagging].Raft, addr(len(c.Nodes)))
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+	Run(t, c, "zone", "create", "zone.test", "-n", "0")
+	token := APIToken(t, c, "admin", "admin")
+	Run(t, c, "cluster", "transfer-leader", c.Nodes[leader].ID)
+	Run(t, c, "cluster", "wait", "--all")
+	replication.Lock()
+	heal := sync.OnceFunc(replication.Unlock)
+	defer heal()
+	admin := APIClient{T: t, Node: c.Nodes[leader], Token: token}
+	if status, text, _ := admin.DoWithRetry("POST", "/eider/v1/revocations", `{"operator":"alice"}`); status != http.StatusOK {
+		t.Fatal(status, text)
+	}
+	if _, text, _ := admin.Do("GET", "/eider/v1/revocations", ""); !strings.Contains(text, `"operator":"alice"`) {
+		t.Errorf("revocations: %s", text)
+	}
+
+	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
+	conf, err := pki.Client{CA: file("ca.pem"), Cert: file("operator-alice.pem"), Key: file("operator-alice.key")}.Config()
+	Must(t, err)
+	alice := client.NewRemote(addr(lagging), conf, "")
+	defer alice.Close()
+	if _, err := alice.Status(t.Context()); err != nil {
+		t.Fatalf("the follower does not lag: %v", err)
+	}
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { heal() }})
+	apex, err := record.ParseName("zone.test.")
+	Must(t, err)
+	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}
+	Must(t, eidertest.Until("the follower has a leader", func() bool {
+		_, err = alice.Propose(ctx, deletion)
+		return err == nil || operator.OutcomeOf(err) == operator.Failed
+	}))
+	if err == nil || !strings.Contains(err.Error(), "revoked") {
+		t.Errorf("the change of a revoked operator: %v", err)
+	}
+	Run(t, c, "zone", "show", "zone.test", "--consistency", "linearizable", "-n", c.Nodes[leader].ID)
+}
+
+// Earlier releases would accept a revoked certificate.
+func TestRevocationNeedsAFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	c := StartUpgradingCluster(t, "ff0ed9c0")
+	out, err := c.Run("certificate", "revoke", "alice", "--socket", c.Nodes[0].Socket)
+	if err == nil || !strings.Contains(out, "feature level") {
+		t.Errorf("%v: %s", err, out)
+	}
+}

@@ -1,0 +1,100 @@
+package api_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/leases"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// changesOf returns the history of zone.test since it was loaded, oldest first.
+func (s *sharedZone) changesOf(node *eidertest.Node) (changes []history.ChangeEntry) {
+	body, err := node.Fetch("/v1/changes?zone=zone.test&diff=1&limit=1000000", eidertest.Patience)
+	Must(s.t, err)
+	for dec := json.NewDecoder(bytes.NewReader(body)); dec.More(); {
+		var change history.ChangeEntry
+		Must(s.t, dec.Decode(&change))
+		if change.Zone != "" && !change.Start {
+			changes = append(changes, change)
+		}
+	}
+	slices.Reverse(changes)
+	return changes
+}
+
+// checkHistory replays all changes. Only the system that added a record, or the end of its lease,
+// may remove it; a key may only add to names without records of others.
+func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
+	t := s.t
+	names := map[string]map[string]string{} // the writer of each record, by name and key
+	add := func(key, writer string) {
+		name, _, _ := strings.Cut(key, " ")
+		if names[name] == nil {
+			names[name] = map[string]string{}
+		}
+		names[name][key] = writer
+	}
+	for _, key := range initial {
+		add(key, "the zone file")
+	}
+	counts := map[string]int{}
+	for _, change := range s.changesOf(s.cluster.Nodes[0]) {
+		writer, network := string(change.OwnerID), 0
+		if i := slices.IndexFunc(systems, func(z *zoneSystem) bool { return z.owner == writer }); i >= 0 {
+			network = systems[i].network
+		} else {
+			writer = change.By
+			if writer != leases.Author {
+				t.Errorf("index %d: unknown writer: %+v", change.Index, change)
+			}
+		}
+		counts[writer]++
+		for _, line := range change.Changes {
+			key := recordKey(line.Owner, line.Type, line.RData)
+			previous := names[line.Owner][key]
+			switch {
+			case line.Type == "SOA":
+			case line.Sign == "-":
+				if writer == leases.Author {
+					s.checkLeaseEnd(line.Owner, change.Time)
+				} else if writer != previous {
+					t.Errorf("index %d: %s removed %s of %q", change.Index, writer, key, previous)
+				}
+				delete(names[line.Owner], key)
+			default:
+				if line.Type == "A" && !strings.HasPrefix(line.RData, fmt.Sprintf("10.%d.", network)) {
+					t.Errorf("index %d: %s added %s of another system", change.Index, writer, key)
+				}
+				for other, otherWriter := range names[line.Owner] {
+					if otherWriter != writer {
+						t.Errorf("index %d: %s added %s next to %s of %s", change.Index, writer, key, other, otherWriter)
+					}
+				}
+				add(key, writer)
+			}
+		}
+	}
+	var replayed []string
+	for _, records := range names {
+		for key := range records {
+			replayed = append(replayed, key)
+		}
+	}
+	slices.Sort(replayed)
+	if got := s.records(s.cluster.Nodes[0], "zone.test."); !slices.Equal(got, replayed) {
+		t.Errorf("the history is incomplete: it leads to\n%q\ninstead of\n%q", replayed, got)
+	}
+	for _, system := range systems {
+		if counts[system.owner] == 0 {
+			t.Errorf("%s changed nothing", system.owner)
+		}
+		t.Logf("%s: %d changes; %d steps, of which %d failed", system.owner, counts[system.owner], system.steps, system.failures)
+	}
+	t.Logf("%s: %d changes", leases.Author, counts[leases.Author])
+}

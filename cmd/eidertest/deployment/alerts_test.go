@@ -1,0 +1,123 @@
+package deployment_test
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+)
+
+// alertChecker evaluates the alert expressions of examples/alerts.yml in Prometheus.
+type alertChecker struct {
+	*testing.T
+	api   string
+	rules string
+}
+
+// waitAlert waits until an alert fires or resolves. It ignores the alert's "for" duration.
+func (a alertChecker) waitAlert(alert string, fires bool) {
+	a.Helper()
+	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: ((?:.+(?: or|,)\n)*.+)$`).FindStringSubmatch(a.rules)
+	if expr == nil {
+		a.Fatalf("unknown alert %s", alert)
+	}
+	if err := eidertest.Until(alert, func() bool {
+		response := httpBody(a.api + "/query?query=" + url.QueryEscape(expr[1]))
+		return strings.Contains(response, `"status":"success"`) && strings.Contains(response, `"metric"`) == fires
+	}); err != nil {
+		a.Errorf("%v; want firing = %v", err, fires)
+	}
+}
+
+// The advice in docs/alerts.md resolves each alert. The test triggers the alerts on a node that
+// Prometheus monitors with examples/alerts.yml.
+func TestManualAlerts(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	prometheus := RequireProgram(t, "prometheus", "Debian: prometheus")
+	rules, err := os.ReadFile("../../../examples/alerts.yml")
+	Must(t, err)
+	c := NewCluster(t, 1, map[string]any{
+		"tls": map[string]any{"ca_file": "tls/ca.pem"}, "backup": map[string]any{"dir": "backups", "every": "1s", "keep": 1},
+	})
+	node := c.Nodes[0]
+	RunEider(t, c, "certificate", "init", "-c", c.Config)
+	Must(t, node.Start())
+	LeaderIndex(t, c)
+	a := alertChecker{t, startPrometheus(t, prometheus, node), string(rules)}
+	for _, alert := range []string{
+		"EiderNoBackup", "EiderCertificateEnds", "EiderZonesNotPulled", "EiderZonesExpired", "EiderDown", "EiderNoLeader",
+		"EiderCriticalProblem",
+	} {
+		a.waitAlert(alert, false)
+	}
+
+	ManualRow(t, "alerts", "`EiderNoBackup`")
+	backupDir := filepath.Join(c.Dir, "backups")
+	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
+	Must(t, eidertest.Until("the first backup exists", hasBackup))
+	Must(t, os.Rename(backupDir, backupDir+".away"))
+	Must(t, os.WriteFile(backupDir, nil, 0o600))
+	a.waitAlert("EiderNoBackup", true)
+	Must(t, os.Remove(backupDir))
+	Must(t, eidertest.Until("a backup exists", hasBackup))
+
+	advice := ManualRow(t, "alerts", "`EiderCertificateEnds`")
+	if !strings.Contains(advice, "new certificate](certificates.md)") {
+		t.Errorf("the manual advises %q", advice)
+	}
+	RunShell(t, c, "eider certificate node 0 --days 5 --force -c "+c.Config)
+	a.waitAlert("EiderCertificateEnds", true)
+	RunShell(t, c, "eider certificate node 0 --force -c "+c.Config)
+	a.waitAlert("EiderCertificateEnds", false)
+
+	a.waitAlert("EiderProblem", false)
+	RunShell(t, c, "eider token add soon --expires 1h")
+	a.waitAlert("EiderProblem", true)
+	RunShell(t, c, "eider token remove soon")
+	a.waitAlert("EiderProblem", false)
+
+	// A primary that is down.
+	free, err := eidertest.FreePorts(1)
+	Must(t, err)
+	addr := fmt.Sprintf("127.0.0.1:%d", free[0])
+	RunShell(t, c, "eider zone create pulled.test primaries="+strings.Replace(addr, ":", "@", 1))
+	a.waitAlert("EiderZonesNotPulled", true)
+	a.waitAlert("EiderZonesExpired", true)
+	out := RunShell(t, c, "eider cluster status; true")
+	if !strings.Contains(out, "transfer of zone pulled.test. failed") || !strings.Contains(out, "connection refused") {
+		t.Errorf("cluster status does not report the cause:\n%s", out)
+	}
+	response := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		m := new(dns.Msg).SetReply(q)
+		m.Authoritative = true
+		for _, text := range []string{
+			"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60",
+		}[:map[bool]int{true: 3, false: 1}[q.Question[0].Qtype == dns.TypeAXFR]] {
+			rr, _ := dns.NewRR("pulled.test. 60 " + text)
+			m.Answer = append(m.Answer, rr)
+		}
+		w.WriteMsg(m)
+	})
+	for _, network := range []string{"tcp", "udp"} {
+		resolvertest.Start(t, &dns.Server{Addr: addr, Net: network, Handler: response})
+	}
+	RunShell(t, c, "eider zone refresh pulled.test")
+	a.waitAlert("EiderZonesNotPulled", false)
+	a.waitAlert("EiderZonesExpired", false)
+
+	ManualRow(t, "alerts", "`EiderDown`")
+	node.Kill()
+	a.waitAlert("EiderDown", true)
+	Must(t, node.Start())
+	a.waitAlert("EiderDown", false)
+}

@@ -1,0 +1,94 @@
+package deployment_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// An invalid configuration stops the playbook of docs/install.md before it contacts any host.
+func TestManualAnsible(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	RequireTools(t, "ansible-playbook")
+	dir := t.TempDir()
+	examples, err := filepath.Abs("../../../examples")
+	Must(t, err)
+	Must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
+	files, play, _ := strings.Cut(strings.TrimSpace(ManualBlock(t, "ansible:")), "\n")
+	cmd := exec.Command("bash",
+		"-c", strings.Join([]string{files, `sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, play}, " &&\n"))
+	cmd.Dir = dir
+	cmd.Env = append(ansibleEnv(dir), "ANSIBLE_SSH_COMMON_ARGS=-o ProxyCommand=false") // no host is reachable
+	out, err := cmd.CombinedOutput()
+	for _, want := range []string{"auto_zoen: unknown key", "unreachable=0    failed=1 "} {
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%v; output lacks %q:\n%s", err, want, out)
+		}
+	}
+}
+
+// ansibleEnv returns the environment for Ansible, which writes its own files to home.
+func ansibleEnv(home string) []string {
+	return append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"), "HOME="+home,
+		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+}
+
+// The role in examples/ansible sets up nodes with the commands of docs/install.md. A second run
+// deploys a changed configuration and restarts nodes if a key requires it. An invalid configuration
+// reaches no host.
+func TestLongManualAnsible(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	nodes := []string{"ns1", "ns2", "ns3"}
+	RequireTools(t, "ansible-playbook", "dpkg", "dig", "setpriv", "nsenter")
+	if exec.Command("/usr/bin/python3", "-c", "import apt").Run() != nil {
+		t.Skip("python3-apt is not installed; Ansible needs it to install packages")
+	}
+	dist := os.Getenv(packagesEnv)
+	if dist == "" {
+		dist = makePackages(t)
+	}
+	if !RunInNamespaces(t, packagesEnv+"="+dist) {
+		return
+	}
+	hostsScript, err := filepath.Abs("testdata/machines.sh")
+	Must(t, err)
+	examples, err := filepath.Abs("../../../examples")
+	Must(t, err)
+	Must(t, os.Symlink(examples, filepath.Join(dist, "examples")))
+	block := strings.ReplaceAll(ManualBlock(t, "ansible:"), "amd64", runtime.GOARCH)
+	_, play, _ := strings.Cut(block, "\n")
+	cmd := exec.Command("bash", hostsScript)
+	cmd.Dir = dist
+	cmd.Env = ansibleEnv(dist)
+	cmd.Stdin = strings.NewReader(strings.Join([]string{
+		block,
+		"export EIDER_SOCKET=192.0.2.1:8053 EIDER_CA=$PWD/prod/tls/ca.pem EIDER_CERT=$PWD/prod/tls/operator-admin.pem",
+		"eider zone create example.org", "eider record add www.example.org A 192.0.2.10",
+		"eider cluster wait --all --zone example.org", fmt.Sprintf("echo answer: $(dig @192.0.2.%d +short www.example.org A)", len(nodes)),
+		`sed -i 's/"cluster"/"auto_zone": true, "limits": {"workers": 1}, &/' prod/cluster-config.json`, play,
+		`sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, "! " + play,
+		fmt.Sprintf("for n in $(seq %d); do echo starts: $(ssh 192.0.2.$n grep -c msg=answering /var/log/eider.log); done", len(nodes)),
+	}, "\n"))
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	Must(t, err)
+	for want, times := range map[string]int{
+		"\nanswer: 192.0.2.10\n":     1,
+		"\nstarts: 2\n":              len(nodes),
+		"auto_zoen: unknown key":     1,
+		"unreachable=0    failed=1 ": 1,
+	} {
+		if strings.Count(string(out), want) < times {
+			t.Errorf("want at least %d occurrences of %q", times, want)
+		}
+	}
+}

@@ -1,0 +1,338 @@
+package deployment_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+const chartDir = "../../../examples/kubernetes/eider"
+
+// chartTool returns the path of a program that `make chart-tools` builds, or skips the test.
+func chartTool(t *testing.T, name string) string {
+	t.Helper()
+	return RequireProgram(t, name, "make bin/"+name)
+}
+
+// renderChart renders the chart with values. It returns either the objects or helm's error output.
+func renderChart(t *testing.T, release, values string) (objects, helmError string) {
+	t.Helper()
+	cmd := exec.Command(chartTool(t, "helm"), "template", release, chartDir, "--namespace", "dns",
+		"--kube-version", "1.30.0", "--values", "-")
+	var out, problems bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(values), &out, &problems
+	if err := cmd.Run(); err != nil {
+		return "", problems.String()
+	}
+	return out.String(), ""
+}
+
+// kubecheckErrors returns the reasons why an API server would reject the objects, or "" if there
+// are none.
+func kubecheckErrors(t *testing.T, objects string) string {
+	t.Helper()
+	cmd := exec.Command(chartTool(t, "kubecheck"))
+	cmd.Stdin = strings.NewReader(objects)
+	out, err := cmd.CombinedOutput()
+	var failed *exec.ExitError
+	if err != nil && !errors.As(err, &failed) {
+		t.Fatal(err)
+	}
+	if err == nil && !strings.HasSuffix(string(out), " 0 refused\n") {
+		t.Fatalf("kubecheck: %s", out)
+	}
+	if err == nil {
+		return ""
+	}
+	return string(out)
+}
+
+const minimalChartValues = "image: {repository: registry.example.org/eider}\ncertificates: {nodes: eider-nodes}\n"
+
+// An API server accepts all objects of the chart, and eider accepts each generated configuration.
+func TestChart(t *testing.T) {
+	t.Parallel()
+	out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir,
+		"--set", "image.repository=eider,certificates.nodes=x").CombinedOutput()
+	if err != nil {
+		t.Errorf("helm lint: %v\n%s", err, out)
+	}
+	for _, tt := range []struct {
+		name, values string
+		wants        []string
+	}{
+		{"minimal values", minimalChartValues, []string{
+			"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
+			`image: "registry.example.org/eider:0.0.0"`,
+		}},
+		{"one node", minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", nil},
+		{
+			"public addresses as in the manual", minimalChartValues + ManualBlocks(t, "kubernetes: addresses")[0],
+			[]string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"},
+		},
+		{"all certificates, a port for each protocol", `
+image: {repository: registry.example.org/eider, tag: "1.0", pullPolicy: Always, pullSecrets: [{name: registry}]}
+certificates: {nodes: eider-nodes, dns: ns-example-org, http: ns-example-org}
+dnsOver: [tls, quic, https]
+service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy: Cluster, annotations: {a: b},
+  spec: {loadBalancerClass: example.org/internal}}
+api: {type: LoadBalancer, annotations: {a: b}}
+metrics: {annotations: false, serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}}
+`, []string{`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true"}},
+		{
+			"configuration keys, a backup volume and pod placement", minimalChartValues + `
+replicas: 5
+config:
+  cluster: prod
+  auto_zone: true
+  auto_join: false
+  http_auth: true
+  query_acl: {deny: [192.0.2.0/24]}
+  limits: {rrl: 500, transfer_rate: 67108864}
+  backup: {every: 6h}
+nodeConfig: {stale_limit: 24h, labels: {site: "north & south"}}
+backupVolume: {persistentVolumeClaim: {claimName: dns-backups}}
+storage: {size: 10Gi, className: "on"}
+args: [--log-level, debug]
+podAnnotations: {a: b}
+podLabels: {c: d}
+nodeSelector: {disk: ssd}
+tolerations: [{key: dns, operator: Exists, effect: NoSchedule}]
+affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution:
+  {nodeSelectorTerms: [{matchExpressions: [{key: dns, operator: Exists}]}]}}}
+priorityClassName: system-cluster-critical
+fullnameOverride: "no"
+`,
+			[]string{
+				"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`,
+				`"transfer_rate": 67108864`, `storageClassName: "on"`,
+			},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			objects, helmError := renderChart(t, "eider", tt.values)
+			if helmError != "" {
+				t.Fatal(helmError)
+			}
+			t.Run("kubecheck", func(t *testing.T) {
+				if problems := kubecheckErrors(t, objects); problems != "" {
+					t.Errorf("%s\n%s", problems, objects)
+				}
+			})
+			for _, want := range tt.wants {
+				if !strings.Contains(objects, want) {
+					t.Errorf("no %q in\n%s", want, objects)
+				}
+			}
+			for pod, config := range podConfigs(t, objects) {
+				path := filepath.Join(t.TempDir(), pod+".json")
+				Must(t, os.WriteFile(path, []byte(config), 0o600))
+				if out, err := exec.Command(Binary, "config", "check", "-c", path).CombinedOutput(); err != nil {
+					t.Errorf("%v: %s\n%s", err, out, config)
+				}
+			}
+		})
+	}
+}
+
+// podConfigs returns the configuration of each pod by pod name.
+func podConfigs(t *testing.T, objects string) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\.json: \|\n((?:    .*\n)+)`).FindAllStringSubmatch(objects, -1) {
+		found[m[1]] = strings.ReplaceAll(m[2], "\n    ", "\n")
+	}
+	if len(found) == 0 {
+		t.Fatalf("no configurations in\n%s", objects)
+	}
+	return found
+}
+
+// Adding replicas does not restart running pods; changing the configuration does.
+func TestChartRestartsPodsOnConfigChange(t *testing.T) {
+	t.Parallel()
+	checksum := func(extra string) string {
+		objects, helmError := renderChart(t, "eider", minimalChartValues+extra)
+		m := regexp.MustCompile(`checksum/config: (\w+)`).FindStringSubmatch(objects)
+		if m == nil {
+			t.Fatalf("no checksum: %s%s", helmError, objects)
+		}
+		return m[1]
+	}
+	three := checksum("replicas: 3\n")
+	if five := checksum("replicas: 5\n"); five != three {
+		t.Errorf("scaling from three to five replicas restarts the existing pods")
+	}
+	if other := checksum("config: {auto_zone: true}\n"); other == three {
+		t.Errorf("a configuration change does not restart the pods")
+	}
+}
+
+// Invalid values are rejected with a message that explains the fix.
+func TestChartRejectsInvalidValues(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ release, values, want string }{
+		{"eider", "", "--set image.repository=registry.example.org/eider"},
+		{"eider", "", "eider cluster init eider-cluster --cluster eider --node eider-0=eider-0.eider-nodes.dns.svc"},
+		{"eider", "", "kubectl -n dns create secret generic eider-nodes --from-file=eider-cluster/secret.key"},
+		{"eider", minimalChartValues + "replicas: 4\n", "4 nodes tolerate no more failures than 3. Use 3 or 5."},
+		{"eider", minimalChartValues + "replicas: 0\n", "replicas"},
+		{"eider", minimalChartValues + "replica: 3\n", "replica"},
+		{"a-name-that-is-much-too-long-for-pods-of-the-chart", minimalChartValues, "--set fullnameOverride=dns"},
+		{"9dns", minimalChartValues, "must start with a letter"},
+		{"eider", minimalChartValues + "config: {nodes: {}, plaintext: true}\n", "config.plaintext is set by the chart"},
+		{"eider", minimalChartValues + "nodeConfig: {http_loc: ':80'}\n", "nodeConfig.http_loc is set by the chart"},
+		{"eider", minimalChartValues + "nodeConfig: {voter: false}\n", "eider cluster demote"},
+		{"eider", minimalChartValues + "service: {nodeAnnotations: [{a: b}]}\n", "--set service.perNode=true"},
+		{"eider", minimalChartValues + "service: {type: loadbalancer}\n", "service"},
+		{"eider", minimalChartValues + "storage: {size: 2 GB}\n", "storage"},
+	} {
+		if _, helmError := renderChart(t, tt.release, tt.values); !strings.Contains(helmError, tt.want) {
+			t.Errorf("release %s, values %q: no %q in %q", tt.release, tt.values, tt.want, helmError)
+		}
+	}
+}
+
+// kubecheck detects mistakes that are injected into the rendered chart.
+func TestChartCheckerFindsMistakes(t *testing.T) {
+	t.Parallel()
+	objects, helmError := renderChart(t, "eider", minimalChartValues)
+	if helmError != "" {
+		t.Fatal(helmError)
+	}
+	for _, tt := range []struct{ right, wrong, want string }{
+		{"maxUnavailable: 1", "maxUnavailble: 1", "unknown field"},
+		{"containerPort: 8053", "containerPort: 80530", "must be between 1 and 65535"},
+		{"allowPrivilegeEscalation: false", "allowPrivilegeEscalation: true", "restricted"},
+		{"name: eider-api", "name: eider", "duplicate name"},
+		{"serviceName: eider-nodes", "serviceName: Eider", "serviceName"},
+	} {
+		if !strings.Contains(objects, tt.right) {
+			t.Fatalf("no %q in\n%s", tt.right, objects)
+		}
+		if problems := kubecheckErrors(t, strings.Replace(objects, tt.right, tt.wrong, 1)); !strings.Contains(problems, tt.want) {
+			t.Errorf("%s: kubecheck printed %q, want %q", tt.wrong, problems, tt.want)
+		}
+	}
+}
+
+// The commands of docs/kubernetes.md build a cluster from the chart's pods.
+func TestManualKubernetes(t *testing.T) {
+	t.Parallel()
+	runKubernetesManual(t, "standins.sh", "HELM="+chartTool(t, "helm"))
+}
+
+// A real API server accepts the chart, and an upgrade that enables encrypted DNS keeps all ports.
+func TestLongAPIServer(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	bin := filepath.Dir(chartTool(t, "kube-apiserver"))
+	chartTool(t, "helm")
+	RequireTools(t, "etcd", "kubectl", "openssl", "ip", "unshare")
+	chartPath, err := filepath.Abs(chartDir)
+	Must(t, err)
+	script := `
+kubectl create namespace dns
+kubectl label namespace dns pod-security.kubernetes.io/enforce=restricted
+base="-n dns --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
+helm install eider "$CHART" $base
+helm upgrade eider "$CHART" $base --set certificates.dns=ns
+helm upgrade eider "$CHART" $base --set certificates.dns=ns --set 'dnsOver={tls,quic,https}' \
+  --set service.type=LoadBalancer,service.perNode=true
+ports='{range .ports[*]}{.name}:{.port}{.containerPort}/{.protocol}{"\n"}{end}'
+echo service: $(kubectl -n dns get service eider-0 -o jsonpath="${ports/.ports/.spec.ports}" | sort)
+echo common: $(kubectl -n dns get service eider -o jsonpath="${ports/.ports/.spec.ports}" | sort)
+echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.spec.template.spec.containers[0].ports}" | sort | grep dns)
+`
+	path, err := filepath.Abs("testdata/kubernetes/apiserver.sh")
+	Must(t, err)
+	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
+		"--propagation", "private", "bash", path)
+	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(script)
+	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	served := "dns-https:443/TCP dns-quic:853/UDP dns-tcp:53/TCP dns-tls:853/TCP dns:53/UDP"
+	for _, want := range []string{
+		"service: " + served,
+		"common: " + served,
+		"pod: dns-https:10443/TCP dns-quic:10854/UDP dns-tcp:10053/TCP dns-tls:10853/TCP dns:10053/UDP",
+	} {
+		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
+			t.Errorf("no line %q in\n%s", want, out)
+		}
+	}
+}
+
+// runKubernetesManual runs the commands of docs/kubernetes.md. The cluster starts, grows, restarts
+// pod by pod for a new configuration while it receives changes, and shrinks. No change is lost.
+func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
+	t.Helper()
+	RequireTools(t, "ip", "setpriv", "nsenter", "unshare", "curl")
+	requireStaticBinary(t)
+	namespaces := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private"}
+	if out, err := exec.Command("unshare", append(namespaces, "mount", "-t", "tmpfs", "tmpfs", "/run")...).CombinedOutput(); err != nil {
+		t.Skipf("namespaces are unavailable: %v: %s", err, out)
+	}
+	dir := t.TempDir()
+	if out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.0.0", "DIST="+dir).CombinedOutput(); err != nil {
+		t.Fatalf("make chart: %v\n%s", err, out)
+	}
+	block := func(name string) string {
+		found := ManualBlocks(t, "kubernetes: "+name)
+		if len(found) != 1 {
+			t.Fatalf("docs/kubernetes.md has %d blocks %q", len(found), name)
+		}
+		return found[0]
+	}
+	grow := block("more nodes")
+	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
+	script := strings.Join([]string{
+		block("start"), block("first zone"),
+		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n" +
+			"' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
+		"echo 'replicas: 5' >> values.yaml", grow,
+		"kubectl -n dns exec eider-0 -- eider config reload", // the file now expects five nodes, which only matters for bootstrapping
+		"echo five: $(kubectl -n dns exec eider-4 -- eider query @127.0.0.1:10053 a.example.com A | grep -c 192.0.2.11)",
+		// Add records until the upgrade is done. If a node is restarting, try the next one.
+		"(set +x; n=0; until [ -e upgraded ]; do n=$((n+1)); for pod in eider-0 eider-1 eider-2; do kubectl -n dns exec $pod -- eider " +
+			"record add r$n.example.org A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
+		"echo 'config: {auto_zone: true}' >> values.yaml", upgrade,
+		"touch upgraded; wait $adds",
+		block("fewer nodes"),
+		"sed -i 's/replicas: 5/replicas: 3/' values.yaml", block("volumes"),
+		block("pause"), "kubectl -n dns rollout status statefulset/eider",
+		"kubectl -n dns exec eider-0 -- eider cluster wait --all --timeout 60s",
+		"for pod in eider-0 eider-1 eider-2; do echo $pod misses " +
+			"$(($(wc -l < added) - $(kubectl -n dns exec $pod -- eider zone dump example.org | grep -c '^r[0-9]'))); done",
+		"wc -l added",
+		"kubectl -n dns exec eider-0 -- eider cluster members",
+	}, "\n")
+	path, err := filepath.Abs("testdata/kubernetes/" + hostsScript)
+	Must(t, err)
+	cmd := exec.Command("unshare", append(namespaces, "bash", path)...)
+	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
+	cmd.Env = append(append(os.Environ(), "EIDER="+Binary), env...)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, want := range []string{
+		"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0",
+		"eider-1 misses 0", "eider-2 misses 0",
+	} {
+		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
+			t.Errorf("no line %q in\n%s", want, out)
+		}
+	}
+}

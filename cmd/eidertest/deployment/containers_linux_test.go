@@ -1,0 +1,74 @@
+package deployment_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The commands of docs/containers.md start a single node and a cluster, upgrade the cluster and
+// remove a node, with podman and with examples/compose.yaml.
+func TestLongManualContainers(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	RequireTools(t, "podman", "podman-compose", "dig")
+	RequireNamespaces(t)
+	blocks := ManualBlocks(t, "containers:")
+	if len(blocks) != 8 {
+		t.Fatalf("docs/containers.md has %d blocks, want 8", len(blocks))
+	}
+	load := blocks[0]
+	singleNode := blocks[1]
+	files := blocks[2]
+	compose := blocks[3]
+	podman := blocks[4]
+	change := blocks[5]
+	upgrade := blocks[6]
+	remove := blocks[7]
+	dir := t.TempDir()
+	makeImage(t, dir, "1.0.0")
+	makeImage(t, dir, "1.0.1")
+	examples, err := filepath.Abs("../../../examples")
+	Must(t, err)
+	Must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
+	script := strings.Join([]string{
+		// Another node serves a change a moment after it was acknowledged.
+		`dig() { for _ in $(seq 600); do answer=$(command dig "$@") && [ -n "$answer" ] && break; sleep 0.2; done; echo "$answer"; }`,
+		load, singleNode, "podman rm -f ns",
+		files, podman, change, "podman rm -f ns1 ns2 ns3", "podman volume rm ns1 ns2 ns3",
+		compose, change,
+		"volumes=$(podman volume inspect eider-ca --format '{{.Mountpoint}}' | sed 's,/eider-ca/.*,,')",
+		"echo keys of the CA: $(cd $volumes && find . -name ca.key)",
+		strings.ReplaceAll(load, "1.0.0", "1.0.1"),
+		// If the new image rejects the configuration, no node is restarted.
+		"started() { podman inspect --format '{{.State.Running}} {{.State.StartedAt}}' ns1 ns2 ns3; }; before=$(started)",
+		`sed -i 's/"cluster"/"auto_zoen": true, &/' $volumes/ns*-config/_data/cluster-config.json`, upgrade,
+		`[ "$(started)" = "$before" ] && echo untouched; sed -i 's/"auto_zoen": true, //' $volumes/ns*-config/_data/cluster-config.json`,
+		upgrade, `echo images $(podman inspect --format '{{.ImageName}}' ns1 ns2 ns3 | grep -c 1.0.1)`, remove,
+		"podman exec ns1 eider record add more.example.org A 192.0.2.78",
+		"echo removed $(dig @127.0.0.1 -p 5302 +short more.example.org A)",
+	}, "\n")
+	hostScript, err := filepath.Abs("testdata/containers.sh")
+	Must(t, err)
+	cmd := exec.Command("unshare", append(UnshareFlags, "bash", hostScript)...)
+	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	output := "\n" + string(out)
+	for _, want := range []string{"keys of the CA: ./eider-ca/_data/tls/ca.key", "untouched", "images 3"} {
+		if !strings.Contains(output, "\n"+want+"\n") {
+			t.Errorf("no line %q in\n%s", want, out)
+		}
+	}
+	n := strings.Count(output, "\n192.0.2.77\n")
+	if n != 2 || !strings.Contains(output, "\n192.0.2.10\n") || !strings.Contains(output, "\nremoved 192.0.2.78\n") {
+		t.Errorf("some queries got a wrong response:\n%s", out)
+	}
+}

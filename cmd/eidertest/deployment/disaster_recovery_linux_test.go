@@ -1,0 +1,107 @@
+package deployment_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// Three hosts lose all their data twice: first with the cluster's configuration files, then
+// without. The steps of docs/recovery.md restore the zones, including changes that only NSD had.
+// NSD and Knot continue automatically, also after a recovery from one remaining host.
+func TestManualDisasterRecovery(t *testing.T) {
+	t.Parallel()
+	RequireServers(t, others.NSD, others.Knot)
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	install, lost := ManualBlocks(t, "install:"), ManualBlocks(t, "lost:")
+	if len(lost) != 6 {
+		t.Fatalf("docs/recovery.md has %d blocks, want 6", len(lost))
+	}
+	save, files, reuseFiles, restore, newer, verify := lost[0], lost[1], lost[2], lost[3], lost[4], lost[5]
+	run := h.run
+
+	run(
+		// Secondaries refresh every second.
+		"eider record set example.org --ttl 60 SOA 'ns1.example.org. admin.example.org. 1 1 1 1209600 60'",
+		"eider record set app.example.org 60 POOL 192.0.2.10 192.0.2.11",
+		"eider zone set example.org dnssec=on", "eider key add xfr-key", "eider acl add --zone example.org --key xfr-key --allow transfer")
+	secret := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(run("eider key export xfr-key"))
+	if secret == nil {
+		t.Fatal("key export printed no secret")
+	}
+	secondaries := []string{"198.51.100.7", "198.51.100.8"}
+	for i, m := range []*others.Make{others.NSD, others.Knot} {
+		run("ip addr add " + secondaries[i] + "/32 dev switch")
+		z := others.Zone{
+			Apex:      "example.org",
+			File:      "example.org",
+			Primaries: []string{"192.0.2.1:53", "192.0.2.2:53", "192.0.2.3:53"},
+			Key:       "xfr-key",
+		}
+		if m == others.NSD {
+			z.More = "  provide-xfr: 0.0.0.0/0 NOKEY\n"
+		}
+		m.StartForTest(t, others.Setup{
+			Dir:   t.TempDir(),
+			Addr:  secondaries[i],
+			Port:  53,
+			Keys:  []others.Key{{Name: "xfr-key", Secret: secret[1]}},
+			Zones: []others.Zone{z},
+		})
+	}
+	waitSecondaries := func(stage, name string) {
+		t.Helper()
+		for _, addr := range secondaries {
+			Must(t, eidertest.Until(fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
+				soa := FirstAnswer("192.0.2.2:53", "example.org", dns.TypeSOA)
+				return soa != "" && FirstAnswer(addr+":53", "example.org", dns.TypeSOA) == soa &&
+					FirstAnswer(addr+":53", name, dns.TypeA) != ""
+			}))
+		}
+	}
+	waitSecondaries("initially", "www.example.org")
+	run("eider backup ../eider.backup", "cp secret.key ..")
+	for i, start := range []string{strings.TrimSpace(files) + runPrinted, reuseFiles} {
+		name := fmt.Sprintf("newer%d.example.org", i)
+		run("eider record add " + name + " 60 A 192.0.2.99")
+		waitSecondaries("before the loss", name)
+		wipe := "for host in 192.0.2.1 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; " +
+			"rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; unset EIDER_SOCKET EIDER_CA EIDER_CERT"
+		if i == 0 {
+			wipe += "; rm -r prod"
+		}
+		run(wipe)
+		out := run(save, install[0], start, restore, newer, verify)
+		if !strings.Contains(out, "OK zone=example.org.") {
+			t.Errorf("the commands of the manual printed\n%s", out)
+		}
+		if out := run("eider record list app.example.org"); !strings.Contains(out, "POOL") {
+			t.Errorf("the pool is lost:\n%s", out)
+		}
+		waitSecondaries("restored", name)
+		if i == 1 && FirstAnswer("192.0.2.3:53", "newer0.example.org", dns.TypeA) == "" {
+			t.Error("a record added after the first restore is lost")
+		}
+	}
+
+	// Then two hosts are lost, and so is the directory with the CA key.
+	run("for host in 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; " +
+		"rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; rm -r prod; unset EIDER_SOCKET EIDER_CA EIDER_CERT")
+	left := ManualBlocks(t, "left:")
+	initOffset := strings.Index(left[0], "eider cluster init")
+	files, join, _ := strings.Cut(left[0][initOffset:], "\n")
+	run(left[0][:initOffset], files+" > said", join, "sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next",
+		"eider record add last.example.org 60 A 192.0.2.98")
+	waitSecondaries("with two new hosts", "last.example.org")
+	h.waitVoters(3)
+}

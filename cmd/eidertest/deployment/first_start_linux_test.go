@@ -1,0 +1,70 @@
+package deployment_test
+
+import (
+	"bufio"
+	"net"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Without a configuration, a node on a terminal prints a sign-in link and commands that work. If
+// another program has the default port of the web interface, the node uses a free one.
+// The test is not parallel, since it needs the default ports.
+func TestFirstStartShowsNextSteps(t *testing.T) {
+	SkipIfShort(t)
+	for _, addr := range []string{"127.0.0.1:4321", "127.0.0.1:10053"} {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Skip("the default ports are in use:", err)
+		}
+		l.Close()
+	}
+	if l, err := net.Listen("tcp", "127.0.0.1:10083"); err == nil {
+		defer l.Close()
+	}
+	ptmx, terminal := OpenTerminal(t)
+	node := exec.Command(Binary, "node")
+	node.Dir, node.Stderr = t.TempDir(), terminal
+	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	Must(t, node.Start())
+	defer func() { _ = node.Process.Kill(); _ = node.Wait() }()
+	Must(t, ptmx.SetReadDeadline(time.Now().Add(2*time.Minute)))
+	var screen, commands string
+	for lines := bufio.NewScanner(ptmx); !strings.Contains(screen, "Ctrl-C"); screen += lines.Text() + "\n" {
+		if !lines.Scan() {
+			t.Fatalf("%v after:\n%s", lines.Err(), screen)
+		}
+		if strings.Contains(lines.Text(), Binary) {
+			commands += lines.Text() + "\n"
+		}
+	}
+	page := regexp.MustCompile(`(http://127\.0\.0\.1:\d+/ui/)#link=\S+`).FindStringSubmatch(screen)
+	if page == nil || strings.Contains(screen, "level=INFO") {
+		t.Fatalf("want a sign-in link, and no log:\n%s", screen)
+	}
+	response, err := http.Get(page[1])
+	Must(t, err)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("%s: %s", page[1], response.Status)
+	}
+	shell := exec.Command("sh", "-ec", commands)
+	shell.Dir = node.Dir
+	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "192.0.2.1\n") {
+		t.Errorf("%s%v\n%s", commands, err, out)
+	}
+	// The node has created its secret, and scripts that create one still work.
+	shell = exec.Command("sh", "-ec", `"$0" zone create signed.test dnssec=on; cp eider-data/secret.key first
+		"$0" key init-secret; cmp first eider-data/secret.key; stat -c mode=%a eider-data/secret.key`, Binary)
+	shell.Dir = node.Dir
+	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "mode=600") {
+		t.Errorf("signing a zone: %v\n%s", err, out)
+	}
+}

@@ -1,0 +1,156 @@
+package deployment_test
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// makeImage builds a container image of the binary under test for this architecture with the
+// release makefile. It returns the path of the archive.
+func makeImage(t *testing.T, dist, version string) string {
+	t.Helper()
+	RequireTools(t, "buildah", "make")
+	requireStaticBinary(t)
+	out, err := exec.Command("make", "-C", "../../..", "image", "VERSION=v"+version, "DIST="+dist,
+		"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()
+	if err != nil {
+		t.Fatalf("make image: %v\n%s", err, out)
+	}
+	return filepath.Join(dist, "eider-"+version+"-image.tar")
+}
+
+// sharedImageCache is the archive that tests share. It is removed together with the binary.
+var sharedImageCache struct {
+	sync.Mutex
+	archive string
+}
+
+func sharedImage(t *testing.T) string {
+	t.Helper()
+	sharedImageCache.Lock()
+	defer sharedImageCache.Unlock()
+	if sharedImageCache.archive == "" {
+		sharedImageCache.archive = makeImage(t, filepath.Join(filepath.Dir(Binary), "dist"), "1.2.3")
+	}
+	return sharedImageCache.archive
+}
+
+// imageConfig is the image configuration of the OCI specification.
+type imageConfig struct {
+	Architecture string
+	Config       struct {
+		User, WorkingDir     string
+		Env, Entrypoint, Cmd []string
+		Labels               map[string]string
+	}
+}
+
+type ociDescriptor struct {
+	Digest    string
+	Manifests []ociDescriptor
+	Config    *ociDescriptor
+	Layers    []ociDescriptor
+}
+
+// readImage returns the configuration of the only image in an archive and the path of its only
+// layer.
+func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	blob := func(d ociDescriptor) string {
+		return filepath.Join(dir, "blobs", strings.ReplaceAll(d.Digest, ":", "/"))
+	}
+	read := func(path string, v any) {
+		t.Helper()
+		text, err := os.ReadFile(path)
+		Must(t, err)
+		Must(t, json.Unmarshal(text, v))
+	}
+	var desc ociDescriptor
+	read(filepath.Join(dir, "index.json"), &desc)
+	for desc.Config == nil {
+		if len(desc.Manifests) != 1 {
+			t.Fatalf("%s lists %d images, want 1", archive, len(desc.Manifests))
+		}
+		path := blob(desc.Manifests[0])
+		desc = ociDescriptor{}
+		read(path, &desc)
+	}
+	if len(desc.Layers) != 1 {
+		t.Fatalf("the image has %d layers", len(desc.Layers))
+	}
+	read(blob(*desc.Config), &conf)
+	return conf, blob(desc.Layers[0])
+}
+
+// unpackImage unpacks an image into root, for use as the root directory of containers.
+func unpackImage(t *testing.T, archive, root string) imageConfig {
+	t.Helper()
+	conf, layer := readImage(t, archive)
+	Must(t, os.Mkdir(root, 0o755))
+	if out, err := exec.Command("tar", "-C", root, "-xzpf", layer).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return conf
+}
+
+// The image contains the program, its license and one configuration file. They belong to root and
+// have no file capabilities, which would keep the program from starting where all capabilities are
+// dropped. The data directory belongs to the container's user.
+func TestImageContents(t *testing.T) {
+	t.Parallel()
+	conf, layer := readImage(t, sharedImage(t))
+	labels := conf.Config.Labels
+	if labels["org.opencontainers.image.version"] != "1.2.3" || labels["org.opencontainers.image.licenses"] != "Apache-2.0" {
+		t.Errorf("labels: %v", labels)
+	}
+	if conf.Architecture != runtime.GOARCH || conf.Config.User != "65532:65532" {
+		t.Errorf("architecture %s, user %s", conf.Architecture, conf.Config.User)
+	}
+	packed, err := os.Open(layer)
+	Must(t, err)
+	defer packed.Close()
+	plain, err := gzip.NewReader(packed)
+	Must(t, err)
+	var files []string
+	hasTmpDir := false
+	for r := tar.NewReader(plain); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		Must(t, err)
+		name := strings.Trim(h.Name, "/")
+		if h.Typeflag == tar.TypeReg {
+			files = append(files, name)
+		}
+		hasTmpDir = hasTmpDir || name == "tmp" && h.Mode&0o7777 == 0o1777
+		isDataDir := name == "var/lib/eider"
+		if isDataDir != (h.Uid == imageUID) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
+			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
+		}
+	}
+	if !hasTmpDir {
+		t.Errorf("the image has no /tmp with mode 1777")
+	}
+	slices.Sort(files)
+	if !slices.Equal(files, []string{"etc/eider/cluster-config.json", "usr/bin/eider", "usr/share/doc/eider/LICENSE"}) {
+		t.Errorf("files: %v", files)
+	}
+}

@@ -1,0 +1,227 @@
+package deployment_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// packagesEnv passes the directory of the packages to the test process in the namespaces.
+const packagesEnv = "EIDER_TEST_PACKAGES"
+
+// The commands of docs/install.md install the package on three hosts and form a cluster on port 53.
+// During their upgrade, every query is answered and no acknowledged change is lost. Removing the
+// package keeps the data.
+func TestManualInstall(t *testing.T) {
+	t.Parallel()
+	RequireTools(t, "dpkg", "dig", "setpriv", "nsenter")
+	dist := os.Getenv(packagesEnv)
+	if dist == "" {
+		dist = makePackages(t)
+	}
+	if !RunInNamespaces(t, packagesEnv+"="+dist) {
+		return
+	}
+	blocks := ManualBlocks(t, "install:")
+	if len(blocks) != 5 {
+		t.Fatalf("docs/install.md has %d blocks, want 5", len(blocks))
+	}
+	for i := range blocks {
+		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
+	}
+	install, files, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	hostsScript, err := filepath.Abs("testdata/machines.sh")
+	Must(t, err)
+	c := &eidertest.Cluster{Bin: Binary, Dir: dist}
+	run := func(script, stdin string) string {
+		t.Helper()
+		cmd := exec.Command("bash", "-c", script)
+		cmd.Dir, cmd.Stdin = dist, strings.NewReader(stdin)
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"))
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return "\n" + string(out)
+	}
+	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
+	// A shell that has only the package.
+	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; " +
+		"env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
+
+	run("bash "+hostsScript, strings.Join([]string{
+		install, strings.TrimSpace(files) + " > said",
+		`sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next`,
+		change, "cp ../*.deb .", "export -p > ../env",
+	}, "\n"))
+	hosts := []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
+	for _, host := range hosts {
+		data := filepath.Join("/run/machines", host, "root/var/lib/eider")
+		c.Nodes = append(c.Nodes, &eidertest.Node{ID: host, Query: host + ":53", DataDir: data, Socket: filepath.Join(data, "admin.sock")})
+	}
+	RunEider(t, c, "zone", "create", "zone.test", SocketOption(c.Nodes[0]))
+
+	load := StartWorkloadAt(t, WorkloadRates{Changes: 20}, c.Nodes...)
+	load.WaitAckedBy(c.Nodes...)
+	stopQueries := startResolverLoad(t, c.Nodes)
+	minRunning := trackMinRunning(hosts)
+	for _, tt := range []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
+		{
+			"the new release rejects the configuration: the old one keeps running",
+			`for host in ` + strings.Join(hosts, " ") +
+				`; do ssh $host "sed -i 's/\"cluster\"/\"auto_zoen\": true, &/' /etc/eider/cluster-config.json"; done`,
+			"the node was not restarted", "1 1 1",
+			`for host in ` + strings.Join(hosts, " ") +
+				`; do ! ssh $host systemctl reload eider; ssh $host "sed -i 's/\"auto_zoen\": true, //' /etc/eider/cluster-config.json"; ` +
+				`ssh $host systemctl reload eider; done`,
+		},
+		{
+			"a node cannot start: the others are not touched",
+			"ssh 192.0.2.1 mv /etc/eider/tls/node-ns1.key /root/", "Job for eider.service failed", "1 1 1",
+			"ssh 192.0.2.1 'mv /root/node-ns1.key /etc/eider/tls/ && systemctl start eider'",
+		},
+		{
+			"a node is already down: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider",
+			"node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
+		},
+	} {
+		run(sameShell, tt.breakScript)
+		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+
+			"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
+		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) ||
+			!strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
+			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
+		}
+		out = run(sameShell, tt.repairScript)
+		if strings.Contains(tt.repairScript, "reload") &&
+			(strings.Count(out, "auto_zoen") < len(hosts) ||
+				strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied") != len(hosts)) {
+			t.Errorf("systemctl reload does not distinguish an invalid configuration from a valid one:\n%s", out)
+		}
+	}
+	run(newShell, upgrade)
+	if n := minRunning(); n < 2 {
+		t.Errorf("at one point only %d nodes were running", n)
+	}
+	load.WaitAckedBy(c.Nodes...)
+	stopQueries()
+	load.StopAndVerify(c.Nodes...)
+
+	addHost := ManualBlocks(t, "one more machine:")
+	conf := filepath.Join(dist, "prod", "cluster-config.json")
+	text, err := os.ReadFile(conf)
+	Must(t, err)
+	Must(t, os.WriteFile(conf, []byte(strings.Replace(string(text), "\"nodes\": {\n", addHost[0], 1)), 0o644))
+	run(sameShell, strings.Replace(install, strings.Join(hosts, " "), "192.0.2.4", 1)+addHost[1])
+
+	out := run(sameShell, strings.Join([]string{
+		"echo joined $(dig @192.0.2.4 +short new.example.org A)",
+		"for host in " + strings.Join(hosts, " ") +
+			"; do echo after $host $(dig @$host +short new.example.org A) $(dig @$host +short www.example.org A), starts: " +
+			"$(ssh $host grep -c msg=answering /var/log/eider.log); done",
+		`echo "unit: $(ssh 192.0.2.1 'command -v systemd-analyze >/dev/null || exit 0; ` +
+			`systemd-analyze verify /usr/lib/systemd/system/eider.service' 2>&1)"`,
+		"ssh 192.0.2.3 '" + strings.TrimSpace(remove) + "\nls /etc/eider/secret.key /var/lib/eider/store.db && id eider'",
+		"eider record add more.example.org 300 A 192.0.2.78",
+		"echo removed $(dig @192.0.2.2 +short more.example.org A)",
+	}, "\n"))
+	for _, want := range []string{
+		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 3", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
+		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db", "removed 192.0.2.78",
+	} {
+		if !strings.Contains(out, "\n"+want+"\n") {
+			t.Errorf("no line %q in\n%s", want, out)
+		}
+	}
+}
+
+// trackMinRunning keeps counting the hosts whose service is running. The returned function stops it
+// and returns the lowest count.
+func trackMinRunning(hosts []string) func() int {
+	stop, result := make(chan struct{}), make(chan int)
+	go func() {
+		minRunning := len(hosts)
+		tick := time.NewTicker(5 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			up := 0
+			for _, host := range hosts {
+				if pid, err := os.ReadFile(filepath.Join("/run/machines", host, "root/run/eider.pid")); err == nil {
+					if _, err := os.Stat(filepath.Join("/proc", strings.TrimSpace(string(pid)), "exe")); err == nil {
+						up++
+					}
+				}
+			}
+			minRunning = min(minRunning, up)
+			select {
+			case <-tick.C:
+			case <-stop:
+				result <- minRunning
+				return
+			}
+		}
+	}()
+	return func() int { close(stop); return <-result }
+}
+
+// startResolverLoad sends 50 queries per second to the nodes in turn and, like a resolver, tries
+// the next node on failure. The returned function stops it and fails the test if any query was
+// lost.
+func startResolverLoad(t *testing.T, nodes []*eidertest.Node) func() {
+	stop := make(chan struct{})
+	var wg sync.WaitGroup
+	var mu sync.Mutex
+	var queries, retried, lost int
+	query := func(first int) {
+		m := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA)
+		client := dns.Client{Timeout: 2 * time.Second}
+		tries := 0
+		for range 2 * len(nodes) {
+			r, _, err := client.Exchange(m, nodes[(first+tries)%len(nodes)].Query)
+			if err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1 {
+				break
+			}
+			tries++
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		queries++
+		if tries > 0 {
+			retried++
+		}
+		if tries == 2*len(nodes) {
+			lost++
+		}
+	}
+	wg.Go(func() {
+		tick := time.NewTicker(20 * time.Millisecond)
+		defer tick.Stop()
+		for i := 0; ; i++ {
+			select {
+			case <-tick.C:
+				wg.Go(func() { query(i) })
+			case <-stop:
+				return
+			}
+		}
+	})
+	return func() {
+		t.Helper()
+		close(stop)
+		wg.Wait()
+		t.Logf("%d queries, %d of them retried", queries, retried)
+		if queries == 0 || lost > 0 {
+			t.Errorf("no node answered %d of %d queries", lost, queries)
+		}
+	}
+}

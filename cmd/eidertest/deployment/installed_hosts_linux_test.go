@@ -1,0 +1,84 @@
+package deployment_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// runPrinted follows `eider cluster init`, and runs the commands that it prints.
+const runPrinted = " > said\nsed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next"
+
+// installedHosts are the hosts of testdata/machines.sh, as seen from the computer of an operator.
+type installedHosts struct {
+	t    *testing.T
+	dist string // the directory with the packages, in which the operator starts
+}
+
+// installCluster installs the cluster of docs/install.md. Like RunInNamespaces, it re-executes the
+// test; it returns nil in the parent process, where the test must return.
+func installCluster(t *testing.T) *installedHosts {
+	t.Helper()
+	SkipIfShort(t)
+	RequireTools(t, "dpkg", "dig", "setpriv", "nsenter")
+	h := &installedHosts{t: t, dist: os.Getenv(packagesEnv)}
+	if h.dist == "" {
+		h.dist = makePackages(t)
+	}
+	if !RunInNamespaces(t, packagesEnv+"="+h.dist) {
+		return nil
+	}
+	install := ManualBlocks(t, "install:")
+	h.run(install[0], strings.TrimSpace(install[1])+runPrinted)
+	return h
+}
+
+// run runs lines with the working directory and environment of the previous call.
+func (h *installedHosts) run(lines ...string) string {
+	h.t.Helper()
+	script := "set -euo pipefail; . ./env; cd \"$PWD\"; set -x; . /dev/stdin; export -p > " + h.dist + "/env"
+	if _, err := os.Stat(filepath.Join(h.dist, "env")); err != nil {
+		hostsScript, err := filepath.Abs("testdata/machines.sh")
+		Must(h.t, err)
+		script = "bash " + hostsScript
+		lines = append(lines, "export -p > "+h.dist+"/env")
+	}
+	cmd := exec.Command("bash", "-c", script)
+	cmd.Dir, cmd.Stdin = h.dist, strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
+		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		h.t.Fatalf("%v\n%s", err, out)
+	}
+	return string(out)
+}
+
+// node returns the node on the host with this address.
+func (h *installedHosts) node(addr string) *eidertest.Node {
+	data := filepath.Join("/run/machines", addr, "root/var/lib/eider")
+	return &eidertest.Node{ID: addr, Query: addr + ":53", DataDir: data, Socket: filepath.Join(data, "admin.sock")}
+}
+
+// EditConfig replaces the line that starts the nodes in the operator's configuration.
+func (h *installedHosts) editConfig(lines string) {
+	h.t.Helper()
+	path := filepath.Join(h.dist, "prod", "cluster-config.json")
+	text, err := os.ReadFile(path)
+	Must(h.t, err)
+	Must(h.t, os.WriteFile(path, []byte(strings.Replace(string(text), "\"nodes\": {\n", lines, 1)), 0o644))
+}
+
+// WaitVoters waits until the cluster has n voters.
+func (h *installedHosts) waitVoters(n int) {
+	h.t.Helper()
+	Must(h.t, eidertest.Until("the voters", func() bool {
+		return strings.Count(h.run("ssh ns1 eider cluster members --json"), `"voter":true`) == n
+	}))
+}

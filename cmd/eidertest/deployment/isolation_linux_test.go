@@ -1,0 +1,68 @@
+package deployment_test
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// childNetworkNamespace returns the network namespace that child processes inherit.
+func childNetworkNamespace(t *testing.T) string {
+	t.Helper()
+	out, err := exec.Command("readlink", "/proc/self/ns/net").Output()
+	if err != nil {
+		t.Error(err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// Tests and their child processes have only loopback. Module downloads use the host's network.
+func TestNetworkIsolation(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(NamespaceBinaryEnv) != "" || unix.Geteuid() != 0 {
+		t.Skip("only root gets a separate network namespace")
+	}
+	own, outside := childNetworkNamespace(t), ""
+	eidertest.Fetching(func() { outside = childNetworkNamespace(t) })
+	if own == outside {
+		if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {
+			t.Skipf("network namespaces are unavailable: %v: %s", err, out)
+		}
+		t.Fatalf("the tests run in the host's network namespace %s", own)
+	}
+	devices, err := net.Interfaces()
+	Must(t, err)
+	for _, d := range devices {
+		if up := d.Flags&net.FlagUp != 0; up != (d.Flags&net.FlagLoopback != 0) {
+			t.Errorf("%s is up: %t", d.Name, up)
+		}
+	}
+	addresses := []string{"127.0.0.1:0"}
+	if _, err := os.Stat("/proc/net/if_inet6"); err == nil {
+		addresses = append(addresses, "[::1]:0")
+	}
+	for _, addr := range addresses {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Error(err)
+			continue
+		}
+		c, err := net.Dial("tcp", l.Addr().String())
+		if err == nil {
+			c.Close()
+		} else {
+			t.Error(err)
+		}
+		l.Close()
+	}
+	if again := childNetworkNamespace(t); again != own {
+		t.Errorf("network namespace is %s before and %s after fetching modules", own, again)
+	}
+}

@@ -1,0 +1,86 @@
+package deployment_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The commands of docs/members.md change the members of an installed cluster, and no change that is
+// acknowledged in the meantime is lost.
+func TestManualMembers(t *testing.T) {
+	t.Parallel()
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	blocks, addHost := ManualBlocks(t, "members:"), ManualBlocks(t, "one more machine:")
+	if len(blocks) != 5 {
+		t.Fatalf("docs/members.md has %d blocks, want 5", len(blocks))
+	}
+	list, roles, leave, remove, replace := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	h.waitVoters(3)
+	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} {
+		WaitData(t, h.node(addr), "www.example.org.", dns.TypeA, "192.0.2.10")
+	}
+	CheckShownOutput(t, "init", h.run("cat ../said"))
+	CheckShownOutput(t, "status", h.run(ManualBlock(t, "status:")))
+	out := h.run(list, "eider zone create zone.test")
+	ns1, ns2 := h.node("192.0.2.1"), h.node("192.0.2.2")
+	load := StartWorkloadAt(t, WorkloadRates{Changes: 20}, ns1, ns2)
+
+	const wipe = "ssh ns4 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'; rm tls/node-ns4.*"
+	h.editConfig(addHost[0])
+	out += h.run("(cd ..", strings.Replace(ManualBlocks(t, "install:")[0], "192.0.2.1 192.0.2.2 192.0.2.3", "ns4", 1), ")",
+		addHost[1], roles, leave, wipe)
+	out += h.run(addHost[1], wipe, remove)
+	out += h.run("ssh ns3 systemctl disable --now eider", replace)
+	h.waitVoters(3)
+	load.WaitAckedBy(ns1, ns2)
+	load.StopAndVerify(ns1, ns2, h.node("192.0.2.4"))
+	CheckShownOutput(t, "members", out)
+	if list := h.run("eider context list"); strings.Contains(list, "192.0.2.3:") || !strings.Contains(list, "192.0.2.4:") {
+		t.Errorf("the context after the replacement:\n%s\n%s", list, out)
+	}
+}
+
+// After the commands of docs/recovery.md, the new nodes vote without further steps.
+func TestManualQuorumLoss(t *testing.T) {
+	t.Parallel()
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	h.run("ssh ns1 eider record add before.example.org A 192.0.2.7",
+		"for host in ns2 ns3; do ssh $host 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'; done")
+	Must(t, eidertest.Until("ns1 steps down", func() bool {
+		return !strings.Contains(h.run("ssh ns1 eider cluster recover"), "needs no recovery")
+	}))
+	out := h.run(ManualBlocks(t, "recover:")...)
+	h.waitVoters(3)
+	h.run("ssh ns2 eider record add after.example.org A 192.0.2.8")
+	WaitData(t, h.node("192.0.2.3"), "before.example.org.", dns.TypeA, "192.0.2.7")
+	WaitData(t, h.node("192.0.2.3"), "after.example.org.", dns.TypeA, "192.0.2.8")
+	CheckShownOutput(t, "recover", out)
+}
+
+// The commands of docs/certificates.md renew all certificates and replace the CA. Afterwards the
+// cluster accepts the update of docs/dynamic-update.md, and Prometheus can monitor it.
+func TestManualCertificatesAndUpdate(t *testing.T) {
+	t.Parallel()
+	RequireTools(t, "nsupdate")
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	out := h.run(append([]string{"cp tls/ca.pem old-ca.pem"}, ManualBlocks(t, "certificates:")...)...)
+	CheckShownOutput(t, "certificates", out)
+	h.run("if cmp -s tls/ca.pem old-ca.pem; then exit 1; fi", "ssh ns3 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem",
+		"ssh ns3 systemctl restart eider", "eider cluster wait --all --timeout 60s")
+	CheckShownOutput(t, "update", h.run(ManualBlocks(t, "update:")...))
+	h.monitorWithPrometheus()
+}

@@ -1,0 +1,85 @@
+package deployment_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+var (
+	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.+?) *$`)
+	htmlAnchor      = regexp.MustCompile(`<a id="([^"]+)">`)
+	fencedBlock     = regexp.MustCompile("(?ms)^```.*?^```$")
+	nonSlugChars    = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+)
+
+// Every link in the manual points to an existing file and heading.
+func TestManualLinks(t *testing.T) {
+	t.Parallel()
+	pages, err := filepath.Glob("../../../docs/*.md")
+	Must(t, err)
+	pages = append(pages, "../../../CHANGELOG.md", "../../../README.md")
+	anchors := map[string]map[string]bool{}
+	texts := map[string]string{}
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		Must(t, err)
+		texts[page] = fencedBlock.ReplaceAllString(string(text), "")
+		anchors[page] = map[string]bool{}
+		for _, h := range markdownHeading.FindAllStringSubmatch(texts[page], -1) {
+			anchors[page][strings.ReplaceAll(nonSlugChars.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
+		}
+		for _, a := range htmlAnchor.FindAllStringSubmatch(texts[page], -1) {
+			anchors[page][a[1]] = true
+		}
+	}
+	linked := map[string]bool{}
+	for _, page := range pages {
+		for _, l := range markdownLink.FindAllStringSubmatch(texts[page], -1) {
+			if strings.Contains(l[1], "://") {
+				continue
+			}
+			file, anchor, _ := strings.Cut(l[1], "#")
+			target := page
+			if file != "" {
+				target = filepath.Join(filepath.Dir(page), file)
+			}
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s links to %s: %v", page, l[1], err)
+			} else if anchor != "" && !anchors[target][anchor] {
+				t.Errorf("%s links to %s, but that heading does not exist", page, l[1])
+			}
+			if page == "../../../README.md" || page == "../../../docs/commands.md" {
+				linked[target] = true
+			}
+		}
+	}
+	for _, page := range pages[:len(pages)-1] {
+		if !linked[page] && !strings.HasPrefix(texts[page], "This page has moved") {
+			t.Errorf("README.md does not link to %s", page)
+		}
+	}
+}
+
+// docs/alerts.md has advice for every alert in examples/alerts.yml.
+func TestManualHasEveryAlert(t *testing.T) {
+	t.Parallel()
+	rules, err := os.ReadFile("../../../examples/alerts.yml")
+	Must(t, err)
+	page, err := os.ReadFile("../../../docs/alerts.md")
+	Must(t, err)
+	alerts := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1)
+	if len(alerts) == 0 {
+		t.Error("examples/alerts.yml has no alert")
+	}
+	for _, alert := range alerts {
+		if !strings.Contains(string(page), "| `"+alert[1]+"` |") {
+			t.Errorf("docs/alerts.md has no advice for %s", alert[1])
+		}
+	}
+}

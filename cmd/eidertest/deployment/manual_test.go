@@ -1,0 +1,193 @@
+package deployment_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Commands that users paste from these pages work in all common shells. Interactive zsh treats # as
+// an argument, so they must not contain comments.
+func TestManualBlocksArePortable(t *testing.T) {
+	t.Parallel()
+	for _, page := range []string{
+		"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history",
+		"guards", "records", "input-lines", "migrate-hosted", "members", "certificates", "dynamic-update", "recovery",
+	} {
+		text, err := os.ReadFile("../../../docs/" + page + ".md")
+		Must(t, err)
+		for _, rest := range strings.Split(string(text), "\n```sh\n")[1:] {
+			block, _, _ := strings.Cut(rest, "\n```")
+			if regexp.MustCompile(`(?m)(^|\s)#`).MatchString(block) {
+				t.Errorf("docs/%s.md: shell block contains a comment:\n%s", page, block)
+			}
+			if strings.HasSuffix(block, "&&") { // a fragment of another block
+				continue
+			}
+			for _, shell := range []string{"sh", "bash", "zsh"} {
+				if path, err := exec.LookPath(shell); err == nil {
+					if out, err := exec.Command(path, "-n", "-c", block).CombinedOutput(); err != nil {
+						t.Errorf("docs/%s.md, %s: %v\n%s\n%s", page, shell, err, out, block)
+					}
+				}
+			}
+		}
+	}
+}
+
+// exampleWorkspace returns a directory with bin/eider and the examples, in which the ports are
+// replaced with free ones.
+func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string) {
+	t.Helper()
+	root, err := filepath.Abs("../../..")
+	Must(t, err)
+	ports, err := eidertest.FreePorts(48) // enough for all examples
+	Must(t, err)
+	mapped := map[string]string{}
+	remapPorts = func(text string) string {
+		return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(text, func(addr string) string {
+			if mapped[addr] == "" {
+				mapped[addr] = "127.0.0.1:" + strconv.Itoa(ports[len(mapped)])
+			}
+			return mapped[addr]
+		})
+	}
+	dir = t.TempDir()
+	Must(t, os.MkdirAll(filepath.Join(dir, "bin"), 0o755))
+	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+	Must(t, os.Mkdir(filepath.Join(dir, "examples"), 0o755))
+	examples, err := os.ReadDir(filepath.Join(root, "examples"))
+	Must(t, err)
+	for _, e := range examples {
+		if e.IsDir() { // examples for other environments
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(root, "examples", e.Name()))
+		Must(t, err)
+		Must(t, os.WriteFile(filepath.Join(dir, "examples", e.Name()), []byte(remapPorts(string(text))), 0o644))
+	}
+	return dir, remapPorts
+}
+
+// The quick start in README.md works: a line typed into `make run`, then a query to another node.
+func TestManualQuickStart(t *testing.T) {
+	t.Parallel()
+	dig, err := exec.LookPath("dig")
+	if err != nil {
+		t.Skip("dig is not installed")
+	}
+	workspace, remapPorts := exampleWorkspace(t)
+	config, err := os.ReadFile("../../../cluster-config.json")
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
+	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
+	cmd.Dir, cmd.WaitDelay = workspace, 10*time.Second
+	out, err := os.Create(filepath.Join(workspace, "output"))
+	Must(t, err)
+	defer out.Close()
+	printed := func(text string) func() bool {
+		return func() bool {
+			all, err := os.ReadFile(out.Name())
+			return err == nil && strings.Contains(string(all), text)
+		}
+	}
+	cmd.Stdout, cmd.Stderr = out, out
+	stdin, err := cmd.StdinPipe()
+	Must(t, err)
+	Must(t, cmd.Start())
+	defer func() {
+		Must(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("make run exited with %v", err)
+		}
+	}()
+	Must(t, eidertest.Until("three nodes", printed("Three nodes are running")))
+	_, err = stdin.Write([]byte(ManualBlock(t, "first change:")))
+	Must(t, err)
+	Must(t, eidertest.Until("OK", printed("OK index=")))
+	_, port, _ := strings.Cut(remapPorts("127.0.0.1:10063"), ":")
+	digArgs := strings.Fields(strings.Replace(ManualBlock(t, "first question:"), "10063", port, 1))
+	Must(t, eidertest.Until("response from another node", func() bool {
+		answer, err := exec.Command(dig, digArgs[1:]...).Output()
+		return err == nil && string(answer) == "192.0.2.77\n"
+	}))
+
+	second := exec.Command("sh", "examples/run.sh", "bin/eider")
+	second.Dir = workspace
+	if out, err := second.CombinedOutput(); err == nil ||
+		!regexp.MustCompile(
+			`node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`,
+		).Match(out) {
+		t.Errorf("second concurrent run: %v:\n%s", err, out)
+	}
+}
+
+// The manual's walkthrough runs unmodified, except that it uses free ports and skips `make build`.
+// Marked blocks of other pages run after it. The API examples run if curl is installed.
+func TestManualWalkthrough(t *testing.T) {
+	t.Parallel()
+	root, err := filepath.Abs("../../..")
+	Must(t, err)
+	block := ManualBlock(t, "walkthrough:")
+	block += "PATH=$PWD/bin:$PATH\n" + strings.Join(ManualBlocks(t, "runs:"), "")
+	var tasks []apiTask
+	wants := []string{"192.0.2.10", "192.0.2.77", "leader", "OK index=", "$ORIGIN example.org."}
+	if _, err := exec.LookPath("curl"); err == nil {
+		block += ManualBlock(t, "with curl:")
+	}
+	if _, err := exec.LookPath("curl"); err == nil {
+		tasks = apiTasks(t)
+		block += ManualBlock(t, "api:") + apiTaskScript(tasks)
+		wants = append(wants, `"object_type":"record"`, `"name":"example.net."`)
+	}
+	config, err := os.ReadFile(filepath.Join(root, "cluster-config.json"))
+	Must(t, err)
+	ports, err := eidertest.FreePorts(10)
+	Must(t, err)
+	port := regexp.MustCompile(`127\.0\.0\.1[: ]\d+`) // nsupdate separates the port with a space
+	mapped := map[string]string{}
+	remapPorts := func(text string) string {
+		return port.ReplaceAllStringFunc(text, func(addr string) string {
+			host, number := addr[:len("127.0.0.1:")], addr[len("127.0.0.1:"):]
+			if mapped[number] == "" {
+				mapped[number] = strconv.Itoa(ports[len(mapped)])
+			}
+			return host + mapped[number]
+		})
+	}
+	dir := t.TempDir()
+	Must(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
+	Must(t, os.Symlink(filepath.Join(root, "examples"), filepath.Join(dir, "examples")))
+	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
+	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+	script := "set -eu\ntrap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n" + remapPorts(strings.Replace(block, "make build\n", "", 1))
+	cmd := exec.Command("bash", "-c", script)
+	cmd.Dir = dir
+	cmd.WaitDelay = 10 * time.Second
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	t.Logf("%s", out)
+	CheckShownOutput(t, "runs", string(out))
+	if tasks != nil {
+		checkAPITasks(t, tasks, string(out))
+	}
+	for _, want := range wants {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("walkthrough output lacks %q:\n%s", want, out)
+		}
+	}
+	if strings.Count(string(out), "OK index=") < 2 {
+		t.Errorf("want OK for both changes of the walkthrough:\n%s", out)
+	}
+}

@@ -1,0 +1,215 @@
+package deployment_test
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// office is the network of docs/office.md, on the hosts of testdata/machines.sh.
+type office struct {
+	t   *testing.T
+	dir string // contains the package
+}
+
+const (
+	officeWitness = "192.168.2.13"
+	officeLaptop  = "192.168.2.14" // identifies the host; its address comes from DHCP
+	officeDesktop = "192.168.2.15"
+)
+
+// officeServer is one of the two full hosts.
+type officeServer struct{ host, resolver, poolPrefix string }
+
+var officeServers = [2]officeServer{{"192.168.2.11", "192.168.2.21", "192.168.2.1"}, {"192.168.2.12", "192.168.2.22", "192.168.2.2"}}
+
+// try runs a script in the shell in which the commands of the page ran.
+func (o office) try(script string) (string, error) {
+	return RunProgram(o.t, nil, "", "bash", "-c", "set -euo pipefail; cd "+o.dir+"; . ./env; "+script)
+}
+
+func (o office) run(script string) string {
+	o.t.Helper()
+	out, err := o.try(script)
+	if err != nil {
+		o.t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return out
+}
+
+// kill disconnects a host and kills its processes.
+func (o office) kill(host string) {
+	o.t.Helper()
+	o.run("ip link set port" + strings.TrimPrefix(host, "192.168.2.") + " down; kill -9 $(ip netns pids " + host + ") || true")
+}
+
+func (o office) restart(host, services string) {
+	o.t.Helper()
+	o.run("ip link set port" + strings.TrimPrefix(host, "192.168.2.") + " up; ssh " + host +
+		" 'systemctl start eider && systemctl start " + services + "'; ssh " + host + " eider cluster wait --all --timeout 2m")
+}
+
+// waitResolved waits until the laptop has an address with a prefix, and both the laptop and the
+// resolvers find its name and its address. It returns the address.
+func (o office) waitResolved(prefix string, resolvers ...string) (address string) {
+	o.t.Helper()
+	Must(o.t, eidertest.Until("the laptop resolves with an address in "+prefix, func() bool {
+		text, _ := os.ReadFile("/run/machines/" + officeLaptop + "/root/run/address")
+		address = strings.TrimSpace(string(text))
+		reverse, err := dns.ReverseAddr(address)
+		if err != nil || !strings.HasPrefix(address, prefix) {
+			return false
+		}
+		for _, resolver := range resolvers {
+			if !resolves(resolver+":53", "laptop.home.arpa.", dns.TypeA, address) ||
+				!resolves(resolver+":53", reverse, dns.TypePTR, "laptop.home.arpa.") {
+				return false
+			}
+		}
+		out, _ := o.try("ssh " + officeLaptop + " 'getent ahostsv4 laptop | grep STREAM; getent hosts " + address + "'")
+		return strings.Join(strings.Fields(out), " ") == address+" STREAM laptop.home.arpa "+address+" laptop.home.arpa"
+	}))
+	return address
+}
+
+// The commands of docs/office.md give a DHCP client a name that resolves in both directions, survives
+// the loss of any host, and disappears after its lease. nsupdate finds a running node.
+func TestManualOffice(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	RequireTools(t, "dpkg", "dig", "nsupdate", "setpriv", "nsenter", "unbound", "dnsmasq", "kea-dhcp4", "kea-dhcp-ddns", "dhclient")
+	o := office{t, os.Getenv(packagesEnv)}
+	if o.dir == "" {
+		o.dir = makePackages(t)
+	}
+	if !RunInNamespaces(t, packagesEnv+"="+o.dir) {
+		return
+	}
+	testdata, err := filepath.Abs("testdata")
+	Must(t, err)
+	defer func() {
+		if t.Failed() {
+			out, _ := o.try("tail -n 30 /run/machines/*/root/var/log/{services,eider}.log")
+			t.Log(out)
+		}
+	}()
+	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1")
+	page := adapt.Replace(strings.Join([]string{
+		"export -p > env", ". " + testdata + "/office.sh",
+		"{\n" + ManualBlock(t, "office cluster:") + "} > said",
+		`sed -n '/^next:$/,/cluster wait/s/^  //p' said > next; . ./next`,
+		strings.Join(ManualBlocks(t, "office:"), ""),
+		"eider key add desktop; eider acl add --zone home.arpa --key desktop --allow update",
+		"eider key export desktop | ssh " + officeDesktop + " 'cat > /root/key'",
+		"ssh " + officeLaptop + " 'dhclient -nw -sf /run/tools/configure eth0 > /dev/null 2>&1'",
+	}, "\n"))
+	Must(t, os.WriteFile(filepath.Join(o.dir, "page"), []byte(page), 0o644))
+	env := []string{
+		"PATH=" + filepath.Dir(Binary) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
+		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
+	}
+	if out, err := RunProgram(t, env, "cd "+o.dir+"; . ./page", "bash", testdata+"/machines.sh"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+
+	allResolvers := []string{officeServers[0].resolver, officeServers[1].resolver, officeWitness}
+	address := o.waitResolved("", allResolvers...)
+	Must(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
+		out, _ := o.try(ManualBlock(t, "office check:"))
+		return out == "laptop.home.arpa.\n"
+	}))
+	if !resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa.") {
+		t.Error("the address of ns2 does not have its name")
+	}
+
+	checkMNAMENotice(o)
+
+	// startUpdate starts nsupdate without a server. The result waits for it.
+	startUpdate := func(name string) (wait func()) {
+		done := make(chan string, 1)
+		go func() {
+			out, _ := o.try(`printf 'add ` + name + ` 60 TXT ok\nsend\n' | ssh ` + officeDesktop +
+				" nsupdate -k /root/key && echo succeeded")
+			done <- out
+		}()
+		return func() {
+			if out := <-done; !strings.Contains(out, "succeeded") {
+				t.Errorf("nsupdate for %s: %s", name, out)
+			}
+		}
+	}
+	leasing, other := officeServers[0], officeServers[1]
+	if strings.HasPrefix(address, other.poolPrefix) {
+		leasing, other = other, leasing
+	}
+	for range officeServers {
+		o.kill(leasing.host)
+		checkDnsmasqNeedsNoRetry(t, leasing.host)
+		waitUpdate := startUpdate(leasing.host + ".home.arpa")
+		o.waitResolved(other.poolPrefix, other.resolver, officeWitness)
+		waitUpdate()
+		o.restart(leasing.host, "unbound kea-dhcp-ddns-server kea-dhcp4-server")
+		leasing, other = other, leasing
+	}
+	o.kill(officeWitness)
+	startUpdate("witness.home.arpa")()
+	o.restart(officeWitness, "dnsmasq")
+
+	// Without its Kea, only the lease in Eider can remove the name.
+	address = o.waitResolved("", allResolvers...)
+	o.kill(officeLaptop)
+	o.run("kill -9 $(cat /run/machines/*/root/run/kea/*dhcp4.pid)")
+	reverse, err := dns.ReverseAddr(address)
+	Must(t, err)
+	for _, resolver := range allResolvers {
+		for _, name := range []string{"laptop.home.arpa.", reverse} {
+			Must(t, eidertest.Until(name+" disappears at "+resolver, func() bool {
+				r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), resolver+":53")
+				return err == nil && r.Rcode == dns.RcodeNameError
+			}))
+		}
+	}
+}
+
+// checkDnsmasqNeedsNoRetry checks that dnsmasq answers the first query for uncached names while a
+// host is down.
+func checkDnsmasqNeedsNoRetry(t *testing.T, down string) {
+	t.Helper()
+	client := dns.Client{Timeout: 9 * time.Second} // dnsmasq never repeats a query
+	for _, label := range []string{"a", "b", "c"} {
+		query := new(dns.Msg).SetQuestion(label+"."+down+".home.arpa.", dns.TypeA)
+		if r, _, err := client.Exchange(query, officeWitness+":53"); err != nil || r.Rcode != dns.RcodeNameError {
+			t.Errorf("dnsmasq without %s: %v\n%v", down, err, r)
+		}
+	}
+}
+
+// checkMNAMENotice checks that cluster status reports an MNAME that lacks a node, and that its command
+// corrects it.
+func checkMNAMENotice(o office) {
+	o.t.Helper()
+	const fix = "eider zone mname home.arpa update.home.arpa"
+	if out := o.run("eider cluster status"); strings.Contains(out, "mname_outdated") {
+		o.t.Errorf("the MNAME of the page is reported:\n%s", out)
+	}
+	o.run("eider record remove update.home.arpa A 192.168.2.12")
+	Must(o.t, eidertest.Until("a notice that does not affect the health", func() bool {
+		out, err := o.try("eider cluster health && eider cluster status")
+		return err == nil && strings.Contains(out, "lacks the address of node ns2") && strings.Contains(out, fix)
+	}))
+	if out := o.run(fix + " --dry-run"); !strings.Contains(out, "192.168.2.12") {
+		o.t.Errorf("the dry run lacks the other node:\n%s", out)
+	}
+	o.run(fix)
+	Must(o.t, eidertest.Until("the notice is gone", func() bool {
+		return !strings.Contains(o.run("eider cluster status"), "mname_outdated")
+	}))
+}

@@ -1,0 +1,106 @@
+package deployment_test
+
+import (
+	"debug/elf"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// packageCache holds the output directory of makePackages, which is deleted with the test binary.
+var packageCache struct {
+	sync.Mutex
+	dist string
+}
+
+// makePackages packages the binary under test for this architecture with the release Makefile, once
+// for all tests. It returns a writable copy of the output directory.
+func makePackages(t *testing.T) (dist string) {
+	t.Helper()
+	releaseTool(t, "nfpm")
+	packageCache.Lock()
+	defer packageCache.Unlock()
+	if packageCache.dist == "" {
+		packed := filepath.Join(filepath.Dir(Binary), "packages")
+		out, err := exec.Command("make", "-C", "../../..", "packages", "VERSION=v1.0.0", "DIST="+packed,
+			"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()
+		if err != nil {
+			t.Fatalf("make packages: %v\n%s", err, out)
+		}
+		packageCache.dist = packed
+	}
+	dist = t.TempDir()
+	if out, err := exec.Command("cp", "-a", packageCache.dist+"/.", dist).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return dist
+}
+
+// releaseTool returns the path of a tool built by `make release-tools`, or skips the test.
+func releaseTool(t *testing.T, name string) string {
+	t.Helper()
+	path, err := filepath.Abs(filepath.Join("../../../bin", name))
+	Must(t, err)
+	if _, err := os.Stat(path); err != nil {
+		t.Skipf("bin/%s is missing; run make release-tools", name)
+	}
+	return path
+}
+
+// requireStaticBinary skips the test if the binary under test is dynamically linked.
+func requireStaticBinary(t *testing.T) {
+	t.Helper()
+	binary, err := elf.Open(Binary)
+	Must(t, err)
+	defer binary.Close()
+	if libraries, err := binary.ImportedLibraries(); err != nil || len(libraries) > 0 {
+		t.Skipf("packages and images need a static binary (%v, %v); `make test` builds one", libraries, err)
+	}
+}
+
+// lintian and rpm report only the expected findings for the packages.
+func TestLongPackagesPassLinters(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	RequireTools(t, "lintian", "rpm")
+	requireStaticBinary(t)
+	dist := makePackages(t)
+	expected := []string{
+		"statically-linked-binary",         // no dependencies on the host
+		"non-standard-dir-perm",            // keys are in /etc/eider
+		"syntax-error-in-debian-changelog", // ours is Markdown
+	}
+	// The expected findings also cause a nonzero status.
+	out, _ := exec.Command("lintian", "--no-cfg",
+		"--allow-root", filepath.Join(dist, "eider_1.0.0_"+runtime.GOARCH+".deb")).CombinedOutput()
+	found := 0
+	for line := range strings.Lines(string(out)) {
+		words := strings.Fields(line)
+		if len(words) < 3 || words[1] != "eider:" {
+			t.Errorf("lintian: %s", line)
+		} else {
+			found++
+			if !slices.Contains(expected, words[2]) {
+				t.Errorf("lintian: %s", line)
+			}
+		}
+	}
+	if found == 0 {
+		t.Errorf("lintian found none of %v", expected)
+	}
+	rpms, err := filepath.Glob(filepath.Join(dist, "*.rpm"))
+	if err != nil || len(rpms) != 1 {
+		t.Fatalf("%v, %v", rpms, err)
+	}
+	if out, err := exec.Command("rpm", "-K", rpms[0]).CombinedOutput(); err != nil || !strings.Contains(string(out), "digests OK") {
+		t.Errorf("rpm -K: %v\n%s", err, out)
+	}
+}

@@ -1,0 +1,51 @@
+package deployment_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// monitorWithPrometheus follows docs/monitoring.md. Prometheus runs on the operator's computer, in
+// another network namespace than the nodes. Only ns3 gets http_auth, so that one run covers both recipes.
+func (h *installedHosts) monitorWithPrometheus() {
+	t, dir := h.t, filepath.Join(h.dist, "prod")
+	prometheus, err := exec.LookPath("prometheus")
+	if err != nil {
+		t.Skip("prometheus is not installed: checked everything but docs/monitoring.md")
+	}
+	blocks := ManualBlocks(t, "prometheus:")
+	openPort, config, addToken, withToken := blocks[0], blocks[1], blocks[2], blocks[3]
+	h.run(addToken, "cp tls/ca.pem .", strings.Replace(openPort, "ns1 ns2 ns3", "ns1 ns2", 1))
+	h.editConfig("\"http_auth\": true, \"nodes\": {\n")
+	h.run(strings.Replace(openPort, "ns1 ns2 ns3", "ns3", 1))
+
+	_, job, _ := strings.Cut(config, "scrape_configs:\n")
+	config = "global: {scrape_interval: 3s}\n" + config + strings.Replace(job, "eider", "protected", 1) + withToken
+	rules, err := os.ReadFile("../../../examples/alerts.yml")
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o644))
+	Must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o644))
+	const addr = "127.0.0.1:9090"
+	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+filepath.Join(dir, "prometheus.yml"),
+		"--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+addr)
+	Must(t, err)
+	defer server.Stop()
+	if err := eidertest.Until("Prometheus has scraped all nodes", func() bool {
+		series := httpBody("http://" + addr + "/api/v1/query?query=eider_raft_leader_known")
+		return strings.Count(series, `"job":"eider"`) == 2 && strings.Count(series, `"job":"protected"`) == 1
+	}); err != nil {
+		t.Fatalf("%v\n%s\n%s", err, httpBody("http://"+addr+"/api/v1/targets"), server.LogTail())
+	}
+	if got := httpBody("http://192.0.2.1:8080/eider/v1/zones"); !strings.Contains(got, "plain HTTP only from this host") {
+		t.Errorf("the API at the open port: %s", got)
+	}
+	if got := h.run("ssh ns1 eider web"); !strings.Contains(got, "ssh -N -L 8080:localhost:8080") {
+		t.Errorf("no tunnel to the web interface: %s", got)
+	}
+}

@@ -1,0 +1,54 @@
+package deployment_test
+
+import (
+	"debug/elf"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// `make release` is reproducible in any directory and needs no network. This test covers the files
+// for this platform; `make release-check` covers all.
+func TestLongReleaseIsReproducible(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	RequireTools(t, "git", "buildah")
+	RequireNamespaces(t)
+	nfpm := releaseTool(t, "nfpm")
+	var checksums []string
+	source := "../../.."
+	for _, path := range []string{"here", "some/where/else"} {
+		tree := filepath.Join(t.TempDir(), path)
+		if out, err := exec.Command("git", "clone", "-q", source, tree).CombinedOutput(); err != nil {
+			t.Skipf("cannot clone the source tree: %v: %s", err, out)
+		}
+		source = tree // same commit, even if the original tree changes
+		Must(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
+		Must(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
+		cmd := exec.Command("unshare", "--net", "make", "archives", "packages", "image", "chart", "sums",
+			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
+		cmd.Dir, cmd.Env = tree, append(os.Environ(), "GOPROXY=off")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		sums, err := os.ReadFile(filepath.Join(tree, "dist", "SHA256SUMS"))
+		Must(t, err)
+		checksums = append(checksums, string(sums))
+
+		binary, err := elf.Open(filepath.Join(tree, "dist", "linux-"+runtime.GOARCH, "eider"))
+		Must(t, err)
+		if slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+			t.Error("the binary is not static")
+		}
+		binary.Close()
+	}
+	if checksums[0] != checksums[1] {
+		t.Errorf("releases built in two directories differ:\n%s\n%s", checksums[0], checksums[1])
+	}
+}

@@ -1,0 +1,68 @@
+package deployment_test
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Ctrl-C signals both a node and the script that started it, which then sends SIGTERM. The node
+// must still stop cleanly.
+func TestInterruptThenTerminate(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	for range 5 {
+		before := len(node.Log())
+		node.Signal(syscall.SIGINT)
+		// Two signals that arrive together are handled as one, so SIGTERM is sent during the shutdown.
+		for deadline := time.Now().Add(eidertest.Patience); !node.Wait(100 * time.Microsecond); {
+			if strings.Contains(node.Log()[before:], "msg=stopping") {
+				node.Signal(syscall.SIGTERM)
+			}
+			if time.Now().After(deadline) {
+				t.Fatal("the node does not stop")
+			}
+		}
+		if log := node.Log()[before:]; !strings.Contains(log, "msg=stopped") {
+			t.Errorf("the node did not stop cleanly:\n%s", log)
+		}
+		Must(t, node.Start())
+		Must(t, eidertest.Until("the node runs again", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+	}
+}
+
+// `make run` immediately reports that a port is in use. Each node writes a log.
+func TestRunScriptWithPortInUse(t *testing.T) {
+	t.Parallel()
+	workspace, remapPorts := exampleWorkspace(t)
+	config, err := os.ReadFile("../../../cluster-config.json")
+	Must(t, err)
+	text := remapPorts(string(config))
+	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(text), 0o644))
+	addrs := regexp.MustCompile(`"raft_loc": "([^"]+)"`).FindAllStringSubmatch(text, -1)
+	other, err := net.Listen("tcp", addrs[1][1])
+	Must(t, err)
+	defer other.Close()
+	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
+	cmd.Dir, cmd.WaitDelay = workspace, 10*time.Second
+	start := time.Now()
+	out, err := cmd.CombinedOutput()
+	elapsed := time.Since(start)
+	if err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
+		t.Errorf("after %v: %v\n%s", elapsed, err, out)
+	}
+	log, err := os.ReadFile(filepath.Join(workspace, "eider-data", "2.log"))
+	if err != nil || !strings.Contains(string(log), "node=2") {
+		t.Errorf("the log of a node: %q, %v", log, err)
+	}
+}

@@ -1,0 +1,256 @@
+package deployment_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// symptomHeaders are the first column headers of runbook tables, whose rows describe how to fix a
+// problem. choiceHeaders are those of tables that describe optional actions.
+var (
+	symptomHeaders = []string{"alert", "correct data", "event", "loss", "message", "symptom"}
+	choiceHeaders  = []string{"if", "response", "situation"}
+)
+
+// runbooks maps the prefix of each runbook row or symptom heading to a test that causes the
+// symptom, follows the instructions and verifies the fix. A value that starts with "- " explains
+// why there is no test.
+var runbooks = map[string]string{
+	"certificates: When a certificate expires": "TestManualAlerts",
+
+	"containers: When a container does not start": "TestFilesOwnedByRoot",
+	"containers: `permission denied`":             "TestFilesOwnedByRoot",
+	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
+
+	"contexts: When a node fails":       "TestCommandsSkipAPausedLeader",
+	"contexts: When a node is replaced": "TestManualMembers",
+	"contexts: the usual output":        "TestDelayedAttemptHasNoEffect",
+	"contexts: `the change was applied": "TestLostResponses",
+	"contexts: `not done`":              "TestKillTwoOfThree",
+	"contexts: `outcome unknown`":       "TestLostResponses",
+
+	"kerberos: `clock`":           "TestKerberosRefusals",
+	"kerberos: `key_version`":     "TestKerberosRefusals",
+	"kerberos: `service_name`":    "TestKerberosRefusals",
+	"kerberos: `encryption_type`": "TestKerberosRefusals",
+	"kerberos: `realm`":           "TestKerberosRefusals",
+	"kerberos: `no_rule`":         "TestKerberosRefusals",
+	"kerberos: `ticket_expired`":  "TestKerberosRefusals",
+	"kerberos: `invalid_token`":   "TestKerberosRefusals",
+	"kerberos: `secret`":          "- it only refers to the list of problems",
+	"kerberos: `NXDOMAIN`":        "TestKeytabAPI",
+	"kerberos: `REFUSED`":         "TestMachinesOwnTheirRecordsAndExpire",
+
+	"office: When a host fails": "TestManualOffice",
+
+	"dnssec: When something is wrong":                       "TestManualDNSSECTroubleshooting",
+	"dnssec: `eider_dnssec_expiry_seconds` falls below":     "TestLongSignaturesOutlastQuorumLoss",
+	"dnssec: a key rollover does not continue":              "TestStatusOfBogusZone",
+	"dnssec: a change is refused because resolvers":         "TestLongNothingBogusIsAnswered",
+	"dnssec: `cluster status` reports that responses":       "TestManualDNSSECTroubleshooting",
+	"dnssec: `status` shows `BOGUS`":                        "TestStatusOfBogusZone",
+	"dnssec: the parent zone has a DS record without":       "TestStatusOfBogusZone",
+	"dnssec: `ds-seen` refuses a tag":                       "TestManualDNSSECTroubleshooting",
+	"dnssec: `status` asks for a lower EXPIRE":              "TestManualDNSSECTroubleshooting",
+	"dnssec: `status` warns about NSEC3 iterations":         "TestManualDNSSECTroubleshooting",
+	"dnssec: resolvers reject an unsigned zone":             "TestManualDNSSECTroubleshooting",
+	"dnssec: a node cannot decrypt the keys of zones":       "TestManualDNSSECTroubleshooting",
+	"dnssec: the log reports that a node's clock":           "TestLongSignedZones",
+	"dnssec: the `secret_file` is lost on all nodes":        "TestManualDNSSECTroubleshooting",
+	"dnssec: you restore a [backup]":                        "TestBackupOfSignedZone",
+	"dnssec: resolvers reject a child zone":                 "TestManualDNSSECTroubleshooting",
+	"dnssec: a change is refused because it needs too many": "TestTrialWithManySignatures",
+
+	"install: `node ID does not answer`":      "TestManualInstall",
+	"install: `the node was not restarted`":   "TestManualInstall",
+	"install: `Job for eider.service failed`": "TestManualInstall",
+
+	"kubernetes: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
+	"kubernetes: a pod restarts repeatedly":                "- it only refers to the log",
+	"kubernetes: `forbidden: updates to statefulset spec`": "- needs a real API server",
+	"kubernetes: port 853 refuses":                         "TestLongAPIServer",
+	"kubernetes: a load balancer remains `<pending>`":      "- needs a provider's load balancer",
+	"kubernetes: access lists and rate limits treat":       "TestBehindDnsdist",
+	"kubernetes: `exec ... sh` fails":                      "TestImageContents",
+	"kubernetes: pods cannot find each other":              "- needs a network policy",
+	"kubernetes: a pod remains `Terminating`":              "TestLongAPIServerUpgradeKeepsQuorum",
+
+	"members: a new host":                         "TestManualMembers",
+	"members: a host is retired":                  "TestManualMembers",
+	"members: a host is dead and will be":         "TestManualMembers",
+	"members: a host is dead and will not":        "TestManualMembers",
+	"members: **a node lost its disk**":           "TestWipedAndLaggingNodes",
+	"members: a node has a new address":           "TestNodeChangesAddress",
+	"members: more than half of the nodes":        "TestManualQuorumLoss",
+	"alerts: `EiderDown`":                         "TestManualAlerts",
+	"alerts: `EiderNoLeader`":                     "TestKillTwoOfThree",
+	"alerts: `EiderStale`":                        "TestStaleLimit",
+	"alerts: `EiderBehind`":                       "TestWipedAndLaggingNodes",
+	"alerts: `EiderHalted`":                       "TestLongRollingUpgrade",
+	"alerts: `EiderDiverged`":                     "TestDivergedNodeIsReported",
+	"alerts: `EiderDisk`":                         "TestFullDisks",
+	"alerts: `EiderDiskDamage`":                   "TestStoreCorruptionIsRepaired",
+	"alerts: `EiderConfig`":                       "TestConfigReload",
+	"alerts: `EiderDropsQueries`":                 "TestMeasureClusterOverload",
+	"alerts: `EiderDnstap`":                       "TestDnstap",
+	"alerts: `EiderApplyPanics`":                  "- no known change causes it",
+	"alerts: `EiderPanics`":                       "- no known query causes it",
+	"alerts: `EiderZonesExpired`":                 "TestManualAlerts",
+	"alerts: `EiderZonesNotPulled`":               "TestManualAlerts",
+	"alerts: `EiderPoolLastGroup`":                "TestFailover",
+	"alerts: `EiderChecksDisagree`":               "TestOneNodeCannotFailAddress",
+	"alerts: `EiderChecksPaused`":                 "TestNoFailoverWithoutQuorum",
+	"alerts: `EiderLeasesOverdue`":                "TestLeasesEndAfterOutage",
+	"alerts: `EiderAddressesOutdated`":            "TestRefusedAddressesAreReported",
+	"alerts: `EiderAliasMissing`":                 "TestAlias",
+	"alerts: `EiderCatalog`":                      "TestCatalogConsumer",
+	"alerts: `EiderSignaturesEnd`":                "TestLongSignaturesOutlastQuorumLoss",
+	"alerts: `EiderSignedZoneRefused`":            "TestRefusedVersionIsRememberedAndReported",
+	"alerts: `EiderLastValidZoneExpires`":         "TestPolicyForExpiringSignatures",
+	"alerts: `EiderSignedZoneInvalid`":            "TestValidationPolicyChanges",
+	"alerts: `EiderZoneKeysClosed`":               "TestManualDNSSECTroubleshooting",
+	"alerts: `EiderWrongDS`":                      "TestStatusOfBogusZone",
+	"alerts: `EiderZoneFaulty`":                   "TestManualDNSSECTroubleshooting",
+	"alerts: `EiderKeyRollHeld`":                  "TestStatusOfBogusZone",
+	"alerts: `EiderSecondariesSilent`":            "TestOneShotSecondaryGetsEveryChange",
+	"alerts: `EiderSecondariesBehind`":            "TestZoneWhereReportsLagCauses",
+	"alerts: `EiderCertificateEnds`":              "TestManualAlerts",
+	"alerts: `EiderNoBackup`":                     "TestManualAlerts",
+	"alerts: `EiderCriticalProblem`":              "TestManualProblems",
+	"alerts: `EiderProblem`":                      "TestManualProblems",
+	"recovery: a node was killed, or its host":    "TestKillAllInTheMiddle",
+	"recovery: a node's disk":                     "TestWipedAndLaggingNodes",
+	"recovery: **more than half of the disks**":   "TestManualQuorumLoss",
+	"recovery: a record, or the previous content": "TestManualWalkthrough",
+	"recovery: a deleted zone":                    "TestManualWalkthrough",
+	"recovery: **everything**":                    "TestManualDisasterRecovery",
+	"recovery: a disk is unreliable":              "TestStoreCorruptionIsRepaired",
+	"recovery: a node is `diverged`":              "TestDivergedNodeIsReported",
+	"recovery: When the quorum is lost":           "TestManualQuorumLoss",
+	"recovery: Without the CA's private key":      "TestManualDisasterRecovery",
+	"recovery: When a lost node returns":          "TestRecoverFromLostQuorum",
+	"recovery: If you recovered twice by mistake": "TestRecoveredTwice",
+	"recovery: on the other cluster":              "TestRecoveredTwice",
+	"recovery: on this cluster":                   "TestRecoveredTwice",
+	"recovery: When everything is lost":           "TestManualDisasterRecovery",
+	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
+	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
+	"recovery: Diverged nodes":                    "TestDivergedNodeIsReported",
+	"recovery: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
+	"recovery: Read-only disks":                   "TestNodeAnswersFromReadOnlyDiskUntilItIsWritable",
+
+	"secondaries: `no response`":                                        "TestManualSecondaryIsBehind",
+	"secondaries: `the TSIG key does not exist or cannot be decrypted`": "TestManualSecondaryIsBehind",
+	"secondaries: `SOA query refused with":                              "TestManualSecondaryIsBehind",
+	"secondaries: `SERVFAIL`":                                           "TestManualSecondaryIsBehind",
+	"secondaries: `outdated serial N; NOTIFY refused with`":             "TestManualSecondaryIsBehind",
+	"secondaries: `outdated serial N`":                                  "TestManualSecondaryIsBehind",
+	"secondaries: `the secondary has serial N, which is later`":         "TestManualSecondaryIsBehind",
+
+	"troubleshooting: REFUSED with EDE 20":              "TestAutoZone",
+	"troubleshooting: REFUSED with EDE 18":              "TestQueryRuleTakesEffectAtOnce",
+	"troubleshooting: SERVFAIL with EDE 24":             "TestSecondaryExpires",
+	"troubleshooting: one node returns old data":        "TestStaleLimit",
+	"troubleshooting: some clients get other records":   "TestViews",
+	"troubleshooting: a failed server remains":          "TestNoFailoverWithoutQuorum",
+	"troubleshooting: resolvers do not find the zone":   "TestManualDelegation",
+	"troubleshooting: resolvers return SERVFAIL":        "TestStatusOfBogusZone",
+	"troubleshooting: a secondary serves an old serial": "TestManualSecondaryIsBehind",
+	"troubleshooting: `UNAVAILABLE`":                    "TestKillTwoOfThree",
+	"troubleshooting: `REFUSED` because of a guard":     "TestGuardsApplyToEveryInterface",
+	"troubleshooting: a feature is refused after":       "TestDowngrade",
+	"troubleshooting: `nsupdate` reports":               "TestNsupdate",
+	"troubleshooting: a change has disappeared":         "TestUnconfirmedChangesAreUndone",
+	"troubleshooting: a record or zone was deleted":     "TestManualWalkthrough",
+	"troubleshooting: a node exits with status 2":       "TestGrowAndShrink",
+	"troubleshooting: a new node does not join":         "TestManualMembers",
+	"troubleshooting: nodes cannot connect":             "TestManualAlerts",
+	"troubleshooting: a node reports disk errors":       "TestFullDisks",
+	"troubleshooting: a user cannot sign in":            "TestSecondFactor",
+
+	"members: there are only two hosts":         "TestWitnessJoins",
+	"two-machines: When the witness leads":      "TestWitnessHasOnlyCopyOfLastChange",
+	"two-machines: one full node":               "TestWitnessClusterSurvivesEachLoss",
+	"two-machines: the witness":                 "TestWitnessClusterSurvivesEachLoss",
+	"two-machines: the network between":         "TestStaleLimit",
+	"two-machines: a full node and the witness": "TestKillTwoOfThree",
+	"two-machines: both full nodes":             "TestWitnessHasOnlyCopyOfLastChange",
+	"two-machines: the disk of any":             "TestWipedAndLaggingNodes",
+}
+
+// Every symptom in the manual has a test. When you add one, write the test and list it in runbooks.
+func TestManualRunbooksHaveTests(t *testing.T) {
+	t.Parallel()
+	pages, err := filepath.Glob("../../../docs/*.md")
+	Must(t, err)
+	var found []string
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		Must(t, err)
+		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
+	}
+	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+	for _, dir := range []string{"../*", "../../eider", "../../eider-chaos", "../../../cluster"} {
+		files, err := filepath.Glob(dir + "/*_test.go")
+		Must(t, err)
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			Must(t, err)
+			for _, name := range tests.FindAllStringSubmatch(string(text), -1) {
+				testNames += " " + name[1] + " "
+			}
+		}
+	}
+	for prefix, test := range runbooks {
+		if !slices.ContainsFunc(found, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
+			t.Errorf("the manual has no symptom %q", prefix)
+		}
+		if !strings.HasPrefix(test, "- ") && !strings.Contains(testNames, " "+test+" ") {
+			t.Errorf("%q: there is no test %s", prefix, test)
+		}
+	}
+	for _, symptom := range found {
+		covered := false
+		for prefix := range runbooks {
+			covered = covered || strings.HasPrefix(symptom, prefix)
+		}
+		if !covered {
+			t.Errorf("no test covers the symptom %q: write one and add it to runbooks", symptom)
+		}
+	}
+}
+
+// symptomsInPage returns the symptoms that a page covers, each prefixed with the page name.
+func symptomsInPage(t *testing.T, page, text string) (list []string) {
+	t.Helper()
+	inRunbook := false
+	for line := range strings.Lines(fencedBlock.ReplaceAllString(text, "")) {
+		line = strings.TrimSpace(line)
+		cells := strings.Split(strings.Trim(line, "| "), " | ")
+		head, last := cells[0], cells[len(cells)-1]
+		title := strings.TrimLeft(line, "#")
+		switch {
+		case strings.HasPrefix(line, "##"):
+			title = strings.TrimSpace(title)
+			if strings.HasPrefix(title, "When ") || page == "recovery" {
+				list = append(list, page+": "+title)
+			}
+		case !strings.HasPrefix(line, "|"):
+			inRunbook = false
+		case inRunbook && !strings.HasPrefix(line, "|--"):
+			list = append(list, page+": "+head)
+		case last == "do" || last == "then" || last == "what to do":
+			inRunbook = slices.Contains(symptomHeaders, head)
+			if !inRunbook && !slices.Contains(choiceHeaders, head) {
+				t.Errorf("docs/%s.md: table header %q is in neither symptomHeaders nor choiceHeaders", page, head)
+			}
+		}
+	}
+	return list
+}

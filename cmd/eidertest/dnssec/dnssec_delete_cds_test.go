@@ -1,0 +1,34 @@
+package dnssec_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// While CDS records request a DS record, the parent zone may already contain it. Deleting the zone
+// then requires --force, or confirmation that there is no DS record.
+func TestDeleteWhileCDSRequestsDS(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 1, "on,propagation=1s")
+	file := filepath.Join(t.TempDir(), "asks.test.zone") // resolvers forget the unsigned zone within a second
+	Must(t, os.WriteFile(file, []byte("@ 1 SOA ns h 1 2 3 4 1\n@ 1 NS ns\nns 1 A 192.0.2.1\n"), 0o600))
+	Run(t, c, "zone", "load", "asks.test="+file)
+	Run(t, c, "zone", "set", "asks.test", "dnssec=on,propagation=1s")
+	Must(t, eidertest.Until("zone delete requires --force", func() bool {
+		out, err := c.Run("zone", "delete", "--dry-run", "asks.test", "-c", c.Config)
+		return err != nil && strings.Contains(out, "CDS") && strings.Contains(out, "--force")
+	}))
+	if out, err := c.Run("zone", "delete", "asks.test", "-c", c.Config); err == nil || !strings.Contains(out, "dnssec=off") {
+		t.Errorf("without --force: %v %s", err, out)
+	}
+	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "asks.test", "none")
+	if out, err := c.Run("zone", "delete", "asks.test", "-c", c.Config); err != nil {
+		t.Errorf("a zone without a DS: %v %s", err, out)
+	}
+}

@@ -1,0 +1,78 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// BIND is the hidden primary of an unsigned zone. The cluster signs the zone with its own serials
+// and keeps using IXFR.
+func TestSecondaryZoneIsSigned(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSecondaryCluster(t, "example.org", "cat.test")
+	o := StartPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
+	o.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")
+	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out", "catalog=consumer")
+	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
+	Run(t, c, "zone", "set", "example.org", "dnssec=on,propagation=1s")
+	VerifyZone(t, c, "signed")
+
+	update := func(line string) {
+		t.Helper()
+		o.Update(t, "example.org", func(m *dns.Msg) {
+			rr, err := dns.NewRR(line)
+			Must(t, err)
+			m.Insert([]dns.RR{rr})
+		})
+	}
+	for i := range 9 {
+		update(fmt.Sprintf("a%d.example.org. 60 A 192.0.2.%d", i, i))
+		if i%3 == 0 {
+			WaitData(t, c.Nodes[i/3], fmt.Sprintf("a%d.example.org.", i), dns.TypeA, fmt.Sprintf("192.0.2.%d", i))
+		}
+	}
+	for _, n := range c.Nodes {
+		WaitData(t, n, "a8.example.org.", dns.TypeA, "192.0.2.8")
+	}
+	VerifyZone(t, c, "changed")
+	ixfr := 0
+	for _, n := range c.Nodes {
+		ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
+	}
+	if ixfr == 0 { // BIND sends the whole zone if that is shorter
+		t.Error("no transfer used IXFR")
+	}
+	Run(t, c, "zone", "refresh", "--force", "example.org")
+	VerifyZone(t, c, "full transfer")
+
+	// The catalog drops the zone while resolvers have its DS record.
+	m := regexp.MustCompile(`IN DS (\d+) `).FindStringSubmatch(Run(t, c, "dnssec", "ds", "example.org"))
+	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
+	o.ChangeCatalog(t, "-a.zones PTR example.org.")
+	Must(t, eidertest.Until("deleting the zone is refused", func() bool {
+		failed := 0
+		for _, n := range c.Nodes {
+			failed += MetricValue(t, n, `eider_catalog_changes_total{kind="failed"}`)
+		}
+		return failed > 0
+	}))
+	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
+	o.ChangeCatalog(t, "a.zones PTR example.org.")
+
+	// Without DNSSEC, the zone equals the primary's as soon as the primary's serial is higher.
+	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", "none")
+	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
+	update("example.org. 60 SOA ns.example.org. h.example.org. 100000 1 1 3600 1")
+	o.WaitInSync(t, c, "example.org")
+	update("last.example.org. 60 A 192.0.2.9")
+	o.WaitInSync(t, c, "example.org")
+}

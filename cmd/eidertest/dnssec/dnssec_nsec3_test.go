@@ -1,0 +1,75 @@
+package dnssec_test
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// validateWithDelv validates each kind of signed response from a node with delv.
+func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) {
+	t.Helper()
+	addr, port, err := net.SplitHostPort(node.Query)
+	Must(t, err)
+	for _, q := range validationQueries {
+		out, err := RunProgram(t, nil, "", RequireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr,
+			"-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
+		if err != nil || !strings.Contains(out, "fully validated") {
+			t.Errorf("%s, %s, delv: %v %s", stage, q.description, err, out)
+		}
+	}
+}
+
+// A zone with NSEC3 and a ZONEMD digest validates, and still does after switching to NSEC.
+func TestNSEC3AndBackToNSEC(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 1, "on,nsec3,propagation=1s")
+	node := c.Nodes[0]
+	denialType := func() uint16 {
+		m := new(dns.Msg)
+		m.SetQuestion("nowhere.example.org.", dns.TypeA)
+		m.SetEdns0(1232, true)
+		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, node.Query)
+		Must(t, err)
+		for _, rr := range r.Ns {
+			if t := rr.Header().Rrtype; t == dns.TypeNSEC || t == dns.TypeNSEC3 {
+				return t
+			}
+		}
+		return 0
+	}
+	file, _ := TrustAnchor(t, c, "example.org")
+	Run(t, c, "zone", "set", "example.org", "zonemd=sha384")
+	WantLine(t, node, "ADD: new.deep.er.example.org 300 A 192.0.2.9", "OK")
+	if got := denialType(); got != dns.TypeNSEC3 {
+		t.Errorf("denial of existence uses type %d, want NSEC3", got)
+	}
+	VerifyZone(t, c, "with NSEC3")
+	validateWithDelv(t, node, file, "with NSEC3")
+	path := WriteFile(t, filepath.Join(t.TempDir(), "zone"), Run(t, c, "zone", "dump", "example.org"))
+	if text, _ := os.ReadFile(path); !strings.Contains(string(text), "ZONEMD") {
+		t.Error("the zone has no digest")
+	}
+	if verifier, err := exec.LookPath("ldns-verify-zone"); err == nil {
+		if out, err := exec.Command(verifier, "-Z", path).CombinedOutput(); err != nil {
+			t.Errorf("verifying the digest: %v %s", err, out)
+		}
+	}
+
+	Run(t, c, "zone", "set", "example.org", "dnssec=on,nsec,propagation=1s")
+	Must(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))
+	validateWithDelv(t, node, file, "with NSEC")
+	Must(t, eidertest.Until("the NSEC3 chain is removed", func() bool {
+		return !strings.Contains(Run(t, c, "zone", "dump", "example.org"), "NSEC3")
+	}))
+	VerifyZone(t, c, "with NSEC")
+}

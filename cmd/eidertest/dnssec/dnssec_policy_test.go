@@ -1,0 +1,41 @@
+package dnssec_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// `dnssec=off` stops signing but keeps the policy options, and `dnssec=on` uses them again.
+func TestPolicySurvivesDNSSECOff(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=2s")
+	waitPolicy := func(want string) {
+		t.Helper()
+		Must(t, eidertest.Until("dnssec "+want, func() bool {
+			for line := range strings.Lines(Run(t, c, "zone", "show", "example.org")) {
+				if f := strings.Fields(strings.TrimPrefix(line, "*")); len(f) == 2 && f[0] == "dnssec" {
+					return f[1] == want
+				}
+			}
+			return false
+		}))
+	}
+	Run(t, c, "zone", "set", "example.org", "dnssec=off")
+	waitPolicy("off,ksk+zsk,propagation=2s")
+	Run(t, c, "zone", "set", "example.org", "dnssec=on")
+	waitPolicy("on,ksk+zsk,propagation=2s")
+	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
+	waitPolicy("off")
+	Run(t, c, "zone", "set", "example.org", "dnssec=on")
+	waitPolicy("on,ksk+zsk,propagation=2s")
+	Must(t, eidertest.Until("the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 }))
+	VerifyZone(t, c, "signed again")
+	Run(t, c, "zone", "set", "example.org", "dnssec=on,ed25519")
+	waitPolicy("on,ed25519")
+}

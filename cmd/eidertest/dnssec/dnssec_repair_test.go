@@ -1,0 +1,144 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// signedResponse returns the response to a query with the DO bit. ok reports whether it has records,
+// and whether one of the zone's keys has signed each RRset.
+func signedResponse(t *testing.T, node *eidertest.Node, apex, name string, qtype uint16) (r *dns.Msg, ok bool) {
+	t.Helper()
+	ask := func(name string, qtype uint16) *dns.Msg {
+		m := new(dns.Msg).SetQuestion(name, qtype).SetEdns0(1232, true)
+		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, node.Query)
+		Must(t, err)
+		return r
+	}
+	keys, r := ask(apex, dns.TypeDNSKEY).Answer, ask(name, qtype)
+	sets, sigs := map[rrsetID][]dns.RR{}, map[rrsetID][]*dns.RRSIG{}
+	for _, rr := range slices.Concat(r.Answer, r.Ns) {
+		if sig, isSig := rr.(*dns.RRSIG); isSig {
+			id := rrsetID{sig.Hdr.Name, sig.TypeCovered}
+			sigs[id] = append(sigs[id], sig)
+			continue
+		}
+		id := rrsetID{rr.Header().Name, rr.Header().Rrtype}
+		sets[id] = append(sets[id], rr)
+	}
+	for id, set := range sets {
+		verifies := func(rr dns.RR) bool {
+			key, isKey := rr.(*dns.DNSKEY)
+			return isKey && slices.ContainsFunc(sigs[id], func(sig *dns.RRSIG) bool { return sig.Verify(key, set) == nil })
+		}
+		if !slices.ContainsFunc(keys, verifies) {
+			return r, false
+		}
+	}
+	return r, len(sets) > 0
+}
+
+// provesNXDOMAIN reports whether a signed NSEC3 record covers a child of the apex (RFC 5155 section
+// 8.4).
+func provesNXDOMAIN(t *testing.T, node *eidertest.Node, apex, name string) bool {
+	t.Helper()
+	r, ok := signedResponse(t, node, apex, name, dns.TypeA)
+	return ok && r.Rcode == dns.RcodeNameError && slices.ContainsFunc(r.Ns, func(rr dns.RR) bool {
+		nsec3, isNSEC3 := rr.(*dns.NSEC3)
+		return isNSEC3 && nsec3.Cover(name) && !nsec3.Match(name)
+	})
+}
+
+// 0.5.0 leaves the NSEC3 records of names that a large load removes, serves a weighted pool
+// without signatures after a load, and cannot roll the algorithm of a zone that it has just signed.
+// The next release corrects all this without a command, and before the upgrade is finished.
+func TestUpgradeRepairsSignedZones(t *testing.T) {
+	SkipIfShort(t)
+	SkipIfSigned(t, "it signs its own zones")
+	t.Parallel()
+	old, err := eidertest.Released("d73e73e3")
+	Must(t, err)
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node := c.Nodes[0]
+	c.Bin, node.Bin = old, old
+	Run(t, c, "key", "init-secret")
+	Must(t, node.Start())
+	Run(t, c, "cluster", "wait")
+	load := func(apex, records string) {
+		t.Helper()
+		text := "$TTL 300\n@ SOA ns1 admin 7 3600 600 86400 300\n@ NS ns1\nns1 A 192.0.2.1\n" + records
+		Run(t, c, "zone", "load", apex+"="+WriteFile(t, filepath.Join(t.TempDir(), "zone"), text))
+	}
+	var all, rest strings.Builder
+	var removed []string
+	for i := range 10_400 {
+		line := fmt.Sprintf("h%d A 192.0.2.1\n", i)
+		all.WriteString(line)
+		if i%35 == 0 {
+			removed = append(removed, fmt.Sprintf("h%d.large.test.", i))
+		} else {
+			rest.WriteString(line)
+		}
+	}
+	const pool = ";$ app 60 POOL 192.0.2.10*9 192.0.2.11*1\n"
+	for _, apex := range []string{"large.test", "pool.test", "roll.test"} {
+		load(apex, pool)
+		Run(t, c, "zone", "set", apex, "notify=off", "dnssec=on,nsec3")
+	}
+	Run(t, c, "dnssec", "roll", "roll.test", "--algorithm", "ed25519")
+	Must(t, eidertest.Until("the rollover is stuck", func() bool {
+		return strings.Contains(node.Log(), "new signatures failed validation")
+	}))
+	load("large.test", all.String())
+	load("large.test", rest.String())
+	load("pool.test", pool+"www A 192.0.2.3\n")
+
+	conditions := map[string]func() bool{
+		"the removed names are denied": func() bool {
+			return !slices.ContainsFunc(removed, func(name string) bool { return !provesNXDOMAIN(t, node, "large.test.", name) })
+		},
+		"the pool is signed": func() bool {
+			_, ok := signedResponse(t, node, "pool.test.", "app.pool.test.", dns.TypeA)
+			return ok
+		},
+		"only the new algorithm signs": func() bool {
+			r, ok := signedResponse(t, node, "roll.test.", "app.roll.test.", dns.TypeA)
+			return ok && len(r.Answer) == 2 && r.Answer[1].(*dns.RRSIG).Algorithm == dns.ED25519
+		},
+	}
+	for what, holds := range conditions {
+		if holds() {
+			t.Fatalf("before the upgrade, %s", what)
+		}
+	}
+	_, err = node.Stop()
+	Must(t, err)
+	c.Bin, node.Bin = Binary, Binary
+	Must(t, node.Start())
+	Run(t, c, "cluster", "wait")
+	for what, holds := range conditions {
+		Must(t, eidertest.Until(what, holds))
+	}
+	for apex, wasDamaged := range map[string]bool{"large.test": true, "pool.test": true, "roll.test": false} {
+		Must(t, eidertest.Until("the status of "+apex+" shows whether it was repaired", func() bool {
+			return strings.Contains(Run(t, c, "dnssec", "status", apex), "repaired at") == wasDamaged
+		}))
+		Run(t, c, "dnssec", "check", apex)
+	}
+	repairs := func() int { return strings.Count(node.Log(), "repairing a signed zone") }
+	Must(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
+	if n := repairs(); n != 2 {
+		t.Errorf("the log has %d repairs, want 2", n)
+	}
+	if out := Run(t, c, "cluster", "upgrade"); !strings.Contains(out, "each node can go back") {
+		t.Errorf("the upgrade is finished: %s", out)
+	}
+}

@@ -1,0 +1,92 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A signed zone is restored atomically with its keys, so an interrupted restore never leaves it
+// unsigned.
+func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 1, "on")
+	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "plain"), "$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\nns A 192.0.2.1\n")
+	load := []string{"zone", "load"}
+	for i := range 300 { // these are restored after the signed zone
+		load = append(load, fmt.Sprintf("z%d.test=%s", i, unsigned))
+	}
+	Run(t, c, load...)
+	file := filepath.Join(t.TempDir(), "eider.backup")
+	Run(t, c, "backup", file)
+
+	other := NewCluster(t, 1, map[string]any{"secret_file": filepath.Join(c.Dir, "secret.key")})
+	Must(t, other.StartAll())
+	LeaderIndex(t, other)
+	done := make(chan error, 1)
+	go func() {
+		out, err := other.Run("restore", file, "-c", other.Config)
+		if err != nil {
+			err = fmt.Errorf("%w: %s", err, out)
+		}
+		done <- err
+	}()
+	var first struct {
+		Settings []struct {
+			Key string `json:"key"`
+			Set bool   `json:"set"`
+		} `json:"settings"`
+	}
+	Must(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
+	if i := slices.IndexFunc(first.Settings, func(s struct {
+		Key string `json:"key"`
+		Set bool   `json:"set"`
+	},
+	) bool {
+		return s.Key == "dnssec" && s.Set
+	}); i < 0 {
+		t.Errorf("the zone first appeared unsigned: %+v", first)
+	}
+	Must(t, <-done)
+	VerifyZone(t, other, "restored")
+
+	// Without the secret that encrypts the keys, nothing is restored. --without-keys restores the
+	// zone with its existing signatures.
+	withoutSecret := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Must(t, withoutSecret.StartAll())
+	LeaderIndex(t, withoutSecret)
+	Run(t, withoutSecret, "key", "init-secret")
+	out, err := withoutSecret.Run("restore", "--zone", "example.org", file, "-c", withoutSecret.Config)
+	if err == nil || !strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "--without-keys") {
+		t.Errorf("without the secret: %v %s", err, out)
+	} else if strings.Contains(out, "`secret_file`") {
+		t.Errorf("the error also contains the advice of the leader: %s", out)
+	}
+	if out := Run(t, withoutSecret, "zone", "list"); strings.Contains(out, "example.org") {
+		t.Errorf("the failed restore created zones: %s", out)
+	}
+	var old []string
+	for i, block := range ManualBlocks(t, "without secret:") {
+		out := ""
+		for line := range strings.Lines(strings.Replace(block, "eider.backup", file, 1)) {
+			out = Run(t, withoutSecret, strings.Fields(line)[1:]...)
+		}
+		if i == 0 && !strings.Contains(out, "which are not renewed") {
+			t.Errorf("the output does not mention the remaining steps: %s", out)
+		}
+		VerifyZone(t, withoutSecret, fmt.Sprintf("without the secret, after step %d", i+1))
+		keys := withoutSecret.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+		if len(keys) == 0 || i == 1 && slices.Equal(keys, old) {
+			t.Errorf("unexpected keys: %s", keys)
+		}
+		old = keys
+	}
+}

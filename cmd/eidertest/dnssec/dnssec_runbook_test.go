@@ -1,0 +1,185 @@
+package dnssec_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// corruptSignatures applies a signing change with invalid versions of sigs to the store at path.
+func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
+	t.Helper()
+	s, err := store.Open(path, store.Options{})
+	Must(t, err)
+	defer s.Close()
+	Must(t, s.Load(context.Background()))
+	apex := record.MustName(zone)
+	v := s.View()
+	z, _ := v.FindZone(apex)
+	v.Close()
+	signed := record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}}}
+	for _, sig := range sigs {
+		sig.Signature = "AAAA" + sig.Signature[4:]
+		wire := make([]byte, dns.Len(sig)+1)
+		end, err := dns.PackRR(sig, wire, 0, nil, false)
+		Must(t, err)
+		_, head, err := dns.UnpackDomainName(wire, 0)
+		Must(t, err)
+		signed.Ops = append(signed.Ops, record.Op{
+			Kind:  record.OpSign,
+			Zone:  apex,
+			Owner: record.MustName(sig.Hdr.Name),
+			Type:  record.Type(sig.TypeCovered),
+			Data:  [][]byte{wire[head+10 : end]},
+		})
+	}
+	var changes [][]byte
+	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Owner: apex}}}, signed} {
+		b, err := c.AppendBinary(nil)
+		Must(t, err)
+		changes = append(changes, b)
+	}
+	at := s.Durable()
+	for _, res := range s.Apply([]store.Entry{{Index: at.Index + 1, Term: at.Term, Cluster: s.Cluster(), Changes: changes}})[0] {
+		if res.Status != record.OK {
+			t.Fatalf("%+v", res)
+		}
+	}
+	Must(t, s.Fold(store.LogPosition{}))
+}
+
+// Each symptom in docs/dnssec.md is provoked, and then fixed with the commands from its row or from
+// `dnssec status`.
+func TestManualDNSSECTroubleshooting(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	SkipIfSigned(t, "it signs its zones itself")
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node := c.Nodes[0]
+	RunShell(t, c, "eider key init-secret -c "+c.Config)
+	waitMetric := func(alert, metric string, want float64) {
+		t.Helper()
+		Must(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
+			n, err := node.Figure(metric)
+			return err == nil && n == want
+		}))
+	}
+	zones := []string{"long.test", "lost.top.test", "top.test"}
+	for _, z := range []struct{ apex, expire, more string }{
+		{zones[0], "9999999", ""},
+		{zones[1], "3600", ""},
+		{"plain.top.test", "3600", ""},
+		{zones[2], "3600", "plain NS ns.plain\nns.plain A 127.0.0.1\nplain DS 1 13 2 " + strings.Repeat("00", 32) + "\n"},
+	} {
+		file := WriteFile(t, filepath.Join(c.Dir, z.apex),
+			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 %s 1\n@ NS ns\nns A 127.0.0.1\n%s", z.apex, z.expire, z.more))
+		RunShell(t, c, "eider zone load "+z.apex+"="+file)
+	}
+	for _, zone := range zones {
+		RunShell(t, c, "eider zone set "+zone+" dnssec=on")
+	}
+	importZoneWithNSEC3Iterations(t, c, "iterated.test")
+
+	// Fixes that `dnssec status` suggests.
+	for _, tt := range []struct{ symptom, zone, word, editor string }{
+		{"`status` asks for a lower EXPIRE", "long.test", "reduce the EXPIRE", "sed -i s/9999999/604800/"},
+		{"`status` warns about NSEC3 iterations", "iterated.test", "without iterations", ""},
+		{"resolvers reject an unsigned zone", "top.test", "remove the DS of plain.top.test.", ""},
+		{
+			"resolvers reject a child zone", "top.test", "NS records for lost.top.test.",
+			`sed -i "\$a lost.top.test. 60 NS ns.lost.top.test."`,
+		},
+	} {
+		ManualRow(t, "dnssec", tt.symptom)
+		fix := ""
+		Must(t, eidertest.Until(tt.symptom, func() bool {
+			for line := range strings.Lines(RunShell(t, c, "eider dnssec status "+tt.zone)) {
+				if strings.Contains(line, tt.word) {
+					fix = CommandsIn(line)[0]
+				}
+			}
+			return fix != ""
+		}))
+		if tt.editor != "" {
+			fix += " --yes"
+		}
+		RunShell(t, c, fix, "EDITOR="+tt.editor)
+		Must(t, eidertest.Until("resolved: "+tt.symptom, func() bool {
+			return !strings.Contains(RunShell(t, c, "eider dnssec status "+tt.zone), tt.word)
+		}))
+	}
+	ManualRow(t, "dnssec", "`ds-seen` refuses a tag")
+	out, err := TryShell(t, c, "eider dnssec ds-seen long.test 1")
+	tag := regexp.MustCompile(`valid tags: (\d+)`).FindStringSubmatch(out)
+	if err == nil || tag == nil {
+		t.Fatalf("ds-seen with an unknown key tag: %v %s", err, out)
+	}
+	RunShell(t, c, "eider dnssec ds-seen long.test "+tag[1])
+	RunShell(t, c, "eider dnssec ds-seen long.test none")
+
+	// The secret is missing temporarily, then permanently.
+	secret := filepath.Join(c.Dir, "secret.key")
+	restart := func(whileStopped func()) {
+		t.Helper()
+		_, err := node.Stop()
+		Must(t, err)
+		whileStopped()
+		Must(t, node.Start())
+	}
+	ManualRow(t, "dnssec", "a node cannot decrypt the keys of zones")
+	restart(func() { Must(t, os.Rename(secret, secret+".away")) })
+	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
+	Must(t, os.Rename(secret+".away", secret))
+	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
+	restart(func() { Must(t, os.Remove(secret)) })
+	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
+	for i, zone := range append(zones, "iterated.test") {
+		for _, line := range CommandsIn(ManualRow(t, "dnssec", "the `secret_file` is lost on all nodes")) {
+			if strings.Contains(line, "ZONE") || i == 0 {
+				RunShell(t, c, strings.ReplaceAll(line, "ZONE", zone))
+			}
+		}
+	}
+	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
+
+	// An invalid signature in the stores of all nodes.
+	soa, a := SignatureOver(t, node, "top.test.", dns.TypeSOA), SignatureOver(t, node, "ns.top.test.", dns.TypeA)
+	restart(func() { corruptSignatures(t, filepath.Join(node.DataDir, "store.db"), "top.test.", soa, a) })
+	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 1)
+	fix := CommandsIn(ManualRow(t, "dnssec", "`cluster status` reports that responses"))
+	out, err = TryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0]))
+	if err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
+		t.Errorf("%s: %v %s", fix[0], err, out)
+	}
+	RunShell(t, c, strings.ReplaceAll(fix[len(fix)-1], "ZONE", "top.test"))
+
+	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 0)
+}
+
+// importZoneWithNSEC3Iterations imports a zone that BIND signed with 100 NSEC3 iterations, and its
+// key.
+func importZoneWithNSEC3Iterations(t *testing.T, c *eidertest.Cluster, apex string) {
+	t.Helper()
+	RequireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
+	WriteFile(t, filepath.Join(c.Dir, apex), "$TTL 60\n@ SOA ns h 1 60 60 3600 1\n@ NS ns\nns A 192.0.2.1\n")
+	for _, line := range []string{
+		"dnssec-keygen -q -a ECDSAP256SHA256 -f KSK " + apex,
+		"dnssec-signzone -S -z -3 ab -H 100 -o " + apex + " -f signed " + apex,
+		"eider zone load " + apex + "=signed",
+		"eider dnssec import " + apex + " K" + apex + ".*.private",
+		"eider zone set " + apex + " dnssec=on",
+	} {
+		RunShell(t, c, line)
+	}
+}

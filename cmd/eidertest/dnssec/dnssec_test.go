@@ -1,0 +1,299 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// One command signs a zone. It stays validly signed on every node after changes through any
+// interface.
+func TestZoneStaysSigned(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 3, "on")
+	VerifyZone(t, c, "signed")
+
+	WantLine(t, FollowerOf(t, c), "ADD: new.deep.er.example.org 300 A 192.0.2.9", "OK")
+	VerifyZone(t, c, "an added record")
+
+	Run(t, c, "key", "add", "ddns", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "ddns", "--allow", "update")
+	addr, port, err := net.SplitHostPort(FollowerOf(t, c).Query)
+	Must(t, err)
+	key := WriteFile(t, filepath.Join(t.TempDir(), "key"), Run(t, c, "key", "export", "ddns"))
+	out, err := RunProgram(t, nil, "server "+addr+" "+port+
+		"\nzone example.org\nupdate add dyn.example.org 60 TXT \"by UPDATE\"\n"+
+		"update delete www.example.org AAAA\nupdate delete mail.example.org\nsend\n",
+		RequireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", key)
+	if err != nil {
+		t.Fatalf("nsupdate: %v %s", err, out)
+	}
+	VerifyZone(t, c, "an UPDATE")
+
+	WantLines(t, FollowerOf(t, c), "BEGIN", "ADD: a.example.org 60 A 192.0.2.1",
+		"ADD: sub.example.org 60 NS ns1.example.org", "REMOVE: host.deep.example.org A", "COMMIT")
+	VerifyZone(t, c, "a transaction")
+	serial := exampleSOA(t, c.Nodes[0]).Serial
+
+	Run(t, c, "zone", "load", "--force", "example.org="+ExampleZoneFile(t))
+	VerifyZone(t, c, "a load")
+
+	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
+	VerifyZone(t, c, "a rollback")
+	WaitData(t, c.Nodes[1], "a.example.org.", dns.TypeA, "192.0.2.1")
+
+	c.Nodes[LeaderIndex(t, c)].Kill()
+	WantLine(t, RunningFollower(t, c), "ADD: later.example.org 300 A 192.0.2.9", "OK")
+	VerifyZone(t, c, "a record added under a new leader")
+
+	Run(t, c, "zone", "delete", "--force", "example.org")
+	Run(t, c, "zone", "create", "example.org")
+	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
+	if out := Run(t, c, "zone", "dump", "example.org"); !strings.Contains(out, "a.example.org.") ||
+		strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
+		t.Errorf("recreated without DNSSEC and rolled back: %s", out)
+	}
+}
+
+// exampleSOA returns the SOA record that a node serves for example.org.
+func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
+	t.Helper()
+	r, err := n.Ask("udp", "example.org.", dns.TypeSOA)
+	Must(t, err)
+	for _, rr := range r.Answer {
+		if soa, ok := rr.(*dns.SOA); ok {
+			return soa
+		}
+	}
+	t.Fatalf("node %s has no SOA: %v", n.ID, r)
+	return nil
+}
+
+// validationQueries has one query for each kind of signed response.
+var validationQueries = []struct{ name, qtype, description string }{
+	{"www.example.org", "A", "data"},
+	{"www.example.org", "MX", "no data"},
+	{"deep.example.org", "A", "no data at an empty non-terminal"},
+	{"nowhere.example.org", "A", "no such name"},
+	{"any.apps.example.org", "A", "a wildcard"},
+	{"any.apps.example.org", "AAAA", "no data at a wildcard"},
+	{"shop.example.org", "A", "a CNAME chain"},
+	{"example.org", "DNSKEY", "the keys"},
+}
+
+// Validators accept the responses of every node, with the zone's key as trust anchor.
+func TestValidatorsAcceptResponses(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 3, "on,ed25519")
+	file, dnskey := TrustAnchor(t, c, "example.org")
+	delv, unbound := RequireProgram(t, "delv", "Debian: bind9-dnsutils"), RequireProgram(t, "unbound", "Debian: unbound")
+	for _, node := range c.Nodes {
+		addr, port, err := net.SplitHostPort(node.Query)
+		Must(t, err)
+		for _, q := range validationQueries {
+			out, err := RunProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
+			if err != nil || !strings.Contains(out, "fully validated") {
+				t.Errorf("node %s, %s, delv: %v %s", node.ID, q.description, err, out)
+			}
+		}
+		resolver := startResolverFor(t, unbound, node, "example.org", dnskey)
+		for _, q := range validationQueries {
+			m := new(dns.Msg)
+			m.SetQuestion(q.name+".", dns.StringToType[q.qtype])
+			m.SetEdns0(1232, true)
+			m.AuthenticatedData = true
+			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
+			if err != nil || r.Rcode == dns.RcodeServerFailure || !r.AuthenticatedData {
+				t.Errorf("node %s, %s, unbound: %v %v", node.ID, q.description, err, r)
+			}
+		}
+	}
+}
+
+// startResolverFor starts unbound with one node as the server for a zone and the zone's key as its
+// only trust anchor.
+func startResolverFor(t *testing.T, unbound string, node *eidertest.Node, apex, dnskey string) (addr string) {
+	t.Helper()
+	return StartResolver(t, unbound, dnskey, [2]string{apex, node.Query})
+}
+
+// The leader, including a new one, renews signatures long before they expire, even while it
+// constantly checks for key transitions (propagation=1s).
+func TestSignaturesAreRenewed(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 3, "on,validity=1m,propagation=1s")
+	first := SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA)
+	Must(t, eidertest.Until("the signature is renewed", func() bool {
+		return SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).Expiration > first.Expiration
+	}))
+	c.Nodes[LeaderIndex(t, c)].Kill()
+	second := SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA)
+	Must(t, eidertest.Until("a new leader renews the signature", func() bool {
+		return SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA).Expiration > second.Expiration
+	}))
+	VerifyZone(t, c, "renewed")
+}
+
+// A zone signed by BIND moves to Eider with its keys and has valid signatures throughout.
+func TestImportSignedZoneWithKeys(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	keygen := RequireProgram(t, "dnssec-keygen", "Debian: bind9-utils")
+	signzone := RequireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	dir := t.TempDir()
+	args := []string{"zone", "load", "example.org=" + filepath.Join(dir, "signed")}
+	imports := []string{"dnssec", "import", "example.org"}
+	for _, kind := range [][]string{{"-f", "KSK"}, nil} {
+		out, err := exec.Command(keygen, append(kind, "-q", "-K", dir, "-a", "ECDSAP256SHA256", "example.org")...).Output()
+		Must(t, err)
+		imports = append(imports, filepath.Join(dir, strings.TrimSpace(string(out))+".private"))
+	}
+	if out, err := exec.Command(signzone, "-S", "-K", dir, "-d", dir, "-o", "example.org",
+		"-f", filepath.Join(dir, "signed"), ExampleZoneFile(t)).CombinedOutput(); err != nil {
+		t.Fatalf("dnssec-signzone: %v %s", err, out)
+	}
+	Run(t, c, args...)
+	before := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "eider dnssec import") {
+		t.Errorf("signing without importing the keys: %v %s", err, out)
+	}
+	if out, err := c.Run(append(imports[:4:4], "-c", c.Config)...); err != nil {
+		t.Errorf("importing one of two keys: %v %s", err, out)
+	}
+	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
+		!strings.Contains(out, "publishes keys that were not imported") {
+		t.Errorf("signing with one of two keys: %v %s", err, out)
+	}
+	Run(t, c, imports...)
+	Run(t, c, "zone", "set", "example.org", "dnssec=on")
+	VerifyZone(t, c, "moved")
+	after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+	if !slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
+		t.Errorf("the keys changed from %q to %q", before, after)
+	}
+	WantLine(t, c.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
+	VerifyZone(t, c, "moved and changed")
+	out := filepath.Join(dir, "out")
+	Run(t, c, "dnssec", "export", "example.org", out)
+	for _, path := range imports[3:] {
+		imported, err := os.ReadFile(path)
+		Must(t, err)
+		exported, err := os.ReadFile(filepath.Join(out, filepath.Base(path)))
+		Must(t, err)
+		key := regexp.MustCompile(`(?m)^PrivateKey: .*$`)
+		if key.FindString(string(imported)) != key.FindString(string(exported)) {
+			t.Errorf("the exported key %s differs from the imported one", filepath.Base(path))
+		}
+	}
+}
+
+// A signed zone keeps its keys when a backup is restored into another cluster.
+func TestBackupOfSignedZone(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 1, "on")
+	keys := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+	file := filepath.Join(t.TempDir(), "eider.backup")
+	Run(t, c, "backup", file)
+	other := NewCluster(t, 1, map[string]any{"secret_file": filepath.Join(c.Dir, "secret.key")})
+	Must(t, other.StartAll())
+	LeaderIndex(t, other)
+	Run(t, other, "restore", file)
+	VerifyZone(t, other, "restored")
+	if got := other.Nodes[0].Data("example.org.", dns.TypeDNSKEY); !slices.Equal(got, keys) {
+		t.Errorf("the keys changed from %q to %q", keys, got)
+	}
+	WantLine(t, other.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
+	VerifyZone(t, other, "restored and changed")
+}
+
+// A secondary that requests IXFR from the nodes in turn always has the same content as an AXFR.
+func TestIXFROfSignedZone(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartSigningCluster(t, 3, "on")
+	Run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
+	incremental := transferExampleZone(t, c.Nodes[0], 0, nil)
+	for i, line := range []string{
+		"ADD: a.example.org 60 A 192.0.2.1", "REMOVE: mail.example.org", "ADD: b.a.example.org 60 TXT x",
+		"ADD: cut.example.org 60 NS ns.elsewhere.test", "REMOVE: a.example.org A", "ADD: *.wild.example.org 60 A 192.0.2.2",
+	} {
+		WantLine(t, c.Nodes[i%3], line, "OK")
+		node := c.Nodes[(i+1)%3]
+		serial := exampleSOA(t, c.Nodes[i%3]).Serial
+		Must(t, eidertest.Until("the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial }))
+		incremental = transferExampleZone(t, node, incremental.serial, incremental.records)
+		full := transferExampleZone(t, node, 0, nil)
+		if incremental.serial != full.serial || !maps.Equal(incremental.records, full.records) {
+			t.Fatalf("after %q, node %s: IXFR and AXFR yield different zones", line, node.ID)
+		}
+	}
+}
+
+type transferredZone struct {
+	serial  uint32
+	records map[string]bool
+}
+
+// transferExampleZone transfers example.org by AXFR if records is nil, or else applies an IXFR to
+// records.
+func transferExampleZone(t *testing.T, n *eidertest.Node, serial uint32, records map[string]bool) transferredZone {
+	t.Helper()
+	m := new(dns.Msg)
+	if records == nil {
+		m.SetAxfr("example.org.")
+	} else {
+		m.SetIxfr("example.org.", serial, "ns1.example.org.", "hostmaster.example.org.")
+	}
+	in, err := new(dns.Transfer).In(m, n.Query)
+	Must(t, err)
+	var list []dns.RR
+	for e := range in {
+		Must(t, e.Error)
+		list = append(list, e.RR...)
+	}
+	last := list[0].(*dns.SOA).Serial
+	if records == nil {
+		records = make(map[string]bool)
+		for _, rr := range list {
+			records[rr.String()] = true
+		}
+		return transferredZone{last, records}
+	}
+	if len(list) > 1 {
+		if _, isIncremental := list[1].(*dns.SOA); !isIncremental {
+			t.Fatalf("node %s sent the whole zone for an IXFR from serial %d", n.ID, serial)
+		}
+	}
+	records = maps.Clone(records)
+	adding := true
+	for _, rr := range list[1 : len(list)-1] {
+		if rr.Header().Rrtype == dns.TypeSOA {
+			adding = !adding
+		}
+		if adding {
+			records[rr.String()] = true
+		} else {
+			delete(records, rr.String())
+		}
+	}
+	return transferredZone{last, records}
+}

@@ -1,0 +1,97 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The cluster refuses a signed file whose serial it would have to replace, however it arrives.
+func TestSignedFileNeedsLaterSerial(t *testing.T) {
+	SkipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
+	file, serial := filepath.Join(c.Dir, "signed.test.zone"), uint32(10)
+	WriteFile(t, file, s.sign(serial, intactLines...).text())
+	RunEider(t, c, "zone", "load", file)
+	for _, command := range [][]string{{"load"}, {"replace", s.apex}, {"sync", "--yes"}} {
+		args := append(append([]string{"zone"}, command...), file, "-c", c.Config)
+		s.expiration = s.expiration.Add(time.Hour)
+		for _, stale := range []uint32{serial, serial - 1} {
+			WriteFile(t, file, s.sign(stale, intactLines...).text())
+			if out, err := c.Run(args...); err == nil || !strings.Contains(out, "with a later serial") {
+				t.Fatalf("%s of serial %d: %v\n%s", command[0], stale, err, out)
+			}
+		}
+		serial++
+		WriteFile(t, file, s.sign(serial, intactLines...).text())
+		if out, err := c.Run(args...); err != nil {
+			t.Fatalf("%s of a later serial: %v\n%s", command[0], err, out)
+		}
+		waitServedSerial(t, c.Nodes[0], s.apex, serial)
+	}
+}
+
+// The same signed file can be loaded again, also after its zone was deleted. Another file with that
+// serial cannot, and previews report it.
+func TestSignedFileCanBeRepeated(t *testing.T) {
+	SkipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
+	want := func(text string, succeeds bool, args ...string) {
+		t.Helper()
+		if out, err := c.Run(append(args, "-c", c.Config)...); (err == nil) != succeeds || !strings.Contains(out, text) {
+			t.Fatalf("%v: %v, want %q\n%s", args, err, text, out)
+		}
+	}
+	for i, names := range []int{1, 1000} { // one change, and several
+		serial, lines := uint32(10+i), []string{fmt.Sprintf("$GENERATE 1-%d h$ 1 A 192.0.2.1", names)}
+		file := WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(serial, lines...).text())
+		other := WriteFile(t, filepath.Join(c.Dir, "other"), s.sign(serial, append(lines, "new A 192.0.2.2")...).text())
+		want("OK ", true, "zone", "load", file)
+		want("UNCHANGED", true, "zone", "load", file)
+		want("with a later serial", false, "zone", "sync", "--check", s.apex+"="+other)
+		if names == 1 {
+			want("with a later serial", false, "zone", "replace", "--dry-run", s.apex, other)
+		}
+		want("OK ", true, "zone", "delete", s.apex, "--force")
+		want("with a later serial", false, "zone", "load", s.apex+"="+other)
+		want(fmt.Sprintf("serial=%d ", serial), true, "zone", "load", file)
+		want("OK ", true, "dnssec", "check", s.apex)
+	}
+}
+
+// dnssec check verifies the ZONEMD record of a served zone.
+func TestServedDigestIsChecked(t *testing.T) {
+	SkipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := StartCluster(t, 1, nil), newExternalSigner("signed.test.")
+	version := s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48))
+	RunEider(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), version.text()))
+	if out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// reverse=auto and the signatures of another server exclude each other, in either order.
+func TestReverseAutoExcludesExternalSigner(t *testing.T) {
+	SkipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := StartCluster(t, 1, nil), newExternalSigner(AutoZone+".")
+	file := WriteFile(t, filepath.Join(c.Dir, AutoZone+".zone"), s.sign(10).text())
+	wantRefusal := func(args ...string) {
+		t.Helper()
+		if out, err := c.Run(append(args, "-c", c.Config)...); err == nil || !strings.Contains(out, "another server signs") {
+			t.Errorf("%v: %v\n%s", args, err, out)
+		}
+	}
+	RunEider(t, c, "zone", "create", AutoZone, "reverse=auto")
+	wantRefusal("zone", "load", file)
+	RunEider(t, c, "zone", "set", AutoZone, "reverse=off")
+	RunEider(t, c, "zone", "load", file)
+	wantRefusal("zone", "set", AutoZone, "reverse=auto")
+}

@@ -1,0 +1,142 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// A zone that another server signs is transferred with its signatures after each change. This
+// includes changes to the NS RRset, which replace its signature.
+func TestSecondaryOfSignedZone(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, tt := range []struct {
+		signer     *others.Make
+		config     string
+		zoneConfig map[string]string // by apex
+		ixfr       bool              // whether IXFR is expected
+	}{
+		{
+			others.BIND,
+			"dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
+				"nsec3param iterations 0 optout no salt-length 0; };\n",
+			map[string]string{
+				"nsec.test":  "dnssec-policy default; inline-signing yes; ",
+				"nsec3.test": "dnssec-policy nsec3; inline-signing yes; ",
+			},
+			true,
+		},
+		{others.Knot, "policy:\n  - id: nsec3\n    nsec3: on\n", map[string]string{
+			"nsec.test":  "    dnssec-signing: on\n",
+			"nsec3.test": "    dnssec-signing: on\n    dnssec-policy: nsec3\n",
+		}, true},
+		{others.Knot, "", map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}, false},
+	} {
+		zones := slices.Sorted(maps.Keys(tt.zoneConfig))
+		t.Run(fmt.Sprintf("%s, IXFR %t", tt.signer.Name, tt.ixfr), func(t *testing.T) {
+			t.Parallel()
+			c := StartSecondaryCluster(t, zones...)
+			primary := StartPrimaryWith(t, tt.signer, c, 3600, tt.config, tt.zoneConfig, zones...)
+			for _, z := range zones {
+				Run(t, c, "zone", "create", z, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
+			}
+			requireSigned := func(zone string) {
+				t.Helper()
+				primary.WaitInSync(t, c, zone)
+				if !primary.Signs(zone) {
+					t.Fatalf("%s does not sign %s", tt.signer.Name, zone)
+				}
+			}
+			for _, z := range zones {
+				requireSigned(z)
+				for _, change := range []struct {
+					apply func(*dns.Msg, []dns.RR)
+					line  string
+				}{
+					{(*dns.Msg).Insert, "a.%s. 60 A 192.0.2.1"},
+					{(*dns.Msg).Insert, "%s. 60 NS ns2.example.net."},
+					{(*dns.Msg).Insert, "b.%s. 60 A 192.0.2.2"},
+					{(*dns.Msg).Remove, "%s. 60 NS ns2.example.net."},
+				} {
+					primary.Update(t, z, func(m *dns.Msg) {
+						rr, err := dns.NewRR(fmt.Sprintf(change.line, z))
+						Must(t, err)
+						change.apply(m, []dns.RR{rr})
+					})
+					requireSigned(z)
+				}
+			}
+			ixfr, refused := 0, 0
+			for _, n := range c.Nodes {
+				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
+				refused += MetricValue(t, n, `eider_secondary_transfers_total{by="fallback"}`)
+			}
+			if (ixfr > 0) != tt.ixfr || refused > 0 {
+				t.Errorf("%d incremental transfers, %d of them refused", ixfr, refused)
+			}
+		})
+	}
+}
+
+// During an upgrade, an externally signed secondary zone stays identical on all nodes, whichever
+// release is the leader. 0.3.0 refuses most signatures that cover NS, so the zone catches up
+// only after the upgrade.
+func TestSignedZoneDuringUpgrade(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	const zone = "nsec.test"
+	for _, tt := range []struct {
+		release string
+		follows bool
+	}{{"f154247", true}, {"f4d0e8bb", false}} {
+		t.Run(tt.release, func(t *testing.T) {
+			t.Parallel()
+			old, err := eidertest.Released(tt.release)
+			if err != nil {
+				t.Skipf("cannot build the release: %v", err)
+			}
+			c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+			c.Bin = old
+			RunEider(t, c, "key", "init-secret", "-c", c.Config)
+			Must(t, c.StartAll())
+			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
+			RunEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", UpdateSecret)
+			RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
+			primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
+				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
+			Must(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.Signs(zone) }))
+			RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
+			addServer := func(name string) {
+				primary.Update(t, zone, func(m *dns.Msg) {
+					rr, err := dns.NewRR(zone + ". 60 NS " + name)
+					Must(t, err)
+					m.Insert([]dns.RR{rr})
+				})
+			}
+			for _, node := range c.Nodes {
+				addServer("ns" + node.ID + ".example.net.")
+				if tt.follows {
+					primary.WaitInSync(t, c, zone)
+				}
+				_, err := node.Stop()
+				Must(t, err)
+				node.Bin = Binary
+				Must(t, node.Start())
+				RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
+			}
+			c.Bin = Binary
+			addServer("last.example.net.")
+			primary.WaitInSync(t, c, zone)
+			RequireSameStores(t, c)
+		})
+	}
+}

@@ -1,0 +1,92 @@
+package dnssec_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// In a signed zone, each view has its own signatures. Responses validate inside and outside the
+// view while its records change.
+func TestSignedViews(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it signs its zone itself")
+	SkipIfShort(t)
+	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "view", "set", "office", OfficeIP)
+	Run(t, c, "record", "set", "*.many.zone.test", "A", "192.0.2.7")
+	Run(t, c, "record", "set", "*.many.zone.test@office", "A", "10.0.0.1")
+	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
+	for _, refused := range [][]string{
+		{"www.zone.test@office", "MX", "5 mail.zone.test"}, {"www.zone.test@office", "NOTHING"}, {"new.zone.test@office", "A", "10.0.0.1"},
+	} {
+		out, err := c.Run(append(append([]string{"record", "set"}, refused...), "-c", c.Config)...)
+		if err == nil || !strings.Contains(out, "is signed") {
+			t.Errorf("%q: %v %s, want a refusal, since the zone is signed", refused, err, out)
+		}
+	}
+	_, dnskey := TrustAnchor(t, c, "zone.test")
+	inside := StartValidatorsFrom(t, OfficeIP, c.Nodes[1].Query, dnskey)
+	outside := StartValidatorsFrom(t, OutsideIP, c.Nodes[2].Query, dnskey)
+
+	stop, validated := make(chan struct{}), 0
+	var mu sync.Mutex
+	var clients sync.WaitGroup
+	startQueries := func(resolvers map[string]string, prefix string) {
+		for name, at := range resolvers {
+			clients.Go(func() {
+				for n := 0; ; n++ {
+					select {
+					case <-stop:
+						return
+					default:
+					}
+					r, err := QueryValidated(at, fmt.Sprintf("n%d.many.zone.test.", n), dns.TypeA)
+					mu.Lock()
+					validated++
+					if err != nil || !r.AuthenticatedData || len(r.Answer) == 0 || !strings.Contains(r.Answer[0].String(), "\t"+prefix) {
+						t.Errorf("%s: query %d: %v\n%v", name, n, err, r)
+						mu.Unlock()
+						return
+					}
+					mu.Unlock()
+				}
+			})
+		}
+	}
+	startQueries(inside, "10.0.0.")
+	startQueries(outside, "192.0.2.")
+	for i := range 20 {
+		Run(t, c, "record", "set", "*.many.zone.test@office", "A", fmt.Sprintf("10.0.0.%d", i+2))
+		time.Sleep(50 * time.Millisecond) // let resolvers query between changes
+	}
+	close(stop)
+	clients.Wait()
+	t.Logf("%d responses validated by %d resolvers", validated, len(inside)+len(outside))
+
+	// A new key also signs the records of views. The check verifies every signature.
+	before := SignatureOver(t, c.Nodes[0], "www.zone.test.", dns.TypeA).KeyTag
+	Run(t, c, "dnssec", "roll", "zone.test") // immediate, since the parent has no DS
+	Must(t, eidertest.Until("another key signs", func() bool {
+		return SignatureOver(t, c.Nodes[0], "www.zone.test.", dns.TypeA).KeyTag != before
+	}))
+	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
+		t.Errorf("dnssec check: %s", out)
+	}
+
+	// Loading a zone also signs the records of an unchanged view.
+	file := WriteFile(t, filepath.Join(c.Dir, "dumped.zone"), Run(t, c, "zone", "dump", "zone.test")+"new.zone.test. 60 A 192.0.2.1\n")
+	Run(t, c, "zone", "load", "zone.test="+file)
+	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
+		t.Errorf("dnssec check after a load: %s", out)
+	}
+}

@@ -1,0 +1,89 @@
+// Package e2e has the helpers that end-to-end tests of several subjects share. Tests import it with
+// a dot, since most of their lines call it. Relative paths start at a directory of such tests.
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// Binary is the path of the program under test.
+var Binary string
+
+// testsPerCPU is the number of parallel tests per CPU. Most run a cluster of three nodes.
+const testsPerCPU = 4
+
+// NamespaceBinaryEnv passes the path of the binary under test to a test that RunInNamespaces
+// re-executes.
+const NamespaceBinaryEnv = "EIDER_TEST_INSIDE"
+
+// Main builds Binary and runs the tests of a package. If they pass, it runs the final checks.
+//
+// Tests mostly wait for timeouts, elections and refreshes, so they call t.Parallel and more of them
+// run at once than there are CPUs. Slow tests and measurements run only on request (eidertest.Long,
+// eidertest.Measurement).
+func Main(m *testing.M, finalChecks ...func() error) {
+	eidertest.Alone()
+	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
+	os.Exit(func() int {
+		Binary = os.Getenv(NamespaceBinaryEnv)
+		if Binary != "" {
+			return m.Run()
+		}
+		dir, err := os.MkdirTemp("", "eider-bin")
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		defer os.RemoveAll(dir)
+		var flags []string
+		if RaceEnabled {
+			flags = []string{"-race"}
+		}
+		if Binary, err = eidertest.Build(dir, flags...); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		if code := m.Run(); code != 0 {
+			return code
+		}
+		for _, check := range finalChecks {
+			if err := check(); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				return 1
+			}
+		}
+		return 0
+	}())
+}
+
+// SkipIfShort skips a test under -short. Call it in tests that are slow or run other programs and
+// cover no additional code in the node.
+func SkipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipped with -short")
+	}
+}
+
+// SkipIfSigned skips a test that cannot pass when every zone is signed (eidertest.Signed).
+func SkipIfSigned(t *testing.T, why string) {
+	t.Helper()
+	if eidertest.Signed() {
+		t.Skipf("skipped because every zone is signed: %s", why)
+	}
+}
+
+// Must ends the test if err is not nil.
+func Must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,168 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// Workload sends changes and queries to a varying set of nodes and tracks acknowledged changes.
+type Workload struct {
+	t       *testing.T
+	rates   WorkloadRates
+	wg      sync.WaitGroup
+	next    atomic.Int64
+	mu      sync.Mutex
+	acked   []ackedChange
+	queries int // sent to nodes that have been removed
+	active  map[*eidertest.Node]*nodeWorkload
+}
+
+// ackedChange is a change and the node that acknowledged it.
+type ackedChange struct {
+	change int64
+	node   *eidertest.Node
+}
+
+// nodeWorkload is the running workload of one node.
+type nodeWorkload struct {
+	stop  chan struct{}
+	probe *eidertest.Probe
+}
+
+// WorkloadRates are per node and second. A query rate of 0 disables the probe.
+type WorkloadRates struct{ Queries, Changes int }
+
+func StartWorkloadAt(t *testing.T, rates WorkloadRates, nodes ...*eidertest.Node) *Workload {
+	l := &Workload{t: t, rates: rates, active: map[*eidertest.Node]*nodeWorkload{}}
+	for _, n := range nodes {
+		l.Add(n)
+	}
+	return l
+}
+
+// Add starts sending changes and queries to a running node.
+func (l *Workload) Add(n *eidertest.Node) {
+	l.t.Helper()
+	d := &nodeWorkload{stop: make(chan struct{})}
+	if l.rates.Queries > 0 {
+		probe, err := n.Probe(l.rates.Queries, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
+			return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1
+		})
+		Must(l.t, err)
+		d.probe = probe
+	}
+	l.active[n] = d
+	l.wg.Go(func() {
+		ticker := time.NewTicker(time.Second / time.Duration(l.rates.Changes))
+		defer ticker.Stop()
+		for {
+			select {
+			case <-d.stop:
+				return
+			case <-ticker.C:
+			}
+			i := l.next.Add(1)
+			if got, err := n.Line(fmt.Sprintf("ADD: load%d.zone.test A 192.0.2.7", i)); err == nil && strings.HasPrefix(got, "OK") {
+				l.mu.Lock()
+				l.acked = append(l.acked, ackedChange{i, n})
+				l.mu.Unlock()
+			}
+		}
+	})
+}
+
+// Remove stops the workload on nodes. Call it before stopping them.
+func (l *Workload) Remove(nodes ...*eidertest.Node) {
+	l.t.Helper()
+	for _, n := range nodes {
+		if d := l.active[n]; d != nil {
+			delete(l.active, n)
+			close(d.stop)
+			if d.probe == nil {
+				continue
+			}
+			if err := d.probe.Stop(); err != nil {
+				l.t.Errorf("node %s: %v", n.ID, err)
+			}
+			l.queries += d.probe.Sent
+		}
+	}
+}
+
+// count returns the number of acknowledged changes.
+func (l *Workload) count() int { l.mu.Lock(); defer l.mu.Unlock(); return len(l.acked) }
+
+// WaitProgress waits until more changes are acknowledged.
+func (l *Workload) WaitProgress() {
+	l.t.Helper()
+	n := l.count()
+	Must(l.t, eidertest.Until("20 more changes", func() bool { return l.count() >= n+20 }))
+}
+
+// WaitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
+func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
+	l.t.Helper()
+	from := l.count()
+	Must(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		by := map[*eidertest.Node]int{}
+		for _, a := range l.acked[from:] {
+			by[a.node]++
+		}
+		return !slices.ContainsFunc(nodes, func(n *eidertest.Node) bool { return by[n] < 5 })
+	}))
+}
+
+// DiscardAcksOf forgets the changes acknowledged by nodes whose disks are lost. If those nodes were
+// a majority, no other node may have the changes.
+func (l *Workload) DiscardAcksOf(lost ...*eidertest.Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.acked = slices.DeleteFunc(l.acked, func(a ackedChange) bool { return slices.Contains(lost, a.node) })
+}
+
+// StopAndVerify stops the workload and checks that each node has every acknowledged change.
+func (l *Workload) StopAndVerify(nodes ...*eidertest.Node) {
+	l.t.Helper()
+	for n := range l.active {
+		l.Remove(n)
+	}
+	l.wg.Wait()
+	for _, n := range nodes {
+		lost := 0
+		for _, a := range l.acked {
+			name := fmt.Sprintf("load%d.zone.test.", a.change)
+			if len(n.Data(name, dns.TypeA)) == 1 {
+				continue
+			}
+			if err := eidertest.Until(name, func() bool { return lost > 3 || len(n.Data(name, dns.TypeA)) == 1 }); err != nil {
+				lost++
+			}
+		}
+		if lost > 0 {
+			l.t.Errorf("node %s lacks %d of %d acknowledged changes", n.ID, lost, len(l.acked))
+		}
+	}
+	l.t.Logf("%d changes acknowledged, %d queries sent", len(l.acked), l.queries)
+}
+
+// Pause waits for d, and reports whether ctx is still active.
+func Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

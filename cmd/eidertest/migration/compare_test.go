@@ -1,0 +1,142 @@
+package migration_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// startReferenceServer starts a third-party server with a dump of the cluster's example.org zone.
+// Not all servers can read the original file, which uses $GENERATE.
+func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *others.Server {
+	t.Helper()
+	RequireServers(t, m)
+	zone := others.Zone{
+		Apex: "example.org",
+		File: WriteFile(t, filepath.Join(t.TempDir(), "example.org.zone"), Run(t, c, "zone", "dump", "example.org")),
+	}
+	if m == others.NSD {
+		zone.More = "  provide-xfr: 127.0.0.1 NOKEY\n"
+	}
+	setup := others.Setup{Dir: t.TempDir(), Zones: []others.Zone{zone}}
+	if m == others.PowerDNS {
+		setup.Options = "dname-processing=yes\n"
+	}
+	s := m.StartForTest(t, setup)
+	Must(t, eidertest.Until(m.Name+" has the zone", func() bool { return FirstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" }))
+	return s
+}
+
+// `eider compare` finds no differences between a cluster and other servers with the same zone.
+// After a change, it reports the differences by cause.
+func TestCompare(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the other servers do not sign")
+	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "load", ExampleZone(t))
+	addr := "@" + c.Nodes[0].Query
+	t.Run("no differences", func(t *testing.T) {
+		for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
+			t.Run(m.Name, func(t *testing.T) {
+				t.Parallel()
+				old := startReferenceServer(t, c, m)
+				out := Run(t, c, "compare", "@"+old.Addr, addr, "--zone", "example.org", "--rate", "0")
+				if !regexp.MustCompile(`^\d\d\d queries, 0 differences`).MatchString(out) {
+					t.Errorf("got\n%s", out)
+				}
+				if m != others.NSD {
+					return
+				}
+				if all := RunEider(t, c, "compare", "@"+old.Addr, addr, "--transfer", "example.org"); firstWord(all) != firstWord(out) {
+					t.Errorf("with --transfer: got\n%s\nwant\n%s", all, out)
+				}
+				if all := RunEider(t, c, "compare", old.Addr, addr, "--zone-file", ExampleZone(t)); firstWord(all) != firstWord(out) {
+					t.Errorf("with --zone-file: got\n%s\nwant\n%s", all, out)
+				}
+			})
+		}
+	})
+
+	old := startReferenceServer(t, c, others.Knot)
+	Run(t, c, "record", "remove", "web.example.org", "CNAME")
+	Run(t, c, "record", "set", "mail.example.org", "3600", "A", "192.0.2.26")
+	list := filepath.Join(t.TempDir(), "list")
+	WriteFile(t, list, "www.example.org A\nwww.example.org A\nweb.example.org A\nmail.example.org A\nwww.example.net A\n")
+	out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s")
+	for _, want := range []string{
+		"4 queries, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
+		"1  answer:", "- mail.example.org. 3600 IN A 192.0.2.25", "+ mail.example.org. 3600 IN A 192.0.2.26",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("%q is not in\n%s", want, out)
+		}
+	}
+	if code := exitCode(err); code != 1 {
+		t.Errorf("exit status with differences is %d, want 1", code)
+	}
+	out, err = c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s", "--json")
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	var difference struct{ Name, Cause string }
+	var summary struct {
+		Summary struct{ Questions, Differences int }
+	}
+	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &difference) != nil || difference.Name == "" || difference.Cause == "" ||
+		json.Unmarshal([]byte(lines[2]), &summary) != nil || summary.Summary.Differences != 2 || exitCode(err) != 1 {
+		t.Errorf("with --json: %v\n%s", err, out)
+	}
+}
+
+func firstWord(s string) string {
+	word, _, _ := strings.Cut(s, " ")
+	return word
+}
+
+func exitCode(err error) int {
+	var exitErr *exec.ExitError
+	if errors.As(err, &exitErr) {
+		return exitErr.ExitCode()
+	}
+	return 0
+}
+
+// With --dnstap, live client queries are replayed against another server.
+func TestCompareShadow(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the other server does not sign")
+	socket := filepath.Join(t.TempDir(), "dnstap.sock")
+	c := NewCluster(t, 1, map[string]any{})
+	SetNodeConfig(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
+	Must(t, c.StartAll("-z", ExampleZone(t)))
+	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
+	other := startReferenceServer(t, c, others.Knot)
+	cmd := exec.Command(Binary, "compare", "@"+c.Nodes[0].Query, "@"+other.Addr, "--dnstap", socket)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	Must(t, eidertest.StartBound(cmd))
+	Must(t, eidertest.Until("the node is connected to dnstap", func() bool {
+		return MetricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1
+	}))
+	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
+		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
+		Must(t, err)
+	}
+	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
+	Must(t, eidertest.Until("the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
+	Must(t, cmd.Process.Signal(syscall.SIGINT))
+	err := cmd.Wait()
+	if err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
+		t.Errorf("%v\n%s", err, out.String())
+	}
+}

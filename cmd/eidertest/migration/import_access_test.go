@@ -1,0 +1,257 @@
+package migration_test
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// importCase is the configuration of another server. After an import, clients that it denied must
+// still be denied.
+type importCase struct {
+	name           string
+	make           *others.Make
+	files          map[string]string // by path; DIR, PORT and SECRET are placeholders
+	flags          []string          // for `eider import`
+	keys           []string          // TSIG keys to try
+	zones          []string          // zones to test
+	owners         []string          // relative names to query and update, in addition to the apex
+	stricterReason string            // why Eider may deny what the old server allows; empty if it must not
+	wantOutput     []string          // fragments of the import's output
+
+	signed bool // the old server signs the zones
+}
+
+// mainConfigNames are the file names of the servers' main configuration files.
+var mainConfigNames = []string{"named.conf", "nsd.conf", "knot.conf", "pdns.conf"}
+
+// importClientAddrs are the source addresses of the requests.
+var importClientAddrs = []string{"127.0.0.1", "127.0.0.2", "127.0.1.1", "127.9.9.9"}
+
+// accessAttempt is a request that a server allows or denies.
+type accessAttempt struct {
+	zone, owner string
+	operation   string // "query TYPE", "transfer", or the type of a record to update
+	from, key   string
+}
+
+func (a accessAttempt) String() string {
+	return fmt.Sprintf("%s of %s in %s from %s with key %q", a.operation, a.owner, a.zone, a.from, a.key)
+}
+
+// send sends the request and returns whether it was allowed, and the answer section. An update
+// deletes a nonexistent record, so it changes nothing.
+func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool, answer string, err error) {
+	m := new(dns.Msg)
+	owner := a.owner + "." + a.zone + "."
+	if a.owner == "@" {
+		owner = a.zone + "."
+	}
+	network := "udp"
+	qtype, isQuery := strings.CutPrefix(a.operation, "query ")
+	switch {
+	case isQuery:
+		m.SetQuestion(owner, dns.StringToType[qtype])
+	case a.operation == "transfer":
+		m.SetAxfr(a.zone + ".")
+		network = "tcp"
+	default:
+		m.SetUpdate(a.zone + ".")
+		rdata := map[string]string{"A": "192.0.2.99", "TXT": "absent", "NS": "absent.example."}[a.operation]
+		rr, err := dns.NewRR(owner + " 0 " + a.operation + " " + rdata)
+		if err != nil {
+			return false, "", err
+		}
+		m.Remove([]dns.RR{rr})
+	}
+	c := dns.Client{Net: network, Timeout: timeout, Dialer: &net.Dialer{Timeout: timeout}}
+	c.Dialer.LocalAddr = &net.UDPAddr{IP: net.ParseIP(a.from)}
+	if network == "tcp" {
+		c.Dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(a.from)}
+	}
+	if a.key != "" {
+		c.TsigSecret = map[string]string{a.key + ".": UpdateSecret}
+		m.SetTsig(a.key+".", dns.HmacSHA256, 300, time.Now().Unix())
+	}
+	r, _, err := c.Exchange(m, server)
+	if r == nil {
+		return false, "", cmp.Or(err, errors.New("no response"))
+	}
+	if r.Rcode == dns.RcodeServerFailure { // not a denial: Knot returns it for an unfinished update
+		return false, "", errors.New("server failure")
+	}
+	allowed = r.Rcode == dns.RcodeSuccess || isQuery && r.Rcode == dns.RcodeNameError
+	if a.operation == "transfer" {
+		return allowed && len(r.Answer) > 0, "", nil
+	}
+	var texts []string
+	for _, rr := range r.Answer {
+		if t := rr.Header().Rrtype; t != dns.TypeRRSIG && t != dns.TypeNSEC {
+			texts = append(texts, strings.ToLower(rr.String()))
+		}
+	}
+	slices.Sort(texts)
+	return allowed, strings.Join(texts, "\n"), nil
+}
+
+// attempts returns all combinations of zone, client, key, name and operation.
+func (o *importCase) attempts() (list []accessAttempt) {
+	for _, zone := range o.zones {
+		for _, from := range importClientAddrs {
+			for _, key := range append([]string{""}, o.keys...) {
+				list = append(list, accessAttempt{zone, "@", "transfer", from, key})
+				for _, owner := range append([]string{"@"}, o.owners...) {
+					for _, t := range []string{"A", "TXT", "NS"} {
+						list = append(list, accessAttempt{zone, owner, "query " + t, from, key})
+						if o.make != others.NSD { // NSD does not support UPDATE
+							list = append(list, accessAttempt{zone, owner, t, from, key})
+						}
+					}
+				}
+			}
+		}
+	}
+	return list
+}
+
+// Various configurations are imported into one cluster. The old server and the cluster receive the
+// same requests from several addresses and keys. The cluster denies what the old server denies, and
+// gives the same answers.
+func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
+	SkipIfShort(t)
+	SkipIfSigned(t, "it imports zone keys and compares records")
+	t.Parallel()
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+	for _, o := range slices.Concat(bindImportCases, nsdImportCases) {
+		t.Run(o.make.Name+" "+o.name, func(t *testing.T) { o.test(t, c) })
+	}
+}
+
+func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
+	RequireServers(t, o.make)
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	dir := t.TempDir()
+	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(ports[0]), "SECRET", UpdateSecret)
+	conf := ""
+	for name, content := range o.files {
+		path := WriteFile(t, dir+"/"+name, replacer.Replace(content))
+		if slices.Contains(mainConfigNames, name) {
+			conf = path
+		}
+	}
+	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
+	if o.signed {
+		Must(t, eidertest.Until("all zones are signed", func() bool {
+			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
+		}))
+	}
+	out := runImport(t, c, false, append(o.flags, "--yes", conf)...)
+	WantTexts(t, out, o.wantOutput...)
+	if o.signed {
+		for _, zone := range o.zones {
+			WantTexts(t, Run(t, c, "dnssec", "check", zone), "OK zone="+zone)
+			before, after := publicKeysOfZone(t, old.Addr, zone), publicKeysOfZone(t, c.Nodes[0].Query, zone)
+			if before != after || before == "" {
+				t.Errorf("the keys of %s changed from\n%s\nto\n%s", zone, before, after)
+			}
+		}
+	}
+	node := c.Nodes[0].Query
+	allowedByBoth, allowedOnlyBefore := 0, 0
+	compared := make(map[string]bool)
+	for _, a := range o.attempts() {
+		allowedNow, answer, err := a.send(node, eidertest.Patience)
+		Must(t, err)
+		timeout := 50 * time.Millisecond // some denied requests get no response
+		if allowedNow {
+			timeout = eidertest.Patience
+		}
+		allowedBefore, want, err := a.send(old.Addr, timeout)
+		if err != nil && allowedNow {
+			t.Errorf("%v: %v", a, err)
+		}
+		// NOKEY matches unsigned requests, and any client can omit its key.
+		if allowedNow && !allowedBefore && a.key != "" && o.make == others.NSD {
+			a.key = ""
+			allowedBefore, want, err = a.send(old.Addr, timeout)
+			Must(t, err)
+		}
+		switch {
+		case allowedNow && !allowedBefore:
+			t.Errorf("%v is allowed by Eider, but not by %s", a, o.make.Name)
+		case allowedNow && answer != want:
+			t.Errorf("%v: Eider answers\n%s\nthe old server\n%s", a, answer, want)
+		case allowedBefore && !allowedNow:
+			allowedOnlyBefore++
+			if o.stricterReason == "" {
+				t.Errorf("%v is allowed by %s, but not by Eider", a, o.make.Name)
+			}
+		case allowedNow:
+			allowedByBoth++
+			if a.operation == "transfer" && !compared[a.zone] {
+				compared[a.zone] = true
+				if before, after := o.records(t, old.Addr, a), o.records(t, node, a); before != after {
+					t.Errorf("the records of %s changed from\n%s\nto\n%s", a.zone, before, after)
+				}
+			}
+		}
+	}
+	t.Logf("%d allowed by both, %d only by %s (%s)", allowedByBoth, allowedOnlyBefore, o.make.Name, o.stricterReason)
+	if allowedByBoth == 0 {
+		t.Error("no request was allowed, so nothing was compared")
+	}
+	if t.Failed() {
+		t.Logf("import output:\n%s", out)
+	}
+}
+
+// records transfers a zone as the client of a, and omits the records that a signer generates.
+func (o *importCase) records(t *testing.T, server string, a accessAttempt) string {
+	t.Helper()
+	return strings.Join(slices.DeleteFunc(transferWithDig(t, server, a.from, a.key, a.zone+"."), func(rr string) bool {
+		return o.signed && (strings.Contains(rr, "\tSOA\t") || strings.Contains(rr, "\tDNSKEY\t") || strings.Contains(rr, "\tTYPE65534\t"))
+	}), "\n")
+}
+
+// servesDenialOfExistence reports whether a server returns NSEC or NSEC3 records, which shows that
+// it has signed the zone.
+func servesDenialOfExistence(server, zone string) bool {
+	m := new(dns.Msg).SetQuestion("absent."+zone+".", dns.TypeA)
+	m.SetEdns0(4096, true)
+	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, server)
+	return err == nil && slices.ContainsFunc(r.Ns, func(rr dns.RR) bool {
+		t := rr.Header().Rrtype
+		return t == dns.TypeNSEC || t == dns.TypeNSEC3
+	})
+}
+
+// publicKeysOfZone returns the sorted public keys of a zone's DNSKEY RRset.
+func publicKeysOfZone(t *testing.T, server, zone string) string {
+	t.Helper()
+	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(new(dns.Msg).SetQuestion(zone+".", dns.TypeDNSKEY), server)
+	Must(t, err)
+	var keys []string
+	for _, rr := range r.Answer {
+		if k, ok := rr.(*dns.DNSKEY); ok {
+			keys = append(keys, k.PublicKey)
+		}
+	}
+	slices.Sort(keys)
+	return strings.Join(keys, "\n")
+}

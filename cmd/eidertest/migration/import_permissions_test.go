@@ -1,0 +1,197 @@
+package migration_test
+
+import (
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// multiZoneImportCase is like importCase, but has many zones with their own access rules, and data
+// in databases or journals.
+type multiZoneImportCase struct {
+	name string
+	*others.Make
+	files   map[string]string // as in importCase
+	prepare func(t *testing.T, dir string)
+	after   func(t *testing.T, dir, port string) // runs after the server has started, before the import
+	args    []string                             // for `eider import`, instead of the configuration file
+	zones   []importedZone
+}
+
+// importedZone is the expected outcome for one zone of a multiZoneImportCase.
+type importedZone struct {
+	apex          string
+	wantRemark    string // expected remark about lost permissions or records; empty if nothing is lost
+	skipped       bool   // the report lists the zone as not imported
+	recordsDiffer bool   // as wantRemark describes
+	signed        bool   // Eider signs it, so its serial is higher
+}
+
+// attemptedOperations are the owner and operation of each accessAttempt.
+var attemptedOperations = [][2]string{
+	{"@", "query SOA"},
+	{"@", "transfer"},
+	{"host", "A"},
+	{"h.dyn", "A"},
+	{"dyn", "TXT"},
+	{"@", "TXT"},
+	{"k1", "A"},
+}
+
+// probePermissions returns which requests a server allows for a zone, and the zone's records if
+// withRecords is set. A request that is allowed unsigned counts as allowed with any key, since a
+// client can omit its key.
+func probePermissions(t *testing.T, server, apex string, withRecords bool) (permissions map[string]bool, records []string) {
+	t.Helper()
+	permissions = map[string]bool{}
+	for _, from := range importClientAddrs {
+		for _, op := range attemptedOperations {
+			allowedUnsigned := false
+			for _, key := range []string{"", "k1", "k2"} {
+				a := accessAttempt{zone: apex, owner: op[0], operation: op[1], from: from, key: key}
+				if !allowedUnsigned {
+					var err error
+					allowed := false
+					Must(t, eidertest.Until(server+" answers "+a.String(), func() bool {
+						allowed, _, err = a.send(server, eidertest.Patience)
+						return err == nil
+					}))
+					permissions[a.String()], allowedUnsigned = allowed, allowed && key == ""
+					if withRecords && allowed && op[1] == "transfer" && records == nil {
+						records = transferWithDig(t, server, from, key, apex)
+					}
+				}
+				permissions[a.String()] = permissions[a.String()] || allowedUnsigned
+			}
+		}
+	}
+	return permissions, records
+}
+
+// transferWithDig returns the sorted records of a zone, without those that a signer generates.
+func transferWithDig(t *testing.T, server, from, key, apex string) (out []string) {
+	t.Helper()
+	host, port, err := net.SplitHostPort(server)
+	Must(t, err)
+	args := []string{"@" + host, "-p", port, "-b", from, apex, "AXFR", "+onesoa", "+nocmd", "+nostats", "+noidnin", "+noidnout"}
+	if key != "" {
+		args = append(args, "-y", "hmac-sha256:"+key+":"+UpdateSecret)
+	}
+	text, err := RunProgram(t, nil, "", RequireProgram(t, "dig", "Debian: bind9-dnsutils"), args...)
+	Must(t, err)
+	text = regexp.MustCompile(`(?m)^.*\tTSIG\t.*$`).ReplaceAllString(text, "")
+	parser := dns.NewZoneParser(strings.NewReader(text), "", "")
+	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
+		switch rr.Header().Rrtype {
+		case dns.TypeRRSIG, dns.TypeNSEC, dns.TypeNSEC3, dns.TypeNSEC3PARAM, dns.TypeCDS, dns.TypeCDNSKEY:
+		default:
+			rr.Header().Name = strings.ToLower(rr.Header().Name)
+			out = append(out, rr.String())
+		}
+	}
+	Must(t, parser.Err())
+	slices.Sort(out)
+	return out
+}
+
+// After an import from Knot or PowerDNS, denied clients stay denied and the records are equal.
+// Allowed clients stay allowed unless the report says otherwise.
+func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
+	SkipIfShort(t)
+	SkipIfSigned(t, "it compares records and update permissions")
+	t.Parallel()
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+	Run(t, c, "zone", "create", "another.test") // prevents the import from creating rules for all zones
+	for _, old := range slices.Concat(knotImportCases, powerDNSImportCases) {
+		dir := t.TempDir()
+		t.Run(old.name, func(t *testing.T) { old.test(t, c, dir) })
+	}
+}
+
+func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir string) {
+	RequireServers(t, o.Make)
+	free, err := eidertest.FreePorts(2)
+	Must(t, err)
+	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0]), "WEB", strconv.Itoa(free[1]), "SECRET", UpdateSecret)
+	conf := ""
+	for name, text := range o.files {
+		path := WriteFile(t, dir+"/"+name, replacer.Replace(text))
+		if slices.Contains(mainConfigNames, name) && (conf == "" || name != "named.conf") {
+			conf = path
+		}
+	}
+	if o.prepare != nil {
+		o.prepare(t, dir)
+	}
+	server := o.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	if o.after != nil {
+		o.after(t, dir, strconv.Itoa(free[0]))
+	}
+	args := []string{conf}
+	if o.args != nil {
+		args = strings.Split(replacer.Replace(strings.Join(o.args, "\n")), "\n")
+	}
+	out := runImport(t, c, false, append(args, "--yes")...)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(out)
+		}
+	})
+	for _, z := range o.zones {
+		t.Run(z.apex, func(t *testing.T) {
+			t.Parallel()
+			z.compare(t, server.Addr, c.Nodes[0].Query, out)
+		})
+	}
+}
+
+// compare checks that the report mentions every difference between the two servers.
+func (z *importedZone) compare(t *testing.T, old, node, report string) {
+	if z.skipped {
+		if !strings.Contains(report, "zone "+z.apex+".:") {
+			t.Error("the report does not mention the skipped zone")
+		}
+		return
+	}
+	before, records := probePermissions(t, old, z.apex, !z.recordsDiffer)
+	after, imported := probePermissions(t, node, z.apex, !z.recordsDiffer)
+	var gained, lost []string
+	for op, allowed := range after {
+		if allowed && !before[op] {
+			gained = append(gained, op)
+		}
+		if !allowed && before[op] {
+			lost = append(lost, op)
+		}
+	}
+	slices.Sort(gained)
+	if len(gained) > 0 {
+		t.Errorf("allowed only by Eider:\n%s", strings.Join(gained, "\n"))
+	}
+	slices.Sort(lost)
+	if len(lost) > 0 && z.wantRemark == "" {
+		t.Errorf("allowed only by the old server:\n%s", strings.Join(lost, "\n"))
+	}
+	if z.wantRemark != "" && (len(lost) == 0 && !z.recordsDiffer || !strings.Contains(report, z.wantRemark)) {
+		t.Errorf("lost permissions: %q; want them reported as %q", lost, z.wantRemark)
+	}
+	isSOA := func(rr string) bool { return strings.Contains(rr, "\tSOA\t") }
+	if z.signed {
+		records, imported = slices.DeleteFunc(records, isSOA), slices.DeleteFunc(imported, isSOA)
+	}
+	if records != nil && imported != nil && !slices.Equal(records, imported) {
+		t.Errorf("records of the old server:\n%s\nof Eider:\n%s", strings.Join(records, "\n"), strings.Join(imported, "\n"))
+	}
+}

@@ -1,0 +1,43 @@
+package migration_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The commands in docs/migrate-hosted.md load the exports of Cloudflare and Route 53.
+func TestManualHostedDNS(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("jq"); err != nil {
+		t.Skip("jq is not installed")
+	}
+	c := StartCluster(t, 1, nil)
+	dir := t.TempDir()
+	Must(t, os.CopyFS(dir, os.DirFS("testdata/hosted")))
+	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
+	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53:") + ManualBlock(t, "hosted switch:") +
+		"eider zone dump example.com\neider zone dump example.net\n"
+	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
+		"", "sh", "-euc", script)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, want := range []string{
+		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,
+		`ALIAS\s+\*\.example\.net\.`,
+	} {
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("no %q in:\n%s", want, out)
+		}
+	}
+	WaitData(t, c.Nodes[0], "example.net.", dns.TypeA, "192.0.2.80", "192.0.2.81")
+	WaitData(t, c.Nodes[0], "other.example.net.", dns.TypeA, "192.0.2.42")
+	WaitData(t, c.Nodes[0], "shop.example.net.", dns.TypeA, "192.0.2.42")
+}

@@ -1,0 +1,175 @@
+package nodes_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Three nodes that know only the join addresses bootstrap one cluster once all of them are running.
+// A fourth node with the same configuration does not start a second cluster.
+func TestBootstrapWithExpectedCount(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 0, nil)
+	joinAddrs := []string{}
+	for i := range 4 {
+		node, err := c.Add(fmt.Sprint(i), nil)
+		Must(t, err)
+		joinAddrs = append(joinAddrs, node.Raft)
+	}
+	for _, n := range c.Nodes {
+		Must(t, n.Top(map[string]any{"join": joinAddrs, "expect": 3, "auto_zone": true}))
+	}
+	Must(t, c.Nodes[2].Start())
+	Must(t, c.Nodes[1].Start())
+	WaitLog(t, c.Nodes[1], "found 2 of 3 nodes")
+	Must(t, c.Nodes[0].Start())
+	Must(t, eidertest.Until("a change", func() bool {
+		got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")
+		return err == nil && strings.HasPrefix(got, "OK")
+	}))
+	WaitVoters(t, c.Nodes[0], "0 1 2")
+	Must(t, c.Nodes[3].Start())
+	WaitLog(t, c.Nodes[3], "eider cluster join 3")
+	RunEider(t, c, "cluster", "join", "3", "--wait", SocketOption(c.Nodes[1]))
+	WaitData(t, c.Nodes[3], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	c.StopAll() // after a restart, they do not need the join addresses
+	for _, n := range c.Nodes {
+		Must(t, n.Top(map[string]any{"join": []string{"127.0.0.1:9"}}))
+		Must(t, n.Start())
+	}
+	Must(t, eidertest.Until("a change after the restart", func() bool {
+		got, err := c.Nodes[3].Line("ADD: again.zone.test A 192.0.2.80")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+	}))
+}
+
+// Two nodes that were bootstrapped as separate clusters are never merged.
+func TestTwoClustersAreNotMerged(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"auto_zone": true})
+	other, err := c.Add("7", nil)
+	Must(t, err)
+	Must(t, other.Top(map[string]any{"auto_zone": true}))
+	Must(t, other.Start())
+	Must(t, eidertest.Until("the node is its own leader", func() bool {
+		got, err := other.Line("ADD: www.own.test A 192.0.2.80")
+		return err == nil && strings.HasPrefix(got, "OK")
+	}))
+	other.Stop()
+	RunEider(t, c, "cluster", "join", "7", SocketOption(c.Nodes[0]))
+	Must(t, other.Start("--join", c.Nodes[0].Raft))
+	WaitLog(t, other, "clusters cannot be merged")
+	WaitData(t, other, "www.own.test.", dns.TypeA, "192.0.2.80")
+	if got, err := other.Line("ADD: more.own.test A 192.0.2.80"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
+		t.Errorf("change on the other cluster's node: %q, %v", got, err)
+	}
+	other.Kill()
+	Must(t, os.RemoveAll(other.DataDir))
+	Must(t, other.Start("--join", c.Nodes[0].Raft))
+	WaitData(t, other, "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// A node with a copied data directory or a duplicate ID cannot participate in the cluster.
+func TestDuplicateNodeIsRejected(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	node.Stop()
+	copied := filepath.Join(t.TempDir(), "copied")
+	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
+	Must(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
+	Must(t, node.Start())
+	LeaderIndex(t, c)
+	for _, tt := range []struct{ name, dir, word string }{
+		{"a copied directory", copied, "copied data directory"},
+		{"an empty directory with a duplicate ID", filepath.Join(t.TempDir(), "empty"), "nodes must not share an ID"},
+	} {
+		duplicate, err := c.Add(node.ID, map[string]any{"data_dir": tt.dir})
+		Must(t, err)
+		Must(t, duplicate.Start("--join", c.Nodes[LeaderIndex(t, c)].Raft))
+		WaitLog(t, duplicate, tt.word)
+		if got, err := duplicate.Line("ADD: twin.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
+			t.Errorf("%s: change on the duplicate: %q, %v", tt.name, got, err)
+		}
+		duplicate.Kill()
+		c.Nodes = c.Nodes[:3]
+		WantLine(t, node, "ADD: "+strings.Fields(tt.name)[1]+".zone.test A 192.0.2.1", "OK")
+	}
+}
+
+// A copy of a data directory that starts while the original is down becomes the node, at its own
+// address. When the original returns, it is rejected and logs the reason.
+func TestCopiedDataDirStartsFirst(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	leader := LeaderIndex(t, c)
+	node, join := c.Nodes[(leader+1)%3], c.Nodes[leader].Raft
+	node.Stop()
+	copied := filepath.Join(t.TempDir(), "copied")
+	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
+	Must(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
+	duplicate, err := c.Add(node.ID, map[string]any{"data_dir": copied})
+	Must(t, err)
+	Must(t, duplicate.Start("--join", join))
+	Must(t, eidertest.Until("the copy accepts changes", func() bool {
+		got, err := duplicate.Line("ADD: copy.zone.test A 192.0.2.1")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+	}))
+	Must(t, node.Start())
+	WaitLog(t, node, "copied data directory")
+	if got, err := node.Line("ADD: original.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
+		t.Errorf("change on the original: %q, %v", got, err)
+	}
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	WantLine(t, duplicate, "ADD: more.zone.test A 192.0.2.1", "OK")
+	node.Kill()
+	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *eidertest.Node) bool { return n == node })
+}
+
+// A majority that lost its disks bootstraps a new cluster. The node with the old data stays
+// separate and logs the reason.
+func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, map[string]any{"auto_zone": true})
+	survivor := c.Nodes[LeaderIndex(t, c)]
+	Must(t, eidertest.Until("the cluster has a founding record", func() bool {
+		out, err := c.Run("cluster", "members", "--json", SocketOption(survivor))
+		return err == nil && strings.Contains(out, "founding")
+	}))
+	c.StopAll()
+	for _, n := range c.Nodes {
+		if n != survivor {
+			Must(t, os.RemoveAll(n.DataDir))
+			Must(t, n.Start())
+		}
+	}
+	fresh := c.Nodes[LeaderIndex(t, c)]
+	Must(t, eidertest.Until("a new cluster", func() bool {
+		got, err := fresh.Line("ADD: www.new.test A 192.0.2.80")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+	}))
+	Must(t, eidertest.Until("the leader creates the member table", func() bool {
+		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
+			return n != survivor && strings.Contains(n.Log(), "the member list is not initialized yet")
+		})
+	}))
+	Must(t, survivor.Start())
+	WaitLog(t, survivor, "another cluster that was started from the same list")
+	WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	if got := survivor.Data("www.new.test.", dns.TypeA); len(got) > 0 {
+		t.Error("the old node replicated data of the new cluster")
+	}
+	if got, err := survivor.Line("ADD: old.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
+		t.Errorf("change on the old node: %q, %v", got, err)
+	}
+	survivor.Kill()
+}

@@ -1,0 +1,37 @@
+package nodes_test
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Packages that are tested in parallel share one binary, which is linked once. Each gets its own
+// path to it, which stays valid after the next build.
+func TestBuildIsShared(t *testing.T) {
+	t.Parallel()
+	bins := make(chan string, 2)
+	for range cap(bins) {
+		go func() {
+			bin, err := eidertest.Build(t.TempDir())
+			if err != nil {
+				t.Error(err)
+			}
+			bins <- bin
+		}()
+	}
+	one, err := os.Stat(<-bins)
+	Must(t, err)
+	last := <-bins
+	other, err := os.Stat(last)
+	Must(t, err)
+	if !os.SameFile(one, other) && one.Size() != other.Size() {
+		t.Errorf("the binaries differ: %v, %v", one, other)
+	}
+	if out, err := exec.Command(last, "version").CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+}

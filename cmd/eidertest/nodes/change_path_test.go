@@ -1,0 +1,208 @@
+package nodes_test
+
+import (
+	"bufio"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// countersSource makes a node write and reset its coverage counters on a signal. A build overlay
+// adds it to counterHookPackage.
+//
+//go:embed testdata/counters.go.txt
+var countersSource []byte
+
+const counterHookPackage = "nameserver/scheduling"
+
+// instrumentedPackages returns the packages of the binary except counterHookPackage, for -coverpkg.
+func instrumentedPackages(t *testing.T) string {
+	t.Helper()
+	var out []byte
+	var err error
+	eidertest.Fetching(func() {
+		out, err = exec.Command("go", "list", "-deps",
+			"-f", "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{end}}{{end}}", "../../eider").Output()
+	})
+	Must(t, err)
+	return strings.Join(slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
+		return strings.HasSuffix(p, "/"+counterHookPackage)
+	}), ",")
+}
+
+// A change sent to a follower is encoded once, and decoded only where it must be inspected. The
+// test logs the files on the change's path.
+func TestLongChangeEncodingCost(t *testing.T) {
+	eidertest.Long(t)
+	dir := t.TempDir()
+	root, err := filepath.Abs("../../..")
+	Must(t, err)
+	hook := filepath.Join(dir, "counters.go")
+	Must(t, os.WriteFile(hook, countersSource, 0o644))
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(root, counterHookPackage, "counters.go"): hook}})
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
+	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t),
+		"-overlay="+filepath.Join(dir, "overlay.json"))
+	Must(t, err)
+
+	c := NewCluster(t, 3, nil)
+	c.Bin = bin
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	for i, node := range c.Nodes {
+		node.Env = []string{"GOCOVERDIR=" + t.TempDir(), "COUNTERS=" + counterDirPrefix(node)}
+		Must(t, node.Start([][]string{{"-z", ZoneFile(c)}, nil, nil}[i]...))
+	}
+	leader := LeaderIndex(t, c)
+	follower := (leader + 1) % 3
+	WaitData(t, c.Nodes[follower], "www.zone.test.", 1, "192.0.2.80")
+
+	paths := []*changePath{{node: c.Nodes[follower]}, {node: c.Nodes[leader]}}
+	const changes = 5
+	for i := range changes {
+		for _, w := range paths {
+			w.readCounters(t)
+		}
+		start := time.Now()
+		WantLine(t, c.Nodes[follower], fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i), "OK")
+		elapsed := time.Since(start)
+		for _, w := range paths {
+			w.addChangeSample(w.readCounters(t))
+		}
+		start = time.Now()
+		Must(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
+			return time.Since(start) > 2*elapsed
+		}))
+		for _, w := range paths {
+			w.addIdleSample(w.readCounters(t))
+		}
+	}
+	if LeaderIndex(t, c) != leader {
+		t.Skip("the leader changed")
+	}
+	files := map[string]bool{}
+	for _, w := range paths {
+		for block := range w.minCounts {
+			if !w.idleBlocks[block] {
+				name, _, _ := strings.Cut(block, ":")
+				files[name] = true
+			}
+		}
+	}
+	t.Logf("a change sent to a follower runs through %d files on the follower and the leader:\n%s",
+		len(files), strings.Join(slices.Sorted(maps.Keys(files)), "\n"))
+	encode, decode := codecBlock(t, "Change.AppendBinary"), codecBlock(t, "DecodeChange")
+	for i, tt := range []struct {
+		role             string
+		encoded, decoded int
+	}{{"follower", 1, 1}, {"leader", 0, 2}} {
+		encoded, decoded := paths[i].minCounts[encode], paths[i].minCounts[decode]
+		t.Logf("the %s encodes it %d times and decodes it %d times", tt.role, encoded, decoded)
+		if encoded > tt.encoded || decoded > tt.decoded {
+			t.Errorf("the %s encodes it %d times and decodes it %d times, more than %d and %d",
+				tt.role, encoded, decoded, tt.encoded, tt.decoded)
+		}
+	}
+}
+
+// blockCounts maps the position of a code block to its execution count.
+type blockCounts map[string]int
+
+// changePath is the code that changes execute on one node.
+type changePath struct {
+	node       *eidertest.Node
+	samples    int
+	minCounts  blockCounts     // of the blocks that ran for every change
+	idleBlocks map[string]bool // blocks that ran without a change
+}
+
+// counterDirPrefix returns the prefix of the directories to which a node writes its counters.
+func counterDirPrefix(node *eidertest.Node) string { return node.DataDir + "-counters" }
+
+// readCounters returns the counts since the previous call.
+func (w *changePath) readCounters(t *testing.T) blockCounts {
+	t.Helper()
+	dir := counterDirPrefix(w.node) + strconv.Itoa(w.samples)
+	w.samples++
+	w.node.Signal(syscall.SIGUSR2)
+	Must(t, eidertest.Until("the counters are written", func() bool { _, err := os.Stat(dir); return err == nil }))
+	profile := dir + ".txt"
+	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	f, err := os.Open(profile)
+	Must(t, err)
+	defer f.Close()
+	counts := blockCounts{}
+	for s := bufio.NewScanner(f); s.Scan(); {
+		block, rest, _ := strings.Cut(s.Text(), ",") // FILE:LINE.COLUMN,LINE.COLUMN STATEMENTS COUNT
+		if n, err := strconv.Atoi(rest[strings.LastIndexByte(rest, ' ')+1:]); err == nil && n > 0 {
+			counts[strings.TrimPrefix(block, "github.com/eider-dns/eider/")] += n
+		}
+	}
+	return counts
+}
+
+// addChangeSample records the counts for one change.
+func (w *changePath) addChangeSample(c blockCounts) {
+	if w.minCounts == nil {
+		w.minCounts = c
+	}
+	for block, n := range w.minCounts {
+		w.minCounts[block] = min(n, c[block])
+		if w.minCounts[block] == 0 {
+			delete(w.minCounts, block)
+		}
+	}
+}
+
+// addIdleSample records the blocks that ran while there was no change.
+func (w *changePath) addIdleSample(c blockCounts) {
+	if w.idleBlocks == nil {
+		w.idleBlocks = map[string]bool{}
+	}
+	for block := range c {
+		w.idleBlocks[block] = true
+	}
+}
+
+// codecBlock returns the blockCounts key of the first block of a function in codec.go.
+func codecBlock(t *testing.T, name string) string {
+	t.Helper()
+	const file = "store/record/codec.go"
+	set := token.NewFileSet()
+	f, err := parser.ParseFile(set, "../../../"+file, nil, parser.SkipObjectResolution)
+	Must(t, err)
+	i := slices.IndexFunc(f.Decls, func(d ast.Decl) bool {
+		fn, ok := d.(*ast.FuncDecl)
+		if !ok {
+			return false
+		}
+		if fn.Recv == nil {
+			return fn.Name.Name == name
+		}
+		star, ok := fn.Recv.List[0].Type.(*ast.StarExpr)
+		return ok && star.X.(*ast.Ident).Name+"."+fn.Name.Name == name
+	})
+	if i < 0 {
+		t.Fatalf("%s has no %s", file, name)
+	}
+	at := set.Position(f.Decls[i].(*ast.FuncDecl).Body.Lbrace)
+	return fmt.Sprintf("%s:%d.%d", file, at.Line, at.Column)
+}

@@ -1,0 +1,57 @@
+package nodes_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A node that gets SIGTERM at any point of its startup stops cleanly. The next start then skips
+// verification, which is slow for a large store.
+func TestCleanStopDuringStartup(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	_, err := node.Stop()
+	Must(t, err)
+	for _, logLine := range []string{"listening for queries", "msg=answering", "state restored", "leader known"} {
+		before := strings.Count(node.Log(), logLine) // the log covers all earlier runs
+		Must(t, node.Start())
+		Must(t, eidertest.Until(logLine, func() bool { return strings.Count(node.Log(), logLine) > before }))
+		node.Signal(syscall.SIGTERM)
+		if !node.Wait(eidertest.Patience) {
+			t.Fatalf("the node keeps running after SIGTERM at %q", logLine)
+		}
+		if strings.Contains(node.Log(), "unclean stop") {
+			t.Errorf("unclean stop detected in the run that logged %q", logLine)
+		}
+		if _, err := os.Stat(filepath.Join(node.DataDir, "clean-stop")); err != nil {
+			t.Errorf("SIGTERM at %q: %v", logLine, err)
+		}
+	}
+	Must(t, node.Start())
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// This holds for the leader, for a follower, and for the last node.
+func TestCleanStopLogsNoWarnings(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	leader := LeaderIndex(t, c)
+	for i := range c.Nodes {
+		node := c.Nodes[(leader+i)%len(c.Nodes)]
+		_, err := node.Stop()
+		Must(t, err)
+		_, log, _ := strings.Cut(node.Log(), "msg=stopping")
+		if strings.Contains(log, "level=WARN") || strings.Contains(log, "level=ERROR") {
+			t.Errorf("node %s logged while it stopped:\n%s", node.ID, log)
+		}
+	}
+}

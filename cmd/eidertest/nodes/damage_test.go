@@ -1,0 +1,215 @@
+package nodes_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// zeroPages overwrites pages of a file with zeros, as a failing disk might.
+func zeroPages(t *testing.T, path string, pages ...int64) {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	Must(t, err)
+	defer f.Close()
+	for _, p := range pages {
+		_, err := f.WriteAt(make([]byte, os.Getpagesize()), p*int64(os.Getpagesize()))
+		Must(t, err)
+	}
+}
+
+// A damaged log does not crash a node. In a cluster of three, the node moves the log to quarantine
+// and is admitted again.
+func TestDamagedLog(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	for _, line := range []string{"ADD: one.zone.test A 192.0.2.1", "ADD: two.zone.test A 192.0.2.2"} {
+		WantLine(t, node, line, "OK")
+	}
+	_, err := node.Stop()
+	Must(t, err)
+	zeroPages(t, filepath.Join(node.DataDir, "raft.db"), 2, 3, 4, 5, 6, 7)
+	Must(t, node.Start())
+	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
+	Must(t, eidertest.Until("the node accepts changes again", func() bool {
+		response, err := node.Line("ADD: three.zone.test A 192.0.2.3")
+		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
+	}))
+	if !Logs(node, "file moved to quarantine") {
+		t.Errorf("the quarantine is not logged:\n%s", Tail(node.Log(), 2000))
+	}
+	if quarantined, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*")); err != nil || len(quarantined) != 1 {
+		t.Errorf("quarantined files: %v, %v", quarantined, err)
+	}
+}
+
+// corruptSilently overwrites bytes of a file and keeps its modification time, like bit rot. A start
+// after a clean stop does not verify such a file in advance.
+func corruptSilently(t *testing.T, path string, offset int64, data []byte) {
+	t.Helper()
+	info, err := os.Stat(path)
+	Must(t, err)
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	Must(t, err)
+	_, err = f.WriteAt(data, offset)
+	Must(t, errors.Join(err, f.Close()))
+	Must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
+}
+
+func TestSilentCorruptionWhileStopped(t *testing.T) {
+	t.Parallel()
+	segment := filepath.Join("raft.wal", "0000000000000001.seg")
+	for _, tt := range []struct {
+		rule, file string
+		nodes      int
+		data       []byte
+	}{
+		{"a segment of a node of three", segment, 3, []byte{0xff}},
+		{"the file with terms and votes", "raft.db", 3, make([]byte, 16<<10)},
+		{"one of its meta pages", "raft.db", 3, []byte{0xff}},
+		{"a segment of the only node", segment, 1, []byte{0xff}},
+		{"the store of the only node", "store.db", 1, nil},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			c := StartCluster(t, tt.nodes, map[string]any{"log_store": "wal"})
+			node := c.Nodes[0]
+			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
+			_, err := node.Stop()
+			Must(t, err)
+			offset := int64(20)
+			if tt.data == nil { // within a record
+				b, err := os.ReadFile(filepath.Join(node.DataDir, tt.file))
+				Must(t, err)
+				offset, tt.data = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1})), []byte{193}
+			}
+			corruptSilently(t, filepath.Join(node.DataDir, tt.file), offset, tt.data)
+			err = node.Start()
+			if tt.nodes > 1 {
+				Must(t, err)
+				Must(t, eidertest.Until("the node accepts changes again", func() bool {
+					response, err := node.Line("ADD: two.zone.test A 192.0.2.2")
+					return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
+				}))
+				WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
+				return
+			}
+			Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+			log := node.Log()
+			if !strings.Contains(log, "this is the only node of its cluster") ||
+				!strings.Contains(log, "eider restore") || strings.Contains(log, "goroutine ") {
+				t.Errorf("unexpected log:\n%s", Tail(log, 1500))
+			}
+		})
+	}
+}
+
+// A single node serves all changes before a corrupt log entry. It refuses new changes, because no
+// other node can supply the entry.
+func TestCorruptEntryOnSingleNode(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"log_store": "wal"})
+	node := c.Nodes[0]
+	written := func() int64 {
+		b, err := os.ReadFile(filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"))
+		Must(t, err)
+		return int64(len(bytes.TrimRight(b, "\x00")))
+	}
+	WantLine(t, node, "ADD: first.zone.test A 192.0.2.1", "OK")
+	offset := written()
+	WantLine(t, node, "ADD: second.zone.test A 192.0.2.2", "OK")
+	end := written()
+	WantLine(t, node, "ADD: third.zone.test A 192.0.2.3", "OK")
+	node.Kill()
+	corruptSilently(t, filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"), (offset+end)/2, []byte{0xff, 0, 0xff})
+	Must(t, node.Start())
+	WaitData(t, node, "first.zone.test.", dns.TypeA, "192.0.2.1")
+	if response, err := node.Line("ADD: fourth.zone.test A 192.0.2.4"); err != nil || !strings.Contains(response, "eider restore") {
+		t.Errorf("response to a change: %q, %v", response, err)
+	}
+}
+
+func TestDamagedFilesOnSingleNode(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule, file string
+		damage     func(t *testing.T, path string)
+		wantLog    string // empty if the node starts
+	}{
+		{
+			"a log with zeroed pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) },
+			"if you move it away, the node continues from its checkpoint",
+		},
+		{"a truncated log", "raft.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) }, "only node of its cluster"},
+		{"a truncated store", "store.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) }, "move store.db away"},
+		{"no store", "store.db", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
+		{"no log", "raft.db", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
+		{
+			"an empty log", "raft.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 0)) },
+			"if you move it away, the node continues from its checkpoint",
+		},
+		{"no commit hint", "commit-hint", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			c := StartCluster(t, 1, nil)
+			node := c.Nodes[0]
+			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
+			_, err := node.Stop()
+			Must(t, err)
+			path := filepath.Join(node.DataDir, tt.file)
+			tt.damage(t, path)
+			if tt.wantLog != "" {
+				if err := node.Start(); err == nil {
+					Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+				}
+				if log := node.Log(); !strings.Contains(log, tt.wantLog) || strings.Contains(log, "goroutine ") {
+					t.Errorf("log:\n%s\nwant %q and no stack trace", Tail(log, 1500), tt.wantLog)
+				}
+				if log := node.Log(); strings.Count(log, "with a new data directory and the same secret_file") != 1 {
+					t.Errorf("log:\n%s\nwant the steps of a restore once", Tail(log, 1500))
+				}
+				Must(t, os.Remove(path))
+			}
+			Must(t, node.Start())
+			LeaderIndex(t, c)
+			WantLine(t, node, "ADD: two.zone.test A 192.0.2.2", "OK")
+			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
+		})
+	}
+}
+
+// A node refuses a store that was copied from another cluster. Otherwise it would silently and
+// permanently diverge from the other nodes.
+func TestForeignStore(t *testing.T) {
+	t.Parallel()
+	here, there := StartCluster(t, 1, map[string]any{"cluster": "here"}), StartCluster(t, 1, map[string]any{"cluster": "there"})
+	for _, c := range []*eidertest.Cluster{here, there} {
+		_, err := c.Nodes[0].Stop()
+		Must(t, err)
+	}
+	own := filepath.Join(here.Nodes[0].DataDir, "store.db")
+	b, err := os.ReadFile(own)
+	Must(t, err)
+	foreign, err := os.ReadFile(filepath.Join(there.Nodes[0].DataDir, "store.db"))
+	Must(t, err)
+	Must(t, os.WriteFile(own, foreign, 0o600))
+	_ = here.Nodes[0].Start() // the node may already have exited
+	Must(t, eidertest.Until("the node exits", func() bool { return !here.Nodes[0].Running() }))
+	if log := here.Nodes[0].Log(); !strings.Contains(log, "belongs to cluster") {
+		t.Errorf("unexpected log:\n%s", Tail(log, 1500))
+	}
+	Must(t, os.WriteFile(own, b, 0o600))
+	for _, c := range []*eidertest.Cluster{here, there} {
+		Must(t, c.Nodes[0].Start())
+		LeaderIndex(t, c)
+		WantLine(t, c.Nodes[0], "ADD: two.zone.test A 192.0.2.2", "OK")
+	}
+}

@@ -1,0 +1,400 @@
+package nodes_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+var (
+	damageRounds   = flag.Int("folders", 18, "number of damaged data directories in TestLongDamagedDataDirs")
+	damageSeed     = flag.Uint64("folder-seed", 1, "seed of the random damage in TestLongDamagedDataDirs")
+	damageClusters = flag.Int("folder-clusters", 3, "number of clusters that share the work of TestLongDamagedDataDirs")
+)
+
+// dataDirFiles are the files that a node reads when it starts.
+var dataDirFiles = []string{"store.db", "raft.db", "identity.json", "commit-hint"}
+
+// damageCandidates returns the files of a data directory that may be damaged. Log segments, if any,
+// are repeated so that they are picked about as often as all other files together.
+func damageCandidates(dir string) []string {
+	names := slices.Clone(dataDirFiles)
+	list, _ := filepath.Glob(filepath.Join(dir, "raft.wal", "*.seg")) // the pattern is valid
+	for len(list) > 0 && len(names) < 2*len(dataDirFiles) {
+		for _, path := range list {
+			names = append(names, filepath.Join("raft.wal", filepath.Base(path)))
+		}
+	}
+	return names
+}
+
+// A node recovers automatically from any damage to its files while it is stopped, from a reverted
+// disk, and from the deletion of files while it runs. It does not exit, never returns a wrong answer
+// (stale data, REFUSED and SERVFAIL are allowed), and accepts changes and votes again. `make damage`
+// runs a thousand rounds.
+//
+// One cluster stores its log in bbolt; all do with EIDER_LOG_STORE=bolt.
+func TestLongDamagedDataDirs(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	// Data directories of another cluster with the same node IDs and zone name.
+	foreign := StartCluster(t, 3, nil)
+	WantLine(t, foreign.Nodes[0], "REMOVE: www.zone.test A 192.0.2.80", "OK")
+	WantLine(t, foreign.Nodes[0], "ADD: www.zone.test A 198.51.100.66", "OK")
+	WantLine(t, foreign.Nodes[0], "ADD: stranger.zone.test A 198.51.100.66", "OK")
+	foreignDirs := map[string]string{} // node ID -> directory
+	for _, node := range foreign.Nodes {
+		WaitData(t, node, "stranger.zone.test.", dns.TypeA, "198.51.100.66")
+	}
+	for _, node := range foreign.Nodes {
+		_, err := node.Stop()
+		Must(t, err)
+		foreignDirs[node.ID] = filepath.Join(t.TempDir(), "other")
+		Must(t, copyDataDir(foreignDirs[node.ID], node.DataDir))
+	}
+	for _, node := range foreign.Nodes {
+		Must(t, node.Start()) // the cleanup compares the stores of running nodes
+	}
+	for shard := range *damageClusters {
+		t.Run(fmt.Sprintf("cluster=%d", shard), func(t *testing.T) {
+			t.Parallel()
+			config := map[string]any{"limits": map[string]any{"trailing_entries": 40, "snapshot_entries": 40, "verify_every": "2s"}}
+			if shard == *damageClusters-1 {
+				config["log_store"] = "bolt"
+			}
+			b := &damageFixture{
+				t:           t,
+				foreignDirs: foreignDirs,
+				rand:        rand.New(rand.NewPCG(*damageSeed, uint64(shard))),
+				c:           StartCluster(t, 3, config),
+			}
+			b.earlierDirs = map[string]string{}
+			b.quarantined = map[string]int{}
+			for round := shard; round < *damageRounds; round += *damageClusters {
+				if !b.round(round) {
+					break
+				}
+			}
+			t.Logf("%d rounds, slowest recovery %v; quarantined: %v", b.done, b.slowest.Round(time.Millisecond), b.quarantined)
+		})
+	}
+}
+
+// damageFixture is a cluster whose data directories are damaged one at a time.
+type damageFixture struct {
+	t           *testing.T
+	c           *eidertest.Cluster
+	rand        *rand.Rand
+	foreignDirs map[string]string // data directories of another cluster, by node ID
+	earlierDirs map[string]string // copies of this cluster's data directories from earlier rounds
+	counter     int               // value of the counter record
+	done        int
+	slowest     time.Duration
+	quarantined map[string]int
+}
+
+func (b *damageFixture) round(n int) bool {
+	t, victim := b.t, b.c.Nodes[b.rand.IntN(3)]
+	for range 1 + b.rand.IntN(60) {
+		b.counter++
+		if !b.change(b.c.Nodes[b.rand.IntN(3)],
+			fmt.Sprintf("BEGIN|REMOVE: count.zone.test TXT|ADD: count.zone.test TXT %d|COMMIT", b.counter)) {
+			return false
+		}
+	}
+	description, kind := "", b.rand.IntN(8)
+	switch kind {
+	case 0:
+		description = b.deleteWhileRunning(victim)
+	case 1:
+		RequireSameStores(t, b.c) // a reverted node could elect one that lags, which loses changes
+	}
+	if b.rand.IntN(4) == 0 {
+		victim.Kill()
+	} else if _, err := victim.Stop(); err != nil {
+		t.Errorf("round %d: stop: %v", n, err)
+	}
+	snapshot := filepath.Join(t.TempDir(), fmt.Sprint(n))
+	Must(t, copyDataDir(snapshot, victim.DataDir))
+	switch earlier := b.earlierDirs[victim.ID]; {
+	case kind == 0:
+	case kind == 1 && earlier != "":
+		Must(t, os.RemoveAll(victim.DataDir))
+		Must(t, copyDataDir(victim.DataDir, earlier))
+		description = "reverted to an earlier round"
+	default:
+		description = b.damage(victim)
+	}
+	b.earlierDirs[victim.ID] = snapshot
+
+	stop := make(chan struct{})
+	var watching sync.WaitGroup
+	var wrong string
+	watching.Go(func() { wrong = b.watch(victim, stop) })
+	start := time.Now()
+	Must(t, victim.Start())
+	recoveryErr := b.waitRecovered(n, victim)
+	close(stop)
+	watching.Wait()
+	took := time.Since(start)
+	b.slowest = max(b.slowest, took)
+	b.done++
+	switch log := victim.Log(); {
+	case !victim.Running():
+		t.Errorf("round %d (%s): the process exited:\n%s", n, description, Tail(log, 2000))
+	case recoveryErr != nil:
+		t.Errorf("round %d (%s): %v:\n%s", n, description, recoveryErr, Tail(log, 3000))
+	case wrong != "":
+		t.Errorf("round %d (%s): %s", n, description, wrong)
+	case strings.Contains(log, "goroutine "):
+		t.Errorf("round %d (%s): the log has a stack trace:\n%s", n, description, Tail(log, 2000))
+	default:
+		var st struct {
+			SetAside []struct{ File string } `json:"set_aside"`
+		}
+		if err := victim.Get("/v1/status", &st); err != nil {
+			t.Errorf("round %d: %v", n, err)
+		}
+		for _, a := range st.SetAside {
+			b.quarantined[a.File]++
+		}
+		return !t.Failed()
+	}
+	return false
+}
+
+// change sends lines, separated by "|", to a node until it accepts them.
+func (b *damageFixture) change(node *eidertest.Node, lines string) bool {
+	err := eidertest.Until("a change is accepted", func() bool {
+		responses, err := node.Lines(strings.Split(lines, "|")...)
+		last := ""
+		if len(responses) > 0 {
+			last = responses[len(responses)-1]
+		}
+		return err == nil && (strings.HasPrefix(last, "OK") || strings.HasPrefix(last, "UNCHANGED"))
+	})
+	if err != nil {
+		b.t.Errorf("node %s: %s: %v", node.ID, lines, err)
+	}
+	return err == nil
+}
+
+// deleteWhileRunning deletes one to three files of a running node and describes them. Half of the
+// time, it waits until the node has written them again.
+func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
+	names := damageCandidates(node.DataDir)
+	b.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	names = names[:1+b.rand.IntN(3)]
+	for _, name := range names {
+		Must(b.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+	}
+	description := fmt.Sprintf("%v deleted while it ran", names)
+	if b.rand.IntN(2) == 0 {
+		return description
+	}
+	Must(b.t, eidertest.Until(description+": the files exist again", func() bool {
+		return !slices.ContainsFunc(dataDirFiles, func(name string) bool {
+			_, err := os.Stat(filepath.Join(node.DataDir, name))
+			return err != nil
+		})
+	}))
+	return description + ", and written again"
+}
+
+// damage applies one to three kinds of damage to a node's files and describes them.
+func (b *damageFixture) damage(node *eidertest.Node) string {
+	var actions []string
+	foreign := map[string]string{} // file -> origin
+	for range 1 + b.rand.IntN(3) {
+		names := damageCandidates(node.DataDir)
+		name := names[b.rand.IntN(len(names))]
+		path := filepath.Join(node.DataDir, name)
+		data, err := os.ReadFile(path)
+		if err != nil || len(data) == 0 {
+			continue // removed or emptied by an earlier step
+		}
+		info, err := os.Stat(path)
+		Must(b.t, err)
+		description := ""
+		switch kind := b.rand.IntN(9); kind {
+		case 0:
+			offset := b.rand.IntN(len(data))
+			Must(b.t, os.Truncate(path, int64(offset)))
+			description = fmt.Sprintf("truncated at %d", offset)
+		case 1, 2:
+			for range 1 + b.rand.IntN(8) {
+				offset, bit := b.rand.IntN(len(data)), b.rand.IntN(8)
+				if kind == 2 { // near the start of a page, where the headers are
+					offset = offset / 4096 * 4096
+					offset = min(offset+b.rand.IntN(64), len(data)-1)
+				}
+				data[offset] ^= 1 << bit
+				description += fmt.Sprintf(" bit %d of %d", bit, offset)
+			}
+			Must(b.t, os.WriteFile(path, data, 0o600))
+		case 3:
+			offset := b.rand.IntN(len(data)) / 512 * 512
+			clear(data[offset:min(offset+512<<b.rand.IntN(5), len(data))])
+			Must(b.t, os.WriteFile(path, data, 0o600))
+			description = fmt.Sprintf("zeros at %d", offset)
+		case 4:
+			Must(b.t, os.Remove(path))
+			description = "removed"
+			if dir := filepath.Dir(path); dir != node.DataDir && b.rand.IntN(2) == 0 {
+				Must(b.t, os.RemoveAll(dir))
+				description = "removed with its directory"
+			}
+		case 5:
+			for i := range data {
+				data[i] = byte(b.rand.Uint32())
+			}
+			Must(b.t, os.WriteFile(path, data, 0o600))
+			description = "noise"
+		default:
+			from, origin := b.source(node, kind)
+			if from == "" || name == "identity.json" && foreign["raft.db"] == origin ||
+				name == "raft.db" && foreign["identity.json"] == origin {
+				continue // both files together would make it the directory of another node
+			}
+			other, err := os.ReadFile(filepath.Join(from, name))
+			if err != nil {
+				continue
+			}
+			Must(b.t, os.WriteFile(path, other, 0o600))
+			foreign[name], description = origin, "replaced with the file from "+origin
+		}
+		// Like rot. A start after a clean stop does not verify such a file in advance.
+		if b.rand.IntN(2) == 0 && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
+			description += ", with the same modification time"
+		}
+		actions = append(actions, name+": "+description)
+	}
+	return strings.Join(actions, "; ")
+}
+
+// source picks a directory to copy a file from: an earlier copy of this node, another node or
+// another cluster.
+func (b *damageFixture) source(node *eidertest.Node, kind int) (dir, origin string) {
+	switch kind {
+	case 6:
+		return b.earlierDirs[node.ID], "an earlier round"
+	case 7:
+		id := strconv.Itoa(b.rand.IntN(3))
+		if id == node.ID {
+			return "", ""
+		}
+		return b.earlierDirs[id], "node " + id
+	}
+	return b.foreignDirs[node.ID], "another cluster"
+}
+
+// watch queries a node until stop is closed and describes the first wrong answer.
+func (b *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong string) {
+	for {
+		select {
+		case <-stop:
+			return wrong
+		case <-time.After(time.Millisecond):
+		}
+		for _, name := range []string{"www.zone.test.", "stranger.zone.test.", "count.zone.test."} {
+			qtype := dns.TypeA
+			if name == "count.zone.test." {
+				qtype = dns.TypeTXT
+			}
+			r, err := node.Ask("udp", name, qtype)
+			if err != nil || r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure {
+				continue
+			}
+			if bad := b.checkResponse(name, r); bad != "" && wrong == "" {
+				wrong = bad
+			}
+		}
+	}
+}
+
+func (b *damageFixture) checkResponse(name string, r *dns.Msg) string {
+	text := ""
+	if len(r.Answer) == 1 {
+		text = strings.Trim(strings.TrimPrefix(r.Answer[0].String(), r.Answer[0].Header().String()), `"`)
+	}
+	switch count, err := strconv.Atoi(text); {
+	case name == "www.zone.test." && text != "192.0.2.80",
+		name == "stranger.zone.test." && r.Rcode != dns.RcodeNameError,
+		name == "count.zone.test." && text == "" && r.Rcode != dns.RcodeNameError, // the record did not exist at first
+		name == "count.zone.test." && text != "" && (err != nil || count < 1 || count > b.counter):
+		return fmt.Sprintf("wrong answer: %v", r)
+	}
+	return ""
+}
+
+// waitRecovered waits until the node has caught up, accepts changes and is a voter. Its Raft
+// configuration may be outdated, so its voter status is only trusted once it serves a change made
+// after it was admitted.
+func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
+	err := eidertest.Until("the node runs Raft", func() bool {
+		var st struct {
+			Role string `json:"role"`
+		}
+		return !node.Running() || node.Get("/v1/status", &st) == nil && (st.Role == "follower" || st.Role == "leader")
+	})
+	if err != nil || !node.Running() {
+		return err
+	}
+	mark := fmt.Sprintf("192.0.2.%d", 1+n%250)
+	if !b.change(b.c.Nodes[b.rand.IntN(3)], "BEGIN|REMOVE: mark.zone.test A|ADD: mark.zone.test A "+mark+"|COMMIT") {
+		return errors.New("no change was accepted")
+	}
+	return eidertest.Until("the node has recovered", func() bool {
+		var st struct {
+			Voter bool   `json:"voter"`
+			Role  string `json:"role"`
+		}
+		if !node.Running() {
+			return true
+		}
+		if node.Get("/v1/status", &st) != nil || st.Role != "follower" && st.Role != "leader" {
+			return false
+		}
+		upToDate := slices.Equal(node.Data("mark.zone.test.", dns.TypeA), []string{mark}) &&
+			slices.Equal(node.Data("count.zone.test.", dns.TypeTXT), []string{fmt.Sprintf("%q", fmt.Sprint(b.counter))})
+		return upToDate && node.Get("/v1/status", &st) == nil && st.Voter
+	})
+}
+
+func copyDataDir(to, from string) error {
+	if err := os.MkdirAll(to, 0o700); err != nil {
+		return err
+	}
+	for _, name := range damageCandidates(from) {
+		b, err := os.ReadFile(filepath.Join(from, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err == nil {
+			err = os.MkdirAll(filepath.Dir(filepath.Join(to, name)), 0o700)
+		}
+		if err == nil {
+			err = os.WriteFile(filepath.Join(to, name), bytes.Clone(b), 0o600)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

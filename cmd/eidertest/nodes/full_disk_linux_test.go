@@ -1,0 +1,254 @@
+package nodes_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// smallDiskSize is enough for a node with a small zone, and quick to fill.
+const smallDiskSize = "48m"
+
+// mountSmallDisks mounts a small file system on the data directory of each node.
+func mountSmallDisks(t *testing.T, c *eidertest.Cluster) {
+	t.Helper()
+	for _, node := range c.Nodes {
+		mountSmallDisk(t, node.DataDir)
+	}
+}
+
+func mountSmallDisk(t *testing.T, dir string) {
+	t.Helper()
+	Must(t, os.MkdirAll(dir, 0o700))
+	if err := syscall.Mount("eider-test", dir, "tmpfs", 0, "mode=0700,size="+smallDiskSize); err != nil {
+		t.Skipf("no permission to mount a small disk: %v", err)
+	}
+	t.Cleanup(func() { // after the nodes were killed
+		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func ballastPath(node *eidertest.Node) string { return filepath.Join(node.DataDir, "ballast") }
+
+func fillDisk(t *testing.T, node *eidertest.Node) {
+	t.Helper()
+	fillDiskWith(t, ballastPath(node))
+}
+
+// fillDiskWith grows a file until its disk is completely full.
+func fillDiskWith(t *testing.T, path string) {
+	t.Helper()
+	f, err := os.Create(path)
+	Must(t, err)
+	defer f.Close()
+	for block := make([]byte, 1<<20); len(block) > 0; {
+		if _, err := f.Write(block); errors.Is(err, syscall.ENOSPC) {
+			block = block[:len(block)/2]
+		} else {
+			Must(t, err)
+		}
+	}
+}
+
+// growRaftLog adds and removes a 25 KB record and returns both responses. On a full disk, the log
+// files still have free space for a while.
+func growRaftLog(node *eidertest.Node) (added, removed string, err error) {
+	if added, err = node.Line("ADD: big.zone.test TXT " + strings.Repeat(fmt.Sprintf("%q ", strings.Repeat("x", 250)), 100)); err == nil {
+		removed, err = node.Line("REMOVE: big.zone.test TXT")
+	}
+	return added, removed, err
+}
+
+// The disk of a follower, of the leader or of all nodes fills up. No process exits and no query is
+// lost. Changes are committed by the other nodes or refused with a reason. The cluster recovers
+// automatically when space is freed.
+func TestFullDisks(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	dir := t.TempDir()
+	c, err := eidertest.New(Binary, dir, 3, nil)
+	Must(t, err)
+	mountSmallDisks(t, c)
+	t.Cleanup(c.StopAll) // runs before the file systems are unmounted
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	for i, node := range c.Nodes {
+		args := []string{}
+		if i == 0 {
+			args = []string{"-z", ZoneFile(c)}
+		}
+		Must(t, node.Start(args...))
+	}
+	for _, node := range c.Nodes {
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	isCorrect := func(m *dns.Msg) bool {
+		return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
+	}
+	var probes []*eidertest.Probe
+	for _, node := range c.Nodes {
+		p, err := node.Probe(100, "www.zone.test.", dns.TypeA, isCorrect)
+		Must(t, err)
+		probes = append(probes, p)
+	}
+	waitAccepted := func(what string, node *eidertest.Node, name string) {
+		t.Helper()
+		Must(t, eidertest.Until(what, func() bool {
+			got, err := node.Line("ADD: " + name + ".zone.test A 192.0.2.9")
+			return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+		}))
+	}
+
+	leader := LeaderIndex(t, c)
+	full, other := c.Nodes[(leader+1)%3], c.Nodes[(leader+2)%3]
+	fillDisk(t, full)
+	waitAccepted("a change while a follower's disk is full", other, "one")
+	Must(t, os.Remove(ballastPath(full)))
+	waitAccepted("a change on the follower after space was freed", full, "one-after")
+
+	leader = LeaderIndex(t, c)
+	full, other = c.Nodes[leader], c.Nodes[(leader+1)%3]
+	fillDisk(t, full)
+	Must(t, eidertest.Until("another leader", func() bool {
+		_, _, err := growRaftLog(other)
+		return err == nil && LeaderIndex(t, c) != leader
+	}))
+	waitAccepted("a change while the former leader's disk is full", other, "leader")
+	Must(t, os.Remove(ballastPath(full)))
+	waitAccepted("a change on the former leader", full, "leader-after")
+
+	quarantine := filepath.Join(c.Nodes[0].DataDir, datadir.QuarantineDir)
+	Must(t, os.MkdirAll(quarantine, 0o700))
+	for _, node := range c.Nodes {
+		fillDisk(t, node)
+	}
+	for _, node := range c.Nodes {
+		Must(t, eidertest.Until("a change is refused with a reason", func() bool {
+			added, removed, err := growRaftLog(node)
+			return err == nil && (strings.HasPrefix(added, "UNAVAILABLE: ") || strings.HasPrefix(removed, "UNAVAILABLE: "))
+		}))
+	}
+	// On one node, a quarantined file occupies the space. The node deletes it automatically.
+	Must(t, os.Rename(ballastPath(c.Nodes[0]), filepath.Join(quarantine, "store.db-20260101T000000.000000")))
+	for _, node := range c.Nodes[1:] {
+		Must(t, os.Remove(ballastPath(node)))
+	}
+	for _, node := range c.Nodes {
+		waitAccepted("a change after space was freed on all nodes", node, "all-"+node.ID)
+	}
+	for i, node := range c.Nodes {
+		for _, name := range []string{"one", "one-after", "leader", "leader-after", "all-0", "all-1", "all-2"} {
+			WaitData(t, node, name+".zone.test.", dns.TypeA, "192.0.2.9")
+		}
+		Must(t, probes[i].Stop())
+		if !node.Running() {
+			t.Errorf("node %s exited:\n%s", node.ID, Tail(node.Log(), 2000))
+		}
+	}
+	Must(t, eidertest.Until("the quarantined file is deleted", func() bool { // as soon as a write needs the space
+		_, _, _ = growRaftLog(c.Nodes[0])
+		entries, err := os.ReadDir(quarantine)
+		return err == nil && len(entries) == 0
+	}))
+	RequireSameStores(t, c)
+}
+
+// Only the disk of raft_dir is full, with either log store. The leader steps down, keeps answering
+// queries, deletes quarantined files there and catches up. It writes no log files to the data
+// directory, which has space.
+func TestFullRaftDir(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, kind := range []string{"bolt", "wal"} {
+		t.Run("log_store="+kind, func(t *testing.T) {
+			c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
+			Must(t, err)
+			var dirs []string
+			for _, node := range c.Nodes {
+				dirs = append(dirs, node.DataDir+"-log")
+				mountSmallDisk(t, dirs[len(dirs)-1])
+			}
+			t.Cleanup(c.StopAll) // runs before the file systems are unmounted
+			setLogStores(t, c, []string{kind, kind, kind}, dirs)
+			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			for _, node := range c.Nodes {
+				Must(t, node.Start("-z", ZoneFile(c)))
+			}
+			for _, node := range c.Nodes {
+				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+			}
+			leader := LeaderIndex(t, c)
+			full, other, dir := c.Nodes[leader], c.Nodes[(leader+1)%3], dirs[leader]
+			probe, err := full.Probe(100, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
+				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
+			})
+			Must(t, err)
+			pid := full.Pid()
+			t.Cleanup(func() {
+				if t.Failed() {
+					t.Logf("log of node %s (end):\n%s", full.ID, Tail(full.Log(), 4000))
+				}
+			})
+
+			quarantine := filepath.Join(dir, datadir.QuarantineDir)
+			Must(t, os.MkdirAll(quarantine, 0o700))
+			fillDiskWith(t, filepath.Join(dir, "ballast"))
+			Must(t, eidertest.Until("another leader", func() bool {
+				_, _, err := growRaftLog(other)
+				var s NodeStatus
+				return err == nil && other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != full.ID
+			}))
+			waitWritable(t, other, "ADD: one.zone.test A 192.0.2.9")
+
+			Must(t, os.Rename(filepath.Join(dir, "ballast"), filepath.Join(quarantine, "raft.db-20260101T000000.000000")))
+			WaitData(t, full, "one.zone.test.", dns.TypeA, "192.0.2.9")
+			waitWritable(t, full, "ADD: two.zone.test A 192.0.2.9")
+			Must(t, eidertest.Until("the quarantine directory is empty", func() bool {
+				list, err := os.ReadDir(quarantine)
+				return err == nil && len(list) == 0
+			}))
+			Must(t, probe.Stop())
+			if full.Pid() != pid {
+				t.Errorf("the process exited:\n%s", Tail(full.Log(), 2000))
+			}
+			for _, name := range []string{"raft.db", "raft.wal", datadir.QuarantineDir} {
+				if _, err := os.Lstat(filepath.Join(full.DataDir, name)); !errors.Is(err, os.ErrNotExist) {
+					t.Errorf("%s is in the data directory (%v)", name, err)
+				}
+			}
+			RequireSameStores(t, c)
+		})
+	}
+}
+
+// If `key init-secret` fails on a full disk, it leaves no file that would block the next attempt.
+func TestSecretOnFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "small")
+	mountSmallDisk(t, dir)
+	fill := filepath.Join(dir, "ballast")
+	fillDiskWith(t, fill)
+	c := NewCluster(t, 0, nil)
+	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "no space") {
+		t.Fatalf("on a full disk: %v %s", err, out)
+	}
+	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
+		t.Errorf("files left behind: %v, %v", entries, err)
+	}
+	Must(t, os.Remove(fill))
+	RunEider(t, c, "key", "init-secret", "-d", dir)
+	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "already exists") {
+		t.Errorf("second init-secret: %v %s", err, out)
+	}
+}

@@ -1,0 +1,45 @@
+package nodes_test
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A node with a small heap raises GOGC to allow a fixed amount of garbage, and recalculates it
+// after every collection.
+func TestGCHeadroom(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	percent := regexp.MustCompile(`(?m)^go_gc_gogc_percent (\S+)$`)
+	get := func(path string) string {
+		r, err := http.Get("http://" + c.Nodes[0].HTTP + path)
+		Must(t, err)
+		defer r.Body.Close()
+		b, err := io.ReadAll(r.Body)
+		Must(t, err)
+		return string(b)
+	}
+	read := func() float64 {
+		m := percent.FindStringSubmatch(get("/metrics"))
+		if m == nil {
+			t.Fatal("/metrics has no go_gc_gogc_percent")
+		}
+		p, err := strconv.ParseFloat(m[1], 64)
+		Must(t, err)
+		return p
+	}
+	if p := read(); p <= 100 {
+		t.Errorf("GOGC is %v at the start, want more than 100", p)
+	}
+	for range 3 {
+		_, err := c.Nodes[0].Fetch("/debug/pprof/heap?gc=1", eidertest.Patience) // runs the garbage collector
+		Must(t, err)
+	}
+	Must(t, eidertest.Until("GOGC stays above 100", func() bool { return read() > 100 }))
+}

@@ -1,0 +1,167 @@
+package nodes_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Garbage on any input changes nothing and does not stop the node. Inputs that have a response
+// report the error. The fuzz targets of the packages go deeper; this test checks the assembled
+// binary.
+func TestGarbageOnEveryInput(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	var before Digest
+	Must(t, node.Get("/v1/digest", &before))
+	rnd := rand.New(rand.NewPCG(1, 2))
+	junk := func(n int) []byte {
+		b := make([]byte, n)
+		for i := range b {
+			b[i] = byte(rnd.Uint32())
+		}
+		return b
+	}
+
+	t.Run("lines", func(t *testing.T) {
+		for _, line := range []string{
+			"foo", "ADD:", "ADD: x", "ADD: zone.test A 1.2.3", "REMOVE: ..", "ADD: www.zone.test ANY 1", "ADD: \x00\x01 A 1.2.3.4",
+			"ADD: " + strings.Repeat("a", 300) + ".zone.test A 1.2.3.4", "COMMIT", "ADD: www.zone.test TXT \"open",
+		} {
+			WantLine(t, node, line, "ERROR: ")
+		}
+		WantLine(t, node, "ADD: else.where A 1.2.3.4", "REFUSED: ")
+		WantLine(t, node, "ADD: www.zone.test CNAME x.zone.test", "REFUSED: ")
+		Must(t, node.Type(string(junk(10_000))+"\nGARBAGE\n"))
+		Must(t, eidertest.Until("a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") }))
+	})
+	t.Run("streams", func(t *testing.T) {
+		for network, addr := range map[string]string{"unix": node.Socket, "tcp": node.Raft} {
+			for i := range 50 {
+				conn, err := net.Dial(network, addr)
+				Must(t, err)
+				b := junk(1 + rnd.IntN(5000))
+				if i == 0 {
+					b = bytes.Repeat([]byte{'x'}, 1<<20) // an unterminated line
+				}
+				if i == 1 {
+					b = []byte("GET /" + strings.Repeat("y", 1<<20) + " HTTP/1.1\r\n\r\n")
+				}
+				Must(t, conn.SetDeadline(time.Now().Add(time.Second)))
+				_, _ = conn.Write(b)
+				_, _ = conn.Read(make([]byte, 100))
+				conn.Close()
+			}
+		}
+		conn, err := net.Dial("tcp", node.Query)
+		Must(t, err)
+		_, _ = conn.Write(junk(5000))
+		conn.Close()
+	})
+	t.Run("packets", func(t *testing.T) {
+		conn, err := net.Dial("udp", node.Query)
+		Must(t, err)
+		defer conn.Close()
+		m := new(dns.Msg)
+		m.SetQuestion("www.zone.test.", dns.TypeA)
+		m.SetEdns0(1232, true)
+		good, err := m.Pack()
+		Must(t, err)
+		for range 20_000 {
+			b := junk(rnd.IntN(100))
+			if rnd.IntN(2) == 0 { // a valid query with a few bytes changed
+				b = bytes.Clone(good)
+				for range 1 + rnd.IntN(4) {
+					b[rnd.IntN(len(b))] = byte(rnd.Uint32())
+				}
+			}
+			_, _ = conn.Write(b)
+		}
+	})
+	t.Run("zone files", func(t *testing.T) {
+		dir := t.TempDir()
+		for i, text := range []string{
+			"", string(junk(3000)), ZoneText + "bad A 1.2.3\n", "$ORIGIN zone2.test.\n@ SOA a b 1 2 3 4 5\n", "$INCLUDE /dev/zero\n",
+		} {
+			file := filepath.Join(dir, fmt.Sprintf("bad%d.test.zone", i))
+			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			out, err := c.Run("zone", "load", "--socket", node.Socket, file)
+			if err == nil || !strings.Contains(out, "eider: zone load: ") {
+				t.Errorf("zone load of %.40q: %v %s", text, err, out)
+			}
+		}
+	})
+	t.Run("config", func(t *testing.T) {
+		for _, text := range []string{
+			"", "{", `{"nodes": {}}`, `{"nodes": {"0": {"raft_loc": "x", "query_loc": 5, "huh": 1}}}`,
+			string(junk(1000)), `{"nodes":{"1":"127.0.0.1:4321"}}`,
+		} {
+			file := filepath.Join(t.TempDir(), "c.json")
+			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			out, err := exec.Command(Binary, "node", "-n", "0", "-c", file).CombinedOutput()
+			if err == nil || !strings.HasPrefix(string(out), "eider: ") || strings.Contains(string(out), "goroutine") {
+				t.Errorf("config %.60q: %v, %s", text, err, out)
+			}
+		}
+	})
+
+	var after Digest
+	Must(t, node.Get("/v1/digest", &after))
+	if after.Digest != before.Digest && !strings.Contains(node.Log(), "OK") {
+		// The digest includes the IDs of refused changes, so check the zone itself.
+		out, err := c.Run("zone", "dump", "--socket", node.Socket, "zone.test")
+		Must(t, err)
+		if !strings.Contains(out, "serial 10\n") {
+			t.Errorf("garbage changed the zone:\n%s", out)
+		}
+	}
+	if !node.Running() {
+		t.Fatal("garbage stopped the process")
+	}
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	WantLine(t, node, "ADD: still.zone.test A 192.0.2.7", "OK")
+}
+
+// Clusters of 1, 5 and 12 nodes start in any order. Each node accepts changes, and all serve them.
+func TestClusterSizes(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	for _, n := range []int{1, 5, 12} {
+		if n == 12 && (testing.Short() || RaceEnabled) {
+			continue // twelve processes with the race detector are too much for two cores
+		}
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			c := NewCluster(t, n, nil)
+			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			for _, i := range rand.Perm(n) {
+				Must(t, c.Nodes[i].Start("-z", ZoneFile(c)))
+			}
+			want := []string{}
+			for i, node := range c.Nodes {
+				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+				addr := fmt.Sprintf("192.0.2.%d", 100+i)
+				Must(t, eidertest.Until("a change at node "+node.ID, func() bool {
+					got, err := node.Line("ADD: sizes.zone.test A " + addr)
+					return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+				}))
+				want = append(want, addr)
+			}
+			for _, node := range c.Nodes {
+				WaitData(t, node, "sizes.zone.test.", dns.TypeA, want...)
+			}
+		})
+	}
+}

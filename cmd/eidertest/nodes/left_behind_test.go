@@ -1,0 +1,162 @@
+package nodes_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// epochOf returns the epoch that a node reports, or 0 if it does not respond.
+func epochOf(n *eidertest.Node) uint64 {
+	var m MemberList
+	if n.Get("/v1/members", &m) != nil {
+		return 0
+	}
+	return m.Epoch
+}
+
+// countQuarantined counts the quarantined copies of a file, including those from a recovery.
+func countQuarantined(t *testing.T, n *eidertest.Node, file string) int {
+	t.Helper()
+	return len(quarantinedFiles(t, n, file, "")) + len(quarantinedFiles(t, n, file, datadir.LeftBehindDir))
+}
+
+func quarantinedFiles(t *testing.T, n *eidertest.Node, file, subdir string) []string {
+	t.Helper()
+	list, err := filepath.Glob(filepath.Join(n.DataDir, datadir.QuarantineDir, subdir, file+"-*"))
+	Must(t, err)
+	return list
+}
+
+// A node that missed a recovery and has a prefix of the recovered history rejoins automatically and
+// keeps its data. Until a leader admits it, it is stale and not ready, and reports why.
+func TestLeftBehindNodeRejoins(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	b, err := os.ReadFile(c.Config)
+	Must(t, err)
+	var config map[string]any
+	Must(t, json.Unmarshal(b, &config))
+	keys := config["nodes"].(map[string]any)["2"].(map[string]any)
+	keys["stale_limit"], keys["stale_answer"] = "2s", "servfail"
+	b, err = json.Marshal(config)
+	Must(t, err)
+	Must(t, os.WriteFile(c.Config, b, 0o644))
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	for _, n := range c.Nodes {
+		Must(t, n.Start("-z", ZoneFile(c)))
+	}
+	recovered, second, absent := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	for _, n := range c.Nodes {
+		WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	WantLine(t, recovered, "ADD: one.zone.test A 192.0.2.1", "OK")
+	WaitData(t, absent, "one.zone.test.", dns.TypeA, "192.0.2.1")
+	_, err = absent.Stop()
+	Must(t, err)
+	WantLine(t, recovered, "ADD: two.zone.test A 192.0.2.2", "OK")
+	WaitData(t, second, "two.zone.test.", dns.TypeA, "192.0.2.2")
+	recovered.Kill()
+	second.Kill()
+	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
+	Must(t, recovered.Start())
+	WaitLeader(t, recovered)
+	Must(t, second.Start()) // it has the complete recovered history
+	Must(t, eidertest.Until("the second node rejoins as a voter", func() bool { return VoterIDs(second) == "0 1" && epochOf(second) == 1 }))
+	if countQuarantined(t, second, "store.db") != 0 || countQuarantined(t, second, "raft.db") != 1 {
+		t.Errorf("want only the log in quarantine:\n%s", Tail(second.Log(), 2000))
+	}
+
+	second.Kill() // now there is no leader to admit nodes
+	Must(t, eidertest.Until("no leader is left", func() bool {
+		var s NodeStatus
+		return recovered.Get("/v1/status", &s) == nil && s.Leader == ""
+	}))
+	Must(t, absent.Start())
+	Must(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
+		code, text := Readiness(absent)
+		return code == http.StatusServiceUnavailable && strings.Contains(text, "left behind by a recovery")
+	}))
+	Must(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
+		r, err := absent.Ask("udp", "one.zone.test", dns.TypeA)
+		var st struct {
+			Stale bool   `json:"stale"`
+			Left  uint64 `json:"left_behind"`
+		}
+		return err == nil && r.Rcode == dns.RcodeServerFailure && absent.Get("/v1/status", &st) == nil && st.Stale && st.Left == 1
+	}))
+	got, err := absent.Line("ADD: none.zone.test A 192.0.2.9")
+	Must(t, err)
+	if !strings.HasPrefix(got, "UNAVAILABLE") || !strings.Contains(got, "left behind by a recovery") {
+		t.Errorf("a change at a node left behind: %s", got)
+	}
+	pid := absent.Pid()
+	Must(t, second.Start())
+	Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
+	WaitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
+	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 ||
+		!Logs(absent, "rejoining the recovered cluster with the existing checkpoint") {
+		t.Errorf("the node did not keep its data:\n%s", Tail(absent.Log(), 2000))
+	}
+	Must(t, eidertest.Until("the node is ready", func() bool {
+		code, text := Readiness(absent)
+		return code == http.StatusOK && text == "ready"
+	}))
+	WantLine(t, absent, "ADD: three.zone.test A 192.0.2.3", "OK")
+}
+
+// A node with changes that the recovered history lacks moves its files to quarantine and rejoins
+// automatically without these changes.
+func TestLeftBehindNodeDiscardsDivergentState(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	recovered := c.Nodes[0]
+	WantLine(t, recovered, "ADD: one.zone.test A 192.0.2.1", "OK")
+	WaitData(t, recovered, "one.zone.test.", dns.TypeA, "192.0.2.1")
+	_, err := recovered.Stop()
+	Must(t, err)
+	for i := range 20 {
+		Must(t, eidertest.Until("the other two nodes commit a change", func() bool {
+			got, err := c.Nodes[1].Line(fmt.Sprintf("ADD: left%d.zone.test A 192.0.2.2", i))
+			return err == nil && strings.HasPrefix(got, "OK")
+		}))
+	}
+	for _, n := range c.Nodes[1:] {
+		WaitData(t, n, "left19.zone.test.", dns.TypeA, "192.0.2.2")
+	}
+	for _, n := range c.Nodes[1:] { // only now: the follower learns of the commit from the leader
+		n.Kill()
+	}
+	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
+	Must(t, recovered.Start())
+	WaitLeader(t, recovered)
+	WantLine(t, recovered, "ADD: new.zone.test A 192.0.2.3", "OK")
+	for _, n := range c.Nodes[1:] {
+		Must(t, n.Start())
+	}
+	for _, n := range c.Nodes[1:] {
+		Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
+		WaitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
+		WaitData(t, n, "left0.zone.test.", dns.TypeA)
+		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 ||
+			len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 ||
+			!Logs(n, "not part of the recovered history") {
+			t.Errorf("node %s did not move its files to quarantine:\n%s", n.ID, Tail(n.Log(), 3000))
+		}
+		Must(t, eidertest.Until("the node is ready", func() bool {
+			code, text := Readiness(n)
+			return code == http.StatusOK && text == "ready"
+		}))
+	}
+	WantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")
+}

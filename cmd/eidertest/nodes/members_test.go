@@ -1,0 +1,255 @@
+package nodes_test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// lightLoad is enough to overlap every step of a test without overloading a busy host.
+var lightLoad = WorkloadRates{Queries: 20, Changes: 20}
+
+func startWorkload(t *testing.T, nodes ...*eidertest.Node) *Workload {
+	return StartWorkloadAt(t, lightLoad, nodes...)
+}
+
+// A cluster grows from one node to five and shrinks to three under load. No acknowledged change is
+// lost and no query fails.
+func TestGrowAndShrink(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	l := startWorkload(t, c.Nodes[0])
+	for i := 1; i < 5; i++ {
+		id := fmt.Sprint(i)
+		if i%2 == 1 { // approve before the join request; otherwise after it
+			out := RunEider(t, c, "cluster", "join", id, SocketOption(c.Nodes[0]))
+			if !strings.Contains(out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft) {
+				t.Errorf("approval before the join request: %s", out)
+			}
+		}
+		node := AddNode(t, c, id, nil, c.Nodes[i/2])
+		if i%2 == 0 {
+			Must(t, eidertest.Until("node "+id+" requests to join", func() bool {
+				var m MemberList
+				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
+			}))
+			RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[i-1]))
+		}
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+		l.Add(node)
+		Must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 }))
+		l.WaitProgress()
+	}
+	leader := c.Nodes[LeaderIndex(t, c)]
+	remaining := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == leader })
+	l.Remove(leader)
+	RunEider(t, c, "cluster", "leave", SocketOption(leader)) // the leader can leave, even right after a promotion
+	if !leader.Wait(eidertest.Patience) {
+		t.Fatal("the node that left is still running")
+	}
+	if _, err := leader.Stop(); err != nil {
+		t.Errorf("the node that left exited with %v", err)
+	}
+	l.WaitProgress()
+	l.Remove(remaining[0])
+	remaining[0].Kill()
+	RunEider(t, c, "cluster", "remove", remaining[0].ID, SocketOption(remaining[1]))
+	remaining = remaining[1:]
+	l.WaitProgress()
+	for _, n := range remaining {
+		Must(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 }))
+	}
+	if _, err := c.Run("cluster", "wait", "--all", SocketOption(remaining[0])); err != nil {
+		t.Errorf("cluster wait --all waits for removed nodes: %v", err)
+	}
+	before := len(leader.Log())
+	Must(t, leader.Start()) // its data directory can never rejoin
+	if !leader.Wait(eidertest.Patience) || !strings.Contains(leader.Log(), "removed from cluster") ||
+		strings.Contains(leader.Log()[before:], "msg=answering") {
+		t.Errorf("the node that left started again:\n%s", Tail(leader.Log(), 1000))
+	}
+	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service does not restart on this status
+		t.Errorf("the restarted node exited with %v, want status 2", err)
+	}
+	l.StopAndVerify(remaining...)
+}
+
+// One command replaces a dead node, whose data directory can never rejoin.
+func TestReplaceDeadNode(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	l := startWorkload(t, c.Nodes...)
+	l.WaitProgress()
+	dead := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == dead })
+	l.Remove(dead)
+	dead.Kill()
+	replacement := AddNode(t, c, "9", nil, others...)
+	RunEider(t, c, "cluster", "replace", dead.ID, "9", SocketOption(others[0]))
+	want := fmt.Sprintf("%s %s 9", others[0].ID, others[1].ID)
+	for _, n := range append(others, replacement) {
+		Must(t, eidertest.Until("the new node has replaced the old one", func() bool { return VoterIDs(n) == want }))
+	}
+	l.WaitProgress()
+	Must(t, dead.Start())
+	if !dead.Wait(eidertest.Patience) || !strings.Contains(dead.Log(), "removed") {
+		t.Errorf("the replaced node started again:\n%s", Tail(dead.Log(), 1000))
+	}
+	Must(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
+	Must(t, dead.Start())
+	Must(t, eidertest.Until("the log suggests the join command", func() bool {
+		return strings.Contains(dead.Log(), "eider cluster join "+dead.ID)
+	}))
+	dead.Kill()
+	l.StopAndVerify(append(others, replacement)...)
+}
+
+// Nodes are promoted and demoted under load. A non-voter accepts changes and answers queries.
+func TestPromoteDemoteTransfer(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	l := startWorkload(t, c.Nodes...)
+	nonVoter := AddNode(t, c, "read", nil, c.Nodes[0])
+	RunEider(t, c, "cluster", "join", "read", "--no-vote", "--wait", SocketOption(c.Nodes[1]))
+	WaitData(t, nonVoter, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	l.Add(nonVoter)
+	WantLine(t, nonVoter, "ADD: at-reader.zone.test A 192.0.2.3", "OK")
+	WaitVoters(t, nonVoter, "0 1 2")
+	leader := LeaderIndex(t, c)
+	RunEider(t, c, "cluster", "demote", c.Nodes[leader].ID, SocketOption(nonVoter)) // the leader transfers leadership first
+	Must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 }))
+	out := RunEider(t, c, "cluster", "status", SocketOption(nonVoter))
+	if !strings.Contains(out, "2 voters tolerate no more failures than 1") {
+		t.Errorf("no warning about two voters:\n%s", out)
+	}
+	l.WaitProgress()
+	RunEider(t, c, "cluster", "promote", c.Nodes[leader].ID, SocketOption(nonVoter))
+	RunEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, SocketOption(nonVoter))
+	Must(t, eidertest.Until("the former leader is elected again", func() bool {
+		var s NodeStatus
+		return nonVoter.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
+	}))
+	l.WaitProgress()
+	MustFail(t, c, "there is no node", "cluster", "promote", "nobody", SocketOption(nonVoter))
+	MustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", SocketOption(nonVoter))
+	out = RunEider(t, c, "cluster", "join", "1", SocketOption(nonVoter))
+	if !strings.HasPrefix(out, "UNCHANGED: node 1 is already a member") {
+		t.Errorf("joining an existing member: %s", out)
+	}
+	MustFail(t, c, "invalid node ID", "cluster", "join", "a/b", SocketOption(nonVoter))
+	l.StopAndVerify(c.Nodes...)
+	paused := c.Nodes[(leader+1)%3]
+	paused.Signal(syscall.SIGSTOP)
+	MustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, SocketOption(nonVoter))
+	WantLine(t, nonVoter, "ADD: after-transfer.zone.test A 192.0.2.3", "OK")
+	paused.Signal(syscall.SIGCONT)
+	// With one voter dead, demotion is refused even before the failure is detected. The remaining
+	// nodes would have no quorum.
+	c.Nodes[(leader+1)%3].Kill()
+	Must(t, eidertest.Until("demotion is refused with a reason", func() bool {
+		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, SocketOption(nonVoter))
+		if err == nil {
+			t.Fatalf("demoted a voter that the quorum needs: %s", out)
+		}
+		return strings.Contains(out, "voters is not reachable")
+	}))
+}
+
+// The cluster updates the address of a node that restarts elsewhere with the same data directory.
+func TestNodeChangesAddress(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	node.Signal(syscall.SIGTERM)
+	node.Wait(eidertest.Patience)
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	b, err := os.ReadFile(c.Config)
+	Must(t, err)
+	oldAddr, newAddr := node.Raft, fmt.Sprintf("127.0.0.1:%d", ports[0])
+	Must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
+	node.Raft = newAddr
+	Must(t, node.Start())
+	Must(t, eidertest.Until("the moved node accepts a change", func() bool {
+		got, err := node.Line("ADD: moved.zone.test A 192.0.2.1")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+	}))
+	out := RunEider(t, c, "cluster", "members", SocketOption(c.Nodes[LeaderIndex(t, c)]))
+	if !strings.Contains(out, newAddr) || strings.Contains(out, oldAddr) {
+		t.Errorf("the members are\n%s, want %s instead of %s", out, newAddr, oldAddr)
+	}
+}
+
+// Automatic cleanup removes dead nodes, but keeps a minimum number of voters.
+func TestDeadNodeCleanup(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 4, nil)
+	RunEider(t, c, "cluster", "cleanup", "10s", SocketOption(c.Nodes[0]))
+	MustFail(t, c, "it must be between", "cluster", "cleanup", "1s", SocketOption(c.Nodes[0]))
+	leader := LeaderIndex(t, c)
+	c.Nodes[(leader+1)%4].Kill()
+	Must(t, eidertest.Until("the dead node is removed", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[leader]))) == 3 }))
+	killed := time.Now()
+	c.Nodes[(leader+2)%4].Kill()
+	Must(t, eidertest.Until("the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second }))
+	if got := len(strings.Fields(VoterIDs(c.Nodes[leader]))); got != 3 {
+		t.Errorf("%d voters, want cleanup to leave 3", got)
+	}
+}
+
+// A tie-breaker votes and replicates all data, but serves no DNS. With it, either of two sites may
+// fail.
+func TestTieBreaker(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	second := AddNode(t, c, "1", nil, c.Nodes[0])
+	third, err := c.Add("2", map[string]any{"query_loc": []string{}})
+	Must(t, err)
+	Must(t, third.Top(map[string]any{"join": []string{c.Nodes[0].Raft}}))
+	Must(t, third.Start())
+	for _, id := range []string{"1", "2"} {
+		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[0]))
+	}
+	WaitVoters(t, third, "0 1 2")
+	if _, err := third.Ask("tcp", "www.zone.test.", dns.TypeA); err == nil {
+		t.Error("the tie-breaker answers queries")
+	}
+	c.Nodes[0].Kill()
+	Must(t, eidertest.Until("a change commits with the tie-breaker's vote", func() bool {
+		got, err := second.Line("ADD: tie.zone.test A 192.0.2.1")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+	}))
+	WaitData(t, second, "tie.zone.test.", dns.TypeA, "192.0.2.1")
+}
+
+// Removing a healthy node requires --force, because it should leave instead. Removing a dead node
+// does not.
+func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	leader, dead, healthy := c.Nodes[LeaderIndex(t, c)], c.Nodes[(LeaderIndex(t, c)+1)%3], c.Nodes[(LeaderIndex(t, c)+2)%3]
+	Must(t, eidertest.Until("three voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	out, err := c.Run("cluster", "remove", healthy.ID, SocketOption(leader))
+	if err == nil || !strings.Contains(out, "eider cluster leave -n "+healthy.ID) || !strings.Contains(out, "--force") {
+		t.Errorf("removing a healthy node: %v\n%s", err, out)
+	}
+	out, err = c.Run("cluster", "leave", healthy.ID, SocketOption(leader))
+	if err == nil || !strings.Contains(out, "connected to node "+leader.ID+",") {
+		t.Errorf("leave sent to the wrong node: %v\n%s", err, out)
+	}
+	dead.Kill()
+	RunEider(t, c, "cluster", "remove", dead.ID, SocketOption(leader))
+	RunEider(t, c, "cluster", "remove", "--force", healthy.ID, SocketOption(leader))
+	Must(t, eidertest.Until("one voter", func() bool { return VoterIDs(leader) == leader.ID }))
+}

@@ -1,0 +1,80 @@
+package nodes_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
+	Must(t, err)
+	node, other := c.Nodes[2], c.Nodes[0]
+	mountSmallDisk(t, node.DataDir)
+	t.Cleanup(c.StopAll)
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	Must(t, node.Own(map[string]any{
+		"admin_loc": filepath.Join(node.DataDir, "admin.sock"), "audit_file": filepath.Join(node.DataDir, "audit.log"),
+	}))
+	Must(t, c.StartAll("-z", ZoneFile(c)))
+	WaitVoters(t, other, "0 1 2")
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	_, err = node.Stop()
+	Must(t, err)
+
+	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	Must(t, node.Start())
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	WantLine(t, other, "ADD: new.zone.test A 192.0.2.7", "OK")
+	Must(t, eidertest.Until("another node reports the disk", func() bool {
+		status, _ := other.Fetch("/eider/v1/cluster", eidertest.Patience)
+		return strings.Contains(string(status), "node 2: "+node.DataDir+" is on a read-only file system")
+	}))
+
+	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, ""))
+	WaitData(t, node, "new.zone.test.", dns.TypeA, "192.0.2.7")
+}
+
+func TestBackupOfReadOnlyDisk(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for rule, hasSocket := range map[string]bool{"with an admin socket": true, "without an admin socket": false} {
+		t.Run(rule, func(t *testing.T) {
+			t.Parallel()
+			c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
+			Must(t, err)
+			node := c.Nodes[0]
+			mountSmallDisk(t, node.DataDir)
+			t.Cleanup(c.StopAll)
+			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			if hasSocket {
+				node.Socket = node.DataDir + ".sock"
+				Must(t, node.Own(map[string]any{"admin_loc": node.Socket}))
+			}
+			Must(t, c.StartAll("-z", ZoneFile(c)))
+			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+			_, err = node.Stop()
+			Must(t, err)
+			Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+			Must(t, node.Start())
+			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+			var out string
+			err = eidertest.Until("the node has started", func() bool {
+				out, _ = c.Run("backup", "-c", c.Config, filepath.Join(t.TempDir(), "eider.backup"))
+				return strings.Contains(out, " zones=1 ") && strings.Contains(out, "reading its checkpoint") != hasSocket
+			})
+			if err != nil || strings.Contains(out, "warning") {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
+	}
+}

@@ -1,0 +1,210 @@
+package nodes_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Two of three nodes are lost under load. The survivor is recovered as a single voter and keeps
+// every change it acknowledged. The lost nodes rejoin automatically.
+func TestRecoverFromLostQuorum(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name string
+		live bool
+	}{
+		{"online recovery", true},
+		{"offline recovery", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			c := StartCluster(t, 3, nil)
+			l := startWorkload(t, c.Nodes...)
+			l.WaitProgress()
+			survivor := c.Nodes[(LeaderIndex(t, c)+1)%3]
+			lost := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == survivor })
+			MustFail(t, c, "there is nothing to recover", "cluster", "recover", "--yes", SocketOption(survivor))
+			l.Remove(lost...)
+			for _, n := range lost {
+				n.Kill()
+			}
+			l.DiscardAcksOf(lost...)
+			if tt.live {
+				recoverLive(t, c, survivor, lost[0])
+			} else {
+				l.Remove(survivor)
+				survivor.Kill()
+				recoverOffline(t, c, survivor)
+				Must(t, survivor.Start())
+				WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
+				l.Add(survivor)
+			}
+			Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+			l.WaitProgress()
+			for _, n := range lost { // a majority of the old configuration, which must not take effect
+				Must(t, n.Start())
+			}
+			for _, n := range lost {
+				Must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
+					return strings.Contains(n.Log(), "left behind by a recovery")
+				}))
+				Must(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
+					var m MemberList
+					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
+				}))
+				WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
+				l.Add(n)
+			}
+			Must(t, eidertest.Until("three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" }))
+			l.WaitProgress()
+			l.StopAndVerify(c.Nodes...)
+		})
+	}
+}
+
+func recoverLive(t *testing.T, c *eidertest.Cluster, survivor, lost *eidertest.Node) {
+	t.Helper()
+	Must(t, eidertest.Until("the survivor detects the loss of the leader", func() bool {
+		out, err := c.Run("cluster", "recover", SocketOption(survivor))
+		return err == nil && strings.Contains(out, "to recover from node "+survivor.ID)
+	}))
+	MustFail(t, c, "is in use", "cluster", "recover", survivor.DataDir)
+	if out := RunEider(t, c, "cluster", "recover", "--yes", SocketOption(survivor)); !strings.Contains(out, "epoch=1") {
+		t.Errorf("cluster recover printed %q", out)
+	}
+}
+
+func recoverOffline(t *testing.T, c *eidertest.Cluster, survivor *eidertest.Node) {
+	t.Helper()
+	out := RunEider(t, c, "cluster", "recover", survivor.DataDir)
+	if !strings.Contains(out, "most recent") || !strings.Contains(out, "nothing was changed") {
+		t.Errorf("cluster recover printed\n%s", out)
+	}
+	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
+	MustFail(t, c, "none of these", "cluster", "recover", t.TempDir())
+}
+
+// Before a recovery, every running or stopped node shows a checksum. Equal content has equal
+// checksums.
+func TestRecoverShowsChecksums(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, map[string]any{"auto_zone": true})
+	WantLine(t, c.Nodes[0], "ADD: state.zone.test A 192.0.2.1", "OK")
+	sums := func(args ...string) map[string]int {
+		t.Helper()
+		out := RunEider(t, c, append([]string{"cluster", "recover", "--json"}, args...)...)
+		var disks []struct {
+			Checkpoint uint64 `json:"checkpoint"`
+			Sum        uint64 `json:"state_sum"`
+		}
+		Must(t, json.Unmarshal([]byte(out), &disks))
+		seen := map[string]int{}
+		for _, d := range disks {
+			if d.Sum != 0 {
+				seen[fmt.Sprintf("%d %x", d.Checkpoint, d.Sum)]++
+			}
+		}
+		return seen
+	}
+	for _, n := range c.Nodes {
+		n.Stop() // writes a checkpoint
+	}
+	stopped := sums(c.Nodes[0].DataDir, c.Nodes[1].DataDir, c.Nodes[2].DataDir)
+	for _, n := range c.Nodes {
+		Must(t, n.Start())
+	}
+	LeaderIndex(t, c)
+	changed := time.Time{}
+	Must(t, eidertest.Until("all running nodes show one checksum", func() bool {
+		// Nodes write checkpoints at different times, possibly between two entries of an election.
+		// A new change aligns them.
+		if time.Since(changed) > 5*time.Second {
+			WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: state.zone.test TXT %d", time.Now().UnixNano()), "OK")
+			changed = time.Now()
+		}
+		seen := sums(SocketOption(c.Nodes[0]))
+		return len(seen) == 1 && slices.Contains(slices.Collect(maps.Values(seen)), 3)
+	}))
+	if out := RunEider(t, c, "cluster", "recover", SocketOption(c.Nodes[0])); strings.Contains(out, "differs at index") {
+		t.Errorf("equal content is reported as different:\n%s", out)
+	}
+	checksumsAtIndex := map[string]int{}
+	for k, n := range stopped { // nodes may stop at different indexes, but each index has one checksum
+		index, _, _ := strings.Cut(k, " ")
+		checksumsAtIndex[index]++
+		if checksumsAtIndex[index] > 1 || n < 1 {
+			t.Errorf("stopped nodes show %v", stopped)
+		}
+	}
+	if len(stopped) == 0 {
+		t.Error("stopped nodes show no checksum")
+	}
+}
+
+// Secondaries may hold serials that the lost nodes issued, so a recovered cluster never reuses
+// them.
+func TestRecoveryNeverReusesSerials(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	survivor, other := c.Nodes[0], c.Nodes[1]
+	survivor.Kill()
+	LeaderIndex(t, c)
+	WantLine(t, other, "ADD: lost1.zone.test A 192.0.2.1", "OK")
+	serial := serialInResponse(t, WantLine(t, other, "ADD: lost2.zone.test A 192.0.2.1", "OK"))
+	other.Kill()
+	c.Nodes[2].Kill()
+	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
+	Must(t, survivor.Start())
+	Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+	Must(t, eidertest.Until("the serial increases without a change", func() bool {
+		return int(ZoneSerial(t, survivor, "zone.test.")) > serial+1000
+	}))
+	if got := serialInResponse(t, WantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
+		t.Errorf("serial %d after a recovery is too close to the earlier %d", got, serial)
+	}
+}
+
+// serialInResponse returns the serial in the response to an admin line.
+func serialInResponse(t *testing.T, response string) int {
+	t.Helper()
+	_, text, _ := strings.Cut(response, "serial=")
+	text, _, _ = strings.Cut(text, " ")
+	serial, err := strconv.Atoi(strings.TrimSpace(text))
+	Must(t, err)
+	return serial
+}
+
+// A removed node stays removed after a recovery. It exits instead of serving old data while it
+// waits for approval.
+func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	survivor, removed := c.Nodes[0], c.Nodes[2]
+	removed.Kill()
+	LeaderIndex(t, c)
+	Run(t, c, "cluster", "remove", removed.ID, "-n", survivor.ID)
+	Must(t, eidertest.Until("the node is removed", func() bool { return !strings.Contains(VoterIDs(survivor), removed.ID) }))
+	c.Nodes[1].Kill()
+	survivor.Kill()
+	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
+	Must(t, survivor.Start())
+	Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+	Must(t, removed.Start())
+	if !removed.Wait(eidertest.Patience) {
+		t.Fatal("the removed node keeps running")
+	}
+	if _, err := removed.Stop(); err != nil || !strings.Contains(removed.Log(), "removed from the cluster") {
+		t.Errorf("the removed node exited with %v:\n%s", err, Tail(removed.Log(), 1000))
+	}
+}

@@ -1,0 +1,168 @@
+package nodes_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// releaseLevels are the feature levels that have a release.
+var releaseLevels = []uint16{3, 4, 5, 6, 7}
+
+// versionKeywords are the texts from which releases derive the version of a change, and the marks
+// that they read in its author.
+var versionKeywords = []string{
+	" redirects=off", `,"own":true`, `,"role":"rules"`, `,"factor":`, `,"person":"`, `,"group":"`, `,"token":"`, `,"view":"`,
+	`,"types":["POOL"`, `,"types":["ALIAS"`, `,"types":["VIEW"`, `"POOL"`, `["tls://`, `,"tls://`,
+	" [owner: git]", " [on trial: 0123abcd]", " undo 0123abcd of ann",
+}
+
+// The decoders of the releases are the reference for random changes in every version. Each version
+// decodes as in the release that defines it, and whatever this release proposes at a feature level
+// is decoded by every release that supports the level.
+func TestReleasedCodecs(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	d := newChangeGenerator(1, 6)
+	var encodings [][]byte
+	proposedFrom := map[int]uint16{} // the lowest level at which an encoding is proposed, by index
+	for range 20_000 {
+		c := d.changeOfAnyKind()
+		_, required := c.AtLevel(6)
+		proposed, err := c.AppendBinary(nil)
+		Must(t, err)
+		if required <= 6 {
+			proposedFrom[len(encodings)+int(proposed[0])-1] = required
+		}
+		for version := byte(1); version <= 6; version++ {
+			encodings = append(encodings, withVersion(proposed, version))
+		}
+		if stated, required := c.AtLevel(7); required == 7 { // from this level on, the proposer states the version
+			proposed, err = stated.AppendBinary(nil)
+			Must(t, err)
+			proposedFrom[len(encodings)] = required
+			encodings = append(encodings, proposed)
+		}
+	}
+	decodes := map[uint16][]byte{} // by feature level
+	for _, level := range releaseLevels {
+		decodes[level] = decodeWithRelease(t, record.Release(level), encodings)
+	}
+	disputed := 0
+	for i, encoded := range encodings {
+		version := record.Level(encoded)
+		_, err := record.DecodeChange(encoded)
+		if want := decodes[max(version, 5)][i] == '1'; want != (err == nil) {
+			t.Fatalf("%q: the release decodes it: %t; this one returns %v", encoded, want, err)
+		}
+		if err == nil && version <= 6 && record.IsDisputed(encoded) != (decodes[6][i] == '0') {
+			t.Fatalf("%q: IsDisputed returns %t", encoded, record.IsDisputed(encoded))
+		}
+		if err == nil && record.IsDisputed(encoded) {
+			disputed++
+		}
+		for _, level := range releaseLevels {
+			if from, ok := proposedFrom[i]; ok && from <= level && decodes[level][i] == '0' {
+				t.Fatalf("%q is proposed at level %d, but %s refuses it", encoded, level, record.Release(level))
+			}
+		}
+	}
+	if disputed == 0 {
+		t.Error("the releases agreed on all changes, so the test misses the interesting ones")
+	}
+}
+
+// withVersion returns an encoded change with another version. Version 1 loses the author.
+func withVersion(encoded []byte, version byte) []byte {
+	const header = 1 + len(record.RequestID{})
+	author, rest := []byte{0}, encoded[header:]
+	if encoded[0] > 1 {
+		author, rest = rest[:1+int(rest[0])], rest[1+int(rest[0]):]
+	}
+	if version == 1 {
+		author = nil
+	}
+	return slices.Concat([]byte{version}, encoded[1:header], author, rest)
+}
+
+// decodeWithRelease returns '1' for each change that a release decodes, and '0' for the others.
+func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
+	t.Helper()
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar.gz")
+	if out, err := exec.Command("git", "-C", "../../..", "archive", "-o", archive, commit, "store/record").CombinedOutput(); err != nil {
+		t.Skipf("source of the release unavailable: %v: %s", err, out)
+	}
+	unpackTarGz(t, archive, dir)
+	program, err := os.ReadFile(filepath.Join("testdata", "decoder.go.txt"))
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))
+	Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module decoder\n\ngo 1.26\n"), 0o644))
+	var input, stderr bytes.Buffer
+	for _, encoded := range encodings {
+		fmt.Fprintf(&input, "%x\n", encoded)
+	}
+	cmd := exec.Command("go", "run", "-trimpath", "-buildvcs=false", ".")
+	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, &input, &stderr
+	out, err := cmd.Output()
+	if err != nil || len(out) != len(encodings) {
+		t.Fatalf("%s decoded %d of %d changes: %v: %s", commit, len(out), len(encodings), err, &stderr)
+	}
+	return out
+}
+
+// keywords returns a text with up to two of versionKeywords.
+func (d *changeGenerator) keywords() string {
+	text := "v=app1"
+	for range d.IntN(3) {
+		text += pickRandom(d, versionKeywords...)
+	}
+	return text
+}
+
+// changeOfAnyKind returns a change that combines kinds, types and values at random. Most of these
+// changes make no sense to the state machine.
+func (d *changeGenerator) changeOfAnyKind() record.Change {
+	c := record.Change{Each: d.chance(15)}
+	if d.chance(50) {
+		c.By = strings.TrimSpace(d.keywords())
+	}
+	for !c.Each && d.chance(20) {
+		p := record.Precondition{Kind: record.PreKind(1 + d.IntN(int(record.PreRRsetAndTTL)))}
+		p.Type, p.Data = d.anyTypeAndData()
+		c.Pre = append(c.Pre, p)
+	}
+	for len(c.Ops) == 0 || d.chance(20) {
+		anyKind := record.OpKind(1 + d.IntN(int(record.OpExpire)))
+		op := record.Op{Kind: pickRandom(d, record.OpAdd, record.OpSetting, record.OpSetting, record.OpZoneSetting, anyKind, anyKind)}
+		op.Type, op.Data = d.anyTypeAndData()
+		if d.chance(20) {
+			op.Flags = 1 << d.IntN(8)
+		}
+		c.Ops = append(c.Ops, op)
+	}
+	return c
+}
+
+// anyTypeAndData returns the number of a type or setting, and values.
+func (d *changeGenerator) anyTypeAndData() (t record.Type, data [][]byte) {
+	slot := record.Type(d.IntN(11)<<12 + pickRandom(d, 0, 63, 64, 255, 256, 999, 1000, 2047, 2048))
+	local := pickRandom(d, record.TypePool, record.TypeAlias, record.TypeView, record.TypeNoAddress)
+	t = pickRandom(d, record.Type(d.IntN(27)), record.Type(d.IntN(27)), slot, slot, record.SettingRules, local)
+	if t == record.SettingLevel && d.chance(80) {
+		return t, [][]byte{binary.BigEndian.AppendUint16(nil, uint16(d.IntN(7)))}
+	}
+	for range pickRandom(d, 0, 1, 1, 1, 1, 2) {
+		data = append(data, []byte(d.keywords()))
+	}
+	return t, data
+}

@@ -1,0 +1,46 @@
+package nodes_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/history"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Changes that a release has made can be undone and rolled back, before and after the upgrade is
+// finished.
+func TestReleasedHistoryCanBeRestored(t *testing.T) {
+	t.Parallel()
+	for _, level := range releaseLevels {
+		t.Run(record.Release(level), func(t *testing.T) {
+			t.Parallel()
+			c := newReleasedCluster(t, record.Release(level))
+			node := c.Nodes[0]
+			Must(t, node.Start())
+			LeaderIndex(t, c)
+			var removal history.ChangeEntry
+			Must(t, json.Unmarshal([]byte(Run(t, c, "changes", "--name", "one.zone.test", "--limit", "1", "--json")), &removal))
+			for _, finished := range []bool{false, true} {
+				if finished {
+					Run(t, c, "cluster", "upgrade", "finish")
+				}
+				Run(t, c, "undo", fmt.Sprint(removal.Change))
+				WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.11")
+				WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
+				current := ZoneSerial(t, node, "zone.test.")
+				Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(removal.To))
+				if out := Run(t, c, "zone", "dump", "zone.test"); strings.Contains(out, "192.0.2.11") || strings.Contains(out, "Two") {
+					t.Errorf("upgrade finished: %v; the zone after the rollback:\n%s", finished, out)
+				}
+				Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(current))
+				Run(t, c, "record", "remove", "one.zone.test", "A")
+			}
+		})
+	}
+}

@@ -1,0 +1,81 @@
+package nodes_test
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// An isolated node applies stale_answer after stale_limit, also across a restart. It recovers on
+// contact with a leader.
+func TestStaleLimit(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	b, err := os.ReadFile(c.Config)
+	Must(t, err)
+	var config map[string]any
+	Must(t, json.Unmarshal(b, &config))
+	nodes := config["nodes"].(map[string]any)
+	nodes["1"].(map[string]any)["stale_limit"] = "2s"
+	nodes["1"].(map[string]any)["labels"] = map[string]string{"site": "north", "rack": "3"}
+	nodes["2"].(map[string]any)["stale_limit"], nodes["2"].(map[string]any)["stale_answer"] = "2s", "servfail"
+	b, err = json.Marshal(config)
+	Must(t, err)
+	Must(t, os.WriteFile(c.Config, b, 0o644))
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	for _, node := range c.Nodes {
+		Must(t, node.Start("-z", ZoneFile(c)))
+	}
+	for _, node := range c.Nodes {
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	Must(t, eidertest.Until("another node shows the labels", func() bool {
+		out, err := c.Run("cluster", "status", "--socket", c.Nodes[2].Socket)
+		return err == nil && strings.Contains(out, " rack=3,site=north ")
+	}))
+	waitState := func(node *eidertest.Node, rcode int, ede uint16, stale bool) {
+		t.Helper()
+		Must(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
+			r, err := node.Ask("udp", "www.zone.test", dns.TypeA)
+			var st struct {
+				Stale bool `json:"stale"`
+			}
+			return err == nil && r.Rcode == rcode && extendedErrorCode(r) == ede && node.Get("/v1/status", &st) == nil && st.Stale == stale
+		}))
+	}
+	Must(t, eidertest.Until("the last leader contact is stored", func() bool {
+		_, err := os.Stat(c.Nodes[2].DataDir + "/leader-contact")
+		return err == nil
+	}))
+	c.Nodes[0].Kill()
+	c.Nodes[1].Kill()
+	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+	c.Nodes[2].Kill()
+	Must(t, c.Nodes[2].Start())
+	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+	c.Nodes[2].Kill()
+	Must(t, c.Nodes[1].Start())
+	waitState(c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
+	Must(t, c.Nodes[0].Start())
+	waitState(c.Nodes[0], dns.RcodeSuccess, 0, false)
+	waitState(c.Nodes[1], dns.RcodeSuccess, 0, false)
+	Must(t, c.Nodes[2].Start())
+	waitState(c.Nodes[2], dns.RcodeSuccess, 0, false)
+}
+
+func extendedErrorCode(r *dns.Msg) uint16 {
+	if opt := r.IsEdns0(); opt != nil {
+		for _, o := range opt.Option {
+			if e, ok := o.(*dns.EDNS0_EDE); ok {
+				return e.InfoCode
+			}
+		}
+	}
+	return 0
+}

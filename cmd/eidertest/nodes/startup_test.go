@@ -1,0 +1,437 @@
+package nodes_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The interface of Eider's predecessor still works: its configuration keys, flags and zone file
+// format, which allows a CNAME next to other data. Every node serves all zones with correct header
+// flags.
+func TestLegacyInterface(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	for i, apex := range []string{"one.test", "two.test", "three.test"} {
+		text := fmt.Sprintf(`# this is an example zones file
+%[1]s  A       1.2.3.%[2]d
+%[1]s  CNAME   elsewhere.example
+%[1]s  MX      ["elsewhere.example.", 5]
+%[1]s  MX      ["mx2.elsewhere.example.", 20]
+%[1]s  NS      ns1.elsewhere.example.
+%[1]s  NS      ns2.elsewhere.example.
+%[1]s  TXT     hello this is some text
+%[1]s  SOA     ["ns1.%[1]s", "dns.%[1]s"]
+#testing.com  TXT    one long value: IICIjANBgkqhkiG9w0BAQEFAAOCAg8AMIICCgKCAg
+#    FWZUed1qcBziAsqZ
+`, apex, i)
+		file := filepath.Join(c.Dir, fmt.Sprintf("zf%d.txt", i))
+		Must(t, os.WriteFile(file, []byte(text), 0o644))
+		Must(t, c.Nodes[i].Start("-z", file, "-s"))
+	}
+	for _, node := range c.Nodes {
+		for i, apex := range []string{"one.test.", "two.test.", "three.test."} {
+			WaitData(t, node, apex, dns.TypeMX, "5 elsewhere.example.", "20 mx2.elsewhere.example.")
+			WaitData(t, node, apex, dns.TypeA, fmt.Sprintf("1.2.3.%d", i))
+			WaitData(t, node, apex, dns.TypeCNAME, "elsewhere.example.")
+			WaitData(t, node, apex, dns.TypeTXT, `"hello this is some text"`)
+			for _, network := range []string{"udp", "tcp"} {
+				r, err := node.Ask(network, strings.ToUpper(apex), dns.TypeNS)
+				Must(t, err)
+				if !r.Authoritative || r.RecursionAvailable || r.Rcode != dns.RcodeSuccess || len(r.Answer) != 2 ||
+					r.Question[0].Name != strings.ToUpper(apex) {
+					t.Errorf("node %s, %s NS over %s: %v", node.ID, apex, network, r)
+				}
+			}
+			if soa := node.Data(apex, dns.TypeSOA); len(soa) != 1 || strings.Contains(soa[0], " 0 0 0 0") {
+				t.Errorf("node %s, %s SOA: %q, want sane timers", node.ID, apex, soa)
+			}
+		}
+		r, err := node.Ask("udp", "outside.example.", dns.TypeA)
+		if err != nil || r.Rcode != dns.RcodeRefused {
+			t.Errorf("a name outside all zones: %v %v", r, err)
+		}
+	}
+	// Lines and files share one canonical form, so a line can remove a record loaded from a file.
+	WantLine(t, c.Nodes[2], `REMOVE: ONE.test. MX ["Elsewhere.Example", 5]`, "OK")
+	WaitData(t, c.Nodes[1], "one.test.", dns.TypeMX, "20 mx2.elsewhere.example.")
+
+	// Without --lenient, a master file with a CNAME next to other data is rejected. The node runs
+	// without it.
+	d := NewCluster(t, 1, nil)
+	file := filepath.Join(d.Dir, "one.test.zone")
+	Must(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.a. h 1 2 3 4 5\n@ NS ns.a.\nwww A 192.0.2.1\nwww CNAME a.\n"), 0o644))
+	Must(t, d.Nodes[0].Start("-z", file))
+	Must(t, eidertest.Until("the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") }))
+	if r, err := d.Nodes[0].Ask("udp", "one.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeRefused {
+		t.Errorf("the rejected file is served: %v %v", r, err)
+	}
+}
+
+// With auto_zone, adding a record creates its zone, as in Eider's predecessor.
+func TestAutoZone(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"auto_zone": true})
+	WantLine(t, c.Nodes[0], "ADD: newdomain.com A 1.3.3.7", "OK")
+	WantLine(t, c.Nodes[0], `ADD: deep.in.a.m.com MX ["a.com", 5]`, "OK index=")
+	WaitData(t, c.Nodes[0], "newdomain.com.", dns.TypeA, "1.3.3.7")
+	WaitData(t, c.Nodes[0], "newdomain.com.", dns.TypeNS, "ns1.newdomain.com.")
+	if soa := c.Nodes[0].Data("m.com.", dns.TypeSOA); len(soa) != 1 {
+		t.Errorf("m.com. SOA: %q; want a zone for the registrable domain", soa)
+	}
+}
+
+// A zone file in the legacy format enables auto_zone if that is unset, also after a restart.
+func TestLegacyFileEnablesAutoZone(t *testing.T) {
+	t.Parallel()
+	const legacy = "# zones\nzone.test A 192.0.2.1\nzone.test SOA [\"ns1.zone.test\", \"dns.zone.test\"]\n"
+	for _, tt := range []struct {
+		rule, file string
+		config     map[string]any
+		want       string
+	}{
+		{"unset", legacy, nil, "OK"},
+		{"false", legacy, map[string]any{"auto_zone": false}, "REFUSED"},
+		{"a master file", ZoneText, nil, "REFUSED"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			c := NewCluster(t, 1, tt.config)
+			file := WriteFile(t, filepath.Join(c.Dir, "zf1.txt"), tt.file)
+			for _, name := range []string{"first.com", "second.com"} {
+				Must(t, c.Nodes[0].Start("-z", file))
+				Must(t, eidertest.Until("the file is loaded", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+				WantLine(t, c.Nodes[0], "ADD: "+name+" A 1.3.3.7", tt.want)
+				c.Nodes[0].Kill()
+			}
+		})
+	}
+}
+
+// An invalid zone file is skipped entirely. With --strict, the node exits.
+func TestBadZoneFileAtStart(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	bad := filepath.Join(c.Dir, "bad.test.zone")
+	Must(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA a b 1 2 3 4 5\n@ NS a\nwww A 1.2.3\n"), 0o644))
+	good := filepath.Join(c.Dir, "zone.test.zone")
+	Must(t, os.WriteFile(good, []byte(ZoneText), 0o644))
+	Must(t, c.Nodes[0].Start("-z", bad, "-z", good))
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	WaitLog(t, c.Nodes[0], "bad.test.zone:4:")
+	if r, err := c.Nodes[0].Ask("udp", "bad.test.", dns.TypeNS); err != nil || r.Rcode != dns.RcodeRefused {
+		t.Errorf("part of the invalid file is served: %v %v", r, err)
+	}
+	c.Nodes[0].Kill()
+	Must(t, c.Nodes[0].Start("-z", bad, "--strict"))
+	if !c.Nodes[0].Wait(eidertest.Patience) {
+		t.Error("the node did not exit with --strict")
+	}
+	Must(t, c.Nodes[0].Start("-z", good))
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// A directory of 2,000 zones is loaded at startup.
+func TestThousandsOfZones(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	dir := filepath.Join(c.Dir, "zones")
+	Must(t, os.Mkdir(dir, 0o755))
+	const zones = 2000
+	for i := range zones {
+		Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.example.zone", i)),
+			[]byte("@ 300 SOA ns1 h 1 2 3 4 5\n@ 300 NS ns1\nns1 300 A 192.0.2.1\n"), 0o644))
+	}
+	start := time.Now()
+	Must(t, c.Nodes[0].Start("-z", dir))
+	var s struct {
+		Zones int `json:"zones"`
+	}
+	Must(t, eidertest.Until("all zones", func() bool { return c.Nodes[0].Get("/v1/status", &s) == nil && s.Zones == zones }))
+	t.Logf("%d zones in %v", zones, time.Since(start))
+	WaitData(t, c.Nodes[0], "ns1.z1999.example.", dns.TypeA, "192.0.2.1")
+}
+
+// A node listens on several addresses, including IPv6 and a wildcard, and responds from the queried
+// address.
+func TestSeveralAddresses(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	node := c.Nodes[0]
+	ports, err := eidertest.FreePorts(2)
+	Must(t, err)
+	addrs := []string{node.Query, fmt.Sprintf("[::1]:%d", ports[0]), fmt.Sprintf(":%d", ports[1])}
+	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
+		t.Skipf("IPv6 is unavailable: %v", err)
+	} else {
+		l.Close()
+	}
+	b, err := json.Marshal(map[string]any{
+		"nodes": map[string]any{"0": map[string]any{"raft_loc": node.Raft, "query_loc": addrs, "data_dir": node.DataDir}},
+	})
+	Must(t, err)
+	Must(t, os.WriteFile(c.Config, b, 0o644))
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	Must(t, node.Start("-z", ZoneFile(c)))
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	for _, addr := range []string{addrs[1], fmt.Sprintf("127.0.0.2:%d", ports[1]), fmt.Sprintf("[::1]:%d", ports[1])} {
+		for _, network := range []string{"udp", "tcp"} {
+			m := new(dns.Msg)
+			m.SetQuestion("www.zone.test.", dns.TypeA)
+			client := dns.Client{Net: network, Timeout: eidertest.Patience} // a connected socket drops responses from other addresses
+			if r, _, err := client.Exchange(m, addr); err != nil || len(r.Answer) != 1 {
+				t.Errorf("%s over %s: %v %v", addr, network, r, err)
+			}
+		}
+	}
+}
+
+// The output of `zone dump` is the same on any node, even without a quorum, and loads as the same
+// zone.
+func TestDumpRoundTrip(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	sample, err := filepath.Abs("../../../examples/example.org.zone")
+	Must(t, err)
+	for _, node := range c.Nodes {
+		Must(t, node.Start("-z", sample))
+	}
+	for _, node := range c.Nodes {
+		WaitData(t, node, "mail.example.org.", dns.TypeA, "192.0.2.25")
+	}
+	dump := func(i int) string {
+		out, err := c.Run("zone", "dump", "-c", c.Config, "-n", c.Nodes[i].ID, "example.org")
+		Must(t, err)
+		return out
+	}
+	first := dump(0)
+	c.Nodes[0].Kill()
+	c.Nodes[1].Kill()
+	if isolated := dump(2); isolated != first {
+		t.Errorf("dump without a quorum:\n%s\nwant\n%s", isolated, first)
+	}
+	d := NewCluster(t, 1, nil)
+	file := filepath.Join(d.Dir, "example.org.zone")
+	Must(t, os.WriteFile(file, []byte(first), 0o644))
+	Must(t, d.Nodes[0].Start("-z", file))
+	WaitData(t, d.Nodes[0], "mail.example.org.", dns.TypeA, "192.0.2.25")
+	if reloaded, err := d.Run("zone", "dump", "-c", d.Config, "-n", "0", "example.org"); err != nil || reloaded != first {
+		t.Errorf("dump after reloading (%v):\n%s\nwant\n%s", err, reloaded, first)
+	}
+}
+
+// largeZoneRecords is the zone size in TestLargeZone. Set EIDER_LARGE_ZONE=1000000 for the size
+// that eider-bench measures.
+const largeZoneRecords = 100_000
+
+// A large zone is replicated in chunks and becomes visible atomically, while every node answers 200
+// queries per second.
+func TestLargeZone(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := StartCluster(t, 3, nil)
+	records := largeZoneRecords
+	if text := os.Getenv("EIDER_LARGE_ZONE"); text != "" {
+		if _, err := fmt.Sscan(text, &records); err != nil {
+			t.Fatalf("EIDER_LARGE_ZONE=%s: %v", text, err)
+		}
+	}
+	file := filepath.Join(c.Dir, "large.test.zone")
+	f, err := os.Create(file)
+	Must(t, err)
+	w := bufio.NewWriter(f)
+	fmt.Fprint(w, "$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
+	for i := range records {
+		fmt.Fprintf(w, "h%d A 10.%d.%d.%d\n", i, i>>16&255, i>>8&255, i&255)
+	}
+	Must(t, w.Flush())
+	Must(t, f.Close())
+
+	// All or nothing: the first and the last name of the zone appear together.
+	first, last := "h0.large.test.", fmt.Sprintf("h%d.large.test.", records-1)
+	var probes []*eidertest.Probe
+	for _, node := range c.Nodes {
+		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
+		Must(t, err)
+		probes = append(probes, p)
+	}
+	loaded := make(chan error, 1)
+	start := time.Now()
+	go func() {
+		out, err := c.Run("zone", "load", "-c", c.Config, "-n", "1", file)
+		if err != nil {
+			err = fmt.Errorf("%w: %s", err, out)
+		}
+		loaded <- err
+	}()
+	for waiting := true; waiting; {
+		select {
+		case err := <-loaded:
+			Must(t, err)
+			waiting = false
+		default:
+			for _, node := range c.Nodes {
+				early := node.Data(first, dns.TypeA)
+				if late := node.Data(last, dns.TypeA); len(early) == 1 && late != nil && len(late) != 1 {
+					t.Fatalf("node %s shows the first record of the load without the last", node.ID)
+				}
+			}
+		}
+	}
+	loadTime := time.Since(start)
+	t.Logf("%d records in %v", records, loadTime)
+	for _, node := range c.Nodes {
+		WaitData(t, node, last, dns.TypeA, fmt.Sprintf("10.%d.%d.%d", (records-1)>>16&255, (records-1)>>8&255, (records-1)&255))
+	}
+	for i, p := range probes {
+		if err := p.Stop(); err != nil {
+			t.Errorf("node %d during the load: %v", i, err)
+		}
+	}
+	// A node that starts alone reads its checkpoint much faster than the load took. Retry in case
+	// the host was busy.
+	for try := 1; ; try++ {
+		c.StopAll()
+		start = time.Now()
+		Must(t, c.Nodes[2].Start())
+		WaitData(t, c.Nodes[2], first, dns.TypeA, "10.0.0.0")
+		elapsed := time.Since(start)
+		t.Logf("started alone, it answered after %v", elapsed)
+		if elapsed <= loadTime {
+			break
+		}
+		if try == 5 {
+			t.Fatalf("a node started alone answered after %v, and loading the zone had taken %v", elapsed, loadTime)
+		}
+	}
+}
+
+// 10,000 piped lines are coalesced and applied in order, and each gets a response.
+func TestPipedLinesKeepOrder(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	for try := 1; ; try++ { // an overloaded host may cause an election
+		unavailable := pipeLines(t, c, fmt.Sprintf("order%d.zone.test", try))
+		if unavailable == "" {
+			return
+		}
+		t.Log(unavailable)
+		if try == MaxElectionRetries {
+			t.Fatal("every attempt was interrupted by an election")
+		}
+	}
+}
+
+// pipeLines pipes changes to one owner name into a node. It returns the first line that was
+// UNAVAILABLE, if any.
+func pipeLines(t *testing.T, c *eidertest.Cluster, owner string) (unavailable string) {
+	t.Helper()
+	const count = 10_000
+	lines := make([]string, 0, count)
+	for i := range count / 2 {
+		// Add a record, then remove the previous one.
+		lines = append(lines, fmt.Sprintf("ADD: %s A 10.0.%d.%d", owner, i>>8, i&255))
+		if i == 0 {
+			lines = append(lines, "REMOVE: "+owner+" A 10.9.9.9")
+		} else {
+			lines = append(lines, fmt.Sprintf("REMOVE: %s A 10.0.%d.%d", owner, (i-1)>>8, (i-1)&255))
+		}
+	}
+	var before, after NodeStatus
+	Must(t, c.Nodes[1].Get("/v1/status", &before))
+	start := time.Now()
+	responses, err := c.Nodes[1].Lines(lines...)
+	Must(t, err)
+	t.Logf("%d lines in %v", count, time.Since(start))
+	Must(t, c.Nodes[1].Get("/v1/status", &after))
+	for i, a := range responses {
+		if strings.HasPrefix(a, "UNAVAILABLE") {
+			return lines[i] + ": " + a
+		}
+		if i != 1 && !strings.HasPrefix(a, "OK") {
+			t.Fatalf("line %d %q: %s", i, lines[i], a)
+		}
+	}
+	if entries := after.Applied - before.Applied; entries > count/10 {
+		t.Errorf("%d lines took %d log entries; they should be coalesced", count, entries)
+	}
+	i := count/2 - 1
+	for _, node := range c.Nodes {
+		WaitData(t, node, owner+".", dns.TypeA, fmt.Sprintf("10.0.%d.%d", i>>8, i&255))
+	}
+	return ""
+}
+
+// dig accepts the responses without warnings.
+func TestDig(t *testing.T) {
+	t.Parallel()
+	dig, err := exec.LookPath("dig")
+	if err != nil {
+		t.Skip("dig is not installed (Debian: bind9-dnsutils)")
+	}
+	c := StartCluster(t, 1, nil)
+	host, port, err := net.SplitHostPort(c.Nodes[0].Query)
+	Must(t, err)
+	run := func(args ...string) string {
+		out, err := exec.Command(dig, append([]string{"@" + host, "-p", port, "+norecurse", "+tries=1"}, args...)...).CombinedOutput()
+		if err != nil {
+			t.Errorf("dig %v: %v\n%s", args, err, out)
+		}
+		return string(out)
+	}
+	for _, tt := range []struct {
+		name string
+		args []string
+		want []string
+	}{
+		{"a positive answer has aa and no warning", []string{"www.zone.test", "A"}, []string{
+			"status: NOERROR", "flags: qr aa;", "192.0.2.80",
+		}},
+		{"NXDOMAIN has the SOA", []string{"nobody.zone.test", "A"}, []string{"status: NXDOMAIN", "AUTHORITY: 1", "hostmaster.zone.test."}},
+		{"+nsid returns the node ID", []string{"+nsid", "www.zone.test", "A"}, []string{`NSID: 30 ("0")`}},
+		{"CH id.server returns the node ID", []string{"CH", "TXT", "id.server"}, []string{`"0"`}},
+		{"TCP", []string{"+tcp", "x.wild.zone.test", "TXT"}, []string{`"any"`}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			out := run(tt.args...)
+			missing := slices.DeleteFunc(slices.Clone(tt.want), func(w string) bool { return strings.Contains(out, w) })
+			if len(missing) > 0 || strings.Contains(out, "WARNING") {
+				t.Errorf("dig %v lacks %q:\n%s", tt.args, missing, out)
+			}
+		})
+	}
+}
+
+// Without a leader, `zone load` prints a notice before it waits, and reports the failed file once.
+func TestLoadWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	isolated := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	for _, n := range c.Nodes {
+		if n != isolated {
+			n.Kill()
+		}
+	}
+	Must(t, eidertest.Until("the node has no leader", func() bool {
+		var st struct{ Leader string }
+		return isolated.Get("/v1/status", &st) == nil && st.Leader == ""
+	}))
+	out, err := c.Run("zone", "load", "--retry-for", "200ms", SocketOption(isolated), ZoneFile(c))
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" ||
+		!strings.HasPrefix(lines[1], "eider: zone load: "+ZoneFile(c)+": zone zone.test.: ") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

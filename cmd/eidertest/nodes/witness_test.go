@@ -1,0 +1,168 @@
+package nodes_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// Two full nodes and a witness survive the loss of each one in turn: no query fails, changes
+// continue, and no acknowledged change is lost.
+func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
+	t.Parallel()
+	c, witness, full := NewWitnessCluster(t)
+	StartWitnessCluster(t, c)
+	if _, err := witness.Ask("tcp", "www.zone.test.", dns.TypeA); err == nil {
+		t.Error("the witness answers queries")
+	}
+	WantLine(t, witness, "ADD: via-witness.zone.test A 192.0.2.1", "OK")
+	load := StartWorkloadAt(t, WorkloadRates{Queries: 100, Changes: 50}, full...)
+	leader, follower := WaitFullLeader(t, c)
+	for _, pair := range [][2]*eidertest.Node{{leader, follower}, {follower, leader}} {
+		lost, survivor := pair[0], pair[1]
+		load.Remove(lost)
+		lost.Kill()
+		load.WaitAckedBy(survivor)
+		WaitFullLeader(t, c)
+		Must(t, lost.Start())
+		RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(lost))
+		load.Add(lost)
+		load.WaitAckedBy(full...)
+	}
+	witness.Kill()
+	load.WaitAckedBy(full...)
+	out := RunEider(t, c, "cluster", "status", SocketOption(leader))
+	if !regexp.MustCompile(`(?m)^0 +unreachable,witness `).MatchString(out) {
+		t.Errorf("status with a failed witness:\n%s", out)
+	}
+	Must(t, witness.Start())
+	load.StopAndVerify(full...)
+	RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(witness))
+	out = RunEider(t, c, "cluster", "status", SocketOption(leader))
+	if !regexp.MustCompile(`(?m)^0 +\w+,witness +yes `).MatchString(out) || strings.Count(out, ",witness") != 1 {
+		t.Errorf("status:\n%s", out)
+	}
+}
+
+// If only the witness has the last changes, it leads until the full node has them. This also works
+// if the full nodes run a release that does not know witnesses.
+func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
+	t.Parallel()
+	for _, release := range []string{"current", "f4d0e8bb"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			c := NewCluster(t, 3, nil) // that release rejects the key "witness", so use the flag
+			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			witness := c.Nodes[0]
+			if release != "current" {
+				SkipIfShort(t)
+				bin, err := eidertest.Released(release)
+				if err != nil {
+					t.Skipf("cannot build release %s: %v", release, err)
+				}
+				c.Nodes[1].Bin, c.Nodes[2].Bin = bin, bin
+			}
+			StartWitnessCluster(t, c, "--witness")
+			leader, behind := WaitFullLeader(t, c)
+			load := startWorkload(t, leader)
+			load.WaitProgress()
+			behind.Kill()
+			load.WaitProgress()
+			WantLine(t, leader, "ADD: last.zone.test A 192.0.2.9", "OK")
+			load.Remove(leader)
+			leader.Kill()
+
+			transfers := strings.Count(witness.Log(), "witness transferred leadership")
+			Must(t, behind.Start())
+			WaitData(t, behind, "last.zone.test.", dns.TypeA, "192.0.2.9")
+			load.Add(behind)
+			Must(t, eidertest.Until("the witness transfers leadership", func() bool {
+				return strings.Count(witness.Log(), "witness transferred leadership") > transfers
+			}))
+			WaitFullLeader(t, c)
+			load.WaitAckedBy(behind)
+			Must(t, leader.Start())
+			load.StopAndVerify(leader, behind)
+
+			out := RunEider(t, c, "config", "reload", SocketOption(witness))
+			if strings.Contains(out, "query_loc") || strings.Contains(out, "witness") {
+				t.Errorf("a reload ignores --witness:\n%s", out)
+			}
+			if out := RunEider(t, c, "cluster", "status", SocketOption(witness)); !strings.Contains(out, ",witness") {
+				t.Errorf("status:\n%s", out)
+			}
+		})
+	}
+}
+
+// A leader that chooses its successor takes a full node.
+func TestWitnessIsNotChosenAsSuccessor(t *testing.T) {
+	t.Parallel()
+	c, witness, _ := NewWitnessCluster(t)
+	StartWitnessCluster(t, c)
+	transfers := func() int { return strings.Count(witness.Log(), "witness transferred leadership") }
+	before := transfers()
+	for range 4 {
+		leader, other := WaitFullLeader(t, c)
+		RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(leader))
+		out := RunEider(t, c, "cluster", "transfer-leader", SocketOption(leader))
+		if c.Nodes[LeaderIndex(t, c)] != other {
+			t.Fatalf("node %s does not lead after the transfer: %s", other.ID, out)
+		}
+	}
+	leader, other := WaitFullLeader(t, c)
+	leader.Signal(syscall.SIGTERM)
+	leader.Wait(eidertest.Patience)
+	if now := c.Nodes[LeaderIndex(t, c)]; now != other || transfers() != before {
+		t.Errorf("node %s leads after node %s has stopped, want node %s", now.ID, leader.ID, other.ID)
+	}
+
+	// An operator may choose the witness, which returns the leadership.
+	RunEider(t, c, "cluster", "transfer-leader", witness.ID, SocketOption(other))
+	Must(t, eidertest.Until("the witness transfers leadership", func() bool { return transfers() > before }))
+}
+
+// A witness joins a running cluster with a configuration that has no query_loc.
+func TestWitnessJoins(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 2, nil)
+	witness := AddNode(t, c, "2", map[string]any{"witness": true, "query_loc": nil}, c.Nodes[0])
+	RunEider(t, c, "cluster", "join", "2", "--wait", SocketOption(c.Nodes[0]))
+	WaitVoters(t, witness, "0 1 2")
+	witness.Kill()
+	Must(t, eidertest.Until("the other nodes remember that it is a witness", func() bool {
+		return strings.Contains(RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[LeaderIndex(t, c)])), "unreachable,witness")
+	}))
+	Must(t, witness.Start()) // a member needs no --join
+	RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(witness))
+	if out, err := c.Run("node", "--witness"); err == nil || !strings.Contains(out, "a witness cannot be the only node") {
+		t.Errorf("a witness without a cluster: %v: %s", err, out)
+	}
+}
+
+// The last full node stays in the cluster, since a witness answers no queries.
+func TestLastFullNodeCannotLeave(t *testing.T) {
+	t.Parallel()
+	c, witness, _ := NewWitnessCluster(t)
+	StartWitnessCluster(t, c)
+	last, other := WaitFullLeader(t, c)
+	refused := func(want string, args ...string) {
+		t.Helper()
+		if out, err := c.Run(args...); err == nil || !strings.Contains(out, want) {
+			t.Fatalf("%v: %v: %s", args, err, out)
+		}
+	}
+	RunEider(t, c, "cluster", "leave", SocketOption(other))
+	refused("is the last full node", "cluster", "leave", SocketOption(last))
+	refused("is the last full node", "cluster", "remove", last.ID, "--force", SocketOption(witness))
+	refused("is the last full node", "cluster", "remove", last.ID, "--force", SocketOption(last))
+	WaitData(t, last, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	RunEider(t, c, "cluster", "leave", SocketOption(witness))
+}

@@ -1,5 +1,0 @@
-//go:build !race
-
-package eidertest_test
-
-const raceEnabled = false

@@ -1,0 +1,74 @@
+package protocol_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// While a zone moves between two catalogs, a consumer of both keeps it (RFC 9432 section 4.3.1).
+// PowerDNS serves it throughout. BIND transfers it again and responds with SERVFAIL until then.
+// Knot does not support changes of ownership and serves the zone again within seconds.
+func TestCatalogMove(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, m := range []*others.Make{others.BIND, others.Knot, others.PowerDNS} {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			c := StartSecondaryCluster(t, "old.test", "new.test", "m1.test", "m2.test")
+			ports, err := eidertest.FreePorts(1)
+			Must(t, err)
+			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
+			Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer", notify)
+			Run(t, c, "zone", "create", "new.test", "--ns", "invalid", "catalog=producer", notify)
+			Run(t, c, "zone", "create", "m1.test", "member=old.test", notify)
+			addr := startCatalogConsumer(t, m, c, ports[0], "old.test", "new.test")
+			rcode := func(zone string) int {
+				m := new(dns.Msg)
+				r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), addr)
+				if err != nil {
+					return -1
+				}
+				return r.Rcode
+			}
+			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			Run(t, c, "zone", "set", "m1.test", "member=new.test")
+			var failures []string
+			watch := func() {
+				if code := rcode("m1.test"); code > dns.RcodeSuccess && (m != others.BIND || code != dns.RcodeServerFailure) {
+					failures = append(failures, dns.RcodeToString[code])
+				}
+			}
+			Must(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
+				watch()
+				return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "m1.test")
+			}))
+			if dump := Run(t, c, "zone", "dump", "new.test"); !strings.Contains(dump, "m1.test") {
+				t.Errorf("the new catalog does not list the zone:\n%s", dump)
+			}
+			Run(t, c, "zone", "create", "m2.test", "member=old.test", notify) // the consumer processes it after the move
+			Must(t, eidertest.Until("the consumer follows the old catalog", func() bool {
+				done := rcode("m2.test") == dns.RcodeSuccess
+				watch()
+				return done
+			}))
+			if len(failures) > 0 && m != others.Knot {
+				t.Errorf("the consumer failed to serve the zone while it moved: %v", failures)
+			}
+			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			Run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
+			Must(t, eidertest.Until("the consumer follows the zone", func() bool {
+				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), addr)
+				return err == nil && len(r.Answer) == 1
+			}))
+			Run(t, c, "zone", "set", "m1.test", "member=")
+			Must(t, eidertest.Until("the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused }))
+		})
+	}
+}

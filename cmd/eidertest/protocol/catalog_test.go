@@ -1,0 +1,191 @@
+package protocol_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// startCatTestConsumer starts Knot or BIND as a consumer of the catalog cat.test.
+func startCatTestConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int) string {
+	t.Helper()
+	return startCatalogConsumer(t, m, c, port, "cat.test")
+}
+
+// startCatalogConsumer starts Knot, BIND or PowerDNS as a consumer of the catalogs and returns its
+// address.
+func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int, catalogs ...string) string {
+	t.Helper()
+	if m == others.PowerDNS {
+		return startPowerDNSConsumer(t, c, port, catalogs)
+	}
+	s := others.Setup{Dir: t.TempDir(), Port: port, Keys: []others.Key{{Name: "out", Secret: UpdateSecret}}}
+	var addrs []string
+	var primaries strings.Builder
+	for _, n := range c.Nodes {
+		addrs = append(addrs, strings.Replace(n.Query, ":", "@", 1))
+		host, p, _ := net.SplitHostPort(n.Query)
+		fmt.Fprintf(&primaries, "%s port %s key out; ", host, p)
+	}
+	if m == others.Knot {
+		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
+			"    journal-content: all\n    acl: n\n    master: eider\n    semantic-checks: off\n",
+			s.Dir)
+		s.Config = fmt.Sprintf("remote:\n  - id: eider\n    address: [%s]\n    key: out\nacl:\n  - id: n\n"+
+			"    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
+			strings.Join(addrs, ", "), common, common)
+		for _, catalog := range catalogs {
+			s.Config += fmt.Sprintf("  - domain: %s\n    catalog-role: interpret\n    catalog-template: member\n", catalog)
+		}
+	} else {
+		s.Options = "  allow-notify { 127.0.0.1; };\n  catalog-zones {"
+		for _, catalog := range catalogs {
+			s.Options += fmt.Sprintf(" zone %q default-primaries { %s} in-memory yes min-update-interval 1s;", catalog, primaries.String())
+			s.Config += fmt.Sprintf("zone %q { type secondary; primaries { %s}; file \"%s.db\"; };\n", catalog, primaries.String(), catalog)
+		}
+		s.Options += " };\n"
+	}
+	return m.StartForTest(t, s).Addr
+}
+
+// startPowerDNSConsumer starts PowerDNS as a consumer of the catalogs and returns its address. Member
+// zones do not inherit the TSIG key of their catalog there, so transfers are allowed by address.
+func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalogs []string) string {
+	t.Helper()
+	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+	s := others.Setup{Dir: t.TempDir(), Port: port, Options: "secondary=yes\ngsqlite3-dnssec=yes\nsecurity-poll-suffix=\n"}
+	server, url, err := others.StartAPI(s, "gsqlite3")
+	if errors.Is(err, others.ErrMissing) {
+		t.Skip(err)
+	}
+	Must(t, err)
+	t.Cleanup(func() {
+		server.Stop()
+		if t.Failed() {
+			t.Logf("end of the log of PowerDNS:\n%s", server.LogTail())
+		}
+	})
+	var primaries []string
+	for _, n := range c.Nodes {
+		primaries = append(primaries, n.Query)
+	}
+	for _, catalog := range catalogs {
+		body, err := json.Marshal(map[string]any{"name": catalog + ".", "kind": "Consumer", "masters": primaries})
+		Must(t, err)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/servers/localhost/zones", bytes.NewReader(body))
+		Must(t, err)
+		req.Header.Set("X-API-Key", others.APIKey)
+		res, err := http.DefaultClient.Do(req)
+		Must(t, err)
+		Must(t, res.Body.Close())
+		if res.StatusCode != http.StatusCreated {
+			t.Fatalf("create the catalog %s at PowerDNS: %s", catalog, res.Status)
+		}
+	}
+	return server.Addr
+}
+
+// Knot and BIND follow the catalog as member zones are added, removed and added again.
+func TestCatalogProducer(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, m := range []*others.Make{others.Knot, others.BIND} {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
+			ports, err := eidertest.FreePorts(1)
+			Must(t, err)
+			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
+			Run(t, c, "zone", "create", "cat.test", "--ns", "invalid", "catalog=producer", notify)
+			Run(t, c, "zone", "create", "m1.test", "member=cat.test", notify)
+			addr := startCatTestConsumer(t, m, c, ports[0])
+			waitConsumerRcode := func(zone string, want int) {
+				t.Helper()
+				var rcode int
+				if err := eidertest.Until(zone+" at the consumer", func() bool {
+					m := new(dns.Msg)
+					m.RecursionDesired = false
+					r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), addr)
+					if err != nil {
+						return false
+					}
+					rcode = r.Rcode
+					return rcode == want && (want != dns.RcodeSuccess || len(r.Answer) == 1)
+				}); err != nil {
+					t.Fatalf("%v: rcode %d, want %d", err, rcode, want)
+				}
+			}
+			waitConsumerRcode("m1.test", dns.RcodeSuccess)
+			Run(t, c, "zone", "create", "m2.test", notify)
+			Run(t, c, "zone", "set", "m2.test", "member=cat.test,blue", "-n", FollowerOf(t, c).ID)
+			waitConsumerRcode("m2.test", dns.RcodeSuccess)
+			Run(t, c, "zone", "delete", "m1.test")
+			waitConsumerRcode("m1.test", dns.RcodeRefused)
+			Run(t, c, "zone", "set", "m2.test", "member=")
+			waitConsumerRcode("m2.test", dns.RcodeRefused)
+			Run(t, c, "zone", "create", "m1.test", "member=cat.test,red", notify)
+			waitConsumerRcode("m1.test", dns.RcodeSuccess)
+			out, err := c.Run("zone", "set", "-c", c.Config, "m1.test", "member=m2.test")
+			if err == nil || !strings.Contains(out, "not a catalog") {
+				t.Errorf("member of a zone that is not a catalog: %v, %q", err, out)
+			}
+		})
+	}
+}
+
+// A catalog reveals which zones a server has (RFC 9432 section 7). On every node, producer and
+// consumer catalogs can be queried only by clients with a transfer or query rule. The restriction
+// ends when the zone is no longer a catalog.
+func TestCatalogQueriesAreRestricted(t *testing.T) {
+	t.Parallel()
+	c := StartSecondaryCluster(t, "made.test", "pulled.test")
+	Run(t, c, "zone", "create", "made.test", "--ns", "invalid", "catalog=producer")
+	Run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1", "catalog=consumer")
+	querySOA := func(n *eidertest.Node, zone, key string) int {
+		t.Helper()
+		m := new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA)
+		s := tsigSigner{}
+		if key != "" {
+			s = tsigSigner{name: key, secret: UpdateSecret}
+		}
+		packet, err := s.pack(m)
+		Must(t, err)
+		r, err := exchangeRaw(n, "udp", packet)
+		Must(t, err)
+		return r.Rcode
+	}
+	WaitRcode(t, c, "made.test", dns.RcodeRefused)
+	WaitRcode(t, c, "pulled.test", dns.RcodeRefused)
+	for _, n := range c.Nodes {
+		Must(t, eidertest.Until("a client that may transfer may also query", func() bool {
+			return querySOA(n, "made.test", "out") == dns.RcodeSuccess && querySOA(n, "pulled.test", "out") == dns.RcodeServerFailure
+		}))
+		if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeRefused {
+			t.Errorf("node %s: an unauthorized client got rcode %d", n.ID, rcode)
+		}
+		if rcode := querySOA(n, "zone.test", ""); rcode != dns.RcodeSuccess {
+			t.Errorf("node %s: a query for an ordinary zone got rcode %d", n.ID, rcode)
+		}
+	}
+	n := c.Nodes[1]
+	Run(t, c, "acl", "add", "--zone", "made.test", "--prefix", "127.0.0.0/8", "--allow", "query", "-n", n.ID)
+	if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeSuccess {
+		t.Errorf("a client with a query rule got rcode %d", rcode)
+	}
+	n.Kill()
+	Must(t, n.Start())
+	WaitRcode(t, c, "pulled.test", dns.RcodeRefused) // also after loading the checkpoint
+	Run(t, c, "zone", "set", "pulled.test", "catalog=", "-n", n.ID)
+	WaitRcode(t, c, "pulled.test", dns.RcodeServerFailure) // the zone was never transferred
+}

@@ -1,0 +1,47 @@
+package protocol_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+var flappingDuration = flag.Duration("flapping", time.Minute, "duration of TestLongFlapping, up to an hour")
+
+// A web server goes down or up every 15 s. It is held down for increasing periods, so the zone's
+// serial changes rarely.
+func TestLongFlapping(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	const period, maxSerials = 15 * time.Second, 20 // per hour
+	c := StartCluster(t, 3, map[string]any{"check_allow": []string{"127.0.0.0/8"}})
+	web, port := startWebServers(t, 2)
+	Run(t, c, "record", "set", "pool.zone.test", "60", "POOL", "127.0.0.1", "127.0.0.2",
+		fmt.Sprintf("check=http:%d/", port), "every="+probeInterval.String())
+	WaitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
+	serial := func() uint32 {
+		r, err := c.Nodes[0].Ask("udp", "zone.test.", dns.TypeSOA)
+		Must(t, err)
+		return r.Answer[0].(*dns.SOA).Serial
+	}
+	first, flips := serial(), 0
+	for deadline := time.Now().Add(*flappingDuration); time.Now().Before(deadline); flips++ {
+		if flips%2 == 0 {
+			web[1].stop()
+		} else {
+			Must(t, web[1].start())
+		}
+		time.Sleep(period)
+	}
+	n := serial() - first
+	t.Logf("%d state changes in %v caused %d serial changes", flips, *flappingDuration, n)
+	if n == 0 || n > maxSerials {
+		t.Errorf("%d serials, want 1 to %d", n, maxSerials)
+	}
+}

@@ -1,0 +1,338 @@
+package protocol_test
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func cookieOf(r *dns.Msg) string {
+	if r == nil || r.IsEdns0() == nil {
+		return ""
+	}
+	for _, o := range r.IsEdns0().Option {
+		if c, ok := o.(*dns.EDNS0_COOKIE); ok {
+			return c.Cookie
+		}
+	}
+	return ""
+}
+
+// A cookie from one node is valid on all nodes, including one that restarts without a quorum. It
+// survives one rotation of the secret, but not two.
+func TestCookiesAreValidOnEveryNode(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	const client = "0102030405060708"
+	queryWithCookie := func(n *eidertest.Node, cookie string) (got string, accepted bool) {
+		before := MetricValue(t, n, "eider_dns_valid_cookies_total")
+		got = cookieOf(ExchangeUntilAnswered(t, DialFrom(t, n, "127.0.0.1"), NewQuery("www.zone.test.", cookie)))
+		return got, MetricValue(t, n, "eider_dns_valid_cookies_total") > before
+	}
+	var cookie string
+	fetchCookie := func(n *eidertest.Node) {
+		t.Helper()
+		Must(t, eidertest.Until("node "+n.ID+" returns a cookie", func() bool {
+			cookie, _ = queryWithCookie(n, client)
+			return len(cookie) == 48
+		}))
+	}
+	fetchCookie(c.Nodes[0])
+	for _, n := range c.Nodes[1:] {
+		Must(t, eidertest.Until("the secret is replicated to node "+n.ID, func() bool {
+			got, accepted := queryWithCookie(n, cookie)
+			return accepted && got == cookie
+		}))
+	}
+	first := cookie
+	rotate := func(id string) {
+		t.Helper()
+		out, err := c.Run("cluster", "rotate-cookies", "-c", c.Config, "-n", id)
+		if err != nil || !strings.HasPrefix(out, "OK index=") {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	rotate("1") // leader or follower
+	fetchCookie(c.Nodes[1])
+	for _, n := range c.Nodes { // without waiting for the rotation to reach all nodes
+		for _, issued := range []string{first, cookie} {
+			if _, accepted := queryWithCookie(n, issued); !accepted {
+				t.Errorf("node %s rejects a cookie from before or after the rotation", n.ID)
+			}
+		}
+	}
+	rotate("2")
+	for _, n := range c.Nodes {
+		Must(t, eidertest.Until("the first secret expires on node "+n.ID, func() bool {
+			_, accepted := queryWithCookie(n, first)
+			return !accepted
+		}))
+		if _, accepted := queryWithCookie(n, cookie); !accepted {
+			t.Errorf("node %s rejects a cookie from one rotation ago", n.ID)
+		}
+	}
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	single := c.Nodes[2]
+	Must(t, single.Start()) // the secret must be loaded by the first response
+	WaitData(t, single, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	if _, accepted := queryWithCookie(single, cookie); !accepted {
+		t.Error("a node without a quorum rejects an earlier cookie")
+	}
+}
+
+// burstResult counts the outcomes of a burst of queries.
+type burstResult struct{ full, truncated, refused, dropped int }
+
+// sendQueryBurst sends n queries at once and waits until each is answered or dropped by the rate
+// limiter.
+func sendQueryBurst(t *testing.T, node *eidertest.Node, c net.Conn, m *dns.Msg, n int) (got burstResult) {
+	t.Helper()
+	const dropped = `eider_dns_dropped_total{reason="rate"}`
+	before := MetricValue(t, node, dropped)
+	conn := dns.Conn{Conn: c, UDPSize: 1232}
+	first := dns.Id()
+	for i := range n {
+		m.Id = first + uint16(i)
+		Must(t, conn.WriteMsg(m))
+	}
+	if err := eidertest.Until("every query is answered or counted as dropped", func() bool {
+		for {
+			Must(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
+			r, err := conn.ReadMsg()
+			var netErr net.Error
+			if errors.As(err, &netErr) && netErr.Timeout() {
+				got.dropped = MetricValue(t, node, dropped) - before
+				return got.full+got.truncated+got.refused+got.dropped >= n
+			}
+			Must(t, err)
+			switch {
+			case r.Id-first >= uint16(n): // response to an earlier query
+			case r.Truncated:
+				got.truncated++
+			case r.Rcode == dns.RcodeSuccess && r.IsEdns0().ExtendedRcode() == 0:
+				got.full++
+			default:
+				got.refused++
+			}
+		}
+	}); err != nil {
+		t.Fatalf("%v: %+v", err, got)
+	}
+	return got
+}
+
+func TestResponseRateLimit(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"rrl": 5, "rrl_exempt": []string{}}})
+	node := c.Nodes[0]
+	start := time.Now()
+	flood := DialFrom(t, node, "127.0.9.1")
+	got := sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", ""), 100)
+	if limit := 5 + 5*int(time.Since(start)/time.Second+1); got.full < 5 || got.full > limit || got.truncated == 0 || got.dropped == 0 {
+		t.Errorf("of 100 queries, %d were answered (want at most %d), %d truncated, %d dropped",
+			got.full, limit, got.truncated, got.dropped)
+	}
+	if got := sendQueryBurst(t, node, DialFrom(t, node, "127.0.10.1"), NewQuery("www.zone.test.", ""), 5); got.full != 5 {
+		t.Errorf("5 queries from another prefix: %+v", got)
+	}
+	r, _, err := (&dns.Client{Net: "tcp", Timeout: 5 * time.Second}).Exchange(NewQuery("www.zone.test.", ""), node.Query)
+	if err != nil || len(r.Answer) != 1 {
+		t.Errorf("over TCP: %v, %v", r, err)
+	}
+	var cookie string
+	Must(t, eidertest.Until("a cookie", func() bool {
+		cookie = cookieOf(ExchangeOnce(t, flood, NewQuery("www.zone.test.", "0102030405060708"), 100*time.Millisecond))
+		return len(cookie) == 48
+	}))
+	if got := sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", cookie), 50); got.full != 50 {
+		t.Errorf("50 queries with a valid cookie: %+v", got)
+	}
+	if MetricValue(t, node, "eider_dns_rate_limited_replies_total") == 0 {
+		t.Error("rate-limited responses were not counted")
+	}
+}
+
+func TestNodeQueryACL(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"query_acl": map[string]any{"deny": []string{"127.0.9.0/24"}}})
+	node := c.Nodes[0]
+	r := ExchangeUntilAnswered(t, DialFrom(t, node, "127.0.9.1"), NewQuery("www.zone.test.", ""))
+	if r.Rcode != dns.RcodeRefused || len(r.IsEdns0().Option) != 1 ||
+		r.IsEdns0().Option[0].(*dns.EDNS0_EDE).InfoCode != dns.ExtendedErrorCodeProhibited {
+		t.Errorf("denied client: %v", r)
+	}
+	if r := ExchangeUntilAnswered(t, DialFrom(t, node, "127.0.8.1"), NewQuery("www.zone.test.", "")); r.Rcode != dns.RcodeSuccess {
+		t.Errorf("allowed client: %v", r)
+	}
+}
+
+// After the first second of a flood from one prefix, at least 95% of the queries from another
+// prefix are answered.
+func TestMeasureFloodFromOnePrefix(t *testing.T) {
+	eidertest.Measurement(t)
+	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"rrl_exempt": []string{}}})
+	node := c.Nodes[0]
+	const queries, rate = 600, 200 // three seconds
+	for _, name := range []string{"r%d.zone.test.", "r%d.wild.zone.test.", "www.zone.test."} {
+		t.Run(name, func(t *testing.T) {
+			var packets [][]byte
+			for i := range 1000 {
+				name := name
+				if name[0] == 'r' {
+					name = fmt.Sprintf(name, i)
+				}
+				p, err := NewQuery(name, "").Pack()
+				Must(t, err)
+				packets = append(packets, p)
+			}
+			lost := 0
+			for range FloodAttempts {
+				// The filter samples four times per second and engages after two samples. How long
+				// that takes depends on the CPU load.
+				lost = lostDuringFlood(t, node, packets, queries, rate)
+				if lost <= (queries-rate)*5/100 {
+					return
+				}
+			}
+			t.Errorf("%d of %d queries were lost after the first second", lost, queries-rate)
+		})
+	}
+}
+
+// lostDuringFlood sends rate queries per second while another prefix floods the node with packets.
+// It returns the number of queries lost after the first second.
+func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queries, rate int) (lost int) {
+	t.Helper()
+	stop := make(chan struct{})
+	var flooding sync.WaitGroup
+	sent := 0
+	socket := DialFrom(t, node, "127.0.9.1")
+	flooding.Go(func() {
+		for {
+			select {
+			case <-stop:
+				return
+			default:
+				_, _ = socket.Write(packets[sent%len(packets)])
+				sent++
+			}
+		}
+	})
+	control := DialFrom(t, node, "127.0.10.1")
+	answers := make(chan []bool) // indexed by query ID
+	go func() {
+		answered, buf := make([]bool, queries), make([]byte, 1232)
+		for {
+			size, err := control.Read(buf)
+			if err != nil {
+				answers <- answered
+				return
+			}
+			if m := new(dns.Msg); m.Unpack(buf[:size]) == nil && m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && int(m.Id) < queries {
+				answered[m.Id] = true
+			}
+		}
+	}()
+	start := time.Now()
+	tick := time.NewTicker(time.Second / time.Duration(rate))
+	defer tick.Stop()
+	names := []string{"www.zone.test.", "ns1.zone.test.", "gone.zone.test."}
+	for i := range queries {
+		<-tick.C
+		m := NewQuery(names[i%len(names)], "")
+		m.Id = uint16(i)
+		p, err := m.Pack()
+		Must(t, err)
+		_, _ = control.Write(p)
+	}
+	took := time.Since(start)
+	held := MetricValue(t, node, "eider_dns_held_off_prefixes")
+	close(stop)
+	flooding.Wait()
+	Must(t, control.SetReadDeadline(time.Now().Add(time.Second)))
+	got := 0
+	for i, ok := range <-answers {
+		if ok {
+			got++
+		} else if i >= rate {
+			lost++
+		}
+	}
+	t.Logf("%d of %d queries answered during a flood of %.0f packets/s, %d lost after the first second; blocked prefixes: %d",
+		got, queries, float64(sent)/took.Seconds(), lost, held)
+	return lost
+}
+
+// One prefix floods a cluster with random packets and thousands of half-open connections. At least
+// 95% of the UDP and TCP queries from another prefix are answered, memory and file descriptors stay
+// bounded and do not leak, and the leader stays in office. This holds both when connections are
+// evicted and reopened and when all of them fit. `make overload` runs both cases for a minute.
+func TestMeasureClusterOverload(t *testing.T) {
+	eidertest.Measurement(t)
+	for name, maxConns := range map[string]int{"default": 1024, "high limit": 6144} {
+		t.Run(name, func(t *testing.T) { overloadCluster(t, maxConns) })
+	}
+}
+
+func overloadCluster(t *testing.T, maxConns int) {
+	const halfOpen = 5000
+	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"rrl_exempt": []string{}, "tcp_connections": maxConns}})
+	DialFrom(t, c.Nodes[0], "127.0.9.1") // skips the test if the address is unavailable
+	var o *eidertest.Overload
+	for try := 1; ; try++ {
+		var err error
+		o, err = c.Overload("zone.test", "www.zone.test", halfOpen, 5*time.Second)
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			t.Skip(err)
+		}
+		Must(t, err)
+		t.Logf("%+v", *o)
+		if maxConns > halfOpen && o.Connections > halfOpen && o.Seconds < 9 { // the idle timeout is 10 s
+			t.Fatalf("the attack opened %d connections: the node closed some of the %d that are within its limit", o.Connections, halfOpen)
+		}
+		// The client should have sent 500 UDP and 50 TCP queries. Far fewer queries or connections
+		// mean that it was starved of CPU.
+		if o.UDP.Asked < 100 || o.TCP.Asked < 10 || o.HalfOpen.Most < min(halfOpen, maxConns)/2 {
+			if try == FloodAttempts {
+				t.Skip("the host is overloaded: nothing was measured")
+			}
+			continue
+		}
+		served, sameLeader := o.UDP.Share() >= 0.95 && o.TCP.Share() >= 0.95, o.TermAfter == o.TermBefore && o.LeaderAfter == o.Leader
+		if served && sameLeader {
+			break
+		}
+		if try < FloodAttempts { // the host may be overloaded
+			continue
+		}
+		if !served && !RaceEnabled { // the race detector slows the node down too much
+			t.Errorf("answered %.1f%% of other clients' queries over UDP and %.1f%% over TCP", 100*o.UDP.Share(), 100*o.TCP.Share())
+		}
+		if !sameLeader {
+			t.Errorf("the leader changed from node %s in term %d to node %s in term %d", o.Leader, o.TermBefore, o.LeaderAfter, o.TermAfter)
+		}
+		break
+	}
+	if o.AtNode.Most > maxConns {
+		t.Errorf("the node held %d connections, want at most %d", o.AtNode.Most, maxConns)
+	}
+	for _, n := range o.Nodes {
+		// Allow 192 MB for garbage and live data.
+		if n.MemoryMost > n.Memory+192 && !RaceEnabled || n.FilesMost > n.Files+maxConns+64 {
+			t.Errorf("node %s grew from %d to %d MB and from %d to %d descriptors", n.ID, n.Memory, n.MemoryMost, n.Files, n.FilesMost)
+		}
+	}
+	WantLine(t, c.Nodes[0], "ADD: after.zone.test A 192.0.2.9", "OK")
+}

@@ -1,0 +1,63 @@
+package protocol_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// A name exists even if its ALIAS has no address. Secondaries must not synthesize a response from
+// the wildcard, in signed and unsigned zones.
+func TestNameWithoutAddressAtSecondaries(t *testing.T) {
+	t.Parallel()
+	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Must(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone+"* A 192.0.2.9\n"), 0o644))
+	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	Run(t, c, "key", "init-secret")
+	servers := map[string]string{"eider": c.Nodes[0].Query}
+	for _, s := range startFourSecondaries(t, c) {
+		servers[s.name] = s.query
+	}
+	for _, step := range []struct {
+		change []string
+		want   int // number of addresses of the name
+	}{
+		{[]string{"record", "set", "lb.zone.test", "60", "ALIAS", "none.child.zone.test"}, 0},
+		{[]string{"zone", "set", "zone.test", "dnssec=on"}, 0},
+		{[]string{"zone", "set", "zone.test", "dnssec=nsec3"}, 0},
+		{[]string{"record", "set", "lb.zone.test", "60", "ALIAS", "www.zone.test"}, 1},
+		{[]string{"record", "remove", "lb.zone.test", "ALIAS"}, 1},
+	} {
+		Run(t, c, step.change...)
+		for name, addr := range servers {
+			Must(t, eidertest.Until(name+" has the change "+step.change[2], func() bool {
+				if serialOf(addr) != serialOf(c.Nodes[0].Query) {
+					return false
+				}
+				m := new(dns.Msg)
+				m.SetQuestion("lb.zone.test.", dns.TypeA)
+				m.SetEdns0(1232, true)
+				client := dns.Client{Timeout: time.Second}
+				r, _, err := client.Exchange(m, addr)
+				if err != nil || r.Rcode != dns.RcodeSuccess {
+					return false
+				}
+				n := 0
+				for _, rr := range r.Answer {
+					if _, is := rr.(*dns.A); is {
+						n++
+					}
+				}
+				return n == step.want
+			}))
+		}
+	}
+}

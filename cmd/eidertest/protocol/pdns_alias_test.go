@@ -1,0 +1,61 @@
+package protocol_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+)
+
+// PowerDNS transfers ALIAS and LUA records with private types. `zone load` converts the ALIAS. For
+// a secondary zone, the log and the status list the names without addresses.
+func TestPowerDNSComputedRecords(t *testing.T) {
+	t.Parallel()
+	zone := []string{
+		"pdns.test. 60 IN SOA ns.pdns.test. admin.pdns.test. 1 3600 600 86400 60",
+		"pdns.test. 60 IN NS ns.pdns.test.",
+		`pdns.test. 60 IN TYPE65401 \# 15 03777777047a6f6e65047465737400`,    // www.zone.test.
+		`lua.pdns.test. 60 IN TYPE65402 \# 14 00010b6966706f7274757028 2929`, // A "ifportup())"
+		"ns.pdns.test. 60 IN A 192.0.2.53",
+	}
+	primary := &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		m := new(dns.Msg).SetReply(q)
+		m.Authoritative = true
+		lines := zone[:1]
+		if q.Question[0].Qtype != dns.TypeSOA {
+			lines = append(append([]string{}, zone...), zone[0])
+		}
+		for _, line := range lines {
+			rr, err := dns.NewRR(line)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			m.Answer = append(m.Answer, rr)
+		}
+		_ = w.WriteMsg(m) // the client may have disconnected
+	})}
+	at := strings.Replace(resolvertest.Start(t, primary), ":", "@", 1)
+
+	c := StartCluster(t, 1, nil)
+	out := Run(t, c, "zone", "load", "pdns.test", "--from-primary", at)
+	if !strings.Contains(out, "lua.pdns.test. has no A from its LUA record") || strings.Contains(out, "ALIAS") {
+		t.Errorf("zone load printed\n%s", out)
+	}
+	WaitData(t, c.Nodes[0], "pdns.test.", dns.TypeA, "192.0.2.80")
+	Run(t, c, "zone", "delete", "pdns.test")
+
+	Run(t, c, "zone", "create", "pdns.test", "primaries="+at)
+	Must(t, eidertest.Until("cluster status names the ALIAS", func() bool {
+		out, _ := c.Run("cluster", "status")
+		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. "+
+			"as TYPE65401; set outgoing-axfr-expand-alias=yes there")
+	}))
+	if !Logs(c.Nodes[0], "name without address in a transferred zone") {
+		t.Error("the log does not mention the name without an address")
+	}
+}

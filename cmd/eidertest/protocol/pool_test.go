@@ -1,0 +1,268 @@
+package protocol_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+const poolData = "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health name=www.zone.test"
+
+// Every interface reads and writes POOL and ALIAS like other records. All nodes serve the generated
+// addresses, which cannot be changed directly.
+func TestPoolThroughEveryInterface(t *testing.T) {
+	t.Parallel()
+	c, token := APICluster(t)
+	waitOnAllNodes := func(name string, want ...string) {
+		t.Helper()
+		for _, node := range c.Nodes {
+			WaitData(t, node, name, dns.TypeA, want...)
+		}
+	}
+	Run(t, c, append([]string{"record", "set", "www.zone.test", "60", "POOL"}, strings.Fields(poolData)...)...)
+	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
+	if out := Run(t, c, "record", "list", "www.zone.test", "--type", "POOL"); !strings.Contains(out, "60\tIN\tPOOL\t"+poolData) {
+		t.Errorf("record list: %s", out)
+	}
+	Run(t, c, "record", "ttl", "www.zone.test", "POOL", "30")
+	WantLine(t, c.Nodes[1], "ADD: www.zone.test A 192.0.2.9",
+		"REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
+	WantLine(t, c.Nodes[1], "ADD: line.zone.test 60 POOL 192.0.2.12", "OK")
+	waitOnAllNodes("line.zone.test.", "192.0.2.12")
+	WantLine(t, c.Nodes[2], "REMOVE: line.zone.test", "OK")
+	waitOnAllNodes("line.zone.test.")
+
+	const path = "/api/v1/servers/localhost/zones/zone.test"
+	a := APIClient{T: t, Node: c.Nodes[1], Token: token}
+	alias := func(name, changetype string) string {
+		return `{"rrsets":[{"name":"` + name + `","type":"ALIAS","ttl":60,"changetype":"` + changetype +
+			`","records":[{"content":"lb.provider.example."}]}]}`
+	}
+	for range 2 { // clients resend it on each run
+		if status, text, _ := a.Do("PATCH", path, alias("gone.zone.test.", "REPLACE")); status != 204 {
+			t.Fatalf("PATCH of an ALIAS: %d %s", status, text)
+		}
+	}
+	waitOnAllNodes("gone.zone.test.", "192.0.2.99") // keeps its addresses until the target is resolved
+	status, text, _ := a.Do("PATCH", path,
+		strings.NewReplacer("ALIAS", "A", "lb.provider.example.", "192.0.2.9").Replace(alias("www.zone.test.", "REPLACE")))
+	if status != 422 || !strings.Contains(text, "POOL") {
+		t.Errorf("PATCH of addresses at a POOL name: %d %s", status, text)
+	}
+	var shown struct {
+		RRsets []struct {
+			Name, Type string
+			TTL        int
+			Records    []struct{ Content string }
+			Answered   []string
+		}
+	}
+	_, text, _ = a.Do("GET", path, "")
+	Must(t, json.Unmarshal([]byte(text), &shown))
+	var got []string
+	for _, s := range shown.RRsets {
+		if s.Name == "www.zone.test." || s.Name == "gone.zone.test." {
+			got = append(got, fmt.Sprint(s.Name, " ", s.TTL, " ", s.Type, " ", s.Records[0].Content, " ", s.Answered))
+		}
+	}
+	want := []string{
+		"gone.zone.test. 60 ALIAS lb.provider.example. [192.0.2.99]",
+		"www.zone.test. 30 POOL " + poolData + " [192.0.2.10 192.0.2.11]",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("GET shows %q, want %q", got, want)
+	}
+	if status, text, _ := a.Do("PATCH", path, alias("gone.zone.test.", "DELETE")); status != 204 {
+		t.Errorf("DELETE of an ALIAS: %d %s", status, text)
+	}
+	waitOnAllNodes("gone.zone.test.")
+
+	step := `{"ops":[{"do":"replace","name":"own.zone.test.","type":"POOL","ttl":60,"records":["192.0.2.13 else nothing"]}]}`
+	if status, text, _ := a.Do("POST", "/eider/v1/changes", step); status != 200 || !strings.Contains(text, "192.0.2.13 else nothing") {
+		t.Errorf("changes: %d %s", status, text)
+	}
+	waitOnAllNodes("own.zone.test.", "192.0.2.13")
+	_, text, _ = a.Do("GET", "/eider/v1/zones/zone.test/rrsets", "")
+	if !strings.Contains(text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`) {
+		t.Errorf("rrsets: %s", text)
+	}
+
+	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	Run(t, c, "record", "remove", "www.zone.test", "POOL")
+	waitOnAllNodes("www.zone.test.")
+	Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.80")
+	Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(serial))
+	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
+	if out := Run(t, c, "changes", "--name", "www.zone.test", "--diff"); !strings.Contains(out, "+ www.zone.test. 30 IN POOL "+poolData) {
+		t.Errorf("the history does not name the POOL:\n%s", out)
+	}
+}
+
+// An unconfirmed POOL change is rolled back to the previous records. Undeleting a zone restores its
+// pools.
+func TestPoolRollbackAndUndelete(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	Run(t, c, "record", "set", "--confirm", "3s", "www.zone.test", "60", "POOL", "192.0.2.10", "192.0.2.11")
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	Run(t, c, "record", "set", "www.zone.test", "60", "POOL", "192.0.2.10", "192.0.2.11")
+	Run(t, c, "record", "remove", "--confirm", "3s", "www.zone.test", "POOL")
+	WaitData(t, node, "www.zone.test.", dns.TypeA)
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+	Run(t, c, "zone", "delete", "zone.test")
+	Run(t, c, "zone", "undelete", "zone.test")
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+	WantLine(t, node, "ADD: www.zone.test A 192.0.2.9", "REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
+}
+
+// An access rule must list POOL explicitly. A rule for all types does not let users direct health
+// checks at arbitrary hosts.
+func TestPoolRequiresExplicitAccessRule(t *testing.T) {
+	t.Parallel()
+	c, _ := APICluster(t)
+	for name, extraArgs := range map[string][]string{"all": nil, "pools": {"--type", "POOL"}} {
+		token := APIToken(t, c, name, "rules")
+		Run(t, c, append([]string{"acl", "add", "--zone", "zone.test", "--token", name, "--allow", "update"}, extraArgs...)...)
+		for rrtype, data := range map[string]string{"POOL": "192.0.2.10", "A": "192.0.2.10"} {
+			want := 403
+			if (name == "pools") == (rrtype == "POOL") {
+				want = 204
+			}
+			body := fmt.Sprintf(`{"rrsets":[{"name":"%s-%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[`+
+				`{"content":%q}]}]}`,
+				name, strings.ToLower(rrtype), rrtype, data)
+			client := APIClient{T: t, Node: c.Nodes[0], Token: token}
+			status, text, _ := client.Do("PATCH", "/api/v1/servers/localhost/zones/zone.test", body)
+			if status != want {
+				t.Errorf("%s with a rule for %s: %d %s, want %d", rrtype, name, status, text, want)
+			}
+		}
+	}
+}
+
+// poolZone has pools, and an apex ALIAS with an address for other servers.
+const poolZone = `$ORIGIN pool.test.
+$TTL 60
+@    SOA ns1 hostmaster 5 3600 900 1209600 60
+@    NS  ns1
+@    A   192.0.2.99
+@    ALIAS lb.provider.example.
+ns1  A   192.0.2.1
+www  POOL 192.0.2.10 192.0.2.11 2001:db8::10 else 198.51.100.7 check=https:/health name=www.pool.test word=ok
+*.w  POOL 192.0.2.12 else nothing check=tcp:443
+text TXT "any"
+`
+
+// NSD, Knot, BIND and PowerDNS load the output of `eider zone dump` unmodified and give the same
+// responses. Eider reloads it without loss.
+func TestPoolsInZoneFiles(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the other servers do not sign")
+	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(t.TempDir(), "pool.test.zone"), poolZone))
+	dump := Run(t, c, "zone", "dump", "pool.test")
+	file := WriteFile(t, filepath.Join(t.TempDir(), "dump.zone"), dump)
+	for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
+		t.Run(m.Name, func(t *testing.T) {
+			RequireServers(t, m)
+			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
+			Must(t, eidertest.Until(m.Name+" has the zone", func() bool {
+				return FirstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
+			}))
+			out := Run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0")
+			if !strings.Contains(out, " 0 differences") {
+				t.Errorf("got\n%s", out)
+			}
+		})
+	}
+	if out := Run(t, c, "zone", "replace", "--dry-run", "pool.test", file); out != "" {
+		t.Errorf("the dump differs from the zone: %s", out)
+	}
+	Run(t, c, "zone", "delete", "pool.test")
+	Run(t, c, "zone", "load", "pool.test="+file)
+	reloaded := Run(t, c, "zone", "dump", "pool.test")
+	records := func(text string) (out []string) { // without the serial
+		for line := range strings.Lines(text) {
+			if !strings.HasPrefix(line, "; zone") && !strings.Contains(line, "\tSOA\t") {
+				out = append(out, line)
+			}
+		}
+		return out
+	}
+	if !slices.Equal(records(reloaded), records(dump)) || strings.Count(reloaded, "\n;$ ") != 3 {
+		t.Errorf("dump after reloading:\n%s\nwant\n%s", reloaded, dump)
+	}
+}
+
+// No response or transfer contains a POOL or ALIAS record, and ZONEMD covers only the served
+// records.
+func TestPoolRecordsAreNeverServed(t *testing.T) {
+	t.Parallel()
+	c := StartSigningCluster(t, 1, "on")
+	Run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
+	Run(t, c, "zone", "set", "example.org", "zonemd=sha384")
+	node := c.Nodes[0]
+	serial := ZoneSerial(t, node, "example.org.")
+	Run(t, c, append([]string{"record", "set", "pool.example.org", "60", "POOL"}, strings.Fields(poolData)...)...)
+	Run(t, c, "record", "set", "alias.example.org", "60", "ALIAS", "lb.provider.example")
+	WaitData(t, node, "pool.example.org.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+	for _, name := range []string{"pool.example.org.", "alias.example.org."} {
+		for _, qtype := range []uint16{240, 241, dns.TypeANY, dns.TypeNSEC, dns.TypeTXT} {
+			r, err := node.Ask("tcp", name, qtype)
+			Must(t, err)
+			r.Question = nil
+			text := r.String()
+			if strings.Contains(text, "TYPE24") || strings.Contains(text, "health") || strings.Contains(text, "provider") {
+				t.Errorf("query for type %d of %s returned\n%s", qtype, name, text)
+			}
+		}
+	}
+	VerifyZone(t, c, "with pools")
+	for _, from := range []uint32{0, serial} {
+		m := new(dns.Msg)
+		m.SetAxfr("example.org.")
+		if from > 0 {
+			m.SetIxfr("example.org.", from, "ns1.example.org.", "h.example.org.")
+		}
+		tr := &dns.Transfer{DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second}
+		in, err := tr.In(m, node.Query)
+		Must(t, err)
+		addresses := 0
+		for part := range in {
+			Must(t, part.Error)
+			for _, rr := range part.RR {
+				switch h := rr.Header(); {
+				case h.Rrtype == 240 || h.Rrtype == 241:
+					t.Errorf("a transfer from %d has %v", from, rr)
+				case h.Name == "pool.example.org." && h.Rrtype == dns.TypeA:
+					addresses++
+				}
+			}
+		}
+		if addresses != 2 {
+			t.Errorf("a transfer from %d has %d addresses of the pool", from, addresses)
+		}
+	}
+
+	backup := filepath.Join(t.TempDir(), "backup")
+	Run(t, c, "backup", backup)
+	Run(t, c, "zone", "delete", "--force", "example.org")
+	Run(t, c, "restore", "--zone", "example.org", backup)
+	WaitData(t, node, "pool.example.org.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+	if out := Run(t, c, "record", "list", "pool.example.org", "--type", "POOL"); !strings.Contains(out, poolData) {
+		t.Errorf("records after a restore: %q", out)
+	}
+	VerifyZone(t, c, "after a restore")
+}

@@ -1,0 +1,195 @@
+package protocol_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// NSD and Knot follow a zone that is set up as in docs/secondaries.md. A rollback of 1,000 random
+// changes reaches them as one IXFR with a higher serial. They also follow when the zone is deleted
+// and re-created, because its serial continues.
+func TestSecondariesFollowRollback(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	names := []string{"nsd", "knot"}
+	RequireServers(t, others.NSD, others.Knot)
+	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	large := secondaryZone // large enough that the rollback is smaller than the zone
+	for i := range 200 {
+		large += fmt.Sprintf("rest%d TXT \"%s\"\n", i, strings.Repeat("r", 100))
+	}
+	Must(t, os.WriteFile(ZoneFile(c), []byte(large), 0o644))
+	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	Must(t, c.Nodes[1].Start())
+	Must(t, c.Nodes[2].Start())
+	for _, node := range c.Nodes {
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	ports, err := eidertest.FreePorts(len(names))
+	Must(t, err)
+	Run(t, c, "key", "init-secret")
+	secret := ""
+	var notifyCommand []string // the last command, which sets the NOTIFY targets
+	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%",
+		fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
+	for line := range strings.Lines(ManualBlock(t, "transfers:")) {
+		line, _, _ = strings.Cut(line, "#")
+		args := strings.Fields(replacer.Replace(strings.TrimPrefix(line, "eider ")))
+		out := Run(t, c, args...)
+		if strings.HasPrefix(line, "eider key export") {
+			found := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(out)
+			if found == nil {
+				t.Fatalf("key export printed %q", out)
+			}
+			secret = found[1]
+		}
+		notifyCommand = args
+	}
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for listZone
+	var primaries []string
+	for _, node := range c.Nodes {
+		_, port := HostPort(t, node)
+		primaries = append(primaries, port)
+	}
+	var servers []*secondaryServer
+	for i, name := range names {
+		servers = append(servers,
+			startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
+	}
+	// WaitInSync waits until all secondaries match node 0, and returns the zone.
+	waitInSync := func(what string) (serial uint32, content string) {
+		t.Helper()
+		serial, content, err := listZone(c.Nodes[0].Query, "")
+		Must(t, err)
+		for _, s := range servers {
+			got := ""
+			Must(t, eidertest.Until(fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
+				if serialOf(s.query) != serial {
+					return false
+				}
+				// An NSD process from before the last reload may still accept this connection while
+				// its successor answers UDP.
+				gotSerial, list, err := listZone(s.query, "")
+				got = list
+				return err == nil && gotSerial == serial
+			}))
+			if got != content {
+				t.Fatalf("%s, %s at serial %d has\n%s\nand the cluster\n%s", what, s.name, serial, got, content)
+			}
+		}
+		return serial, content
+	}
+	transferCount := func(outcome string) (n int) {
+		for _, node := range c.Nodes {
+			n += MetricValue(t, node, `eider_transfers_total{outcome="`+outcome+`"}`)
+		}
+		return n
+	}
+	withoutSOASignature := func(content string) string { // it depends on the serial
+		return regexp.MustCompile(`(?m)^.* in rrsig soa .*\n?`).ReplaceAllString(content, "")
+	}
+	first, original := waitInSync("at first")
+
+	const changes = 1000
+	rnd := rand.New(rand.NewPCG(20261121, 1))
+	for batch := range 10 {
+		node := c.Nodes[batch%3]
+		var lines []string
+		for range changes / 10 {
+			owner := fmt.Sprintf("n%d.zone.test", rnd.IntN(40))
+			lines = append(lines, []string{
+				fmt.Sprintf("ADD: %s %d A 192.0.2.%d", owner, 60*(1+rnd.IntN(3)), rnd.IntN(4)),
+				fmt.Sprintf("ADD: %s 60 TXT \"%d\"", owner, rnd.IntN(4)),
+				fmt.Sprintf("REMOVE: %s A 192.0.2.%d", owner, rnd.IntN(4)),
+				"REMOVE: " + owner,
+			}[rnd.IntN(4)])
+		}
+		lines = append(lines, fmt.Sprintf("ADD: batch%d.zone.test 60 A 192.0.2.1", batch))
+		for part := range slices.Chunk(lines, 50) { // larger batches may share a serial
+			responses, err := node.Lines(part...)
+			Must(t, err)
+			for i, response := range responses {
+				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") &&
+					!strings.HasPrefix(response, "NOT-FOUND") {
+					t.Fatalf("%s: %s", part[i], response)
+				}
+			}
+		}
+	}
+	waitSerial := func(serial uint32) {
+		t.Helper()
+		Must(t, eidertest.Until("all nodes have the serial", func() bool {
+			return serialOf(c.Nodes[0].Query) == serial && serialOf(c.Nodes[1].Query) == serial && serialOf(c.Nodes[2].Query) == serial
+		}))
+	}
+	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
+	changed, modified := waitInSync("after the changes")
+	if changed < first+changes/4 || modified == original {
+		t.Fatalf("from serial %d to %d", first, changed)
+	}
+
+	axfrBefore, ixfrBefore := transferCount("axfr"), transferCount("ixfr")
+	listed := 0
+	out := Run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", FollowerOf(t, c).ID)
+	_, text, _ := strings.Cut(out, "serial=")
+	rollbackSerial, err := strconv.ParseUint(strings.Fields(text)[0], 10, 32)
+	Must(t, err)
+	waitSerial(uint32(rollbackSerial))
+	serial, content := waitInSync("after the rollback")
+	listed += 1 // waitInSync transferred the zone from node 0
+	if serial != uint32(rollbackSerial) || serial <= changed || withoutSOASignature(content) != withoutSOASignature(original) {
+		t.Errorf("rollback from serial %d to %d, now serial %d:\n%s\nwant\n%s", changed, first, serial, content, original)
+	}
+	if n := transferCount("ixfr") - ixfrBefore; n < len(servers) {
+		t.Errorf("%d IXFRs for %d secondaries", n, len(servers))
+	}
+	if n := transferCount("axfr") - axfrBefore; n != listed {
+		t.Errorf("%d AXFRs in addition to the %d of this test", n-listed, listed)
+	}
+
+	Run(t, c, "zone", "delete", "zone.test")
+	Run(t, c, "zone", "create", "zone.test")
+	if len(notifyCommand) != 4 || notifyCommand[0] != "zone" || notifyCommand[1] != "set" {
+		t.Fatalf("the block of docs/secondaries.md does not end with eider zone set ZONE notify=...: %q", notifyCommand)
+	}
+	Run(t, c, notifyCommand...) // the setting was deleted with the zone
+	Run(t, c, "record", "add", "new.zone.test", "60", "A", "192.0.2.99")
+	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
+	recreated, content := waitInSync("after re-creation")
+	if recreated <= serial || !strings.Contains(content, "new.zone.test.") || strings.Contains(content, "www.zone.test.") {
+		t.Errorf("zone re-created after serial %d has serial %d:\n%s", serial, recreated, content)
+	}
+}
+
+// The response to an unauthorized NOTIFY does not reveal whether a zone exists or is a secondary
+// zone.
+func TestNotifyFromUnknownClients(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1")
+	for _, network := range []string{"udp", "tcp"} {
+		for _, zone := range []string{"pulled.test.", "zone.test.", "none.test.", "www.zone.test."} {
+			packet, err := new(dns.Msg).SetNotify(zone).Pack()
+			Must(t, err)
+			r, err := exchangeRaw(c.Nodes[0], network, packet)
+			Must(t, err)
+			r.Question, r.Id = nil, 0
+			want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused})
+			if r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {
+				t.Errorf("%s over %s: %v", zone, network, r)
+			}
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package protocol_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestRulesShareNamesAndImposeLeases(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 1)
+	node := c.Nodes[0]
+	Run(t, c, "key", "add", "dhcp", "--secret", UpdateSecret)
+	const rule = "acl add --zone zone.test --key dhcp --allow update "
+	MustFail(t, c, "add --allow update --own", append(strings.Fields(rule+"--shared"), "-c", c.Config)...)
+	Run(t, c, strings.Fields(rule+"--own --expires 1h")...)
+	dhcp := KeyClient{T: t, Node: node, Key: "dhcp"}
+	if got := dhcp.Update(&dns.EDNS0_UL{Lease: 7200}, dns.RcodeSuccess, "", "+long A 192.0.2.1"); got == nil || got.Lease != 3600 {
+		t.Errorf("granted %v, want the lease of the rule", got)
+	}
+	dhcp.Update(nil, dns.RcodeSuccess, "", "+host A 192.0.2.1")
+	if out := Run(t, c, "record", "list", "host.zone.test"); !strings.Contains(out, "owner=key:dhcp expires=") {
+		t.Errorf("no lease: %s", out)
+	}
+
+	dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www TXT own")
+	const warning = "key:dhcp cannot change www.zone.test. TXT "
+	if out := Run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "eider owner set") {
+		t.Errorf("the status lacks the conflict:\n%s", out)
+	}
+	CheckShownOutput(t, "conflict", Run(t, c, "cluster", "status"))
+	if got := MetricValue(t, node, `eider_unresolved_conflicts{writer="key:dhcp"}`); got != 1 {
+		t.Errorf("the metric is %d", got)
+	}
+	Run(t, c, strings.Fields(rule+"--own --shared --type TXT")...)
+	if out := Run(t, c, "acl", "list"); !strings.Contains(out, "--own --expires 1h") || !strings.Contains(out, "--own --shared") {
+		t.Errorf("rules:\n%s", out)
+	}
+	dhcp.Update(nil, dns.RcodeSuccess, "", "+www TXT own", "+other TXT own")
+	if out := Run(t, c, "cluster", "status"); strings.Contains(out, warning) {
+		t.Errorf("the status has the resolved conflict:\n%s", out)
+	}
+	dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www AAAA 2001:db8::1")
+
+	Run(t, c, strings.Fields(rule+"--own --expires 1s --owner short.zone.test")...)
+	dhcp.Update(nil, dns.RcodeSuccess, "", "+short A 192.0.2.1")
+	Must(t, eidertest.Until("the record expires", func() bool {
+		return !strings.Contains(Run(t, c, "record", "list", "--zone", "zone.test"), "short")
+	}))
+}
+
+func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	limited := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "k8s", "rules")}
+	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "all", "admin")}
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own",
+		"--owner", "subtree:k.zone.test", "-n", "0")
+	set := func(name, typ, content string) string {
+		return fmt.Sprintf(`{"name":"%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}`,
+			name, typ, content)
+	}
+	patch := func(sets ...string) string { return `{"rrsets":[` + strings.Join(sets, ",") + `]}` }
+	withAlias := patch(set("k", "ALIAS", "www.zone.test."), set("a.k", "A", "192.0.2.1"))
+	limited.CheckOwnerRequests(
+		OwnerRequest{"an ALIAS", "PATCH", OwnersZonePath, withAlias, 204, "--type ALIAS"},
+		OwnerRequest{"an ALIAS at another name", "PATCH", OwnersZonePath, patch(set("x", "ALIAS", "www.zone.test.")), 403, ""},
+		OwnerRequest{"a POOL", "PATCH", OwnersZonePath, patch(set("k", "POOL", "192.0.2.1")), 403, ""},
+	)
+	standby := patch(`{"name":"a.k.zone.test.","type":"A","ttl":60,"changetype":"EXTEND",` +
+		`"records":[{"content":"192.0.2.50","disabled":true}],"comments":[{"content":"standby","account":"all"}]}`)
+	admin.CheckOwnerRequests(OwnerRequest{"a standby", "PATCH", OwnersZonePath, standby, 204, ""})
+	limited.CheckOwnerRequests(OwnerRequest{"a replacement", "PATCH", OwnersZonePath, patch(set("a.k", "A", "192.0.2.2")), 204, ""})
+	_, own, _ := limited.Do("GET", OwnersZonePath, "")
+	_, all, _ := admin.Do("GET", OwnersZonePath, "")
+	for _, text := range []string{"192.0.2.50", "standby"} {
+		if strings.Contains(own, text) || !strings.Contains(all, text) || !strings.Contains(own, "192.0.2.2") ||
+			strings.Contains(all, "ALIAS") {
+			t.Errorf("%s: the token sees %s\nthe zone is %s", text, own, all)
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package protocol_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+)
+
+// Knot or BIND changes a zone at random while the leader, which transfers it, is killed repeatedly.
+// Every node follows the primary's content and serials through IXFR.
+func TestSecondaryFollowsPrimary(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, m := range []*others.Make{others.Knot, others.BIND} {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			c := StartSecondaryCluster(t, "out.test")
+			o := StartPrimary(t, m, c, 3600, "out.test")
+			Run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out")
+			o.WaitInSync(t, c, "out.test")
+			rnd := rand.New(rand.NewPCG(1, uint64(len(m.Program))))
+			for round := range 60 {
+				o.Update(t, "out.test", func(m *dns.Msg) {
+					for range 1 + rnd.IntN(5) {
+						name := fmt.Sprintf("h%d.out.test.", rnd.IntN(12))
+						rr, err := dns.NewRR([]string{
+							name + " 60 A 192.0.2." + strconv.Itoa(rnd.IntN(9)),
+							name + " 300 TXT \"" + strconv.Itoa(rnd.IntN(5)) + "\"",
+							name + " 60 MX 5 www.out.test.",
+						}[rnd.IntN(3)])
+						Must(t, err)
+						switch rnd.IntN(4) {
+						case 0:
+							m.RemoveName([]dns.RR{rr})
+						case 1:
+							m.RemoveRRset([]dns.RR{rr})
+						default:
+							m.Insert([]dns.RR{rr})
+						}
+					}
+				})
+				if round%20 == 10 {
+					leader := c.Nodes[LeaderIndex(t, c)]
+					leader.Kill()
+					o.Update(t, "out.test", func(m *dns.Msg) {
+						rr, _ := dns.NewRR(fmt.Sprintf("k%d.out.test. 60 A 192.0.2.1", round))
+						m.Insert([]dns.RR{rr})
+					})
+					o.WaitInSync(t, c, "out.test")
+					Must(t, leader.Start())
+				}
+				if round%6 == 0 {
+					o.WaitInSync(t, c, "out.test")
+				}
+			}
+			o.WaitInSync(t, c, "out.test")
+			ixfr := 0
+			for _, n := range c.Nodes {
+				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
+			}
+			if ixfr == 0 {
+				t.Error("no IXFR was used")
+			}
+			out, err := c.Run("record", "add", "-c", c.Config, "x.out.test", "60", "A", "192.0.2.1")
+			if err == nil || !strings.Contains(out, "secondary zone") {
+				t.Errorf("direct change to a secondary zone: %v, %q", err, out)
+			}
+		})
+	}
+}
+
+// Without its primary, a zone expires on every node and stays expired across a restart. It recovers
+// when the primary returns, with any serial. A zone that was never transferred returns SERVFAIL.
+func TestSecondaryExpires(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartSecondaryCluster(t, "out.test", "never.test")
+	o := StartPrimary(t, others.BIND, c, 6, "out.test")
+	primaryAddr := strings.Replace(o.Addr, ":", "@", 1) + "%out"
+	Run(t, c, "zone", "create", "out.test", "primaries="+primaryAddr)
+	Run(t, c, "zone", "create", "never.test", "primaries="+primaryAddr)
+	query := func(n *eidertest.Node, zone string) (rcode int, ede bool) {
+		r, err := n.Ask("udp", "www."+zone+".", dns.TypeA)
+		if err != nil {
+			return -1, false
+		}
+		for _, option := range r.IsEdns0().Option {
+			e, ok := option.(*dns.EDNS0_EDE)
+			ede = ede || ok && e.InfoCode == dns.ExtendedErrorCodeInvalidData
+		}
+		return r.Rcode, ede
+	}
+	o.WaitInSync(t, c, "out.test")
+	for _, n := range c.Nodes {
+		if rcode, ede := query(n, "never.test"); rcode != dns.RcodeServerFailure || !ede {
+			t.Errorf("zone that was never transferred: rcode %d, EDE %v", rcode, ede)
+		}
+		if rcode, _ := query(n, "out.test"); rcode != dns.RcodeSuccess {
+			t.Errorf("transferred zone: rcode %d", rcode)
+		}
+	}
+	o.Stop()
+	for _, n := range c.Nodes {
+		Must(t, eidertest.Until("the zone has expired", func() bool {
+			rcode, ede := query(n, "out.test")
+			return rcode == dns.RcodeServerFailure && ede
+		}))
+		if lines, _ := TransferOf(n.Query, "out.test", "out."); len(lines) > 0 {
+			t.Errorf("node %s transfers an expired zone", n.ID)
+		}
+		if !ZoneDetails(t, c, n, "out.test").Secondary.Expired {
+			t.Errorf("node %s does not report the zone as expired", n.ID)
+		}
+	}
+	c.Nodes[0].Kill()
+	Must(t, c.Nodes[0].Start())
+	Must(t, eidertest.Until("node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess }))
+	if rcode, _ := query(c.Nodes[0], "out.test"); rcode != dns.RcodeServerFailure {
+		t.Errorf("after a restart: rcode %d", rcode)
+	}
+
+	newZone := strings.Replace(fmt.Sprintf(ExternalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
+	Must(t, os.WriteFile(filepath.Join(o.Dir, "out.test.zone"), []byte(newZone), 0o644))
+	Must(t, o.Restart())
+	Must(t, o.Await())
+	o.WaitInSync(t, c, "out.test") // like BIND, accept the lower serial
+	for _, n := range c.Nodes {
+		WaitData(t, n, "anew.out.test.", dns.TypeA, "192.0.2.50")
+	}
+}
+
+// `zone load --from-primary` imports a zone once, keeps its serial and makes it a primary zone.
+func TestLoadFromPrimary(t *testing.T) {
+	SkipIfSigned(t, "it compares serials with an external primary")
+	SkipIfShort(t)
+	t.Parallel()
+	for _, m := range []*others.Make{others.Knot, others.BIND} {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			c := StartSecondaryCluster(t, "out.test")
+			o := StartPrimary(t, m, c, 3600, "out.test")
+			primaryAddr := strings.Replace(o.Addr, ":", "@", 1)
+			out := Run(t, c, "zone", "load", "out.test", "--from-primary", primaryAddr, "--key", "out")
+			if !strings.Contains(out, "serial=100") {
+				t.Errorf("loaded: %q", out)
+			}
+			o.WaitInSync(t, c, "out.test")
+			Run(t, c, "record", "add", "x.out.test", "60", "A", "192.0.2.1")
+			for _, tt := range []struct {
+				name, want string
+				args       []string
+			}{
+				{"without its key", "the primary returned", []string{"out.test", "--from-primary", primaryAddr}},
+				{"unknown zone", "none.test", []string{"none.test", "--from-primary", primaryAddr, "--key", "out"}},
+				{"unknown key", "nokey", []string{"out.test", "--from-primary", primaryAddr, "--key", "nokey"}},
+				{"primary is down", "refused", []string{"out.test", "--from-primary", "127.0.0.1@1"}},
+			} {
+				out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
+				if err == nil || !strings.Contains(out, tt.want) {
+					t.Errorf("%s: %v, %q", tt.name, err, out)
+				}
+			}
+		})
+	}
+}
+
+// An import from a primary does not overwrite concurrent changes unless it is forced.
+func TestLoadFromPrimaryOverChanges(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	Run(t, c, "zone", "create", "moved.test")
+	edits := 0
+	primary := &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		edits++
+		Run(t, c, "record", "add", fmt.Sprintf("edit%d.moved.test", edits), "A", "192.0.2.9")
+		m := new(dns.Msg).SetReply(q)
+		m.Authoritative = true
+		for _, text := range []string{"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60"} {
+			rr, _ := dns.NewRR("moved.test. 60 " + text)
+			m.Answer = append(m.Answer, rr)
+		}
+		w.WriteMsg(m)
+	})}
+	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", resolvertest.Start(t, primary)}
+	out, err := c.Run(load...)
+	if err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
+		t.Errorf("%v, %q", err, out)
+	}
+	WaitData(t, c.Nodes[0], "edit1.moved.test.", dns.TypeA, "192.0.2.9")
+	if out, err := c.Run(append(load, "--force")...); err != nil || !strings.Contains(out, "serial=100") {
+		t.Errorf("with --force: %v, %q", err, out)
+	}
+}

@@ -1,0 +1,65 @@
+package protocol_test
+
+import (
+	"net"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A paused or wiped node has outdated access rules, but must decide like the others. A wrong
+// refusal matters too, because clients do not retry it.
+func TestUpdateOnLaggingNode(t *testing.T) {
+	t.Parallel()
+	c := StartUpdateCluster(t)
+	WaitRules(t, c)
+	leader := LeaderIndex(t, c)
+	at, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	message := func() []byte {
+		msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
+			m.Insert([]dns.RR{
+				&dns.A{Hdr: dns.RR_Header{Name: "away.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)},
+			})
+		})
+		return msg
+	}
+	for i := range 4 {
+		for _, step := range []struct {
+			args []string
+			want int
+		}{
+			{[]string{"acl", "remove", "1"}, dns.RcodeRefused},
+			{[]string{"acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "update"}, dns.RcodeSuccess},
+		} {
+			lagging.Signal(syscall.SIGSTOP)
+			Run(t, c, append(step.args, "-n", at.ID)...)
+			msg, responses := message(), make(chan *dns.Msg, 1)
+			go func() {
+				reply, _ := sendUDP(lagging.Query, msg, eidertest.Patience)
+				responses <- reply
+			}()
+			lagging.Signal(syscall.SIGCONT)
+			if reply := <-responses; reply == nil || reply.Rcode != step.want {
+				t.Errorf("round %d, after %v: want %s, got\n%v", i, step.args, dns.RcodeToString[step.want], reply)
+			}
+		}
+	}
+	lagging.Kill()
+	Must(t, os.RemoveAll(lagging.DataDir))
+	started := make(chan error, 1)
+	go func() { started <- lagging.Start() }()
+	Must(t, eidertest.Until("a response from the wiped node", func() bool {
+		reply, _ := sendUDP(lagging.Query, message(), 500*time.Millisecond)
+		if reply != nil && reply.Rcode != dns.RcodeSuccess {
+			t.Errorf("the wiped node responded with %s", dns.RcodeToString[reply.Rcode])
+		}
+		return reply != nil
+	}))
+	Must(t, <-started)
+}

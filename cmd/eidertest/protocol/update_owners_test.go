@@ -1,0 +1,289 @@
+package protocol_test
+
+import (
+	"encoding/gob"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 3)
+	node := FollowerOf(t, c)
+	Run(t, c, "key", "add", "dhcp", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update", "--own")
+	one := KeyClient{T: t, Node: node, Key: "one"}
+	two := KeyClient{T: t, Node: node, Key: "dhcp"}
+	all := KeyClient{T: t, Node: node, Key: "all"}
+	one.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
+	two.Update(nil, dns.RcodeSuccess, "a.zone.test. has records of others", "+a A 192.0.2.2", "+b A 192.0.2.2")
+	two.Update(nil, dns.RcodeRefused, `"key:dhcp" is limited`, "-a")
+	two.Update(nil, dns.RcodeRefused, "www.zone.test.", "-www A 192.0.2.80")
+	two.Update(nil, dns.RcodeRefused, "zone.test.", "+@ NS ns.other.test.")
+	one.Update(nil, dns.RcodeSuccess, "b.zone.test.", "-b") // this key may transfer the zone
+	all.Update(nil, dns.RcodeRefused, `belongs to "key:one"`, "-a", "+c A 192.0.2.3")
+	all.Update(nil, dns.RcodeSuccess, "", "-gone")
+	WaitData(t, node, "a.zone.test.", dns.TypeA, "192.0.2.1")
+	WaitData(t, node, "b.zone.test.", dns.TypeA, "192.0.2.2")
+	WaitData(t, node, "c.zone.test.", dns.TypeA)
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	one.Update(nil, dns.RcodeSuccess, "", "-a")
+	two.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.2")
+	WaitData(t, node, "a.zone.test.", dns.TypeA, "192.0.2.2")
+
+	WaitLog(t, node, "update partially applied")
+	for outcome, want := range map[string]int{"partial": 1, "refused": 3, "protected": 1} {
+		// More after a retry.
+		if got := MetricValue(t, node, fmt.Sprintf("eider_dns_update_conflicts_total{outcome=%q}", outcome)); got < want {
+			t.Errorf("%s: counted %d messages, want %d", outcome, got, want)
+		}
+	}
+
+	t.Run("nsupdate", func(t *testing.T) {
+		nsupdate := RequireProgram(t, "nsupdate", "Debian: bind9-dnsutils")
+		host, port := HostPort(t, node)
+		send := func(updates string) (string, error) {
+			return RunProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates),
+				nsupdate, "-y", "hmac-sha256:dhcp:"+UpdateSecret)
+		}
+		if out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4"); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		if out, err := send("del www.zone.test"); err == nil || !strings.Contains(out, "REFUSED") {
+			t.Errorf("got %v, want REFUSED\n%s", err, out)
+		}
+		WaitData(t, node, "n.zone.test.", dns.TypeA, "192.0.2.4")
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	})
+}
+
+// In a signed zone, too, and regardless of other access rules and of the client's serial.
+func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 1)
+	node := c.Nodes[0]
+	one := KeyClient{T: t, Node: node, Key: "one"}
+	two := KeyClient{T: t, Node: node, Key: "two"}
+	all := KeyClient{T: t, Node: node, Key: "all"}
+	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
+	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+	out := Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "one", "--allow", "transfer", "--view", "office")
+	if !strings.Contains(out, "also limits rule") {
+		t.Errorf("no warning for a rule of a limited key: %s", out)
+	}
+	axfr := func() *dns.Msg { return new(dns.Msg).SetAxfr("zone.test.") }
+	Must(t, eidertest.Until("the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") }))
+	if got := one.Transfer(axfr()); got != "SOA NS SOA" {
+		t.Errorf("without records: %s", got)
+	}
+	before := ZoneSerial(t, node, "zone.test.")
+	one.Update(nil, dns.RcodeSuccess, "", "+MiXed A 192.0.2.1", "+a A 192.0.2.1", `+a TXT "text"`)
+	two.Update(nil, dns.RcodeSuccess, "", "+b A 192.0.2.2")
+	all.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.3")
+	now := ZoneSerial(t, node, "zone.test.")
+	const want = "SOA NS a.A=192.0.2.1 a.TXT MiXed.A=192.0.2.1 SOA"
+	if got := one.Transfer(axfr()); got != want {
+		t.Errorf("AXFR: got %s, want %s", got, want)
+	}
+	for _, serial := range []uint32{before, now, now + 1} {
+		ixfr := new(dns.Msg).SetIxfr("zone.test.", serial, "ns1.zone.test.", "hostmaster.zone.test.")
+		if r := one.Exchange(ixfr); !r.Truncated || len(r.Answer) > 0 {
+			t.Errorf("IXFR from %d over UDP: want a truncated response\n%v", serial, r)
+		}
+		if got := one.Transfer(ixfr); got != want {
+			t.Errorf("IXFR from %d: got %s, want %s", serial, got, want)
+		}
+	}
+	if got := all.Transfer(axfr()); !strings.Contains(got, "b.A=192.0.2.2 b.RRSIG") {
+		t.Errorf("unlimited key: %s", got)
+	}
+	Run(t, c, "dnssec", "check", "zone.test")
+}
+
+func TestLimitedKeyGetsNoNotify(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 1)
+	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")
+	Must(t, err)
+	defer secondary.Close()
+	out := Run(t, c, "zone", "set", "zone.test", fmt.Sprintf("notify=only:%[1]s%%one,%[1]s%%all", secondary.LocalAddr()))
+	if strings.Count(out, "gets no NOTIFY") != 1 {
+		t.Errorf("want one warning: %s", out)
+	}
+	KeyClient{T: t, Node: c.Nodes[0], Key: "one"}.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
+	buf := make([]byte, dns.MaxMsgSize)
+	for range 2 { // the second message is a repetition, which follows the first one to any target
+		Must(t, secondary.SetReadDeadline(time.Now().Add(eidertest.Patience)))
+		n, _, err := secondary.ReadFrom(buf)
+		Must(t, err)
+		var m dns.Msg
+		Must(t, m.Unpack(buf[:n]))
+		if key := m.IsTsig().Hdr.Name; key != "all." {
+			t.Fatalf("got a message with the key %s", key)
+		}
+	}
+	out = Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own")
+	if strings.Count(out, "gets no NOTIFY") != 2 {
+		t.Errorf("want two warnings: %s", out)
+	}
+}
+
+func TestInvalidOwnRulesAreRejected(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	for flags, reason := range map[string]string{
+		"--prefix 127.0.0.1 --allow update":      "an address cannot own records",
+		"--key k --allow update,query":           "can only allow update and transfer",
+		"--key k --allow transfer --view office": "without --view",
+	} {
+		MustFail(t, c, reason, append(strings.Fields("acl add --own --zone zone.test "+flags), "-c", c.Config)...)
+	}
+}
+
+// RFC 9664: records of a signed zone are removed when their lease ends.
+func TestUpdateLease(t *testing.T) {
+	t.Parallel()
+	c := StartOwnKeysCluster(t, 3)
+	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
+	node := FollowerOf(t, c)
+	one, all := KeyClient{T: t, Node: node, Key: "one"}, KeyClient{T: t, Node: node, Key: "all"}
+	const hour, key = 3600, "+host KEY 512 3 13 AAAA"
+	got := one.Update(&dns.EDNS0_UL{Lease: 1 << 31}, dns.RcodeSuccess, "", "+long A 192.0.2.1")
+	if got == nil || got.Lease != 24*hour || got.KeyLease != 0 {
+		t.Errorf("granted %v, want the maximum", got)
+	}
+	got = one.Update(&dns.EDNS0_UL{Lease: 1, KeyLease: hour}, dns.RcodeSuccess, "", "+host A 192.0.2.1", key)
+	if got == nil || got.Lease != 1 || got.KeyLease != hour {
+		t.Errorf("granted %v, want the requested leases", got)
+	}
+	all.Update(&dns.EDNS0_UL{Lease: hour}, dns.RcodeSuccess, "", "+renewed A 192.0.2.1")
+	all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeSuccess, "", "+renewed A 192.0.2.1")
+	if got := all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeRefused, "are permanent", "+@ NS ns.other.test."); got != nil {
+		t.Errorf("granted %v for a refused update", got)
+	}
+	all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeRefused, `belongs to "key:one"`, "+long A 192.0.2.1")
+	for _, n := range append([]*eidertest.Node{node}, c.Nodes...) {
+		WaitData(t, n, "long.zone.test.", dns.TypeA, "192.0.2.1")
+		WaitData(t, n, "host.zone.test.", dns.TypeKEY, "512 3 13 AAAA")
+		WaitData(t, n, "host.zone.test.", dns.TypeA)
+		WaitData(t, n, "renewed.zone.test.", dns.TypeA)
+	}
+	Run(t, c, "dnssec", "check", "zone.test")
+}
+
+// Until the upgrade has finished, the option is ignored and no rule can have --own.
+func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	old, err := eidertest.Released("f4d0e8bb")
+	if err != nil {
+		t.Skipf("release binary unavailable: %v", err)
+	}
+	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	Run(t, c, "key", "init-secret")
+	for _, node := range c.Nodes {
+		node.Bin = old
+		Must(t, node.Start())
+	}
+	Run(t, c, "cluster", "wait", "--all")
+	upgrade := func(node *eidertest.Node) {
+		_, err := node.Stop()
+		Must(t, err)
+		node.Bin = Binary
+		Must(t, node.Start())
+		Run(t, c, "cluster", "wait", "--all", "-n", node.ID)
+	}
+	upgrade(c.Nodes[0])
+	Run(t, c, "zone", "load", ZoneFile(c))
+	Run(t, c, "key", "add", "all", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update")
+	client, lease := KeyClient{T: t, Node: c.Nodes[0], Key: "all"}, &dns.EDNS0_UL{Lease: 3600}
+	ownRule := []string{"acl", "add", "--zone", "other.test", "--key", "all", "--allow", "update", "--own", "-c", c.Config}
+	for i, node := range c.Nodes[1:] {
+		address := fmt.Sprint("192.0.2.", i)
+		if got := client.Update(lease, dns.RcodeSuccess, "", "+a"+node.ID+" A "+address); got != nil {
+			t.Errorf("granted %v before node %s was upgraded", got, node.ID)
+		}
+		WaitData(t, node, "a"+node.ID+".zone.test.", dns.TypeA, address)
+		MustFail(t, c, "release", ownRule...)
+		upgrade(node)
+	}
+	if got := client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"); got != nil {
+		t.Errorf("granted %v while a downgrade is possible", got)
+	}
+	Must(t, eidertest.Until("the upgrade has finished", func() bool {
+		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
+		return err == nil
+	}))
+	Must(t, eidertest.Until("a lease is granted", func() bool {
+		return client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil
+	}))
+	RunEider(t, c, ownRule...)
+}
+
+// With the policy sync, external-dns removes all records of a transfer that it does not want: without
+// a registry all of them, otherwise those with its owner ID, which both instances share here.
+func TestExternalDNSInstancesShareAZone(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	externalDNS := RequireProgram(t, "external-dns", "make clients")
+	c := StartOwnKeysCluster(t, 1)
+	node := c.Nodes[0]
+	host, port := HostPort(t, node)
+	for _, registry := range []string{"noop", "txt"} {
+		sync := func(key, address string, names ...string) {
+			t.Helper()
+			var endpoints []*ExternalDNSEndpoint
+			for _, name := range names {
+				endpoints = append(endpoints, &ExternalDNSEndpoint{
+					DNSName: name + ".zone.test", Targets: []string{address}, RecordType: "A", RecordTTL: 60,
+				})
+			}
+			source, err := net.Listen("tcp", "127.0.0.1:0")
+			Must(t, err)
+			defer source.Close()
+			go func() {
+				for conn, err := source.Accept(); err == nil; conn, err = source.Accept() {
+					_ = gob.NewEncoder(conn).Encode(endpoints)
+					_ = conn.Close()
+				}
+			}()
+			out, err := RunProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector",
+				"--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
+				"--registry="+registry, "--txt-owner-id=default", "--domain-filter=zone.test",
+				"--metrics-address=127.0.0.1:0", "--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
+				"--rfc2136-tsig-keyname="+key, "--rfc2136-tsig-secret="+UpdateSecret,
+				"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
+			if err != nil || strings.Contains(out, "level=error") {
+				t.Fatalf("external-dns with the registry %s: %v\n%s", registry, err, out)
+			}
+		}
+		want := func(addresses map[string][]string) {
+			t.Helper()
+			for name, list := range addresses {
+				WaitData(t, node, name+".zone.test.", dns.TypeA, list...)
+			}
+		}
+		sync("one", "192.0.2.1", "a", "shared")
+		sync("two", "192.0.2.2", "b", "shared", "www")
+		sync("two", "192.0.2.2", "b", "shared", "www") // only conflicts remain
+		want(map[string][]string{"a": {"192.0.2.1"}, "shared": {"192.0.2.1"}, "b": {"192.0.2.2"}, "www": {"192.0.2.80"}})
+		sync("one", "192.0.2.11", "a")
+		sync("two", "192.0.2.2", "b", "shared")
+		want(map[string][]string{"a": {"192.0.2.11"}, "shared": {"192.0.2.2"}, "b": {"192.0.2.2"}})
+		sync("one", "")
+		want(map[string][]string{"a": nil, "shared": {"192.0.2.2"}})
+		sync("two", "")
+		want(map[string][]string{"b": nil, "shared": nil, "www": {"192.0.2.80"}, "gone": {"192.0.2.99"}})
+	}
+}

@@ -1,0 +1,219 @@
+package protocol_test
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// addressesByClient queries name from 1,000 clients and returns the address that each gets. All
+// nodes must agree.
+func addressesByClient(t *testing.T, c *eidertest.Cluster, name string) map[string]string {
+	t.Helper()
+	got := map[string]string{}
+	for i := range 1000 {
+		from := fmt.Sprintf("127.1.%d.%d", i/250, i%250+1)
+		for _, node := range c.Nodes {
+			_, data := QueryFromClient(t, node, from, name, dns.TypeA)
+			if len(data) != 1 {
+				t.Fatalf("%s gets %q, want one address", from, data)
+			}
+			if was, seen := got[from]; seen && was != data[0] {
+				t.Fatalf("%s gets %s from one node and %s from another", from, was, data[0])
+			}
+			got[from] = data[0]
+		}
+	}
+	return got
+}
+
+// A weighted pool gives each client one address, the same on all nodes. When a server fails, only
+// its clients move, and they return when it recovers.
+func TestWeights(t *testing.T) {
+	t.Parallel()
+	c, token := failoverCluster(t)
+	web, port := startWebServers(t, 3)
+	const name, heavy, middle, light = "app.zone.test.", "127.0.0.1", "127.0.0.2", "127.0.0.3"
+	check := fmt.Sprintf("check=http:%d/ word=ready every=2s", port)
+	set := func(weights ...int) {
+		t.Helper()
+		Run(t, c, "record", "set", name, "60", "POOL", fmt.Sprintf("%s*%d", heavy, weights[0]),
+			fmt.Sprintf("%s*%d", middle, weights[1]), fmt.Sprintf("%s*%d", light, weights[2]), check)
+	}
+	set(6, 3, 1)
+	waitOnAllNodes := func(what, from string, is func(address string) bool) {
+		t.Helper()
+		for _, node := range c.Nodes {
+			Must(t, eidertest.Until(what, func() bool {
+				_, data := QueryFromClient(t, node, from, name, dns.TypeA)
+				return len(data) == 1 && is(data[0])
+			}))
+		}
+	}
+	waitOnAllNodes("the pool", OutsideIP, func(string) bool { return true })
+
+	first := addressesByClient(t, c, name)
+	share := map[string][]string{}
+	for _, from := range slices.Sorted(maps.Keys(first)) {
+		share[first[from]] = append(share[first[from]], from)
+	}
+	for address, weight := range map[string]float64{heavy: 0.6, middle: 0.3, light: 0.1} {
+		n, tolerance := float64(len(share[address])), 4*math.Sqrt(1000*weight*(1-weight))
+		if math.Abs(n-1000*weight) > tolerance {
+			t.Errorf("%s has %.0f of 1000 clients, want %.0f, give or take %.0f", address, n, 1000*weight, tolerance)
+		}
+	}
+	wantMovedOnly := func(when string, was, is map[string]string, changed string) {
+		t.Helper()
+		moved := 0
+		for from, address := range was {
+			if is[from] == address {
+				continue
+			}
+			moved++
+			if address != changed && is[from] != changed {
+				t.Errorf("%s: %s went from %s to %s", when, from, address, is[from])
+			}
+		}
+		if moved == 0 {
+			t.Errorf("%s: no client moved", when)
+		}
+	}
+
+	web[1].stop()
+	waitOnAllNodes("the client of the failed server gets another address", share[middle][0], func(a string) bool { return a != middle })
+	wantMovedOnly("after a failure", first, addressesByClient(t, c, name), middle)
+	Must(t, web[1].start())
+	waitOnAllNodes("the client returns to the recovered server", share[middle][0], func(a string) bool { return a == middle })
+	if again := addressesByClient(t, c, name); !maps.Equal(again, first) {
+		t.Error("not all clients returned to their original address")
+	}
+
+	Run(t, c, "check", "drain", light)
+	waitOnAllNodes("the client of the drained server gets another address", share[light][0], func(a string) bool { return a != light })
+	Run(t, c, "check", "undrain", light)
+	waitOnAllNodes("the client returns to the undrained server", share[light][0], func(a string) bool { return a == light })
+
+	// Zone transfers contain only the address with the highest weight.
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
+	got := transferFrom(t, c.Nodes[2], "127.0.0.4")
+	if !strings.Contains(got, "app A "+heavy) || strings.Contains(got, middle) || strings.Contains(got, light) {
+		t.Errorf("a transfer has %s", got)
+	}
+	for address, clients := range share {
+		out := Run(t, c, "record", "explain", name, "--from", clients[0])
+		if !strings.Contains(out, "\tA\t"+address+"\t") || !strings.Contains(out, "selected by the hash of "+clients[0]) {
+			t.Errorf("record explain for %s, which gets %s:\n%s", clients[0], address, out)
+		}
+	}
+	_, text, _ := (APIClient{T: t, Node: c.Nodes[1], Token: token}).Do("GET", "/eider/v1/zones/zone.test/rrsets?name="+name, "")
+	if !strings.Contains(text, `"answered":["127.0.0.1","127.0.0.2","127.0.0.3"]`) {
+		t.Errorf("the API does not list the served addresses: %s", text)
+	}
+	if out := Run(t, c, "check"); !strings.Contains(out, name+"*6") || !strings.Contains(out, name+"*1") {
+		t.Errorf("eider check shows no weights:\n%s", out)
+	}
+
+	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	set(6, 3, 5)
+	RequireSameStores(t, c)
+	wantMovedOnly("after a weight increase", first, addressesByClient(t, c, name), light)
+	wantOriginal := func(how string) {
+		t.Helper()
+		RequireSameStores(t, c)
+		if again := addressesByClient(t, c, name); !maps.Equal(again, first) {
+			t.Errorf("%s: not all clients have their original address", how)
+		}
+	}
+	Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(serial))
+	wantOriginal("a rollback")
+
+	dump := Run(t, c, "zone", "dump", "zone.test")
+	if !strings.Contains(dump, fmt.Sprintf("POOL\t%s*6 %s*3 %s*1 check=", heavy, middle, light)) {
+		t.Errorf("the dump has no weights:\n%s", dump)
+	}
+	Run(t, c, "zone", "delete", "--force", "zone.test")
+	Run(t, c, "zone", "load", "zone.test="+WriteFile(t, filepath.Join(t.TempDir(), "zone.test.zone"), dump))
+	wantOriginal("a dump")
+
+	backup := filepath.Join(t.TempDir(), "saved")
+	Run(t, c, "backup", backup)
+	Run(t, c, "zone", "delete", "--force", "zone.test")
+	Run(t, c, "restore", backup)
+	wantOriginal("a backup")
+}
+
+// In a signed zone, every address of a weighted pool validates while weights change and servers are
+// drained.
+func TestSignedWeights(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it signs its zone itself")
+	SkipIfShort(t)
+	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	const one, two = "192.0.2.7", "192.0.2.8"
+	set := func(name string, a, b int, extraArgs ...string) {
+		t.Helper()
+		Run(t, c,
+			append([]string{"record", "set", name + ".zone.test", "60", "POOL", fmt.Sprintf("%s*%d", one, a), fmt.Sprintf("%s*%d", two, b)},
+				extraArgs...)...)
+	}
+	for _, name := range []string{"a", "b", "c", "d", "e", "*.f"} { // resolvers cache, so each name is queried once
+		set(name, 5, 5)
+	}
+	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
+	_, dnskey := TrustAnchor(t, c, "zone.test")
+	RequireSameStores(t, c)
+	clients := map[string]string{} // one for each address
+	for i := 2; len(clients) < 2 && i < 100; i++ {
+		from := fmt.Sprintf("127.0.0.%d", i)
+		if _, data := QueryFromClient(t, c.Nodes[0], from, "a.zone.test.", dns.TypeA); len(data) == 1 {
+			clients[data[0]] = from
+		}
+	}
+	type resolver struct{ name, at, address string }
+	var resolvers []resolver
+	for i, address := range []string{one, two} {
+		for name, at := range StartValidatorsFrom(t, clients[address], c.Nodes[i+1].Query, dnskey) {
+			resolvers = append(resolvers, resolver{name, at, address})
+		}
+	}
+	wantValidated := func(name, when string, of func(address string) string) {
+		t.Helper()
+		RequireSameStores(t, c)
+		for _, r := range resolvers {
+			m, err := QueryValidated(r.at, name+".zone.test.", dns.TypeA)
+			if err != nil || !m.AuthenticatedData || len(m.Answer) == 0 || !strings.HasSuffix(m.Answer[0].String(), "\t"+of(r.address)) {
+				t.Errorf("%s: %s, whose address is %s: %v\n%v", when, r.name, r.address, err, m)
+			}
+		}
+	}
+	same := func(address string) string { return address }
+	wantValidated("a", "at first", same)
+	Run(t, c, "check", "drain", two)
+	wantValidated("b", "one is drained", func(string) string { return one })
+	Run(t, c, "check", "undrain", two)
+	wantValidated("c", "undrained", same)
+	set("d", 0, 5)
+	wantValidated("d", "weight 0", func(string) string { return two })
+	set("e", 5, 5, "192.0.2.9*0")
+	wantValidated("e", "a third address with weight 0", same)
+	wantValidated("x.f", "wildcard", same)
+	before := SignatureOver(t, c.Nodes[0], "a.zone.test.", dns.TypeA).KeyTag
+	Run(t, c, "dnssec", "roll", "zone.test") // immediate, since the parent has no DS
+	Must(t, eidertest.Until("another key signs", func() bool {
+		return SignatureOver(t, c.Nodes[0], "a.zone.test.", dns.TypeA).KeyTag != before
+	}))
+	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
+		t.Errorf("dnssec check: %s", out)
+	}
+}

@@ -1,0 +1,347 @@
+package protocol_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+)
+
+// fakeSecondary answers SOA queries with a configurable serial or rcode. It never transfers a zone.
+type fakeSecondary struct {
+	addr           string
+	serial         atomic.Uint32
+	rcode          atomic.Int32
+	tcpOnly        atomic.Bool // refuse UDP queries, as Knot does for a catalog zone
+	unsignedErrors atomic.Bool // do not sign error responses
+}
+
+// startFakeSecondary starts a fakeSecondary. If key is set, it refuses unsigned messages.
+func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
+	t.Helper()
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	s := &fakeSecondary{addr: "127.0.0.1:" + strconv.Itoa(ports[0])}
+	handler := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		m := new(dns.Msg).SetReply(q)
+		m.Authoritative = true
+		signed := q.IsTsig()
+		switch {
+		case key != "" && (signed == nil || w.TsigStatus() != nil):
+			m.Rcode = dns.RcodeRefused
+		case q.Opcode == dns.OpcodeNotify:
+		case s.tcpOnly.Load() && w.RemoteAddr().Network() == "udp":
+			m.Rcode = dns.RcodeRefused
+		case s.rcode.Load() != 0:
+			m.Rcode = int(s.rcode.Load())
+		default:
+			m.Answer = []dns.RR{&dns.SOA{
+				Hdr:    dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60},
+				Ns:     "ns.",
+				Mbox:   "h.",
+				Serial: s.serial.Load(),
+			}}
+		}
+		if signed != nil && w.TsigStatus() == nil && !(s.unsignedErrors.Load() && m.Rcode != 0) {
+			m.SetTsig(signed.Hdr.Name, signed.Algorithm, 300, time.Now().Unix())
+		}
+		_ = w.WriteMsg(m)
+	})
+	for _, network := range []string{"udp", "tcp"} {
+		resolvertest.Start(t, &dns.Server{
+			Addr: s.addr, Net: network, MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept },
+			TsigSecret: map[string]string{xfrKey + ".": UpdateSecret}, Handler: handler,
+		})
+	}
+	return s
+}
+
+func (s *fakeSecondary) target() string { return strings.Replace(s.addr, ":", "@", 1) }
+
+// zoneWhereJSON is the output of `zone where --json`.
+type zoneWhereJSON struct {
+	Serial uint32
+	Nodes  []struct {
+		Node   string
+		Has    bool
+		Serial *uint32
+	}
+	Secondaries []struct {
+		Secondary, Cause, Why string
+		Has                   bool
+		Serial                *uint32
+		Since                 time.Time
+		Changes               int
+	}
+}
+
+// Every node reports why a secondary is not current: in `zone where`, the list of lagging
+// secondaries, the status and the metrics.
+func TestZoneWhereReportsLagCauses(t *testing.T) {
+	SkipIfSigned(t, "re-signing would change the serial")
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
+	free, err := eidertest.FreePorts(1)
+	Must(t, err)
+	catalog := startFakeSecondary(t, "")
+	catalog.tcpOnly.Store(true)
+	current := startFakeSecondary(t, "")
+	keyed := startFakeSecondary(t, xfrKey)
+	refusing := startFakeSecondary(t, "")
+	old := startFakeSecondary(t, "")
+	ahead := startFakeSecondary(t, "")
+	expired := startFakeSecondary(t, "")
+	unreachable := fmt.Sprintf("127.0.0.1@%d", free[0])
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{
+		current.target(), catalog.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(),
+		ahead.target(), expired.target(), unreachable,
+	}, ","))
+	first := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	for i := range 3 {
+		Run(t, c, "record", "add", fmt.Sprintf("w%d.zone.test", i), "A", "192.0.2.9")
+	}
+	now := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	current.serial.Store(now)
+	catalog.serial.Store(now)
+	keyed.serial.Store(now)
+	refusing.rcode.Store(dns.RcodeRefused)
+	old.serial.Store(first)
+	ahead.serial.Store(now + 5)
+	expired.rcode.Store(dns.RcodeServerFailure)
+
+	want := map[string]string{
+		current.target():              "",
+		catalog.target():              "",
+		keyed.target() + "%" + xfrKey: "",
+		refusing.target():             "refused",
+		old.target():                  "old",
+		ahead.target():                "ahead",
+		expired.target():              "expired",
+		unreachable:                   "silent",
+	}
+	for _, node := range c.Nodes {
+		var w zoneWhereJSON
+		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &w))
+		if len(w.Secondaries) != len(want) || len(w.Nodes) != 3 || w.Serial != now {
+			t.Fatalf("node %s: %+v", node.ID, w)
+		}
+		for _, n := range w.Nodes {
+			if !n.Has || n.Serial == nil || *n.Serial != now {
+				t.Errorf("node %s reports for node %s: %+v", node.ID, n.Node, n)
+			}
+		}
+		for _, s := range w.Secondaries {
+			cause, known := want[s.Secondary]
+			if !known || s.Cause != cause || s.Has != (cause == "") || s.Has != (s.Why == "") {
+				t.Errorf("node %s: %+v, want cause %q", node.ID, s, cause)
+			}
+			if s.Cause == "old" && (s.Changes != 3 || s.Since.IsZero() || *s.Serial != first) {
+				t.Errorf("node %s: %+v, want it to be 3 changes behind", node.ID, s)
+			}
+		}
+	}
+
+	Must(t, eidertest.Until("exactly the lagging secondaries are listed", func() bool {
+		out, err := c.Run("zone", "where", "--json", SocketOption(FollowerOf(t, c)))
+		got := map[string]string{}
+		for dec := json.NewDecoder(strings.NewReader(out)); err == nil && dec.More(); {
+			var row struct{ Zone, Secondary, Cause string }
+			if err = dec.Decode(&row); err == nil && row.Zone == "zone.test." {
+				got[row.Secondary] = row.Cause
+			}
+		}
+		for secondary, cause := range want {
+			if got[secondary] != cause {
+				return false
+			}
+		}
+		return err == nil && len(got) == 5
+	}))
+	Must(t, eidertest.Until("the status names the lagging secondaries", func() bool {
+		out, err := c.Run("cluster", "status", SocketOption(FollowerOf(t, c)))
+		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") &&
+			strings.Contains(out, "zone.test.: no response") &&
+			strings.Count(out, " is behind on ") == 5
+	}))
+	leader := c.Nodes[LeaderIndex(t, c)]
+	for _, cause := range []string{"refused", "old", "ahead", "expired", "silent"} {
+		if n := MetricValue(t, leader, `eider_notify_behind{cause="`+cause+`"}`); n != 1 {
+			t.Errorf("the metrics count %d zones behind for %s", n, cause)
+		}
+	}
+
+	a := APIClient{T: t, Node: FollowerOf(t, c), Token: APIToken(t, c, "watcher", "read")}
+	status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./where", "")
+	if status != http.StatusOK || strings.Count(body, `"has":false`) != 5 {
+		t.Errorf("%d %s", status, body)
+	}
+	status, body, _ = a.Do("GET", "/eider/v1/behind?limit=2", "")
+	var advice struct {
+		Behind []struct{ Secondary string }
+		Next   string
+	}
+	Must(t, json.Unmarshal([]byte(body), &advice))
+	if status != http.StatusOK || len(advice.Behind) != 2 || advice.Next == "" {
+		t.Errorf("%d %s", status, body)
+	}
+
+	// A --wait timeout reports that the change succeeded, and lists the lagging secondaries.
+	out, err := c.Run("record", "add", "waits.zone.test", "A", "192.0.2.9", "--wait", "1s", SocketOption(leader))
+	if err == nil || !strings.Contains(out, "OK index=") ||
+		!strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") ||
+		!strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
+		t.Errorf("%v: %s", err, out)
+	}
+	a.Token = APIToken(t, c, "writer", "admin")
+	change := `{"ops":[{"do":"replace","name":"api.zone.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}]}`
+	status, body, header := a.Do("POST", "/eider/v1/changes?wait=secondaries&within=1s", fmt.Sprintf(change, 1))
+	if status != http.StatusOK || !strings.Contains(body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`) ||
+		header.Get("Eider-Arrived") != "false" {
+		t.Errorf("%d %s", status, body)
+	}
+	for _, invalid := range []string{"wait=some", "wait=secondaries&within=1", "wait=secondaries&within=11m"} {
+		if status, body, _ := a.Do("POST", "/eider/v1/changes?"+invalid, fmt.Sprintf(change, 2)); status != http.StatusUnprocessableEntity {
+			t.Errorf("%s: %d %s", invalid, status, body)
+		}
+	}
+
+	now = ZoneSerial(t, leader, "zone.test.")
+	for _, s := range []*fakeSecondary{refusing, old, ahead, expired} {
+		s.rcode.Store(0)
+		s.serial.Store(now + 1)
+	}
+	current.serial.Store(now + 1)
+	keyed.serial.Store(now + 1)
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{
+		current.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(), ahead.target(), expired.target(),
+	}, ","))
+	Run(t, c, "record", "add", "last.zone.test", "A", "192.0.2.9", "--wait", "2m")
+	status, body, _ = a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=0s", "")
+	if status != http.StatusOK || body != `{"arrived":true}` {
+		t.Errorf("%d %s", status, body)
+	}
+	Must(t, eidertest.Until("no secondary is behind", func() bool {
+		out, err := c.Run("zone", "where", SocketOption(leader))
+		return err == nil && strings.Contains(out, "no secondary is known to be behind")
+	}))
+}
+
+// The fixes in docs/secondaries.md bring a secondary up to date. The test uses NSD, and a fake
+// secondary for symptoms that NSD does not produce.
+func TestManualSecondaryIsBehind(t *testing.T) {
+	SkipIfSigned(t, "NSD has no keys to follow")
+	SkipIfShort(t)
+	RequireServers(t, others.NSD)
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node := c.Nodes[0]
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	waitWhere := func(want string) {
+		t.Helper()
+		out := ""
+		if err := eidertest.Until("`zone where` prints "+want, func() bool {
+			out, err = c.Run("zone", "where", "zone.test", SocketOption(node))
+			return err == nil && strings.Contains(strings.Join(strings.Fields(out), " "), want)
+		}); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	advice := func(symptom string) string {
+		t.Helper()
+		return strings.NewReplacer("example.com", "zone.test").Replace(ManualRow(t, "secondaries", symptom))
+	}
+	follow := func(symptom string) {
+		t.Helper()
+		for _, command := range CommandsIn(advice(symptom)) {
+			RunShell(t, c, command+" -c "+c.Config)
+		}
+	}
+
+	nsd := fmt.Sprintf("127.0.0.1@%d", ports[0])
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+nsd+"%"+xfrKey)
+	waitWhere("no response")
+	_, port := HostPort(t, node)
+	startSecondary(t, "nsd", strconv.Itoa(ports[0]), UpdateSecret, []string{port, port, port})
+	waitWhere("SERVFAIL")
+	follow("`SERVFAIL`")
+	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(ZoneSerial(t, node, "zone.test."))) + " up to date")
+	Run(t, c, "acl", "remove", "1")
+	Run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
+	waitWhere("outdated serial ")
+	follow("`SERVFAIL`") // adds the access rule again
+	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(ZoneSerial(t, node, "zone.test."))) + " up to date")
+
+	keyed := startFakeSecondary(t, xfrKey)
+	keyed.serial.Store(ZoneSerial(t, node, "zone.test."))
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target())
+	waitWhere("SOA query refused with REFUSED")
+	if !strings.Contains(advice("`SOA query refused with REFUSED`"), "notify=ADDR%KEY") {
+		t.Error("the manual does not explain the key syntax")
+	}
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%other")
+	waitWhere("the TSIG key does not exist")
+	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%"+xfrKey)
+	waitWhere(keyed.target() + "%" + xfrKey + " " + strconv.Itoa(int(keyed.serial.Load())) + " up to date")
+
+	keyed.serial.Store(2026122299)
+	waitWhere("which is later than the current one")
+	follow("`the secondary has serial N, which is later`")
+	waitWhere("2026122299 behind")
+}
+
+// The arrived endpoint queries the secondaries again instead of relying on an old result.
+func TestArrivedUsesFreshSerials(t *testing.T) {
+	SkipIfSigned(t, "re-signing would change the serial")
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
+	s, knot := startFakeSecondary(t, ""), startFakeSecondary(t, xfrKey)
+	knot.tcpOnly.Store(true)
+	knot.unsignedErrors.Store(true)
+	s.rcode.Store(dns.RcodeRefused)
+	out, err := c.Run("zone", "set", "-c", c.Config, "zone.test", "notify=only:"+s.target()+","+knot.target()+"%"+xfrKey, "--wait", "1s")
+	if err == nil || !strings.Contains(out, "are still behind after 1s: zone.test. at "+s.target()) {
+		t.Errorf("a new secondary that lacks the zone: %v\n%s", err, out)
+	}
+	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	s.rcode.Store(0)
+	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "watcher", "admin")}
+	knot.serial.Store(serial)
+	for _, tt := range []struct {
+		name   string
+		serial uint32
+		want   string
+	}{
+		{"both are current, one only over TCP", serial, `"arrived":true`},
+		{"one is ahead, as after a zone was re-created", serial + 100, `"arrived":false`},
+		{"both are current again", serial, `"arrived":true`},
+	} {
+		s.serial.Store(tt.serial)
+		Must(t, eidertest.Until(tt.name, func() bool { // results are cached for a few seconds
+			status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=1s", "")
+			return status == http.StatusOK && strings.Contains(body, tt.want)
+		}))
+	}
+	status, body, _ := a.Do("POST", "/eider/v1/changes?wait=secondaries", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`)
+	if status != http.StatusOK || !strings.Contains(body, `"arrived":false,"error":"the zone was deleted`) {
+		t.Errorf("a deleted zone: %d %s", status, body)
+	}
+}

@@ -1,0 +1,30 @@
+package zones_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A node that starts while a backup is due does not report a failed backup: it waits until its data
+// is loaded.
+func TestBackupDueAtRestart(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": "backups", "every": "1h", "keep": 1}})
+	node := c.Nodes[0]
+	for range 3 {
+		_, err := node.Stop()
+		Must(t, err)
+		Must(t, os.RemoveAll(filepath.Join(c.Dir, "backups")))
+		before := len(node.Log())
+		Must(t, node.Start())
+		Must(t, eidertest.Until("the node is the leader", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+	}
+	if log := node.Log(); strings.Contains(log, "backup failed") {
+		t.Errorf("the log reports a failed backup:\n%s", Tail(log, 3000))
+	}
+}

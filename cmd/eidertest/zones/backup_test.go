@@ -1,0 +1,267 @@
+package zones_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// One node of three creates a backup without a quorum. The backup can be restored into a new
+// cluster and into the original one, where serials keep increasing. A damaged backup is rejected
+// entirely.
+func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	source := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	WantLine(t, source, "ADD: kept.zone.test TXT kept", "OK")
+	RunEider(t, c, "zone", "create", "-c", c.Config, "two.test")
+	RunEider(t, c, "zone", "set", "-c", c.Config, "two.test", "serial=unixtime")
+	RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", "zone.test", "--prefix", "198.51.100.0/24", "--allow", "update")
+	for _, node := range c.Nodes {
+		WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
+	}
+	RunEider(t, c, "cluster", "wait", "-c", c.Config, "--all")
+	for _, node := range c.Nodes {
+		if node != source {
+			node.Kill()
+		}
+	}
+	file := filepath.Join(t.TempDir(), "eider.backup")
+	RunEider(t, c, "backup", "--socket", source.Socket, file)
+	if out := RunEider(t, c, "backup", "verify", file); !strings.Contains(out, "zones=2") {
+		t.Errorf("backup verify printed %s", out)
+	}
+	saved := ZoneSerial(t, source, "zone.test.")
+
+	data, err := os.ReadFile(file)
+	Must(t, err)
+	data[len(data)/2] ^= 1
+	bad := file + ".bad"
+	Must(t, os.WriteFile(bad, data, 0o600))
+	for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
+		if out, err := c.Run(args...); err == nil || !strings.Contains(out, "damaged or incomplete backup") {
+			t.Errorf("%v of a damaged backup: %v %s", args, err, out)
+		}
+	}
+
+	for _, node := range c.Nodes {
+		if node != source {
+			Must(t, node.Start())
+		}
+	}
+	LeaderIndex(t, c)
+	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
+		Must(t, eidertest.Until("a change is accepted", func() bool {
+			got, err := source.Line(line)
+			return err == nil &&
+				(strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
+		}))
+	}
+	RunEider(t, c, "zone", "create", "-c", c.Config, "extra.test")
+	before := ZoneSerial(t, source, "zone.test.")
+	fresh := NewCluster(t, 3, nil)
+	Must(t, fresh.StartAll())
+	LeaderIndex(t, fresh)
+	for _, to := range []*eidertest.Cluster{c, fresh} {
+		RunEider(t, to, "restore", "-c", to.Config, "--exact", file)
+		RunEider(t, to, "cluster", "wait", "-c", to.Config, "--all")
+		for _, node := range to.Nodes {
+			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+			WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
+			WaitData(t, node, "later.zone.test.", dns.TypeA)
+			Must(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
+				r, err := node.Ask("udp", "extra.test.", dns.TypeSOA)
+				return err == nil && r.Rcode == dns.RcodeRefused
+			}))
+		}
+		if out := RunEider(t, to, "acl", "list", "-c", to.Config); !strings.Contains(out, "198.51.100.0/24") {
+			t.Errorf("rules after the restore: %s", out)
+		}
+		if out := RunEider(t, to, "zone", "show", "-c", to.Config, "two.test"); !strings.Contains(out, "unixtime") {
+			t.Errorf("settings after the restore: %s", out)
+		}
+	}
+	if now := ZoneSerial(t, source, "zone.test."); now <= before {
+		t.Errorf("serial is %d before and %d after the restore; want an increase", before, now)
+	}
+	if now := ZoneSerial(t, fresh.Nodes[0], "zone.test."); now <= saved+1000 {
+		t.Errorf("backup has serial %d, new cluster has %d, which secondaries may know with different content", saved, now)
+	}
+}
+
+// A node creates complete backups on schedule and keeps the configured number of them.
+func TestScheduledBackups(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "backups")
+	partial := filepath.Join(dir, ".eider-0-20260101T000000Z.backup-1234") // left behind by a crash
+	Must(t, os.Mkdir(dir, 0o700))
+	Must(t, os.WriteFile(partial, []byte("half"), 0o600))
+	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 2}})
+	seen := map[string]bool{}
+	Must(t, eidertest.Until("three backups were created and two are kept", func() bool {
+		names, err := filepath.Glob(filepath.Join(dir, "eider-0-*.backup"))
+		for _, name := range names {
+			seen[name] = true
+		}
+		return err == nil && len(seen) >= 3 && len(names) <= 2
+	}))
+	_, err := c.Nodes[0].Stop()
+	Must(t, err)
+	names, err := filepath.Glob(filepath.Join(dir, "*"))
+	Must(t, err)
+	if slices.Contains(names, partial) {
+		t.Error("the partial backup was not removed")
+	}
+	for _, name := range names {
+		RunEider(t, c, "backup", "verify", name)
+	}
+	if len(names) == 0 || !slices.IsSorted(names) {
+		t.Errorf("remaining backups: %s", fmt.Sprint(names))
+	}
+	Must(t, c.Nodes[0].Start())
+	LeaderIndex(t, c)
+}
+
+// A backup with a timestamp in the future neither blocks new backups nor counts toward the limit.
+func TestBackupWithFutureTimestamp(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	future := filepath.Join(dir, "eider-0-29990101T000000Z.backup")
+	Must(t, os.WriteFile(future, nil, 0o600))
+	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 1}})
+	seen := map[string]bool{}
+	Must(t, eidertest.Until("new backups are created and one is kept", func() bool {
+		names, err := filepath.Glob(filepath.Join(dir, "eider-0-2*.backup"))
+		for _, name := range names {
+			seen[name] = true
+		}
+		return err == nil && len(seen) > 2 && len(names) == 2 && slices.Contains(names, future)
+	}))
+	WaitLog(t, c.Nodes[0], "time in the future")
+	if n := strings.Count(c.Nodes[0].Log(), "time in the future"); n != 1 {
+		t.Errorf("the warning was logged %d times, want once", n)
+	}
+	last, err := c.Nodes[0].Figure("eider_backup_last_success_timestamp_seconds")
+	if err != nil || last > float64(time.Now().Unix()) {
+		t.Errorf("time of the last backup: %v, %v", last, err)
+	}
+}
+
+// Producer and consumer catalogs are restored with their member zones and all settings. Restoring
+// again changes nothing.
+func TestRestoreOfCatalogs(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	for _, args := range [][]string{
+		{"create", "catalog.test", "--ns", "invalid", "catalog=producer"},
+		{"create", "member.test", "member=catalog.test,blue", "serial=unixtime"},
+		{"create", "followed.test", "primaries=127.0.0.1@9", "catalog=consumer", "template=127.0.0.1@9"},
+		{"create", "pulled.test", "primaries=127.0.0.1@9", "journal=count:50"},
+	} {
+		RunEider(t, c, append(append([]string{"zone"}, args...), "-c", c.Config)...)
+	}
+	file := filepath.Join(t.TempDir(), "eider.backup")
+	RunEider(t, c, "backup", "-c", c.Config, file)
+	fresh := NewCluster(t, 1, nil)
+	Must(t, fresh.StartAll())
+	LeaderIndex(t, fresh)
+	serial := func(c *eidertest.Cluster) int {
+		_, text, _ := strings.Cut(RunEider(t, c, "zone", "show", "-c", c.Config, "catalog.test"), "serial=")
+		n, err := strconv.Atoi(strings.Fields(text)[0])
+		Must(t, err)
+		return n
+	}
+	// Consumers must not transfer the catalog without its member zone, or they would delete that
+	// zone.
+	out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file)
+	if err == nil || !strings.Contains(out, "lacks 1 member zone,") {
+		t.Errorf("restoring only the catalog: %v %s", err, out)
+	}
+	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982
+		t.Errorf("a catalog without its member has serial %d", now)
+	}
+	for range 2 {
+		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
+		if original, now := serial(c), serial(fresh); now <= original+1000 || now > 1<<30 {
+			t.Errorf("catalog serial: %d before and %d after the restore", original, now)
+		}
+		for _, zone := range []string{"catalog.test", "member.test", "followed.test", "pulled.test"} {
+			settings := func(c *eidertest.Cluster) (out []string) {
+				for line := range strings.Lines(RunEider(t, c, "zone", "show", "-c", c.Config, zone)) {
+					if strings.HasPrefix(line, "*") {
+						out = append(out, line)
+					}
+				}
+				return out
+			}
+			if got, want := settings(fresh), settings(c); !slices.Equal(got, want) || len(want) == 0 {
+				t.Errorf("settings of %s:\n%q\nwant\n%q", zone, got, want)
+			}
+		}
+		out := RunEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test")
+		if strings.Count(out, "PTR\tmember.test.") != 1 && !strings.Contains(out, "PTR member.test.") {
+			t.Errorf("restored catalog:\n%s", out)
+		}
+	}
+	RunEider(t, fresh, "zone", "create", "-c", fresh.Config, "another.test", "--ns", "invalid", "catalog=producer")
+	RunEider(t, fresh, "zone", "create", "-c", fresh.Config, "its.test", "member=another.test")
+	out, err = fresh.Run("zone", "delete", "-c", fresh.Config, "another.test")
+	if err == nil || !strings.Contains(out, "its consumers would delete all members") {
+		t.Errorf("deleting a catalog that has a member: %v: %s", err, out)
+	}
+	RunEider(t, fresh, "restore", "-c", fresh.Config, "--exact", file)
+	if out := RunEider(t, fresh, "zone", "list", "-c", fresh.Config); strings.Contains(out, "another.test") ||
+		strings.Contains(out, "its.test") {
+		t.Errorf("zones after restore --exact:\n%s", out)
+	}
+}
+
+// After a restore, a secondary zone that was never transferred still returns SERVFAIL, and a
+// transferred one keeps its expiration time.
+func TestRestoreOfSecondaryZones(t *testing.T) {
+	t.Parallel()
+	primary := StartCluster(t, 1, nil)
+	RunEider(t, primary, "acl", "add", "-c", primary.Config, "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
+	c := NewCluster(t, 1, nil)
+	Must(t, c.StartAll())
+	LeaderIndex(t, c)
+	RunEider(t, c, "zone", "create", "-c", c.Config, "zone.test", "primaries="+strings.Replace(primary.Nodes[0].Query, ":", "@", 1))
+	RunEider(t, c, "zone", "create", "-c", c.Config, "never.test", "primaries=127.0.0.1@9")
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	primary.StopAll()
+	expires := func(c *eidertest.Cluster) int64 {
+		var z struct {
+			Secondary struct {
+				Expires int64 `json:"expires"`
+			} `json:"secondary"`
+		}
+		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "show", "--json", "-c", c.Config, "zone.test")), &z))
+		return z.Secondary.Expires
+	}
+	file := filepath.Join(t.TempDir(), "eider.backup")
+	RunEider(t, c, "backup", "-c", c.Config, file)
+	fresh := NewCluster(t, 1, nil)
+	Must(t, fresh.StartAll())
+	LeaderIndex(t, fresh)
+	for range 2 {
+		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
+		WaitData(t, fresh.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+		if got, want := expires(fresh), expires(c); got != want || want == 0 {
+			t.Errorf("zone.test expires at %d, want %d", got, want)
+		}
+		if r, err := fresh.Nodes[0].Ask("udp", "www.never.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
+			t.Errorf("a zone that was never transferred: %v, %v", r, err)
+		}
+	}
+}

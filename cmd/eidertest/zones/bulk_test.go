@@ -1,0 +1,121 @@
+package zones_test
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// pipelineLines sends lines to a node without waiting and returns the responses, fewer if the node
+// exits. It calls midway after a third of the responses.
+func pipelineLines(n *eidertest.Node, lines []string, midway func()) (responses []string, err error) {
+	conn, err := net.DialTimeout("unix", n.Socket, eidertest.Patience)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(2 * eidertest.Patience)); err != nil {
+		return nil, err
+	}
+	go func() { _, _ = conn.Write([]byte(strings.Join(lines, "\n") + "\n")) }() // lines that are not sent get no response
+	for in := bufio.NewScanner(conn); len(responses) < len(lines) && in.Scan(); {
+		responses = append(responses, in.Text())
+		if len(responses) == len(lines)/3 && midway != nil {
+			midway()
+		}
+	}
+	return responses, nil
+}
+
+// Pipelined lines are committed in batches. Each line gets its own result and none is applied
+// twice, even if the leader dies in between.
+func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it expects few changes")
+	c := StartCluster(t, 3, map[string]any{"timeouts": map[string]any{"propose": "30s"}})
+	leader := LeaderIndex(t, c)
+	before := WantLine(t, c.Nodes[leader], "ADD: before.zone.test A 192.0.2.1", "OK")
+	var lines []string
+	for i := range 6000 {
+		lines = append(lines, fmt.Sprintf("ADD: n%d.zone.test A 192.0.2.1", i))
+		if i%3 == 0 {
+			lines = append(lines, fmt.Sprintf("REMOVE: n%d.zone.test A 192.0.2.1", i))
+		}
+		if i%100 == 0 {
+			lines = append(lines, fmt.Sprintf("ADD: before.zone.test CNAME n%d.zone.test", i))
+		}
+	}
+	writer := c.Nodes[(leader+1)%3]
+	responses, err := pipelineLines(writer, lines, c.Nodes[leader].Kill)
+	Must(t, err)
+	if len(responses) != len(lines) {
+		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
+	}
+	exists, unknown := map[string]bool{}, map[string]bool{}
+	for i, a := range responses {
+		name := strings.Fields(lines[i])[1]
+		switch {
+		case strings.Contains(lines[i], "CNAME"):
+			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") &&
+				!strings.HasPrefix(a, "UNAVAILABLE") {
+				t.Fatalf("%s: %s", lines[i], a)
+			}
+		case strings.HasPrefix(a, "UNAVAILABLE"):
+			unknown[name] = true
+		case !strings.HasPrefix(a, "OK") && !unknown[name]:
+			t.Fatalf("%s: %s", lines[i], a)
+		default:
+			exists[name] = strings.HasPrefix(lines[i], "ADD")
+		}
+	}
+	Must(t, c.Nodes[leader].Start())
+	dump := Run(t, c, "zone", "dump", "zone.test", "--consistency", "linearizable", "-n", writer.ID)
+	for name, want := range exists {
+		got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+".")
+		if !unknown[name] && got != want {
+			t.Errorf("%s exists: %t, want %t", name, got, want)
+		}
+	}
+	if n := strings.Count(Run(t, c, "zone", "history", "zone.test"), "\n"); n > len(lines)/20 {
+		t.Errorf("%d lines of history for %d pipelined lines", n, len(lines))
+	}
+	_, serial, _ := strings.Cut(before, "serial=")
+	Run(t, c, "zone", "rollback", "zone.test", strings.Fields(serial)[0])
+	if dump := Run(t, c, "zone", "dump", "zone.test"); strings.Contains(dump, "n1.zone.test") || !strings.Contains(dump, "before") {
+		t.Errorf("after the rollback:\n%.1000s", dump)
+	}
+}
+
+// Pipelined lines also keep a signed zone valid.
+func TestPipelinedLinesAreSigned(t *testing.T) {
+	t.Parallel()
+	c := StartSigningCluster(t, 3, "on")
+	var lines []string
+	for i := range 500 {
+		lines = append(lines, fmt.Sprintf("ADD: n%d.example.org A 192.0.2.1", i))
+		if i%5 == 0 {
+			lines = append(lines, fmt.Sprintf("REMOVE: n%d.example.org", i/2), "ADD: example.org CNAME x.example.org")
+		}
+	}
+	responses, err := pipelineLines(FollowerOf(t, c), lines, nil)
+	Must(t, err)
+	if len(responses) != len(lines) {
+		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
+	}
+	for i, a := range responses {
+		want := "OK "
+		if strings.Contains(lines[i], "CNAME") {
+			want = "REFUSED: "
+		}
+		if !strings.HasPrefix(a, want) && !strings.HasPrefix(lines[i], "REMOVE") {
+			t.Fatalf("%s: %s", lines[i], a)
+		}
+	}
+	VerifyZone(t, c, "after many lines")
+}

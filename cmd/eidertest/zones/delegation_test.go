@@ -1,0 +1,45 @@
+package zones_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The delegation queries in docs/zones.md return what its table describes.
+func TestManualDelegation(t *testing.T) {
+	t.Parallel()
+	parent, child := StartCluster(t, 1, nil), StartCluster(t, 1, nil)
+	Run(t, parent, "zone", "create", "com", "--ns", "a.example.net")
+	runQueries := func() string {
+		t.Helper()
+		lines := strings.NewReplacer("@192.0.2.53", "@"+parent.Nodes[0].Query, "@192.0.2.1",
+			"@"+child.Nodes[0].Query).Replace(ManualBlock(t, "delegated:"))
+		dir := t.TempDir()
+		Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
+		out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "", "sh", "-eu", "-c", lines)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return out
+	}
+	if out := runQueries(); !strings.Contains(out, "status: NXDOMAIN") || !strings.Contains(out, "status: REFUSED") {
+		t.Errorf("without delegation and zone:\n%s", out)
+	}
+	Run(t, child, "zone", "create", "example.com", "--ns", "ns1.example.com=192.0.2.1", "--ns", "ns2.example.com=192.0.2.2")
+	Run(t, parent, "record", "add", "example.com", "NS", "ns1.example.com")
+	Run(t, parent, "record", "add", "ns1.example.com", "A", "192.0.2.1")
+	out := runQueries()
+	for _, want := range []string{
+		";; AUTHORITY SECTION:\nexample.com.\t3600\tIN\tNS\tns1.example.com.",
+		";; ADDITIONAL SECTION:\nns1.example.com.\t3600\tIN\tA\t192.0.2.1",
+		"SOA\tns1.example.com.",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("with a delegation, the output lacks %q:\n%s", want, out)
+		}
+	}
+}

@@ -1,0 +1,172 @@
+package zones_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// changeWithReason sets a TXT record in zone.test, and returns the warning of the response.
+func changeWithReason(api APIClient, label, reason string, headers ...string) (warning string) {
+	api.Helper()
+	op := map[string]any{"do": "replace", "name": label + ".zone.test.", "type": "TXT", "ttl": 60, "records": []string{`"x"`}}
+	body, err := json.Marshal(map[string]any{"reason": reason, "ops": []any{op}})
+	Must(api.T, err)
+	status, text, header := api.DoWithRetry("POST", "/eider/v1/changes", string(body), headers...)
+	if status != http.StatusOK {
+		api.Fatalf("change with the reason %q: %d %s", reason, status, text)
+	}
+	return header.Get("Eider-Warning")
+}
+
+// changesOfName returns the changes of a name in zone.test, newest first.
+func changesOfName(t *testing.T, c *eidertest.Cluster, label string) (list []history.ChangeEntry) {
+	t.Helper()
+	for line := range strings.Lines(Run(t, c, "changes", "--json", "--name", label+".zone.test")) {
+		var e history.ChangeEntry
+		Must(t, json.Unmarshal([]byte(line), &e))
+		list = append(list, e)
+	}
+	return list
+}
+
+// A reason is only text: it undoes, confirms and owns nothing. During an upgrade, this also holds
+// for the nodes of the previous release.
+func TestReasonIsNoInstruction(t *testing.T) {
+	t.Parallel()
+	t.Run("current", func(t *testing.T) {
+		t.Parallel()
+		testReasonIsNoInstruction(t, StartCluster(t, 3, nil))
+	})
+	t.Run("ff0ed9c0", func(t *testing.T) {
+		t.Parallel()
+		c := StartUpgradingCluster(t, "ff0ed9c0")
+		Run(t, c, "cluster", "transfer-leader", c.Nodes[1].ID)
+		testReasonIsNoInstruction(t, c)
+	})
+}
+
+func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
+	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+	wrong := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
+	right := TrialID(t, Run(t, c, "record", "add", "right.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
+	reasons := []string{
+		"please undo " + wrong + " tonight", "undo " + wrong + " of ann", "undo " + right + " of ann",
+		"x [on trial: 0123abcd]", "x [on trial: " + wrong + "]", "x [owner: git]",
+	}
+	for i, reason := range reasons {
+		changeWithReason(api, fmt.Sprint("note", i), reason)
+	}
+	Run(t, c, "confirm", right)
+	Run(t, c, "confirm", "--undo", wrong, "--socket", c.Nodes[1].Socket)
+	for _, node := range c.Nodes {
+		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	for i, reason := range reasons {
+		if e := changesOfName(t, c, fmt.Sprint("note", i))[0]; e.Trial != "" || e.OwnerID != "" {
+			t.Errorf("the change with the reason %q has the status %q and the owner %q", reason, e.Trial, e.OwnerID)
+		}
+	}
+	if got := changesOfName(t, c, "www")[1].Trial; got != "undone" {
+		t.Errorf("the undone change is %q", got)
+	}
+	if got := changesOfName(t, c, "right")[0].Trial; got != "confirmed" {
+		t.Errorf("the confirmed change is %q", got)
+	}
+}
+
+// A node of the previous release stores a reason as it is. It must not stop the undo.
+func TestReasonFromOlderNodeStopsNoUndo(t *testing.T) {
+	t.Parallel()
+	c := StartUpgradingCluster(t, "ff0ed9c0")
+	id := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
+	changeWithReason(APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "robot", "admin")}, "note", "undo "+id+" of ann")
+	Run(t, c, "confirm", "--undo", id, "--socket", c.Nodes[0].Socket)
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// The history keeps a reason as it was given, or the response has a warning.
+func TestReasonIsKept(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+	longest := strings.Repeat("ü", 500)
+	for i, tt := range []struct {
+		rule, body, header, want string
+		warns                    bool
+	}{
+		{rule: "letters outside ASCII", body: "Büro 東京", want: "Büro 東京"},
+		{rule: "the header follows the body", body: "CHG-1", header: "Köln", want: "CHG-1: Köln"},
+		{rule: "a reason has one line", body: "a\nb\x1b", want: "a b "},
+		{rule: "the longest reason", body: longest, want: longest},
+		{rule: "a longer one", body: longest + "!", want: longest[:996] + "...", warns: true},
+	} {
+		label := fmt.Sprint("note", i)
+		warning := changeWithReason(api, label, tt.body, "Eider-Reason", tt.header)
+		if e := changesOfName(t, c, label)[0]; e.Reason != tt.want || e.By != "token robot: "+tt.want || (warning != "") != tt.warns {
+			t.Errorf("%s: by %q, reason %q, warning %q", tt.rule, e.By, e.Reason, warning)
+		}
+	}
+	file := strings.ReplaceAll(ZoneText, "zone.test", "moved.test")
+	if status, text, _ := api.Do("POST", "/eider/v1/zones/moved.test./import", file, "Eider-Reason", "Umzug nach Köln"); status >= 300 {
+		t.Fatalf("import: %d %s", status, text)
+	}
+	if status, text, _ := api.Do("DELETE", "/api/v1/servers/localhost/zones/moved.test.", "", "Eider-Reason", "gekündigt"); status >= 300 {
+		t.Fatalf("delete: %d %s", status, text)
+	}
+	id := TrialID(t, Run(t, c, "record", "add", "tried.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
+	api.Do("POST", "/eider/v1/trials/"+id+"/undo", "", "Eider-Reason", "störte")
+	if list := changesOfName(t, c, "tried"); !strings.HasSuffix(list[0].Reason, ": störte") || list[1].Trial != "undone" {
+		t.Errorf("history of an undo: %+v", list)
+	}
+	_, err := c.Nodes[0].Stop()
+	Must(t, err)
+	Must(t, c.Nodes[0].Start())
+	LeaderIndex(t, c)
+	out := Run(t, c, "changes", "--by", "KÖLN", "--zone", "moved.test")
+	if !strings.Contains(out, `by="token robot: import: Umzug nach Köln"`) {
+		t.Errorf("history of the import:\n%s", out)
+	}
+	if out := Run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, `by="token robot: gekündigt"`) {
+		t.Errorf("deleted zones:\n%s", out)
+	}
+	if status, text, _ := api.Do("DELETE", "/api/v1/servers/localhost/zones/zone.test.", "", "Eider-Reason", "K\xf6ln"); status != 400 {
+		t.Errorf("a reason in Latin-1: %d %s", status, text)
+	}
+}
+
+// Until the upgrade is finished, the history has only ASCII, and the response says so.
+func TestReasonDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	c := StartUpgradingCluster(t, "ff0ed9c0")
+	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+	warnings := []string{changeWithReason(api, "plain", "CHG-1"), changeWithReason(api, "german", "Büro")}
+	if warnings[0] != "" || !strings.Contains(warnings[1], "upgrade") {
+		t.Errorf("warnings: %q", warnings)
+	}
+	for _, node := range c.Nodes[1:] {
+		RestartWithBinary(t, c, node, Binary)
+	}
+	Must(t, eidertest.Until("the upgrade is finished", func() bool {
+		_, err := c.Run("cluster", "upgrade", "finish", "--socket", c.Nodes[0].Socket)
+		return err == nil
+	}))
+	Run(t, c, "cluster", "wait", "--all")
+	changeWithReason(api, "later", "Büro")
+	var got []string
+	for _, label := range []string{"plain", "german", "later"} {
+		got = append(got, changesOfName(t, c, label)[0].Reason)
+	}
+	if want := []string{"CHG-1", `B\u00fcro`, "Büro"}; !slices.Equal(got, want) {
+		t.Errorf("got the reasons %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,152 @@
+package zones_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A secondary zone gets the records and the serial of the backup if it has no data, was deleted or
+// has become a primary zone.
+func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the test compares serials")
+	primary := StartCluster(t, 1, nil)
+	RunLines(t, primary, "acl add --zone * --prefix 127.0.0.1 --allow transfer")
+	create := "zone create zone.test primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
+	source, c := NewCluster(t, 1, nil), NewCluster(t, 1, nil)
+	Must(t, source.StartAll())
+	Must(t, c.StartAll())
+	LeaderIndex(t, source)
+	LeaderIndex(t, c)
+	RunLines(t, source, create)
+	WaitData(t, source.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	RunLines(t, source, "backup saved")
+	RunLines(t, primary, "acl remove 1")
+	RunLines(t, c, create)
+	restoreInSteps(t, c, func() {}, filepath.Join(source.Dir, "saved"))
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	if got, want := ZoneSerial(t, c.Nodes[0], "zone.test."), ZoneSerial(t, source.Nodes[0], "zone.test."); got != want {
+		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
+	}
+	for _, steps := range [][]string{{"zone delete zone.test"}, {"zone set zone.test primaries=", "record add new.zone.test A 192.0.2.9"}} {
+		RunLines(t, c, steps...)
+		Run(t, c, "restore", filepath.Join(source.Dir, "saved"))
+		if got, want := ZoneSerial(t, c.Nodes[0], "zone.test."), ZoneSerial(t, source.Nodes[0], "zone.test."); got != want {
+			t.Errorf("after %q, the secondary zone has serial %d, its primary %d", steps, got, want)
+		}
+	}
+}
+
+// A restore with a token fails if it would have to set or remove a guard.
+func TestRestoreWithTokenReportsGuards(t *testing.T) {
+	t.Parallel()
+	c, addrs := StartOperatorCluster(t)
+	token, _, _ := strings.Cut(Run(t, c, "token", "add", "restorer", "--role", "admin", "-n", "0"), "\n")
+	WriteFile(t, filepath.Join(c.Dir, "token"), token)
+	RunLines(t, c, "zone create same.test -n 0", "zone create newer.test -n 0", "zone set same.test guard=removals<50% -n 0",
+		"zone set zone.test guard=removals<30% -n 0", "backup saved -n 0",
+		"zone set zone.test guard= -n 0", "zone set newer.test guard=removals<30% -n 0")
+	args := []string{"restore", "--socket", addrs[0], "--ca", "tls/ca.pem", "saved"}
+	c.Env = append(c.Env, "EIDER_TOKEN="+token)
+	out, err := c.Run(args...)
+	c.Env = c.Env[:len(c.Env)-1]
+	if err == nil || strings.Contains(out, "guard of zone same.test") {
+		t.Errorf("restore: %v %s", err, out)
+	}
+	for _, want := range []string{"eider zone set zone.test. guard='removals<30%'", "eider zone set newer.test. guard=''"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q: %s", want, out)
+		}
+	}
+	RunLines(t, c, "zone set zone.test guard=removals<30% -n 0", "zone set newer.test guard= -n 0")
+	RunEider(t, c, append(args, "--token-file", "token")...)
+}
+
+// A restore warns if a signed zone keeps other keys than those of the backup.
+func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
+	t.Parallel()
+	c := StartSigningCluster(t, 1, "on")
+	keyTag := func() (tag uint16) {
+		Must(t, eidertest.Until("the zone has a KSK", func() bool {
+			for _, data := range c.Nodes[0].Data("example.org.", dns.TypeDNSKEY) {
+				rr, err := dns.NewRR("example.org. DNSKEY " + data)
+				Must(t, err)
+				if key, ok := rr.(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
+					tag = key.KeyTag()
+					return true
+				}
+			}
+			return false
+		}))
+		return tag
+	}
+	saved := keyTag()
+	RunLines(t, c, "backup saved")
+	if out := Run(t, c, "restore", "saved"); strings.Contains(out, "warning") {
+		t.Errorf("a warning although the keys are the same: %s", out)
+	}
+	RunLines(t, c, "zone delete example.org", "zone create example.org", "zone set example.org dnssec=on")
+	want := fmt.Sprintf("keeps its keys (key tags: %d), so those of the backup (key tags: %d)", keyTag(), saved)
+	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, want) {
+		t.Errorf("the output lacks %q: %s", want, out)
+	}
+	RunLines(t, c, "zone delete example.org", "restore saved")
+	if got := keyTag(); got != saved {
+		t.Errorf("the key tag is %d after the suggested steps, want %d", got, saved)
+	}
+}
+
+// A restore warns of the pending changes of restored zones, and of no others.
+func TestRestoreWarnsOfPendingChanges(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "zone create other.test", "backup saved", "record add new.zone.test A 192.0.2.9 --confirm 1h")
+	id := strings.Fields(Run(t, c, "confirm", "--list"))[0]
+	if out := Run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
+		t.Errorf("a warning for another zone: %s", out)
+	}
+	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, "eider confirm "+id) {
+		t.Errorf("no warning: %s", out)
+	}
+	Run(t, c, "confirm", id)
+}
+
+// A restore names the changes of restored zones that were unconfirmed when the backup was made.
+func TestRestoreNamesUnconfirmedChangesOfBackup(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "zone create other.test", "record add new.zone.test A 192.0.2.9 --confirm 1h", "backup saved")
+	id := strings.Fields(Run(t, c, "confirm", "--list"))[0]
+	Run(t, c, "confirm", "--undo", id)
+	if out := Run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
+		t.Errorf("a warning for another zone: %s", out)
+	}
+	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, id) {
+		t.Errorf("no warning: %s", out)
+	}
+}
+
+// A backup can have keys of two secrets. Only those that the cluster can decrypt replace its own.
+func TestRestoreOfMixedKeysKeepsWorkingKey(t *testing.T) {
+	t.Parallel()
+	source := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, source, "key init-secret", "key add foreign", "backup saved")
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, c, "key init-secret", "key add own", "restore "+filepath.Join(source.Dir, "saved"), "backup mixed")
+	own := Run(t, c, "key", "export", "own")
+	RunLines(t, c, "key remove foreign", "key add foreign", "key remove own", "key add own")
+	working := Run(t, c, "key", "export", "foreign")
+	if out := Run(t, c, "restore", "mixed"); !strings.Contains(out, "key foreign. is not restored") {
+		t.Errorf("no warning: %s", out)
+	}
+	if Run(t, c, "key", "export", "foreign") != working || Run(t, c, "key", "export", "own") != own {
+		t.Error("the working key was replaced, or the other one was not restored")
+	}
+}

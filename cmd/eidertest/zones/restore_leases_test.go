@@ -1,0 +1,121 @@
+package zones_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A restore shortens no lease, and its grace period outlasts a restart.
+func TestRestoreEndsNoLease(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	leaseOf := func(name string) time.Duration {
+		var rec struct{ Expires time.Time }
+		Must(t, json.Unmarshal([]byte(Run(t, c, "record", "list", "--json", "--type", "A", name+".zone.test")), &rec))
+		return max(time.Until(rec.Expires), 0).Round(time.Hour)
+	}
+	for _, name := range []string{"renewed", "permanent", "removed"} {
+		RunLines(t, c, "record add --owner dhcp --expires 2h "+name+".zone.test A 192.0.2.1")
+	}
+	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 9h renewed.zone.test A 192.0.2.1",
+		"record add --owner dhcp permanent.zone.test A 192.0.2.1", "record remove --owner dhcp removed.zone.test A", "restore saved")
+	for name, want := range map[string]time.Duration{"renewed": 9 * time.Hour, "permanent": 0, "removed": 2 * time.Hour} {
+		if got := leaseOf(name); got != want {
+			t.Errorf("%s has a lease of %v, want %v", name, got, want)
+		}
+	}
+
+	AddLeased(t, node, "1s", "short.zone.test 60 A 192.0.2.2")
+	_, err := node.Stop()
+	Must(t, err)
+	before := len(node.Log())
+	Must(t, node.Start())
+	Must(t, eidertest.Until("the grace period continues", func() bool {
+		return strings.Contains(node.Log()[before:], "suspended the end of leases")
+	}))
+	WaitData(t, node, "short.zone.test.", dns.TypeA, "192.0.2.2")
+}
+
+// A repeated restore does not take the records that the interrupted one has added for permanent ones.
+func TestInterruptedRestoreKeepsUnownedLeases(t *testing.T) {
+	t.Parallel()
+	c := StartSigningCluster(t, 1, "on")
+	RunLines(t, c, "zone create deleted.test", "zone create changed.test")
+	zones := []string{"deleted.test", "changed.test", "zone.test"} // the last is signed
+	for _, zone := range zones {
+		RunLines(t, c, "record add --expires 2h lab."+zone+" A 192.0.2.1")
+	}
+	RunLines(t, c, "backup saved", "zone delete deleted.test", "record remove lab.changed.test A", "record remove lab.zone.test A")
+	restoreInSteps(t, c, func() {}, "saved")
+	for _, zone := range zones {
+		if out := Run(t, c, "record", "list", "--type", "A", "lab."+zone); !strings.Contains(out, "expires=") {
+			t.Errorf("the record has no lease: %s", out)
+		}
+	}
+}
+
+// An equal address that a POOL generates is not a record that has become permanent.
+func TestLeaseReturnsInPlaceOfAPool(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "record add --expires 2h lab.zone.test 60 A 192.0.2.1", "backup saved")
+	WriteFile(t, filepath.Join(c.Dir, "dump"), Run(t, c, "zone", "dump", "zone.test"))
+	for _, command := range []string{"restore saved", "zone load --with-owners --force zone.test=dump"} {
+		RunLines(t, c, "record set lab.zone.test 60 POOL 192.0.2.1", command)
+		if out := Run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "expires=") {
+			t.Errorf("after %s, the record has no lease: %s", command, out)
+		}
+	}
+}
+
+// No interruption leaves a record without its lease, even if the leases of a zone exceed one change.
+func TestInterruptedRestoreKeepsManyLeases(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	const count = 100
+	saveLargeLeasedRecords(t, c, count)
+	leased := 0
+	restoreInSteps(t, c, func() {
+		out, _ := c.Run("record", "list", "-c", c.Config) // fails while there is no zone
+		leased = strings.Count(out, "expires=")
+		if all := strings.Count(out, "\tTXT\t\"x"); all != leased {
+			t.Errorf("%d of %d records have a lease", leased, all)
+		}
+	}, "saved")
+	if leased != count {
+		t.Errorf("%d records have a lease, want %d", leased, count)
+	}
+}
+
+// A zone that is loaded with its signatures cannot defer records, so their leases follow.
+func TestInterruptedRestoreKeepsManyLeasesOfASignedZone(t *testing.T) {
+	t.Parallel()
+	c := StartSigningCluster(t, 1, "on")
+	const count = 100
+	saveLargeLeasedRecords(t, c, count)
+	restoreInSteps(t, c, func() {}, "saved")
+	if leased := strings.Count(Run(t, c, "record", "list"), "expires="); leased != count {
+		t.Errorf("%d records have a lease, want %d", leased, count)
+	}
+}
+
+// saveLargeLeasedRecords writes the backup "saved" with leased records in zone.test, and deletes the zone.
+func saveLargeLeasedRecords(t *testing.T, c *eidertest.Cluster, count int) {
+	t.Helper()
+	var lines strings.Builder
+	for i := range count { // large records exceed the change sooner
+		fmt.Fprintf(&lines, "h%d.zone.test 60 TXT%s\n", i, strings.Repeat(" "+strings.Repeat("x", 250), 12))
+	}
+	WriteFile(t, filepath.Join(c.Dir, "records"), lines.String())
+	RunLines(t, c, "record add --expires 2h --split --file records", "backup saved", "zone delete --force zone.test")
+}

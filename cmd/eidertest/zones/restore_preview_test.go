@@ -1,0 +1,185 @@
+package zones_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A dry run shows what a restore replaces, and the restore lists what it omits.
+func TestRestoreShowsDifferences(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "the manual shows an unsigned zone")
+	c := NewCluster(t, 1, nil)
+	Must(t, c.StartAll())
+	LeaderIndex(t, c)
+	RunLines(t, c, "zone create example.org notify=off", "token add certbot --role rules",
+		"record add shop.example.org 300 A 192.0.2.7", "acl add --zone example.org --token certbot --allow update", "backup eider.backup",
+		"record set shop.example.org 300 A 192.0.2.8", "zone set example.org zonemd=sha384", "token remove certbot")
+	before := Run(t, c, "zone", "dump", "example.org")
+	CheckShownOutput(t, "restore-dry-run", Run(t, c, "restore", "--dry-run", "eider.backup"))
+	lines := strings.Split(strings.TrimSpace(Run(t, c, "restore", "--dry-run", "--json", "eider.backup")), "\n")
+	var report struct {
+		Status      string
+		Changes     []struct{ Change, Kind, Name string }
+		NotRestored []struct{ Kind, Name, Reason string } `json:"not_restored"`
+	}
+	Must(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
+	if report.Status != "DRY-RUN" || len(report.Changes) < 3 || len(report.NotRestored) == 0 {
+		t.Errorf("--json: %s", lines)
+	}
+	if Run(t, c, "zone", "dump", "example.org") != before {
+		t.Error("the dry run has changed the zone")
+	}
+
+	fresh := NewCluster(t, 1, nil)
+	Must(t, fresh.StartAll())
+	LeaderIndex(t, fresh)
+	CheckShownOutput(t, "restore", Run(t, fresh, "restore", filepath.Join(c.Dir, "eider.backup")))
+}
+
+// Credentials and drained addresses of the cluster are newer than those of the backup.
+func TestRestoreKeepsNewerCredentialsAndOverrides(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "token add ci --role admin", "cluster cleanup 24h", "record set pool.zone.test 60 POOL 192.0.2.1 192.0.2.2",
+		"backup saved", "token remove ci", "token add ci --role read", "cluster cleanup 48h", "check drain 192.0.2.1")
+	out := Run(t, c, "restore", "--with-credentials", "--exact", "saved")
+	if !strings.Contains(out, "tokens (ci); the cluster keeps") || !strings.Contains(out, "cluster cleanup (24h0m0s); the cluster keeps") {
+		t.Errorf("restore: %s", out)
+	}
+	if out := Run(t, c, "token", "list"); strings.Contains(out, "admin") {
+		t.Errorf("the revoked token is back: %s", out)
+	}
+	WaitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "192.0.2.2")
+}
+
+func TestRestoreReportsWhatItDoes(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it signs its own zone")
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, c, "key init-secret", "cluster cleanup 24h", "zone create catalog.test catalog=producer notify=off",
+		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query", "backup saved",
+		"cluster cleanup off", "zone set zone.test dnssec=on", "zone delete catalog.test")
+	const staysSigned = "not restored: zone settings of zone.test. (dnssec=off); the zone stays signed"
+	var out string
+	for _, tt := range []struct {
+		options string
+		want    []string
+	}{
+		{"--dry-run --zone zone.test --as copy.test", []string{"would add an access rule"}},
+		{"--dry-run", []string{staysSigned, "+ cluster cleanup"}},
+		{"", []string{staysSigned, "to turn it off: eider cluster cleanup off"}},
+	} {
+		out = Run(t, c, strings.Fields("restore "+tt.options+" saved")...)
+		for _, want := range tt.want {
+			if !strings.Contains(out, want) {
+				t.Errorf("restore %s lacks %q:\n%s", tt.options, want, out)
+			}
+		}
+	}
+	var catalog struct{ Serial uint32 }
+	Must(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "catalog.test")), &catalog))
+	if !strings.Contains(out, fmt.Sprintf("zone=catalog.test. serial=%d ", catalog.Serial)) {
+		t.Errorf("the catalog has serial %d:\n%s", catalog.Serial, out)
+	}
+}
+
+// countContacts returns a port of the test, and the number of packets and connections that reach it.
+func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	addr, contacts := fmt.Sprintf("127.0.0.1:%d", ports[0]), new(atomic.Int64)
+	udp, err := net.ListenPacket("udp", addr)
+	Must(t, err)
+	tcp, err := net.Listen("tcp", addr)
+	Must(t, err)
+	t.Cleanup(func() { udp.Close(); tcp.Close() })
+	go func() {
+		for _, _, err := udp.ReadFrom(make([]byte, 1)); err == nil; _, _, err = udp.ReadFrom(make([]byte, 1)) {
+			contacts.Add(1)
+		}
+	}()
+	go func() {
+		for conn, err := tcp.Accept(); err == nil; conn, err = tcp.Accept() {
+			contacts.Add(1)
+			conn.Close()
+		}
+	}()
+	return ports[0], contacts
+}
+
+func TestDeepVerification(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it signs its own zones")
+	port, contacts := countContacts(t)
+	server := fmt.Sprintf("127.0.0.1@%d", port)
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.1/32"}})
+	RunLines(t, c, "key init-secret", "key add ddns", "zone set zone.test notify=only:"+server,
+		"zone create example.org dnssec=on notify=only:"+server+" parent="+server,
+		fmt.Sprintf("record set pool.zone.test 60 POOL 127.0.0.1 check=tcp:%d", port),
+		"zone create secondary.test primaries="+server, "backup saved")
+	Must(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
+	_, err := c.Nodes[0].Stop()
+	Must(t, err)
+	other := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, other, "key init-secret", "key add ddns", "backup keys")
+	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))
+	secret, err := os.ReadFile(filepath.Join(c.Dir, "secret.key"))
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(c.Dir, "public.key"), secret, 0o600))
+	Must(t, os.Chmod(filepath.Join(c.Dir, "public.key"), 0o644))
+	before := contacts.Load()
+	for _, tt := range []struct {
+		rule, args string
+		status     int
+		want       string
+	}{
+		{"a good backup passes", "--secret-file secret.key saved", 0, "OK cluster="},
+		{"keys can be skipped", "--without-keys --json saved", 0, `"status":"OK"`},
+		{"keys are not skipped silently", "saved", 2, "--secret-file"},
+		{
+			"the secret must decrypt the keys of zones",
+			"--secret-file " + filepath.Join(other.Dir, "secret.key") + " saved", 1, "example.org",
+		},
+		{"the secret must decrypt TSIG keys", "--secret-file secret.key " + filepath.Join(other.Dir, "keys"), 1, "TSIG key ddns."},
+		{"a readable secret is not a wrong one", "--secret-file public.key saved", 2, "chmod 600"},
+		{"a pipe is not a wrong secret", "--secret-file /dev/stdin saved", 2, "not a regular file"},
+		{"a damaged backup fails", "--without-keys damaged", 1, "damaged or incomplete"},
+	} {
+		dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
+		Must(t, err)
+		cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
+		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
+		cmd.Stdin = strings.NewReader(string(secret))
+		out, _ := cmd.CombinedOutput()
+		isOneLine := strings.Count(string(out), "\n") == 1
+		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || tt.status == 0 && !isOneLine {
+			t.Errorf("%s: %v: %s", tt.rule, cmd.ProcessState, out)
+		}
+		if err := os.Remove(dir); err != nil {
+			t.Errorf("%s: temporary files remain: %v", tt.rule, err)
+		}
+	}
+	cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
+	cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+filepath.Join(c.Dir, "missing"))
+	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "set TMPDIR") {
+		t.Errorf("a missing directory: %v: %s", cmd.ProcessState, out)
+	}
+	if n := contacts.Load() - before; n > 0 {
+		t.Errorf("the temporary node has contacted another server %d times", n)
+	}
+}

@@ -1,0 +1,126 @@
+package zones_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// serialPolicyZones are unsigned zones with different serial policies.
+var serialPolicyZones = []struct{ apex, serial, setting string }{
+	{"one.test", "7", "serial=increment"},
+	{"wrap.test", "4294967290", "serial=increment"}, // RFC 1982
+	{"date.test", "2026010100", "serial=dateserial"},
+	{"unix.test", "7", "serial=unixtime"},
+}
+
+// A cluster is lost twice while NSD and Knot hold copies that are newer than the backup. After each
+// restore, the serials are high enough for both to transfer the zones. Their responses validate
+// throughout.
+func TestSecondariesFollowRestore(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	RequireServers(t, others.NSD, others.Knot)
+	unbound := RequireProgram(t, "unbound", "Debian: unbound")
+	c := StartSigningCluster(t, 1, "on")
+	node, zones := c.Nodes[0], []string{"example.org"}
+	for _, z := range serialPolicyZones {
+		file := WriteFile(t, filepath.Join(t.TempDir(), z.apex),
+			"$TTL 60\n@ SOA ns h "+z.serial+" 3600 1 1209600 60\n@ NS ns\nns A 192.0.2.1\nkept A 192.0.2.2\n")
+		Run(t, c, "zone", "load", z.apex+"="+file)
+		Run(t, c, "zone", "set", z.apex, z.setting)
+		zones = append(zones, z.apex)
+	}
+	WantLine(t, node, "ADD: kept.example.org 60 A 192.0.2.2", "OK")
+	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer")
+
+	var addrs []string
+	var stops []func() int
+	_, dnskey := TrustAnchor(t, c, "example.org")
+	for _, m := range []*others.Make{others.NSD, others.Knot} {
+		s := others.Setup{Dir: t.TempDir()}
+		for _, apex := range zones {
+			s.Zones = append(s.Zones, others.Zone{Apex: apex, File: filepath.Join(s.Dir, apex), Primaries: []string{node.Query}})
+		}
+		addrs = append(addrs, m.StartForTest(t, s).Addr)
+	}
+	for _, apex := range zones {
+		Run(t, c, "zone", "set", apex, "notify="+strings.ReplaceAll(strings.Join(addrs, ","), ":", "@"))
+	}
+	// waitSecondaries waits for the current serials, and checks that one name exists and another
+	// does not.
+	waitSecondaries := func(when, with, without string) {
+		t.Helper()
+		for _, apex := range zones {
+			serial := ZoneSerial(t, node, apex+".")
+			for _, addr := range addrs {
+				Must(t, eidertest.Until(fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
+					return strings.Contains(FirstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) &&
+						FirstAnswer(addr, with+"."+apex, dns.TypeA) != ""
+				}))
+				if got := FirstAnswer(addr, without+"."+apex, dns.TypeA); got != "" {
+					t.Errorf("%s, %s at %s has %s: %s", when, apex, addr, without, got)
+				}
+			}
+		}
+	}
+	waitSecondaries("at first", "kept", "none")
+	for _, addr := range addrs {
+		stops = append(stops, MonitorValidation(t, StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})))
+	}
+	backup, secret := filepath.Join(t.TempDir(), "eider.backup"), filepath.Join(c.Dir, "secret.key")
+	Run(t, c, "backup", backup)
+	for round := range 2 {
+		for _, apex := range zones {
+			WantLine(t, node, "REMOVE: kept."+apex, "OK")
+			WantLine(t, node, fmt.Sprintf("ADD: new%d.%s A 192.0.2.3", round, apex), "OK")
+			WantLine(t, node, "ADD: later."+apex+" A 192.0.2.3", "OK")
+		}
+		waitSecondaries("before the loss", "later", "kept")
+
+		node.Kill()
+		Must(t, os.RemoveAll(node.DataDir))
+		Must(t, os.Rename(secret, secret+".old"))
+		Must(t, node.Start())
+		LeaderIndex(t, c)
+		wantRefused := func(when string) {
+			t.Helper()
+			out, err := c.Run("restore", backup, "-c", c.Config)
+			if err == nil || !strings.Contains(out, "nothing was changed") ||
+				!strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "secret.key") {
+				t.Errorf("%s: %v %s", when, err, out)
+			}
+			if out := Run(t, c, "zone", "list") + Run(t, c, "acl", "list"); strings.Contains(out, "test") ||
+				strings.Contains(out, "transfer") {
+				t.Errorf("%s: the refused restore left\n%s", when, out)
+			}
+		}
+		wantRefused("without the secret")
+		Run(t, c, "key", "init-secret")
+		wantRefused("with another secret")
+		Must(t, os.Rename(secret+".old", secret))
+		Run(t, c, "restore", backup)
+		waitSecondaries("restored", "kept", "later")
+		VerifyZone(t, c, "restored")
+	}
+	for _, stop := range stops {
+		t.Logf("%d responses validated", stop())
+	}
+	for _, addr := range addrs { // validation also succeeds with an empty cache
+		resolver := StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})
+		Must(t, eidertest.Until("a response validates", func() bool {
+			m := new(dns.Msg).SetQuestion("kept.example.org.", dns.TypeA)
+			m.AuthenticatedData = true
+			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
+			return err == nil && r.AuthenticatedData && len(r.Answer) > 0
+		}))
+	}
+}

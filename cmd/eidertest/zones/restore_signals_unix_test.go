@@ -1,0 +1,63 @@
+//go:build unix
+
+package zones_test
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A restore leaves no copies of the data if its terminal or the reader of its output is gone.
+func TestRestoreRemovesTemporaryCopies(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "backup saved")
+	// command returns a restore, and checks its temporary directory at the end of the test.
+	command := func(t *testing.T, socket string) *exec.Cmd {
+		dir := t.TempDir()
+		t.Cleanup(func() {
+			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+				t.Errorf("temporary files: %v, %v", left, err)
+			}
+		})
+		cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", socket, "saved")
+		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
+		return cmd
+	}
+	t.Run("SIGPIPE", func(t *testing.T) {
+		reader, writer, err := os.Pipe()
+		Must(t, err)
+		defer writer.Close()
+		Must(t, reader.Close())
+		cmd := command(t, c.Nodes[0].Socket)
+		cmd.Stdout = writer
+		Must(t, cmd.Run())
+	})
+	t.Run("SIGHUP", func(t *testing.T) {
+		if signal.Ignored(syscall.SIGHUP) {
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // otherwise the command would ignore it, too
+		}
+		silent, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Nodes[0].Socket + "2"})
+		Must(t, err)
+		defer silent.Close()
+		Must(t, silent.SetDeadline(time.Now().Add(eidertest.Patience)))
+		cmd := command(t, silent.Addr().String())
+		Must(t, cmd.Start())
+		conn, err := silent.Accept() // the command has copied the backup and waits for a response
+		Must(t, err)
+		defer conn.Close()
+		Must(t, cmd.Process.Signal(syscall.SIGHUP))
+		err = cmd.Wait()
+		if cmd.ProcessState.ExitCode() != 1 {
+			t.Errorf("the command ended with %v, want status 1", err)
+		}
+	})
+}

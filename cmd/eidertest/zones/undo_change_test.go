@@ -1,0 +1,99 @@
+package zones_test
+
+import (
+	"errors"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestUndoCommand(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	eider := func(line string) string { return Run(t, c, strings.Fields(line)...) }
+	want := func(text string, parts ...string) {
+		t.Helper()
+		for _, part := range parts {
+			if !strings.Contains(text, part) {
+				t.Errorf("missing %q in:\n%s", part, text)
+			}
+		}
+	}
+	eider("record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.5")
+	eider("record comment pc.zone.test A desk")
+	want(eider("changes --limit 1 --diff"), "~1 pc.zone.test. A", `+ pc.zone.test. A ; comment "desk"`)
+	original := eider("record list pc.zone.test")
+	eider("record remove --force pc.zone.test A")
+	removal := LastChange(t, c)
+	MustFail(t, c, `belongs to "dhcp"`, "undo", removal, "-c", c.Config)
+	MustFail(t, c, "not in the history", "undo", "99999", "-c", c.Config)
+	want(eider("undo --force --dry-run "+removal), "192.0.2.5 ; owner=dhcp expires=", `comment "desk"`, "DRY-RUN")
+	if LastChange(t, c) != removal {
+		t.Error("the preview has changed the zone")
+	}
+	eider("undo --force " + removal)
+	want(eider("record list pc.zone.test"), original)
+	want(eider("changes --limit 2"), "(undone)")
+	want(eider("undo --force "+removal), "UNCHANGED")
+
+	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+	both := `{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.1"]},` +
+		`{"do":"replace","name":"pc.zone.test.","type":"TXT","ttl":60,"records":["\"1\""]}]}`
+	a.CheckOwnerRequests(OwnerRequest{"two RRsets", "POST", "/eider/v1/changes", both, 200, ""})
+	partly := LastChange(t, c)
+	eider("record add --owner git a.zone.test A 192.0.2.1")
+	out, err := c.Run("undo", partly, "-c", c.Config)
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 3 {
+		t.Errorf("a partial undo ends with %v", err)
+	}
+	want(out+eider("changes"), "changed again: a.zone.test A", "(partly undone)")
+
+	eider("zone delete zone.test")
+	eider("undo " + LastChange(t, c))
+	want(eider("record list pc.zone.test"), original)
+}
+
+func TestStatusReportsPartlyUndoneChange(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	out := Run(t, c, "record", "set", "new.zone.test", "A", "192.0.2.1", "--confirm", "1h")
+	id := regexp.MustCompile(`confirm ([0-9a-f]{8})`).FindStringSubmatch(out)[1]
+	Run(t, c, "record", "add", "--owner", "git", "new.zone.test", "A", "192.0.2.1")
+	if out, err := c.Run("confirm", "--undo", id, "-c", c.Config); err == nil || !strings.Contains(err.Error(), "exit status 3") {
+		t.Errorf("%v, want exit status 3: %s", err, out)
+	}
+	warning := "change " + id + " was not confirmed and only partly undone"
+	if out := Run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "new.zone.test A") {
+		t.Errorf("the status lacks the change:\n%s", out)
+	}
+	Run(t, c, "confirm", id)
+	if out := Run(t, c, "cluster", "status"); strings.Contains(out, warning) {
+		t.Errorf("the status has the confirmed change:\n%s", out)
+	}
+}
+
+func TestLimitedWriterUndoesOnlyItsOwnChanges(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	limited := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "k8s", "rules")}
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own")
+	undo := func(number string) string { return "/eider/v1/changes/" + number + "/undo" }
+	Run(t, c, "record", "add", "admin.zone.test", "A", "192.0.2.9")
+	limited.CheckOwnerRequests(
+		OwnerRequest{"a change of others", "POST", undo(LastChange(t, c)), "", 404, "not in the history"},
+		OwnerRequest{"a lease", "POST", "/eider/v1/changes?expires=1h", AddressStep("add", "app", "192.0.2.1"), 200, ""},
+	)
+	original := Run(t, c, "record", "list", "app.zone.test")
+	limited.CheckOwnerRequests(OwnerRequest{"a removal", "POST", "/eider/v1/changes", AddressStep("remove", "app", "192.0.2.1"), 200, ""})
+	removal := LastChange(t, c)
+	Run(t, c, "record", "add", "app.zone.test", "TXT", "taken")
+	limited.CheckOwnerRequests(OwnerRequest{"a name that is taken", "POST", undo(removal), "", 409, "changed again"})
+	Run(t, c, "record", "remove", "app.zone.test", "TXT")
+	limited.CheckOwnerRequests(OwnerRequest{"its own change", "POST", undo(removal), "", 200, `"owned_by":"token:k8s"`})
+	if got := Run(t, c, "record", "list", "app.zone.test"); got != original {
+		t.Errorf("got %s, want %s", got, original)
+	}
+}

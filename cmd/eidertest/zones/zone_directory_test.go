@@ -1,0 +1,55 @@
+package zones_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// A node started with a directory loads its zone files and skips backup files. It logs warnings
+// about them only when it loads them, not after a restart.
+func TestNodeWithZoneDirectory(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, nil)
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"db.kept.example":       "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.2\nalias CNAME www.other.example\n",
+		"db.kept.example~":      "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.1\n",
+		"kept.example-old.zone": "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.1\n",
+		"first.zone":            "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.3\n",
+		"second.zone":           "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.4\n",
+	} {
+		Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	node := c.Nodes[0]
+	Must(t, node.Start("-z", dir))
+	WaitData(t, node, "www.kept.example.", dns.TypeA, "192.0.2.2")
+	for _, want := range []string{
+		"skipped backup files: db.kept.example~, kept.example-old.zone",
+		"first.zone and " + dir + "/second.zone are both files of the zone twice.example.",
+		"if www.other.example. is meant, end the name with a dot",
+	} {
+		WaitLog(t, node, want)
+	}
+	if got := node.Data("www.twice.example.", dns.TypeA); len(got) > 0 {
+		t.Errorf("one of two different files was loaded: %q", got)
+	}
+
+	RunEider(t, c, "zone", "load", "-c", c.Config, "twice.example="+filepath.Join(dir, "second.zone"))
+	node.Stop()
+	before := len(node.Log())
+	Must(t, node.Start("--strict", "-z", dir)) // both zones exist
+	Must(t, eidertest.Until("the node has checked the directory", func() bool {
+		return strings.Contains(node.Log()[before:], "already exist")
+	}))
+	if log := node.Log()[before:]; strings.Contains(log, "both files") || strings.Contains(log, "with a dot") {
+		t.Errorf("the node repeats its warnings after a restart:\n%s", log)
+	}
+	WaitData(t, node, "www.twice.example.", dns.TypeA, "192.0.2.4")
+}

@@ -1,0 +1,141 @@
+package zones_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// zoneFileHeader starts the zone files in these tests. The origin comes from the file name.
+const zoneFileHeader = "$TTL 300\n@ SOA ns.elsewhere.example. h.elsewhere.example. 1 7200 900 1209600 300\n@ NS ns.elsewhere.example.\n"
+
+// matchesPattern reports whether text contains a match of a regular expression.
+func matchesPattern(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
+
+// Real-world zone files are loaded into the right zone or refused with a reason. A refused file
+// leaves existing data intact.
+func TestZoneFiles(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	write := func(name, text string) string {
+		path := filepath.Join(c.Dir, name)
+		Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		Must(t, os.WriteFile(path, []byte(text), 0o644))
+		return path
+	}
+	var utf16File []byte
+	for _, u := range utf16.Encode([]rune("\ufeff" + zoneFileHeader + "www A 192.0.2.16\r\n")) {
+		utf16File = append(utf16File, byte(u), byte(u>>8))
+	}
+	var many strings.Builder
+	for i := range 101 {
+		fmt.Fprintf(&many, "dc A 192.0.2.%d\n", i)
+	}
+	outside := filepath.Join(t.TempDir(), "hosts.inc")
+	Must(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
+	dir := filepath.Join(c.Dir, "folder")
+	for _, name := range []string{
+		"192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts", "notes.txt",
+	} {
+		write("folder/"+name, zoneFileHeader)
+	}
+	for _, tt := range []struct {
+		rule string
+		args []string
+		want []string // patterns in the output
+		ok   bool
+	}{
+		{
+			"a directory with a file that is skipped",
+			[]string{dir},
+			[]string{
+				"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.",
+				"zone=four.example.", "skipped, .*notes.txt",
+			},
+			true,
+		},
+		{
+			"UTF-16, as saved by Notepad",
+			[]string{write("wide.example.zone", string(utf16File))},
+			[]string{"OK .*zone=wide.example. .*records=3"},
+			true,
+		},
+		{
+			"more records of one type than BIND accepts",
+			[]string{write("many.example.zone", zoneFileHeader+many.String())},
+			[]string{"warning: .*more than 100 A records", "records=103"},
+			true,
+		},
+		{
+			"$INCLUDE of a file in another directory",
+			[]string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")},
+			[]string{"records=3"},
+			true,
+		},
+		{
+			"the warnings of zone check",
+			[]string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")},
+			[]string{"warning: .*mail.mx.example., which has no A or AAAA"},
+			true,
+		},
+		{
+			"records without an SOA, in the legacy format",
+			[]string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")},
+			[]string{"no SOA record.*eider record add -f "},
+			false,
+		},
+		{
+			"the same with --force",
+			[]string{"--force", filepath.Join(c.Dir, "fragment.txt")},
+			[]string{"no SOA record.*eider record add -f "},
+			false,
+		},
+		{
+			"records without an SOA, in a master file",
+			[]string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")},
+			[]string{"expected an SOA record.*eider record add -f "},
+			false,
+		},
+	} {
+		out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
+		if (err == nil) != tt.ok {
+			t.Errorf("%s: %v\n%s", tt.rule, err, out)
+		}
+		for _, want := range tt.want {
+			if !matchesPattern(want, out) {
+				t.Errorf("%s: no %q in\n%s", tt.rule, want, out)
+			}
+		}
+	}
+	out, err := c.Run("zone", "replace", "-c", c.Config, "zone.test", filepath.Join(c.Dir, "fragment.txt"))
+	if err == nil || !strings.Contains(out, "record add -f") {
+		t.Errorf("zone replace without an SOA: %v\n%s", err, out)
+	}
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80") // the fragments replaced nothing
+	WaitData(t, c.Nodes[0], "www.wide.example.", dns.TypeA, "192.0.2.16")
+	WaitData(t, c.Nodes[0], "host.inc.example.", dns.TypeA, "192.0.2.7")
+
+	// A node only includes files from the configured directories. Zones that already exist are
+	// logged in one line.
+	d := NewCluster(t, 1, nil)
+	node := d.Nodes[0]
+	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir))
+	Must(t, eidertest.Until("the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) }))
+	WaitData(t, node, "four.example.", dns.TypeNS, "ns.elsewhere.example.")
+	node.Stop() //nolint:errcheck // the result is irrelevant
+	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir, "--include-dir", filepath.Dir(outside)))
+	WaitData(t, node, "host.inc.example.", dns.TypeA, "192.0.2.7")
+	Must(t, eidertest.Until("the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") }))
+	if log := node.Log(); strings.Count(log, "already exist") != 1 || !matchesPattern("already exist.*zones=5", log) {
+		t.Errorf("want one log line for all existing zones:\n%s", log)
+	}
+}
