@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -83,26 +84,31 @@ func TestChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
 	propose(t, c.Node(leader), 1)
 }
 
-// Concurrent transfers are made one after the other or rejected, and the cluster keeps accepting
-// changes.
+// One of several concurrent transfers succeeds, and the cluster keeps accepting changes.
 func TestConcurrentTransfers(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, clustertest.Options{})
-	leader := c.WaitLeader()
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 	defer cancel()
-	var orders sync.WaitGroup
-	for i := range 3 {
-		for range 2 {
-			orders.Go(func() {
-				err := c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[i].ID)
-				t.Logf("transfer to node %d: %v", i, err)
-			})
+	// On an overloaded host, all transfers of a round can time out.
+	c.Until("a transfer to another node succeeds", func() error {
+		leader := c.WaitLeader()
+		term := c.Node(leader).Status().Term
+		var transfers sync.WaitGroup
+		errs := make([]error, 6) // two for each node
+		for i := range errs {
+			transfers.Go(func() { errs[i] = c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[i%3].ID) })
 		}
-	}
-	propose(t, c.Node(leader), 1)
-	orders.Wait()
-	propose(t, c.Node(leader), 1)
+		propose(t, c.Node(leader), 1)
+		transfers.Wait()
+		propose(t, c.Node(leader), 1)
+		for i, err := range errs {
+			if to := i % 3; err == nil && to != leader && c.Node(to).Status().Term > term {
+				return nil
+			}
+		}
+		return fmt.Errorf("results at node %d in term %d: %v", leader, term, errs)
+	})
 }
 
 // If a node is removed during a transfer to it, it is no longer a member at the end, whichever

@@ -37,6 +37,36 @@ func TestTLSCluster(t *testing.T) {
 	c.Restart(at)
 	c.WaitVoters(3)
 	propose(t, c.Node(at), 1)
+	for i := range 3 {
+		checkRequiresTLS(t, c, i, c.CA())
+	}
+}
+
+// checkRequiresTLS checks that the cluster port of node i responds only over TLS 1.3, with a
+// certificate of ca. The other nodes can therefore reach it in no other way.
+func checkRequiresTLS(t *testing.T, c *clustertest.Cluster, i int, ca *pki.CA) {
+	t.Helper()
+	cert := issue(t, ca, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
+	var state tls.ConnectionState
+	c.Until("the node responds over TLS", func() error { // a handshake can time out on an overloaded host
+		conn, err := dialTLS(c, i, cert, nil)
+		if err == nil {
+			state = conn.(*tls.Conn).ConnectionState()
+			conn.Close()
+		}
+		return err
+	})
+	if err := state.PeerCertificates[0].CheckSignatureFrom(ca.Cert); err != nil || state.Version != tls.VersionTLS13 {
+		t.Errorf("node %d uses %s; signature of its certificate: %v", i, tls.VersionName(state.Version), err)
+	}
+	conn, err := net.Dial("tcp", c.Config.Nodes[i].RaftLoc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if sendHello(conn, "9") == nil {
+		t.Errorf("node %d responds without TLS", i)
+	}
 }
 
 // Certificates, and then the CA, are replaced on one node after the other, during changes and
@@ -78,6 +108,7 @@ func TestTLSRotation(t *testing.T) {
 	c.WaitLeader()
 	for i := range 3 {
 		propose(t, c.Node(i), 1)
+		checkRequiresTLS(t, c, i, ca)
 	}
 	conn, err := dialTLS(c, 0, issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour), nil)
 	if err == nil {
