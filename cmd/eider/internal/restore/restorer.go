@@ -75,12 +75,18 @@ func Open(path string, opts Options, out Output) (*Restorer, error) {
 	if err != nil {
 		return nil, err
 	}
+	r := newRestorer(file)
+	r.path, r.opts, r.out = path, opts, out
+	return r, nil
+}
+
+func newRestorer(file *backup.File) *Restorer {
 	return &Restorer{
-		opts: opts, out: out, path: path, file: file, view: file.Store.View(),
+		file: file, view: file.Store.View(),
 		savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
 		keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
 		loadedCatalogs: map[record.Name]zoneload.Loaded{},
-	}, nil
+	}
 }
 
 // File returns the backup. It is valid until Close.

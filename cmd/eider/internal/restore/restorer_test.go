@@ -1,0 +1,181 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const apex record.Name = "\x07example\x03org\x00"
+
+const zoneText = `$ORIGIN example.org.
+@ 300 SOA ns.test. admin.test. 100 1 1 1 1
+@ 300 NS ns.test.
+www 300 CNAME example.org.
+`
+
+// openBackup returns a Restorer for a backup of zoneText, which was made after some ops.
+func openBackup(t *testing.T, ops ...record.Op) *Restorer {
+	t.Helper()
+	st := storetest.Open(t)
+	st.LoadText(zoneText)
+	if len(ops) > 0 {
+		change, _ := (&record.Change{Ops: ops}).AtLevel(record.Level8)
+		if res := st.Apply(change)[0]; res.Status != record.OK {
+			t.Fatal(res.Reason)
+		}
+	}
+	r := newRestorer(&backup.File{Store: st.Store})
+	t.Cleanup(r.view.Close)
+	return r
+}
+
+func settingOps(t *testing.T, text string) []record.Op {
+	t.Helper()
+	if text == "" {
+		return nil
+	}
+	ops, err := zoneconfig.ParseSettings(apex, strings.Fields(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ops
+}
+
+func TestDeletedZoneIsSelectedOnlyByName(t *testing.T) {
+	r := openBackup(t, record.Op{Kind: record.OpZoneDelete, Owner: apex})
+	r.SelectAll()
+	if len(r.zones) != 0 {
+		t.Errorf("the whole backup has %d zones", len(r.zones))
+	}
+	if err := errors.Join(r.Select(apex), r.Select(record.MustName("EXAMPLE.org."))); err != nil || len(r.zones) != 1 {
+		t.Errorf("selected %d zones: %v", len(r.zones), err)
+	}
+}
+
+func TestUnknownZoneSuggestsSimilarNames(t *testing.T) {
+	r := openBackup(t)
+	for name, want := range map[string]string{
+		"example.com.":         "similar names: example.org.",
+		"a.b.c.d.example.org.": "similar names: example.org.",
+		"other.test.":          "no similar name among its 1 zone",
+	} {
+		if err := r.Select(record.MustName(name)); !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", name, err, want)
+		}
+	}
+}
+
+func TestCopyIsIndependentOfItsOriginal(t *testing.T) {
+	r := openBackup(t, settingOps(t, "primaries=192.0.2.1")...)
+	if err := r.Select(apex); err != nil {
+		t.Fatal(err)
+	}
+	r.Rename(record.MustName("copy.test."))
+	var text []byte
+	for set := range r.zoneContent(r.zones[0]) {
+		text = zonefile.AppendRRset(text, set)
+	}
+	if got := storetest.Spaces(string(text)); !strings.Contains(got, "www.copy.test. 300 IN CNAME copy.test.") {
+		t.Errorf("content:\n%s", got)
+	}
+	if r.setting(r.zones[0], record.ZoneSecondary) != nil || r.savedZones[apex] != nil {
+		t.Error("the copy is a secondary zone, or replaces its original")
+	}
+}
+
+func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
+	for _, tt := range []struct {
+		rule, settings string
+		isSameCluster  bool
+		current        *currentZone
+		jumps          bool
+	}{
+		{"a new cluster", "", false, nil, true},
+		{"the serial of another cluster", "", false, &currentZone{serial: 200}, true},
+		{"the cluster has a later serial", "", true, &currentZone{serial: 200}, false},
+		{"the cluster has lost changes", "", true, &currentZone{serial: 99}, true},
+		{"the cluster has lost the zone", "", true, nil, true},
+		{"the serial of a primary", "primaries=192.0.2.1", false, nil, false},
+	} {
+		r := openBackup(t, settingOps(t, tt.settings)...)
+		r.SelectAll()
+		r.isSameCluster, r.currentZones[apex] = tt.isSameCluster, tt.current
+		if got := r.restoredSerial(r.zones[0]); tt.jumps && got < 100+1<<16 || !tt.jumps && got != 100 {
+			t.Errorf("%s: serial 100 becomes %d", tt.rule, got)
+		}
+	}
+}
+
+func TestIncompleteCatalogHasAnEarlierSerial(t *testing.T) {
+	for _, serial := range []uint32{1, 1 << 30, 1 << 31, 1<<32 - 1} {
+		if got := staleSerial(serial); got == 0 || !record.SerialLess(got, serial) {
+			t.Errorf("serial %d becomes %d", serial, got)
+		}
+	}
+}
+
+func TestOnlyIntendedOmissionsHaveAReason(t *testing.T) {
+	records := statediff.Difference{Kind: statediff.Records, Zone: apex.String()}
+	keys := statediff.Difference{Kind: statediff.SigningKeys, Zone: apex.String()}
+	r := openBackup(t, settingOps(t, "primaries=192.0.2.1")...)
+	for _, tt := range []struct {
+		rule       string
+		missing    statediff.Difference
+		current    *currentZone
+		isIntended bool
+	}{
+		{"history", statediff.Difference{Kind: statediff.History}, nil, true},
+		{"records", records, &currentZone{}, false},
+		{"records of an existing secondary zone", records, &currentZone{keepsContent: true}, true},
+		{"keys", keys, nil, false},
+		{"keys of a zone that is already signed", keys, &currentZone{isSigned: true}, true},
+	} {
+		r.currentZones[apex] = tt.current
+		if got := r.reasonFor(tt.missing); (got != "") != tt.isIntended {
+			t.Errorf("%s: reason %q", tt.rule, got)
+		}
+	}
+}
+
+func TestCopyGetsOnlyRulesForQueries(t *testing.T) {
+	for _, tt := range []struct {
+		rule                string
+		original            access.Rule
+		isCatalog, isCopied bool
+	}{
+		{"queries and updates", access.Rule{Zone: apex, Allow: access.Query | access.Update}, false, true},
+		{"another zone", access.Rule{Zone: record.Root, Allow: access.Query}, false, false},
+		{"transfers", access.Rule{Zone: apex, Allow: access.Transfer}, false, false},
+		{"transfers of a catalog", access.Rule{Zone: access.EveryZone, Allow: access.Transfer}, true, true},
+		{"transfers of own records", access.Rule{Zone: apex, Allow: access.Transfer, Own: true}, true, false},
+	} {
+		got := queryRules([]access.Rule{tt.original}, apex, tt.isCatalog)
+		if (len(got) == 1) != tt.isCopied || tt.isCopied && got[0].Allow != access.Query {
+			t.Errorf("%s: got %+v", tt.rule, got)
+		}
+	}
+}
+
+func TestRecordIsDisabledWithinOneChange(t *testing.T) {
+	large := func(kind record.OpKind) record.Op {
+		return record.Op{Kind: kind, Data: [][]byte{make([]byte, maxSettingsData)}}
+	}
+	var sizes []int
+	for part := range chunkOps([]record.Op{large(record.OpNote), large(record.OpRemove), large(record.OpNote), {}, {}, {}}) {
+		sizes = append(sizes, len(part))
+	}
+	if !slices.Equal(sizes, []int{1, 2, 3}) {
+		t.Errorf("parts of %v ops", sizes)
+	}
+}
