@@ -128,6 +128,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/internal/comparison": {},
 	"cluster/internal/progress":   {},
+	"cluster/internal/zonetest":   {"store", "store/record", "store/storetest", "zonefile"},
 
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
