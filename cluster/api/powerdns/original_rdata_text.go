@@ -114,13 +114,50 @@ type annotationReader struct {
 	state          operator.Reader
 	apex           record.Name
 	copiedExisting bool // the change contains existing comments that were read from state
+
+	planned map[rrsetKey]plannedComments // of the RRsets that earlier entries of the request change
+}
+
+// rrsetKey identifies an RRset by its name in lower case and its type.
+type rrsetKey struct {
+	owner record.Name
+	t     record.Type
+}
+
+// plannedComments are the comments that an RRset has after some ops of a change.
+type plannedComments struct {
+	list []record.Comment
+	op   *record.Op // sets them; nil after a deletion
 }
 
 func newAnnotationReader(state operator.Reader, apex record.Name) *annotationReader {
 	if !supportsAnnotations(state) {
 		return nil
 	}
-	return &annotationReader{state: state, apex: apex}
+	return &annotationReader{state: state, apex: apex, planned: map[rrsetKey]plannedComments{}}
+}
+
+// track records how the ops for one entry of a request change the comments of an RRset. It removes
+// superseded comments from the op of an earlier entry, since a change with many entries for one
+// RRset would otherwise grow quadratically.
+func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
+	if z == nil {
+		return
+	}
+	for i := range ops {
+		op := &ops[i]
+		if op.Kind == record.OpRemoveRRset {
+			z.planned[key] = plannedComments{}
+		}
+		if op.Kind != record.OpNote || len(op.Data[0]) == 0 || len(op.Data[0]) > record.MaxNote {
+			continue // it keeps the comments, or will be refused
+		}
+		if earlier := z.planned[key].op; earlier != nil {
+			earlier.Data[0] = []byte{}
+		}
+		list, _ := record.DecodeComments(op.Data[0]) // was just encoded
+		z.planned[key] = plannedComments{list, op}
+	}
 }
 
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
@@ -133,6 +170,9 @@ func (z *annotationReader) commentsAfter(
 		return comments
 	}
 	annotation := z.state.NoteOf(z.apex, op.Owner, op.Type)
+	if planned, ok := z.planned[rrsetKey{op.Owner.Lower(), op.Type}]; ok {
+		annotation.Comments = planned.list
+	}
 	existing, oldOriginals := SplitComments(annotation.Comments)
 	if changeType == "EXTEND" || set.Records == nil {
 		originals = append(oldOriginals, originals...)

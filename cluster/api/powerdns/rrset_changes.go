@@ -91,25 +91,21 @@ func supportsAnnotations(state operator.Reader) bool {
 // rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come
 // first: a CNAME can then replace other records of its name.
 func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]record.Op, error) {
-	type key struct {
-		owner string
-		t     record.Type
-	}
 	type step struct {
-		key
+		key        rrsetKey
 		ops        []record.Op
 		isDeletion bool
 	}
 	steps := make([]step, 0, len(sets))
-	stepCount := map[key]int{}
-	changeTypes := map[key]string{} // DELETE and REPLACE are allowed once for each RRset
+	stepCount := map[rrsetKey]int{}
+	changeTypes := map[rrsetKey]string{} // DELETE and REPLACE are allowed once for each RRset
 	for i := range sets {
 		set := &sets[i]
 		target, changeType, err := parseTarget(apex, set)
 		if err != nil {
 			return nil, err
 		}
-		k := key{target.Owner.Lower().String(), target.Type}
+		k := rrsetKey{target.Owner.Lower(), target.Type}
 		if changeType == "DELETE" || changeType == "REPLACE" {
 			if strings.Contains(changeTypes[k], changeType) {
 				return nil, endpoint.Invalidf("Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, changeType)
@@ -123,6 +119,7 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 		if len(ops) == 0 {
 			continue
 		}
+		annotations.track(k, ops)
 		stepCount[k]++
 		isDeletion := len(ops[0].Data) == 0 && (ops[0].Kind == record.OpRemoveRRset || ops[0].Kind == record.OpReplaceRRset)
 		steps = append(steps, step{k, ops, isDeletion})

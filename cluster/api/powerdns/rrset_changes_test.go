@@ -91,6 +91,9 @@ func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 		{"its latest text", "", "REPLACE " + escaped + " | REPLACE " + plain, plain},
 		{"its text after a comment", "", "REPLACE " + escaped + " | REPLACE a - TXT #x", escaped + " #x"},
 		{"its text after EXTEND", "", "REPLACE " + escaped + ` | EXTEND a - TXT "\121"`, escaped + `,"\121"`},
+		{"its texts of one request", "", "EXTEND " + escaped + `; EXTEND a - TXT "\121"`, escaped + `,"\121"`},
+		{"its text restores no deleted comment", plain + " +comment=x", "DELETE a - TXT; REPLACE " + escaped, escaped},
+		{"its text drops no new comment", plain, "REPLACE a - TXT #x; EXTEND " + escaped, escaped + " #x"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			st := zonetest.New(t, record.Level8, tt.records)
@@ -126,4 +129,18 @@ func TestInvalidPatchesAreRejected(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", request, err, want)
 		}
 	}
+}
+
+func TestManyEntriesForOneRRsetFitIntoAChange(t *testing.T) {
+	st := zonetest.New(t, record.Level8, "")
+	var sets []rrset
+	for i := range 100 {
+		sets = append(sets, parseRRsets(fmt.Sprintf(`EXTEND a 60 TXT "\120%0100d"`, i))...)
+	}
+	ops, err := rrsetOps(zonetest.Apex, sets, newAnnotationReader(st.State(), zonetest.Apex))
+	change := record.Change{Ops: ops}
+	if err != nil || change.Fits() != nil {
+		t.Fatal(err, change.Fits())
+	}
+	st.Commit(change)
 }
