@@ -12,14 +12,11 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// commentsLevel is the first feature level that supports comments and disabled records.
-const commentsLevel = 4
-
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
 func (r *Restorer) restoreComments(ctx context.Context) error {
 	for _, zone := range r.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= commentsLevel)
+		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= record.CommentsLevel)
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}

@@ -22,9 +22,6 @@ import (
 // that have a DS record would reject a signed zone without its keys. A restore therefore checks
 // first whether the cluster can decrypt them.
 
-// previewLevel is the first feature level at which all nodes can preview changes.
-const previewLevel = 4
-
 // checkKeys returns an error if the cluster could not sign a zone that was signed. With
 // --without-keys it records these zones in keysUnreadable instead.
 func (r *Restorer) checkKeys(ctx context.Context) error {
@@ -177,7 +174,7 @@ func (r *Restorer) inspectTSIGKeys(ctx context.Context) error {
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
 func (r *Restorer) findForeignKeys(ctx context.Context, current *store.View) error {
-	if r.level < previewLevel {
+	if r.level < record.PreviewLevel {
 		return nil
 	}
 	replacements := access.KeyReplacements(current, r.view)
