@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -94,33 +93,6 @@ func (n *Node) saveYielded(winner datadir.Token) {
 	if err := n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = winner }); err != nil {
 		n.log.Warn("failed to save the conflicting recovery", slog.Any("err", err))
 	}
-}
-
-// tryReclaim returns an instance to resume with if this recovery and another one yielded to each
-// other, because each decided with outdated information. The one with the larger recovery ID
-// resumes. Both have saved that they yielded, and only this function reverts it, so they never both
-// resume.
-func (n *Node) tryReclaim() *raftInstance {
-	local := n.identity.Get()
-	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
-		if !n.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
-			continue
-		}
-		r, err := n.reopenLog()
-		if err == nil {
-			err = n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
-		}
-		if err != nil {
-			if r != nil {
-				err = errors.Join(err, r.close())
-			}
-			n.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
-			return nil
-		}
-		n.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
-		return r
-	}
-	return nil
 }
 
 // checkConflict checks whether a node that sent callHello belongs to a conflicting recovery.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -36,16 +35,6 @@ const (
 // ErrLevel means that the change was not made because it needs a higher feature level than the
 // cluster has.
 var ErrLevel = errors.New("feature level too low")
-
-// ClusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
-// leader has not set it yet.
-func (n *Node) ClusterLevel() uint16 {
-	sm, ok := n.fsm.sm.(settingReader)
-	if !ok {
-		return FeatureLevel // the state machine has no settings
-	}
-	return decodeLevel(sm.Setting(record.SettingLevel))
-}
 
 // decodeLevel decodes the value of the setting. It returns 0 if there is none.
 func decodeLevel(value []byte) uint16 {
@@ -94,33 +83,6 @@ func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
 	return out
 }
 
-// waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
-// it; a leader of an older release never does.
-func (n *Node) waitFirstLevel(ctx context.Context) uint16 {
-	level := n.ClusterLevel()
-	if level > 0 || n.levelTimedOut.Load() {
-		return level
-	}
-	tick := time.NewTicker(firstLevelPoll)
-	defer tick.Stop()
-	for deadline := time.Now().Add(firstLevelTimeout); ; level = n.ClusterLevel() {
-		if level > 0 {
-			return level
-		}
-		if time.Now().After(deadline) {
-			n.levelTimedOut.Store(true)
-			return level
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return level
-		case <-n.stopped:
-			return level
-		}
-	}
-}
-
 // pollInterval returns the time until the next poll. It is short after a start, when only the first
 // feature level may be missing, even before a leader is elected. A node that has lost its leader
 // queries all other nodes with each poll, so it uses the normal interval.
@@ -163,31 +125,4 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		n.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
 	}
 	return index, err
-}
-
-// proposeSetting proposes operations on the condition that a setting still has its current value.
-// The operations must not need a higher level than all nodes have reported, whatever the cluster's
-// level is.
-func (n *Node) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
-	sm, ok := n.fsm.sm.(settingReader)
-	if !ok {
-		return 0, errNoTable
-	}
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: unchanged}
-	if b := sm.Setting(unchanged); b != nil {
-		pre.Data = [][]byte{b}
-	}
-	c := record.Change{ID: record.RequestID(datadir.NewToken()), Pre: []record.Precondition{pre}, Ops: ops}
-	encoded, err := c.AppendBinary(nil)
-	if err != nil {
-		return 0, err
-	}
-	results, err := n.proposeEncoded(ctx, [][]byte{encoded})
-	if err != nil {
-		return 0, err
-	}
-	if results[0].Status == record.Refused {
-		return 0, fmt.Errorf("%w: %s", errRetry, results[0].Reason)
-	}
-	return results[0].Index, nil
 }

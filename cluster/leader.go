@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -111,6 +113,38 @@ func (r *raftInstance) trackLeader() {
 		case <-r.ctx.Done():
 			r.node.setLeader(leader{})
 			return
+		}
+	}
+}
+
+// waitForLeaderChange waits for a new leader or until the backoff ends, and increases the backoff.
+func (n *Node) waitForLeaderChange(ctx context.Context, d *time.Duration) {
+	_, changed := n.knownLeader()
+	t := time.NewTimer(*d/2 + rand.N(*d))
+	*d = min(2**d, maxBackoff)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-changed:
+	case <-ctx.Done():
+	case <-n.stopped:
+	}
+}
+
+// waitLeaderless waits until this node has lost its leader, since a failed leader is only detected
+// after the heartbeat timeout.
+func (n *Node) waitLeaderless(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.config.Timeouts.Heartbeat)
+	defer cancel()
+	for {
+		l, changed := n.knownLeader()
+		if l.id == "" {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("node %s is the leader; there is nothing to recover", l.id)
 		}
 	}
 }

@@ -154,54 +154,6 @@ func MembersIn(setting func(record.Setting) []byte) StoredMembers {
 	return StoredMembers{t.Founding, slices.Sorted(maps.Keys(t.Nodes)), t.Cleanup}
 }
 
-// settingReader is a state machine with settings.
-type settingReader interface {
-	Setting(record.Setting) []byte // returns a copy; safe for concurrent use
-}
-
-// setting returns the value of a setting that this node has applied, or nil.
-func (n *Node) setting(s record.Setting) []byte {
-	if sm, ok := n.fsm.sm.(settingReader); ok {
-		return sm.Setting(s)
-	}
-	return nil
-}
-
-// appliedTable is a decoded table and its source.
-type appliedTable struct {
-	first  []byte // first part, whose serial changes with each update
-	serial uint64
-	table  *memberTable // read-only
-}
-
-// table returns the latest table that this node has applied, or nil if there is none.
-func (n *Node) table() *appliedTable {
-	sm, ok := n.fsm.sm.(settingReader)
-	if !ok {
-		return nil
-	}
-	for range tableReadAttempts { // the parts are read separately and may change in between
-		first := sm.Setting(record.SettingMembers)
-		if first == nil {
-			return nil
-		}
-		if cached := n.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
-			return cached
-		}
-		t, serial, err := decodeTable(first, sm.Setting)
-		if err != nil || !bytes.Equal(first, sm.Setting(record.SettingMembers)) {
-			continue
-		}
-		read := &appliedTable{first, serial, t}
-		n.lastTable.Store(read)
-		return read
-	}
-	return n.lastTable.Load()
-}
-
-// tableReadAttempts limits the attempts to read a table that is changing.
-const tableReadAttempts = 8
-
 // changeTable changes the table through the log. f may be called again with a newer table. If f
 // returns an error, nothing is changed.
 func (n *Node) changeTable(ctx context.Context, f func(*memberTable) error) error {
@@ -220,29 +172,4 @@ func (n *Node) changeTable(ctx context.Context, f func(*memberTable) error) erro
 		return fmt.Errorf("change the table of members: %w", err)
 	}
 	return planned
-}
-
-// planTable returns the change that f makes to the current table.
-func (n *Node) planTable(f func(*memberTable) error) (record.Change, error) {
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
-	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
-	if old := n.table(); old != nil {
-		next, serial, before = old.table.clone(), old.serial, int(old.first[1])
-		pre.Data = [][]byte{old.first}
-	}
-	if err := f(next); err != nil {
-		return record.Change{}, err
-	}
-	parts, err := next.encode(serial + 1)
-	if err != nil {
-		return record.Change{}, err
-	}
-	ops := make([]record.Op, 0, record.MaxMemberParts)
-	for i, part := range parts {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i), Data: [][]byte{part}})
-	}
-	for i := len(parts); i < before; i++ {
-		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i)})
-	}
-	return record.Change{Pre: []record.Precondition{pre}, Ops: ops}, nil
 }

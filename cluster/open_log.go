@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -121,31 +120,6 @@ func (n *Node) markStart(r *raftInstance) (*raftInstance, error) {
 	return n.openLog()
 }
 
-// openLog opens the log and returns a new Raft instance, which start runs.
-func (n *Node) openLog() (*raftInstance, error) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	r := &raftInstance{node: n, ctx: ctx, cancel: func() { cancel(ErrStopped) }}
-	var err error
-	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
-		Dir:         n.raftDir,
-		Kind:        n.self.LogEngine(),
-		KeepEntries: n.tuning.KeepEntries,
-		HeldBytes:   n.tuning.HeldBytes,
-		CacheBytes:  n.tuning.CacheBytes,
-		StallAfter:  n.tuning.StallAfter,
-		Log:         n.log,
-		Safe:        n.content.trimLimit,
-		Snapshot:    n.lastSnapshot,
-	}); err != nil {
-		r.cancel()
-		return nil, err
-	}
-	n.guard.logs.Store(r.logs)
-	n.guard.offered.Store(nil) // it may belong to an earlier epoch
-	r.wg.Go(r.watchFiles)
-	return r, nil
-}
-
 // adoptLog assigns the log to this identity. If the log is not the known one, its terms and votes
 // were lost, and the node must be readmitted as if its disk were new.
 func (n *Node) adoptLog(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
@@ -231,4 +205,12 @@ func (n *Node) quarantineLog(quarantine datadir.QuarantineFunc, reason error) er
 		return fmt.Errorf("quarantine the log: %w", err)
 	}
 	return nil
+}
+
+// freeSpace removes quarantined files from both directories of this node if the disk is full.
+func (n *Node) freeSpace(failed error) {
+	datadir.FreeQuarantineSpace(n.dir, failed, n.log)
+	if n.raftDir != n.dir {
+		datadir.FreeQuarantineSpace(n.raftDir, failed, n.log)
+	}
 }

@@ -161,3 +161,23 @@ func (n *Node) onHello(peer peerInfo) peerInfo {
 	}
 	return answer
 }
+
+// addAppliedState adds the last applied entry, so that a leader can check this node's history.
+func (n *Node) addAppliedState(info *peerInfo) {
+	at, term := n.lastSnapshot()
+	info.Applied, info.Chain = max(n.fsm.sm.Applied(), at), n.encodedChain()
+	if at == info.Applied {
+		info.Term = term
+	}
+}
+
+// isRunningAt reports whether another process responds at an address with the identity of this
+// node. Such a process rejects this node, but its handshake contains its identity. If the address
+// leads back to this process (a host with two names), the cluster port has detected this.
+func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
+	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
+	defer cancel()
+	before := n.port.OwnIdentityConns()
+	_, h, _ := n.calls.Join(ctx, address, callHello, nil)
+	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.OwnIdentityConns() == before
+}

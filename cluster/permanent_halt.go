@@ -88,25 +88,6 @@ func (n *Node) removedError(id string) error {
 		ErrRemoved, id, n.dir, suggest.Command("eider cluster join %v", n.id))
 }
 
-// isRunningAt reports whether another process responds at an address with the identity of this
-// node. Such a process rejects this node, but its handshake contains its identity. If the address
-// leads back to this process (a host with two names), the cluster port has detected this.
-func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
-	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
-	defer cancel()
-	before := n.port.OwnIdentityConns()
-	_, h, _ := n.calls.Join(ctx, address, callHello, nil)
-	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.OwnIdentityConns() == before
-}
-
-// requestHalt makes the supervisor stop Raft, permanently if isPermanentHalt says so.
-func (n *Node) requestHalt(reason error) {
-	select {
-	case n.haltRequests <- reason:
-	default: // one reason is sufficient
-	}
-}
-
 // persistHalt saves the reason, so that it also applies after a restart.
 func (n *Node) persistHalt(reason error) {
 	n.setState(stateFailed, reason.Error())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -121,37 +120,12 @@ func (n *Node) proposeAll(ctx context.Context, changes [][]byte) (results []reco
 	}
 }
 
-// isStopping reports whether this node is shutting down. ErrStopped may also refer to a Raft
-// instance that is being restarted.
-func (n *Node) isStopping() bool {
-	select {
-	case <-n.stopped:
-		return true
-	default:
-		return false
-	}
-}
-
 // withDefaultTimeout adds a timeout to ctx unless it has a deadline.
 func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, timeout)
-}
-
-// waitForLeaderChange waits for a new leader or until the backoff ends, and increases the backoff.
-func (n *Node) waitForLeaderChange(ctx context.Context, d *time.Duration) {
-	_, changed := n.knownLeader()
-	t := time.NewTimer(*d/2 + rand.N(*d))
-	*d = min(2**d, maxBackoff)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-changed:
-	case <-ctx.Done():
-	case <-n.stopped:
-	}
 }
 
 // proposeResult is the result of one attempt.
@@ -193,4 +167,31 @@ func (n *Node) proposeLocal(ctx context.Context, r *raftInstance, changes [][]by
 		}
 	}
 	return proposeResult{Outcome: r.batcher.Propose(ctx, changes, since)}
+}
+
+// proposeSetting proposes operations on the condition that a setting still has its current value.
+// The operations must not need a higher level than all nodes have reported, whatever the cluster's
+// level is.
+func (n *Node) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
+	sm, ok := n.fsm.sm.(settingReader)
+	if !ok {
+		return 0, errNoTable
+	}
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: unchanged}
+	if b := sm.Setting(unchanged); b != nil {
+		pre.Data = [][]byte{b}
+	}
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Pre: []record.Precondition{pre}, Ops: ops}
+	encoded, err := c.AppendBinary(nil)
+	if err != nil {
+		return 0, err
+	}
+	results, err := n.proposeEncoded(ctx, [][]byte{encoded})
+	if err != nil {
+		return 0, err
+	}
+	if results[0].Status == record.Refused {
+		return 0, fmt.Errorf("%w: %s", errRetry, results[0].Reason)
+	}
+	return results[0].Index, nil
 }

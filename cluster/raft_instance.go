@@ -49,22 +49,6 @@ type raftInstance struct {
 	oldestEntry atomic.Int64           // lower limit for the time of the oldest entry without a snapshot, in Unix nanoseconds
 }
 
-func (n *Node) raftConfig() *raft.Config {
-	t := n.config.Timeouts
-	c := raft.DefaultConfig()
-	c.LocalID = raft.ServerID(n.id)
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = t.Heartbeat, t.Election, t.Lease(), t.Commit
-	c.MaxAppendEntries = raftMaxAppend
-	c.TrailingLogs = n.tuning.TrailingEntries
-	c.SnapshotThreshold, c.SnapshotInterval = neverSnapshot, neverSnapshotTime
-	c.NoSnapshotRestoreOnStart = true // the state machine persists its own state
-	c.NoLegacyTelemetry = true
-	c.ShutdownOnRemove = false // a removed node keeps answering queries and reports its removal
-	c.BatchApplyCh = false     // it would disable the enqueue timeout, and one entry is in flight at a time
-	c.Logger = newRaftLog(n.log, n.stopping.Load)
-	return c
-}
-
 // start starts Raft and all goroutines that depend on it.
 func (r *raftInstance) start() error {
 	n := r.node
@@ -219,4 +203,29 @@ func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
 	}
 	s := findServer(r.raft.GetConfiguration().Configuration(), string(id))
 	return s != nil && s.Suffrage != raft.Voter
+}
+
+// openLog opens the log and returns a new Raft instance, which start runs.
+func (n *Node) openLog() (*raftInstance, error) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	r := &raftInstance{node: n, ctx: ctx, cancel: func() { cancel(ErrStopped) }}
+	var err error
+	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
+		Dir:         n.raftDir,
+		Kind:        n.self.LogEngine(),
+		KeepEntries: n.tuning.KeepEntries,
+		HeldBytes:   n.tuning.HeldBytes,
+		CacheBytes:  n.tuning.CacheBytes,
+		StallAfter:  n.tuning.StallAfter,
+		Log:         n.log,
+		Safe:        n.content.trimLimit,
+		Snapshot:    n.lastSnapshot,
+	}); err != nil {
+		r.cancel()
+		return nil, err
+	}
+	n.guard.logs.Store(r.logs)
+	n.guard.offered.Store(nil) // it may belong to an earlier epoch
+	r.wg.Go(r.watchFiles)
+	return r, nil
 }

@@ -214,24 +214,6 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	return n.identity.Get().Epoch, err
 }
 
-// waitLeaderless waits until this node has lost its leader, since a failed leader is only detected
-// after the heartbeat timeout.
-func (n *Node) waitLeaderless(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.config.Timeouts.Heartbeat)
-	defer cancel()
-	for {
-		l, changed := n.knownLeader()
-		if l.id == "" {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("node %s is the leader; there is nothing to recover", l.id)
-		}
-	}
-}
-
 // recoverInstance recovers the cluster. It closes the Raft instance and returns the one to continue
 // with. After an error, the log must be reopened.
 func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftInstance, error) {

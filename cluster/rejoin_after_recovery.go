@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,15 +17,6 @@ import (
 
 // rejoinInterval is the interval at which a node looks for the recovered cluster.
 const rejoinInterval = time.Second
-
-// addAppliedState adds the last applied entry, so that a leader can check this node's history.
-func (n *Node) addAppliedState(info *peerInfo) {
-	at, term := n.lastSnapshot()
-	info.Applied, info.Chain = max(n.fsm.sm.Applied(), at), n.encodedChain()
-	if at == info.Applied {
-		info.Term = term
-	}
-}
 
 // historyAnswer is the response of callCheckHistory.
 type historyAnswer struct {
@@ -211,3 +203,30 @@ func (n *Node) discardState(leader peerInfo, reason string) {
 // Anew returns a channel that is closed when this node must be shut down and opened again. The next
 // start moves the state that it cannot keep to quarantine.
 func (n *Node) Anew() <-chan struct{} { return n.restartRequired }
+
+// tryReclaim returns an instance to resume with if this recovery and another one yielded to each
+// other, because each decided with outdated information. The one with the larger recovery ID
+// resumes. Both have saved that they yielded, and only this function reverts it, so they never both
+// resume.
+func (n *Node) tryReclaim() *raftInstance {
+	local := n.identity.Get()
+	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
+		if !n.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
+			continue
+		}
+		r, err := n.reopenLog()
+		if err == nil {
+			err = n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
+		}
+		if err != nil {
+			if r != nil {
+				err = errors.Join(err, r.close())
+			}
+			n.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
+			return nil
+		}
+		n.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
+		return r
+	}
+	return nil
+}

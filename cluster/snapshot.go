@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/batch"
-	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -27,31 +26,6 @@ func newestSnapshot(store raft.SnapshotStore) *raft.SnapshotMeta {
 		return nil
 	}
 	return list[0]
-}
-
-// lastSnapshot returns the position of the newest snapshot of this node, or 0 if there is none.
-func (n *Node) lastSnapshot() (index, term uint64) {
-	if at := newestSnapshot(n.snaps); at != nil {
-		return at.Index, at.Term
-	}
-	return 0, 0
-}
-
-// durable returns the index of the newest snapshot, or 0 if there is none.
-func (n *Node) durable() uint64 {
-	index, _ := n.lastSnapshot()
-	return index
-}
-
-// currentCheckpoint returns the position and configuration of the newest snapshot.
-func (n *Node) currentCheckpoint() (checkpoint datadir.Checkpoint) {
-	if last := newestSnapshot(n.snaps); last != nil {
-		checkpoint.Index, checkpoint.Term = last.Index, last.Term
-		if len(last.Configuration.Servers) > 0 {
-			checkpoint.Configuration = raft.EncodeConfiguration(last.Configuration)
-		}
-	}
-	return checkpoint
 }
 
 // runSnapshots takes a snapshot when the log has grown enough since the last one.

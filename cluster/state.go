@@ -56,3 +56,11 @@ func (n *Node) notRunningError() error {
 	}
 	return fmt.Errorf("node %s is %s", n.id, n.state)
 }
+
+// requestHalt makes the supervisor stop Raft, permanently if isPermanentHalt says so.
+func (n *Node) requestHalt(reason error) {
+	select {
+	case n.haltRequests <- reason:
+	default: // one reason is sufficient
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -182,25 +181,6 @@ func (n *Node) status() Status {
 	}
 	s.LogSlowest = r.logs.Slowest().String()
 	return s
-}
-
-// formerNodes returns the IDs of nodes that left the cluster, by host. It omits hosts of current
-// nodes.
-func (n *Node) formerNodes(servers []raft.Server) map[string]string {
-	t := n.table()
-	if t == nil || len(t.table.Left) == 0 {
-		return nil
-	}
-	out := map[string]string{}
-	for id, host := range t.table.Left {
-		out[host] = id
-	}
-	for _, s := range servers {
-		if host, _, err := net.SplitHostPort(string(s.Address)); err == nil {
-			delete(out, host)
-		}
-	}
-	return out
 }
 
 func stateName(s raft.RaftState) string {

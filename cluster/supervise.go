@@ -4,8 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"time"
-
-	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // Limits of the pause before Raft restarts after a failure of its log.
@@ -115,13 +113,5 @@ func (n *Node) reopen(r *raftInstance, pause time.Duration) (*raftInstance, time
 		}
 		n.setState(stateFailed, err.Error())
 		n.freeSpace(err)
-	}
-}
-
-// freeSpace removes quarantined files from both directories of this node if the disk is full.
-func (n *Node) freeSpace(failed error) {
-	datadir.FreeQuarantineSpace(n.dir, failed, n.log)
-	if n.raftDir != n.dir {
-		datadir.FreeQuarantineSpace(n.raftDir, failed, n.log)
 	}
 }

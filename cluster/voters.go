@@ -38,20 +38,6 @@ func (m *memberManager) shouldVote(id string) bool {
 	return m.node.shouldVote(id, wants)
 }
 
-// shouldVote reports whether a node should be a voter, according to the operator or, by default, to
-// the node's configuration.
-func (n *Node) shouldVote(id string, byConfig bool) bool {
-	if t := n.table(); t != nil {
-		switch t.table.Nodes[id].Vote {
-		case voteYes:
-			return true
-		case voteNo:
-			return false
-		}
-	}
-	return byConfig
-}
-
 // promote makes a non-voter a voter.
 func (m *memberManager) promote(r *raftInstance, s raft.Server) {
 	m.mu.Lock()

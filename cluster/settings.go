@@ -1,0 +1,155 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// settingReader is a state machine with settings.
+type settingReader interface {
+	Setting(record.Setting) []byte // returns a copy; safe for concurrent use
+}
+
+// setting returns the value of a setting that this node has applied, or nil.
+func (n *Node) setting(s record.Setting) []byte {
+	if sm, ok := n.fsm.sm.(settingReader); ok {
+		return sm.Setting(s)
+	}
+	return nil
+}
+
+// ClusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
+// leader has not set it yet.
+func (n *Node) ClusterLevel() uint16 {
+	sm, ok := n.fsm.sm.(settingReader)
+	if !ok {
+		return FeatureLevel // the state machine has no settings
+	}
+	return decodeLevel(sm.Setting(record.SettingLevel))
+}
+
+// waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
+// it; a leader of an older release never does.
+func (n *Node) waitFirstLevel(ctx context.Context) uint16 {
+	level := n.ClusterLevel()
+	if level > 0 || n.levelTimedOut.Load() {
+		return level
+	}
+	tick := time.NewTicker(firstLevelPoll)
+	defer tick.Stop()
+	for deadline := time.Now().Add(firstLevelTimeout); ; level = n.ClusterLevel() {
+		if level > 0 {
+			return level
+		}
+		if time.Now().After(deadline) {
+			n.levelTimedOut.Store(true)
+			return level
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return level
+		case <-n.stopped:
+			return level
+		}
+	}
+}
+
+// appliedTable is a decoded table and its source.
+type appliedTable struct {
+	first  []byte // first part, whose serial changes with each update
+	serial uint64
+	table  *memberTable // read-only
+}
+
+// table returns the latest table that this node has applied, or nil if there is none.
+func (n *Node) table() *appliedTable {
+	sm, ok := n.fsm.sm.(settingReader)
+	if !ok {
+		return nil
+	}
+	for range tableReadAttempts { // the parts are read separately and may change in between
+		first := sm.Setting(record.SettingMembers)
+		if first == nil {
+			return nil
+		}
+		if cached := n.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
+			return cached
+		}
+		t, serial, err := decodeTable(first, sm.Setting)
+		if err != nil || !bytes.Equal(first, sm.Setting(record.SettingMembers)) {
+			continue
+		}
+		read := &appliedTable{first, serial, t}
+		n.lastTable.Store(read)
+		return read
+	}
+	return n.lastTable.Load()
+}
+
+// tableReadAttempts limits the attempts to read a table that is changing.
+const tableReadAttempts = 8
+
+// planTable returns the change that f makes to the current table.
+func (n *Node) planTable(f func(*memberTable) error) (record.Change, error) {
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
+	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
+	if old := n.table(); old != nil {
+		next, serial, before = old.table.clone(), old.serial, int(old.first[1])
+		pre.Data = [][]byte{old.first}
+	}
+	if err := f(next); err != nil {
+		return record.Change{}, err
+	}
+	parts, err := next.encode(serial + 1)
+	if err != nil {
+		return record.Change{}, err
+	}
+	ops := make([]record.Op, 0, record.MaxMemberParts)
+	for i, part := range parts {
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i), Data: [][]byte{part}})
+	}
+	for i := len(parts); i < before; i++ {
+		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingMembers + record.Setting(i)})
+	}
+	return record.Change{Pre: []record.Precondition{pre}, Ops: ops}, nil
+}
+
+// shouldVote reports whether a node should be a voter, according to the operator or, by default, to
+// the node's configuration.
+func (n *Node) shouldVote(id string, byConfig bool) bool {
+	if t := n.table(); t != nil {
+		switch t.table.Nodes[id].Vote {
+		case voteYes:
+			return true
+		case voteNo:
+			return false
+		}
+	}
+	return byConfig
+}
+
+// formerNodes returns the IDs of nodes that left the cluster, by host. It omits hosts of current
+// nodes.
+func (n *Node) formerNodes(servers []raft.Server) map[string]string {
+	t := n.table()
+	if t == nil || len(t.table.Left) == 0 {
+		return nil
+	}
+	out := map[string]string{}
+	for id, host := range t.table.Left {
+		out[host] = id
+	}
+	for _, s := range servers {
+		if host, _, err := net.SplitHostPort(string(s.Address)); err == nil {
+			delete(out, host)
+		}
+	}
+	return out
+}
