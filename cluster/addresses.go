@@ -10,13 +10,20 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 )
 
+// addressBook lists the other nodes, even while Raft is not running. It caches nothing, and is safe
+// for concurrent use.
+type addressBook struct {
+	*resources
+	state *nodeState
+}
+
 // servers returns the nodes in Raft's configuration or, while Raft is not running, in that of the
 // newest checkpoint. It returns nil before the first start.
-func (n *Node) servers() []raft.Server {
-	if r := n.running.Load(); r != nil {
+func (b *addressBook) servers() []raft.Server {
+	if r := b.state.running.Load(); r != nil {
 		return r.servers()
 	}
-	if latest := newestSnapshot(n.snaps); latest != nil {
+	if latest := newestSnapshot(b.snaps); latest != nil {
 		return latest.Configuration.Servers
 	}
 	return nil
@@ -24,52 +31,54 @@ func (n *Node) servers() []raft.Server {
 
 // Alone reports whether this node is the only one of its cluster, so that no other node could
 // readmit it.
-func (n *Node) Alone() bool {
-	if s := n.servers(); len(s) > 0 {
-		return len(s) == 1 && string(s[0].ID) == n.id
+func (n *Node) Alone() bool { return n.addresses.isAlone() }
+
+func (b *addressBook) isAlone() bool {
+	if s := b.servers(); len(s) > 0 {
+		return len(s) == 1 && string(s[0].ID) == b.id
 	}
-	return len(n.config.Nodes) == 1 && len(n.config.Join) == 0 && len(n.identity.Get().PreRecoveryPeers) == 0
+	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(b.identity.Get().PreRecoveryPeers) == 0
 }
 
-// memberAddresses returns the address of each node by ID. Before the first start, the nodes are
+// members returns the address of each node by ID. Before the first start, the nodes are
 // those of the configuration file.
-func (n *Node) memberAddresses() map[string]string {
+func (b *addressBook) members() map[string]string {
 	out := map[string]string{}
-	for _, s := range n.servers() {
+	for _, s := range b.servers() {
 		out[string(s.ID)] = string(s.Address)
 	}
 	if len(out) == 0 {
-		for _, node := range n.config.Nodes {
+		for _, node := range b.config.Nodes {
 			out[node.ID] = node.RaftLoc
 		}
 	}
-	out[n.id] = n.self.RaftLoc
+	out[b.id] = b.self.RaftLoc
 	return out
 }
 
-// peerAddresses returns every address where another node may be found, with the expected node ID or
+// peers returns every address where another node may be found, with the expected node ID or
 // "".
-func (n *Node) peerAddresses() map[string]string {
+func (b *addressBook) peers() map[string]string {
 	out := map[string]string{}
-	for _, address := range n.config.Join {
+	for _, address := range b.config.Join {
 		out[address] = ""
 	}
-	for _, node := range n.config.Nodes {
-		if node.ID != n.id {
+	for _, node := range b.config.Nodes {
+		if node.ID != b.id {
 			out[node.RaftLoc] = node.ID
 		}
 	}
-	for _, s := range n.servers() {
-		if string(s.ID) != n.id {
+	for _, s := range b.servers() {
+		if string(s.ID) != b.id {
 			out[string(s.Address)] = string(s.ID)
 		}
 	}
-	for _, peer := range n.identity.Get().PreRecoveryPeers {
-		if _, known := out[peer.Address]; !known && peer.ID != n.id {
+	for _, peer := range b.identity.Get().PreRecoveryPeers {
+		if _, known := out[peer.Address]; !known && peer.ID != b.id {
 			out[peer.Address] = peer.ID
 		}
 	}
-	delete(out, n.self.RaftLoc)
+	delete(out, b.self.RaftLoc)
 	return out
 }
 
@@ -92,4 +101,4 @@ func resolveAddress(ctx context.Context, address, id string) []string {
 }
 
 // Addresses returns the addresses of the cluster ports of all nodes, by ID.
-func (n *Node) Addresses() map[string]string { return n.memberAddresses() }
+func (n *Node) Addresses() map[string]string { return n.addresses.members() }

@@ -81,7 +81,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 		}
 	}
 	_, hasSettings := n.fsm.sm.(settingReader)
-	if t := n.table(); t == nil || len(local.PreRecoveryIDs) > 0 {
+	if t := n.settings.table(); t == nil || len(local.PreRecoveryIDs) > 0 {
 		if hasSettings && (server == nil || t != nil) {
 			return errors.New("the cluster membership is not initialized yet")
 		}
@@ -109,7 +109,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	if server != nil && known != (datadir.Token{}) {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		answer, err := n.sendHello(ctx, string(server.Address), callHello, n.peerInfo())
+		answer, err := n.peers.sendHello(ctx, string(server.Address), callHello, n.peers.localInfo())
 		if err == nil && answer.ID == peer.ID && answer.Incarnation == known && answer.Process != peer.Process {
 			return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory",
 				peer.ID, server.Address)
@@ -162,7 +162,8 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	c, index := r.configuration()
 	server := findServer(c, peer.ID)
 	known, hasIncarnation := m.node.identity.Get().Nodes[peer.ID]
-	if t := m.node.table(); server == nil || hasIncarnation && known != peer.Incarnation || t != nil && t.checkAdmission(peer) != nil {
+	t, hasOtherDisk := m.node.settings.table(), hasIncarnation && known != peer.Incarnation
+	if server == nil || hasOtherDisk || t != nil && t.checkAdmission(peer) != nil {
 		return false
 	}
 	if string(server.Address) == peer.Address {
@@ -170,7 +171,7 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, peerTimeout)
 	defer cancel()
-	answer, err := m.node.sendHello(ctx, string(server.Address), callHello, m.node.peerInfo())
+	answer, err := m.node.peers.sendHello(ctx, string(server.Address), callHello, m.node.peers.localInfo())
 	if err == nil && answer.ID == peer.ID && answer.Incarnation == peer.Incarnation && answer.Process != peer.Process {
 		m.node.log.Error("rejected a second process with the same identity; its data directory is a copy",
 			slog.String("peer", peer.ID), slog.String("at", string(server.Address)), slog.String("and", peer.Address))
@@ -218,9 +219,9 @@ func (m *memberManager) waitingToJoin() []Asking {
 
 // onAdmit answers callAdmit.
 func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
-		return nil, n.notRunningError()
+		return nil, n.state.notRunningError()
 	}
 	if peer.Name != n.config.Cluster {
 		return nil, fmt.Errorf("this is cluster %q, not %q", n.config.Cluster, peer.Name)
@@ -228,5 +229,5 @@ func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
 	if err := n.members.admit(ctx, r, peer); err != nil {
 		return nil, err
 	}
-	return json.Marshal(n.peerInfo())
+	return json.Marshal(n.peers.localInfo())
 }

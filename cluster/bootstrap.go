@@ -12,16 +12,23 @@ import (
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
-// tryBootstrapConfigured makes one attempt to start a cluster with the nodes in the configuration
+// bootstrapper starts a new cluster. It runs on the supervisor's goroutine, before Raft, and only
+// for an empty disk. What it has agreed to is in the identity, and thus survives a crash.
+type bootstrapper struct {
+	*resources
+	state *nodeState
+}
+
+// tryConfigured makes one attempt to start a cluster with the nodes in the configuration
 // file. It starts when a majority of the voters is present and none of them belongs to a cluster,
 // after waiting briefly for the others.
-func (n *Node) tryBootstrapConfigured(r *raftInstance, local peerInfo, answers map[string]peerInfo, start time.Time) (bool, error) {
+func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers map[string]peerInfo, start time.Time) (bool, error) {
 	ready, foreign := 0, ""
-	for _, node := range n.config.Nodes {
+	for _, node := range b.config.Nodes {
 		if !node.Voter {
 			continue
 		}
-		if node.ID == n.id {
+		if node.ID == b.id {
 			ready++
 			continue
 		}
@@ -34,27 +41,27 @@ func (n *Node) tryBootstrapConfigured(r *raftInstance, local peerInfo, answers m
 			ready++
 		}
 	}
-	voters := n.config.Voters()
+	voters := b.config.Voters()
 	if ready <= voters/2 {
 		reason := fmt.Sprintf("found %d of %d voters; %d are required to bootstrap the cluster", ready, voters, voters/2+1)
 		if foreign != "" {
 			reason += fmt.Sprintf("; node %s has a different list of nodes or cluster name in its configuration", foreign)
 		}
-		n.setState(stateJoining, reason)
+		b.state.set(stateJoining, reason)
 		return false, nil
 	}
-	if ready < voters && time.Since(start) < n.tuning.Gather {
+	if ready < voters && time.Since(start) < b.tuning.Gather {
 		return false, nil // nodes that are started together may be slightly late
 	}
 	var c raft.Configuration
-	for _, node := range n.config.Nodes {
+	for _, node := range b.config.Nodes {
 		c.Servers = append(c.Servers, newServer(node.ID, node.RaftLoc, node.Voter))
 	}
-	return true, n.bootstrap(r, c)
+	return true, b.bootstrap(r, c)
 }
 
 // bootstrap writes the first entry, which is identical on every node.
-func (n *Node) bootstrap(r *raftInstance, c raft.Configuration) error {
+func (b *bootstrapper) bootstrap(r *raftInstance, c raft.Configuration) error {
 	last, err := r.logs.LastIndex()
 	if err == nil && last == 0 { // otherwise, a previous start was interrupted before it saved the identity
 		// A previous start may also have been interrupted between writing the term and the entry.
@@ -63,14 +70,14 @@ func (n *Node) bootstrap(r *raftInstance, c raft.Configuration) error {
 			err = r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 0)
 		}
 		if err == nil {
-			err = raft.BootstrapCluster(n.raftConfig(), r.logs, r.logs, n.snaps, nil, c)
+			err = raft.BootstrapCluster(b.raftConfig(), r.logs, r.logs, b.snaps, nil, c)
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
-	n.log.Info("cluster bootstrapped", slog.String("cluster", n.config.Cluster), slog.Int("nodes", len(c.Servers)))
-	return n.identity.Change(func(i *datadir.Identity) { i.Admitted = true })
+	b.log.Info("cluster bootstrapped", slog.String("cluster", b.config.Cluster), slog.Int("nodes", len(c.Servers)))
+	return b.identity.Change(func(i *datadir.Identity) { i.Admitted = true })
 }
 
 func newServer(id, address string, voter bool) raft.Server {
@@ -87,28 +94,28 @@ func newServer(id, address string, voter bool) raft.Server {
 // agrees to only one list, two lists with a common node cannot both start a cluster. The lists are
 // exchanged in peerInfo.
 
-// tryBootstrapExpect makes one attempt to start a cluster with the expected number of nodes.
-func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (bool, error) {
-	list := n.identity.Get().BootstrapList
+// tryExpect makes one attempt to start a cluster with the expected number of nodes.
+func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (bool, error) {
+	list := b.identity.Get().BootstrapList
 	if list == nil {
 		var reason string
-		list, reason = n.chooseBootstrapList(local, answers)
+		list, reason = b.chooseList(local, answers)
 		if list == nil {
-			n.setState(stateJoining, reason)
+			b.state.set(stateJoining, reason)
 			return false, nil
 		}
 		id := list.ClusterID()
-		if err := n.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = list, id }); err != nil {
+		if err := b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = list, id }); err != nil {
 			return false, err
 		}
-		n.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
+		b.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
 		return false, nil // the other nodes see it in the next peerInfo
 	}
 	id := list.ClusterID()
 	agreed, present, started := 1, 1, false
 	for _, node := range list.Nodes {
 		peer, ok := answers[node.ID]
-		if !ok || node.ID == n.id {
+		if !ok || node.ID == b.id {
 			continue
 		}
 		present++
@@ -120,23 +127,23 @@ func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[s
 	}
 	first := list.Nodes[0]
 	switch {
-	case started || first.ID == n.id && agreed == len(list.Nodes):
-		return true, n.bootstrapFrom(r, list)
-	case present == len(list.Nodes) && answers[first.ID].Incarnation != first.Incarnation && first.ID != n.id:
+	case started || first.ID == b.id && agreed == len(list.Nodes):
+		return true, b.bootstrapFrom(r, list)
+	case present == len(list.Nodes) && answers[first.ID].Incarnation != first.Incarnation && first.ID != b.id:
 		// All nodes are present and none has started, but the node that proposed the list lost its
 		// disk.
-		n.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
-		return false, n.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(n.config) })
+		b.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
+		return false, b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(b.config) })
 	}
-	n.setState(stateJoining,
+	b.state.set(stateJoining,
 		fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
 	return false, nil
 }
 
-// chooseBootstrapList returns the list to which this node agrees: one that another node agreed to
+// chooseList returns the list to which this node agrees: one that another node agreed to
 // and that includes this node, or its own if this node has the lowest ID of enough nodes.
 // Otherwise, it returns the reason for waiting.
-func (n *Node) chooseBootstrapList(local peerInfo, answers map[string]peerInfo) (*datadir.BootstrapList, string) {
+func (b *bootstrapper) chooseList(local peerInfo, answers map[string]peerInfo) (*datadir.BootstrapList, string) {
 	list := &datadir.BootstrapList{
 		Name:  local.Name,
 		Nodes: []datadir.BootstrapNode{{ID: local.ID, Address: local.Address, Voter: local.Voter, Incarnation: local.Incarnation}},
@@ -170,16 +177,16 @@ func (n *Node) chooseBootstrapList(local peerInfo, answers map[string]peerInfo) 
 	for _, id := range ids[:local.Expect] {
 		list.Nodes = append(list.Nodes, byID[id])
 	}
-	if list.Nodes[0].ID != n.id {
+	if list.Nodes[0].ID != b.id {
 		return nil, fmt.Sprintf("waiting for node %s, which has the lowest ID, to bootstrap the cluster%s", list.Nodes[0].ID, mismatch)
 	}
 	return list, ""
 }
 
-func (n *Node) bootstrapFrom(r *raftInstance, list *datadir.BootstrapList) error {
+func (b *bootstrapper) bootstrapFrom(r *raftInstance, list *datadir.BootstrapList) error {
 	var c raft.Configuration
 	for _, node := range list.Nodes {
 		c.Servers = append(c.Servers, newServer(node.ID, node.Address, node.Voter))
 	}
-	return n.bootstrap(r, c)
+	return b.bootstrap(r, c)
 }

@@ -49,9 +49,9 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 		}
 		return n.onAdmit(ctx, peer)
 	case callPropose:
-		return n.onPropose(ctx, payload)
+		return n.proposer.onPropose(ctx, payload)
 	case callRead:
-		return n.onRead(ctx, payload)
+		return n.reader.onRead(ctx, payload)
 	case callStatus:
 		return n.onStatus(from, payload)
 	case callLeaderMessage:
@@ -59,31 +59,31 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 	case callRequest:
 		return n.onRequest(payload)
 	case callSnapshot:
-		r := n.running.Load()
+		r := n.state.running.Load()
 		if r == nil {
-			return nil, n.notRunningError()
+			return nil, n.state.notRunningError()
 		}
 		return r.trans.ReceiveSnapshot(ctx, payload)
 	case callContent:
 		return n.content.onCall(ctx, from, payload)
 	case callExport:
-		r := n.running.Load()
+		r := n.state.running.Load()
 		if r == nil {
-			return nil, n.notRunningError()
+			return nil, n.state.notRunningError()
 		}
 		return r.comparer.onExport(payload)
 	case callProbe:
-		r := n.running.Load()
+		r := n.state.running.Load()
 		if r == nil {
-			return nil, n.notRunningError()
+			return nil, n.state.notRunningError()
 		}
 		return r.onProbe(ctx, from.ID)
 	case callLeaderSilence:
 		return n.onLeaderSilence()
 	case callTransfer:
-		r := n.running.Load()
+		r := n.state.running.Load()
 		if r == nil {
-			return nil, n.notRunningError()
+			return nil, n.state.notRunningError()
 		}
 		ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 		defer cancel()

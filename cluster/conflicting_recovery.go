@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -34,25 +35,34 @@ type conflictingRecoveryError struct {
 
 func (e *conflictingRecoveryError) Unwrap() error { return e.error }
 
-// isConflictingRecovery reports whether a node belongs to another recovery with the same epoch and
+// conflictResolver decides which of two recoveries yields. It is safe for concurrent use.
+type conflictResolver struct {
+	*resources
+	state     *nodeState
+	addresses *addressBook
+
+	latest atomic.Pointer[conflictReport] // of a recovery that yields to this one, or nil
+}
+
+// isConflicting reports whether a node belongs to another recovery with the same epoch and
 // has not yielded.
-func (n *Node) isConflictingRecovery(peer peerInfo) bool {
-	local := n.identity.Get()
+func (c *conflictResolver) isConflicting(peer peerInfo) bool {
+	local := c.identity.Get()
 	otherRecovery := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery
 	yielded := peer.YieldedTo != (datadir.Token{}) || local.YieldedTo != (datadir.Token{})
 	return otherRecovery && !yielded && peer.isMember()
 }
 
-// resolveConflict returns an error if this node yields to a conflicting recovery, and nil if the
+// resolve returns an error if this node yields to a conflicting recovery, and nil if the
 // peer must yield. A node without a leader (probably because it is starting) yields to one with a
 // leader, then the one with fewer voters yields, then the one with the smaller recovery ID. Both
 // nodes reach the same decision if they have the same information about each other; otherwise,
-// tryReclaim corrects it. The decision is saved immediately, so that no node yields to one that has
+// tryResume corrects it. The decision is saved immediately, so that no node yields to one that has
 // yielded.
-func (n *Node) resolveConflict(peer peerInfo) error {
-	local := n.identity.Get()
-	l, _ := n.knownLeader()
-	voters := countVoters(n.servers())
+func (c *conflictResolver) resolve(peer peerInfo) error {
+	local := c.identity.Get()
+	l, _ := c.state.knownLeader()
+	voters := countVoters(c.addresses.servers())
 	yields := bytes.Compare(peer.Recovery[:], local.Recovery[:]) > 0
 	switch hasLeader, peerHasLeader := l.id != "", peer.Leader != ""; {
 	case hasLeader != peerHasLeader:
@@ -61,47 +71,47 @@ func (n *Node) resolveConflict(peer peerInfo) error {
 		yields = peer.Voters > voters
 	}
 	if yields {
-		n.saveYielded(peer.Recovery)
-		return n.yieldedError(peer.ID, peer.Recovery)
+		c.saveYielded(peer.Recovery)
+		return c.yieldedError(peer.ID, peer.Recovery)
 	}
-	n.reportConflict(peer)
+	c.report(peer)
 	return nil
 }
 
 // yieldedToUs reports whether a node yielded to this recovery. It may have done so while this node
 // did not reach it.
-func (n *Node) yieldedToUs(peer peerInfo) bool {
-	local := n.identity.Get()
+func (c *conflictResolver) yieldedToUs(peer peerInfo) bool {
+	local := c.identity.Get()
 	sameEpoch := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch
 	return sameEpoch && peer.YieldedTo != (datadir.Token{}) && peer.YieldedTo == local.Recovery
 }
 
 // yieldedError returns the error for a disk whose recovery yielded.
-func (n *Node) yieldedError(id string, winner datadir.Token) error {
-	epoch := n.identity.Get().Epoch
+func (c *conflictResolver) yieldedError(id string, winner datadir.Token) error {
+	epoch := c.identity.Get().Epoch
 	return &conflictingRecoveryError{
 		winner,
 		fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; "+
 			"the other recovery is active, and the two cannot be merged. To keep the other one, "+
 			"save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, "+
 			"stop the other cluster and run: %s",
-			errConflictingRecovery, id, epoch, n.dir, suggest.Command("eider cluster recover --yes %v", n.dir)),
+			errConflictingRecovery, id, epoch, c.dir, suggest.Command("eider cluster recover --yes %v", c.dir)),
 	}
 }
 
-func (n *Node) saveYielded(winner datadir.Token) {
-	if err := n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = winner }); err != nil {
-		n.log.Warn("failed to save the conflicting recovery", slog.Any("err", err))
+func (c *conflictResolver) saveYielded(winner datadir.Token) {
+	if err := c.identity.Change(func(i *datadir.Identity) { i.YieldedTo = winner }); err != nil {
+		c.log.Warn("failed to save the conflicting recovery", slog.Any("err", err))
 	}
 }
 
-// checkConflict checks whether a node that sent callHello belongs to a conflicting recovery.
-func (n *Node) checkConflict(peer peerInfo) {
-	if !n.isConflictingRecovery(peer) || n.running.Load() == nil {
+// checkCaller checks whether a node that sent callHello belongs to a conflicting recovery.
+func (c *conflictResolver) checkCaller(peer peerInfo) {
+	if !c.isConflicting(peer) || c.state.running.Load() == nil {
 		return
 	}
-	if err := n.resolveConflict(peer); err != nil {
-		n.requestHalt(err)
+	if err := c.resolve(peer); err != nil {
+		c.state.requestHalt(err)
 	}
 }
 
@@ -120,18 +130,18 @@ func (m *memberManager) findConflictingRecovery(ctx context.Context, r *raftInst
 		for _, s := range r.servers() {
 			isMember[string(s.ID)] = true
 		}
-		for id, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
+		for id, peer := range n.peers.queryAll(n.peers.localInfo(), peerTimeout) {
 			if isMember[id] || ctx.Err() != nil {
 				continue
 			}
-			if n.yieldedToUs(peer) {
-				n.reportConflict(peer)
+			if n.conflicts.yieldedToUs(peer) {
+				n.conflicts.report(peer)
 			}
-			if !n.isConflictingRecovery(peer) {
+			if !n.conflicts.isConflicting(peer) {
 				continue
 			}
-			if err := n.resolveConflict(peer); err != nil {
-				n.requestHalt(err)
+			if err := n.conflicts.resolve(peer); err != nil {
+				n.state.requestHalt(err)
 				return
 			}
 		}
@@ -144,19 +154,19 @@ type conflictReport struct {
 	at   time.Time
 }
 
-// reportConflict records a node that yields to this recovery.
-func (n *Node) reportConflict(peer peerInfo) {
+// report records a node that yields to this recovery.
+func (c *conflictResolver) report(peer peerInfo) {
 	text := fmt.Sprintf("node %s was recovered independently to epoch %d, like this cluster; the two histories cannot be merged. "+
 		"This cluster stays active. Save what only node %s has (`eider zone dump` there), move its data directory away and start it",
 		peer.ID, peer.Epoch, peer.ID)
-	if before := n.lastConflict.Swap(&conflictReport{text, time.Now()}); before == nil || before.text != text {
-		n.log.Error("found a conflicting recovery of the cluster", slog.String("err", text))
+	if before := c.latest.Swap(&conflictReport{text, time.Now()}); before == nil || before.text != text {
+		c.log.Error("found a conflicting recovery of the cluster", slog.String("err", text))
 	}
 }
 
-// recentConflict returns the description of a recently seen conflicting recovery, or "".
-func (n *Node) recentConflict() string {
-	if o := n.lastConflict.Load(); o != nil && time.Since(o.at) < conflictReportTime {
+// recent returns the description of a recently seen conflicting recovery, or "".
+func (c *conflictResolver) recent() string {
+	if o := c.latest.Load(); o != nil && time.Since(o.at) < conflictReportTime {
 		return o.text
 	}
 	return ""

@@ -72,7 +72,7 @@ func (n *Node) ConfirmData(ctx context.Context) bool {
 		return false
 	}
 	result := make(chan bool, 1)
-	if r := n.running.Load(); r == nil || len(r.servers()) < 2 || !n.content.confirmation.CompareAndSwap(nil, &result) {
+	if r := n.state.running.Load(); r == nil || len(r.servers()) < 2 || !n.content.confirmation.CompareAndSwap(nil, &result) {
 		return false
 	}
 	defer n.content.confirmation.CompareAndSwap(&result, nil)
@@ -192,7 +192,7 @@ func (m *contentMember) onCall(ctx context.Context, from port.Hello, payload []b
 	if err := json.Unmarshal(payload, &request); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
-	request.leader, _ = m.node.knownLeader()
+	request.leader, _ = m.node.state.knownLeader()
 	if request.leader.id != from.ID {
 		return nil, fmt.Errorf("node %s is not the leader", from.ID)
 	}

@@ -62,7 +62,7 @@ func (m *contentMember) startRepair(sm comparableStateMachine, order contentRequ
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := m.node
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil || m.repair.isRunning {
 		return
 	}

@@ -11,11 +11,17 @@ import (
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
+// diskMonitor reports failed writes to the data directory, and notices when it is writable again.
+type diskMonitor struct {
+	*resources
+	state *nodeState
+}
+
 // diskErrors describes the current write errors of this node's disk. The node retries failed
 // writes, and each error disappears when its cause is resolved. The call never waits for a disk.
-func (n *Node) diskErrors() []string {
+func (d *diskMonitor) diskErrors() []string {
 	var out []string
-	if r := n.running.Load(); r != nil {
+	if r := d.state.running.Load(); r != nil {
 		switch file, since, hangs := r.logs.Hanging(); {
 		case hangs:
 			out = append(out,
@@ -25,11 +31,11 @@ func (n *Node) diskErrors() []string {
 			out = append(out, "the last write to "+r.logs.Target()+" failed; the node retries it")
 		}
 	}
-	if err := n.identity.WriteError(); err != nil {
+	if err := d.identity.WriteError(); err != nil {
 		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected",
 			datadir.IdentityFile, err))
 	}
-	if err := n.fsm.hint.Trouble(); err != nil {
+	if err := d.fsm.hint.Trouble(); err != nil {
 		out = append(out,
 			fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint",
 				raftlog.HintFile, err))
@@ -43,22 +49,22 @@ const retryInterval = time.Second
 
 // retryWrites retries failed writes that nothing else would retry soon, and logs when disk errors
 // start and end.
-func (n *Node) retryWrites() {
+func (d *diskMonitor) retryWrites() {
 	tick := scheduling.NewTicker(retryInterval)
 	defer tick.Stop()
 	hadErrors := false
-	for tick.Wait(n.ctx) {
-		diskErrs := n.diskErrors()
+	for tick.Wait(d.ctx) {
+		diskErrs := d.diskErrors()
 		switch {
 		case len(diskErrs) > 0 && !hadErrors:
-			n.log.Error("disk errors; the node keeps answering queries", slog.String("err", strings.Join(diskErrs, "; ")))
+			d.log.Error("disk errors; the node keeps answering queries", slog.String("err", strings.Join(diskErrs, "; ")))
 		case len(diskErrs) == 0 && hadErrors:
-			n.log.Info("disk errors resolved")
+			d.log.Info("disk errors resolved")
 		}
 		hadErrors = len(diskErrs) > 0
 		if hadErrors {
-			n.identity.RetryWrite()
-			n.fsm.hint.Again()
+			d.identity.RetryWrite()
+			d.fsm.hint.Again()
 		}
 	}
 }

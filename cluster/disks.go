@@ -118,7 +118,7 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 				StateSum:   st.StateSum,
 				Voter:      st.Voter,
 				Leader:     st.Leader,
-				Voters:     countVoters(n.servers()),
+				Voters:     countVoters(n.addresses.servers()),
 			}
 		}
 		out = append(out, d)

@@ -18,7 +18,7 @@ func (r *raftInstance) entryTime() time.Time {
 // LastEntryTime returns the time of the newest entry with changes in the local log, or the zero time
 // if there is none or it cannot be read.
 func (n *Node) LastEntryTime() time.Time {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
 		return time.Time{}
 	}

@@ -16,14 +16,14 @@ import (
 )
 
 // FailLog simulates a failed write to the log.
-func (n *Node) FailLog() { n.running.Load().logs.Failed <- errors.New("no space left on device") }
+func (n *Node) FailLog() { n.state.running.Load().logs.Failed <- errors.New("no space left on device") }
 
 // AppendBarrier commits an entry that the state machine does not see.
-func (n *Node) AppendBarrier() error { return n.running.Load().raft.Barrier(0).Error() }
+func (n *Node) AppendBarrier() error { return n.state.running.Load().raft.Barrier(0).Error() }
 
 // StartElection starts an election although this node has a leader, unless one is in progress.
 func (n *Node) StartElection() error {
-	if r := n.running.Load(); r != nil && r.raft.State() == raft.Follower {
+	if r := n.state.running.Load(); r != nil && r.raft.State() == raft.Follower {
 		return r.trans.StartElection()
 	}
 	return nil
@@ -79,7 +79,7 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 		return nil, err
 	}
 	return func(to *Node) error {
-		r := n.running.Load()
+		r := n.state.running.Load()
 		args := &raft.InstallSnapshotRequest{
 			RPCHeader:          raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.self.RaftLoc)},
 			SnapshotVersion:    meta.Version,

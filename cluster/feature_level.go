@@ -49,7 +49,7 @@ func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, err
 	level := n.ClusterLevel()
 	adapted, required := c.AtLevel(level)
 	if level == 0 && (required > 1 || c.Attribution() != record.Attribution{}) {
-		level = n.waitFirstLevel(ctx)
+		level = n.settings.waitFirstLevel(ctx)
 		adapted, required = c.AtLevel(level)
 	}
 	if required <= max(level, 1) {
@@ -58,7 +58,7 @@ func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, err
 	if err := UndeleteLevelError(adapted); err != nil {
 		return nil, err
 	}
-	return nil, FeatureLevelError(required, n.setting, func() string { return n.nodesBelowLevel(ctx, required) })
+	return nil, FeatureLevelError(required, n.settings.value, func() string { return n.nodesBelowLevel(ctx, required) })
 }
 
 // nodesBelowLevel describes the nodes that do not support a feature level or did not respond in
@@ -118,10 +118,10 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		return 0, fmt.Errorf("%w: the members of the cluster have changed", errRetry)
 	}
 	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, level)}}}
-	if n.upgradeMark() != nil {
+	if n.settings.upgradeMark() != nil {
 		ops = append(ops, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
 	}
-	if index, err = n.proposeSetting(ctx, record.SettingLevel, ops...); err == nil {
+	if index, err = n.proposer.proposeSetting(ctx, record.SettingLevel, ops...); err == nil {
 		n.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
 	}
 	return index, err

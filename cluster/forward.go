@@ -39,7 +39,7 @@ const (
 // forward sends changes to the leader, which proposes them but never forwards them again. If the
 // connection is lost after sending, the outcome is uncertain. This also applies if the leader
 // changes, since the call is then canceled.
-func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
+func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
 	count, size, resultSize := 0, 0, 0
 	for count < len(changes) && count < maxForwardChanges {
 		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
@@ -56,18 +56,18 @@ func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, sin
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	response, err := n.calls.CallUntil(ctx, canceled, target.address, callPropose, request)
+	response, err := p.calls.CallUntil(ctx, canceled, target.address, callPropose, request)
 	var remote port.RemoteError
 	if errors.Is(err, port.ErrNotSent) || errors.As(err, &remote) {
 		return failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
 	}
 	var result proposeResult
 	if err == nil {
-		n.progress.withForwarding(target.id, func(f *progress.Forwarding) { f.RecordCall(time.Now(), true) })
+		p.progress.withForwarding(target.id, func(f *progress.Forwarding) { f.RecordCall(time.Now(), true) })
 		result, err = parseForwardResult(response, count)
 	}
 	if err != nil { // the leader may have processed the request
-		n.progress.withForwarding(target.id, (*progress.Forwarding).RecordLostChange)
+		p.progress.withForwarding(target.id, (*progress.Forwarding).RecordLostChange)
 		result = failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
 		result.Unsure = count
 	}
@@ -75,7 +75,7 @@ func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, sin
 }
 
 // onPropose answers callPropose.
-func (n *Node) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
+func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 	timeout, age, changes, err := parseForward(payload)
 	if err != nil {
 		return nil, err
@@ -91,18 +91,18 @@ func (n *Node) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r := n.running.Load()
+	r := p.state.running.Load()
 	if r == nil {
-		return appendForwardResult(nil, failedOutcome(n.notRunningError())), nil
+		return appendForwardResult(nil, failedOutcome(p.state.notRunningError())), nil
 	}
 	if r.raft.State() != raft.Leader {
-		result := failedOutcome(fmt.Errorf("node %s is not the leader", n.id))
-		result.leader, _ = n.knownLeader()
+		result := failedOutcome(fmt.Errorf("node %s is not the leader", p.id))
+		result.leader, _ = p.state.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
 	var result proposeResult
 	if undisputed > 0 {
-		result = n.proposeLocal(ctx, r, changes[:undisputed], age.Since(n.fsm.sm))
+		result = p.proposeLocal(ctx, r, changes[:undisputed], age.Since(p.fsm.sm))
 	}
 	if undisputed < len(changes) && len(result.Results) == undisputed {
 		result.Results = append(result.Results, disputedResult)

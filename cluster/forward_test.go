@@ -30,7 +30,7 @@ func FuzzCall(f *testing.F) {
 	f.Add(appendForward(nil, time.Second, 0, [][]byte{[]byte("x"), nil}))
 	f.Add(appendForwardResult(nil, proposeResult{Outcome: batch.Outcome{Results: []record.Result{{Status: record.OK, Index: 1}}}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		n := &Node{identity: &datadir.IdentityStore{}}
+		n := &Node{resources: resources{identity: &datadir.IdentityStore{}}}
 		n.handleCall(t.Context(), port.Hello{Service: port.ServiceJoin, ID: "x"}, port.Method('?'), data)
 		timeout, _, changes, err := parseForward(data)
 		if err == nil && !bytes.Equal(appendForward(nil, timeout, 0, changes)[4:], data[4:]) {

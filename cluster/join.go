@@ -28,38 +28,50 @@ const (
 	admitTimeout        = 10 * time.Second
 )
 
+// joiner makes this node a member. Raft does not start until the identity records the admission,
+// since a node with an empty log would vote for any candidate.
+type joiner struct {
+	*resources
+	state        *nodeState
+	addresses    *addressBook
+	peers        *peerFinder
+	conflicts    *conflictResolver
+	validator    *diskValidator
+	bootstrapper *bootstrapper
+}
+
 // waitForMembership returns nil when this node may run Raft: immediately if it is a member,
 // otherwise after bootstrapping the cluster with a majority or being admitted by a leader. A node
 // with an empty disk does not bootstrap alone unless it is the only voter, since it cannot
 // distinguish a new cluster from one that it has forgotten.
-func (n *Node) waitForMembership(r *raftInstance) error {
-	if index := n.identity.Get().LostFrom; index != 0 {
+func (j *joiner) waitForMembership(r *raftInstance) error {
+	if index := j.identity.Get().LostFrom; index != 0 {
 		return lostChangesError(index)
 	}
-	if id := n.identity.Get(); id.Admitted {
+	if id := j.identity.Get(); id.Admitted {
 		if id.SupersededBy > id.Epoch { // reported at an earlier start; the nodes that know it may be down now
-			return n.supersededError("of the recovered cluster", id.SupersededBy)
+			return j.validator.supersededError("of the recovered cluster", id.SupersededBy)
 		}
 		if id.YieldedTo != (datadir.Token{}) { // as above
-			return n.yieldedError("of the other recovery", id.YieldedTo)
+			return j.conflicts.yieldedError("of the other recovery", id.YieldedTo)
 		}
-		if n.Alone() && len(n.config.Join) == 0 && id.Recovery == (datadir.Token{}) {
+		if j.addresses.isAlone() && len(j.config.Join) == 0 && id.Recovery == (datadir.Token{}) {
 			return nil
 		}
-		return n.checkDiskValid(n.queryPeers(n.peerInfo(), startupCheckTimeout))
+		return j.validator.checkDiskValid(j.peers.queryAll(j.peers.localInfo(), startupCheckTimeout))
 	}
-	n.setState(stateJoining, "querying the other nodes")
+	j.state.set(stateJoining, "querying the other nodes")
 	start := time.Now()
 	tick := time.NewTicker(joinInterval)
 	defer tick.Stop()
 	for {
-		done, err := n.tryJoin(r, start)
+		done, err := j.tryJoin(r, start)
 		if done || err != nil {
 			return err
 		}
 		select {
 		case <-tick.C:
-		case <-n.ctx.Done():
+		case <-j.ctx.Done():
 			return ErrStopped
 		}
 	}
@@ -67,42 +79,42 @@ func (n *Node) waitForMembership(r *raftInstance) error {
 
 // tryJoin makes one attempt to become a member. It reports whether Raft may run. start is the time
 // of the first attempt.
-func (n *Node) tryJoin(r *raftInstance, start time.Time) (bool, error) {
-	local := n.peerInfo()
-	answers := n.queryPeers(local, peerTimeout)
+func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
+	local := j.peers.localInfo()
+	answers := j.peers.queryAll(local, peerTimeout)
 	for _, peer := range answers {
 		if peer.State == helloRunning && peer.Name == local.Name {
-			return n.requestAdmission(answers)
+			return j.requestAdmission(answers)
 		}
 	}
 	if local.State != helloEmpty {
-		if n.Alone() {
-			return true, n.resumeFromCheckpoint(r)
+		if j.addresses.isAlone() {
+			return true, j.resumeFromCheckpoint(r)
 		}
-		n.setState(stateJoining, "this node has state but lost its log; it waits for a leader to readmit it; "+
+		j.state.set(stateJoining, "this node has state but lost its log; it waits for a leader to readmit it; "+
 			"if most voters have lost theirs, run `eider cluster recover`")
 		return false, nil
 	}
 	switch {
-	case n.config.Expect > 0:
-		return n.tryBootstrapExpect(r, local, answers)
-	case len(n.config.Join) > 0:
-		reason := fmt.Sprintf("no node of a running cluster responds at %s", strings.Join(n.config.Join, ", "))
+	case j.config.Expect > 0:
+		return j.bootstrapper.tryExpect(r, local, answers)
+	case len(j.config.Join) > 0:
+		reason := fmt.Sprintf("no node of a running cluster responds at %s", strings.Join(j.config.Join, ", "))
 		for id, peer := range answers {
 			reason = fmt.Sprintf("node %s responds, but is not a running member of cluster %q (state %s, cluster %q); "+
 				"with --join or \"join\", this node only joins a running cluster",
 				id, local.Name, peer.State, peer.Name)
 		}
-		n.setState(stateJoining, reason)
+		j.state.set(stateJoining, reason)
 		return false, nil
 	}
-	return n.tryBootstrapConfigured(r, local, answers, start)
+	return j.bootstrapper.tryConfigured(r, local, answers, start)
 }
 
 // resumeFromCheckpoint starts the only node of a cluster after its log was lost. No other node
 // could readmit it or have newer data, so it continues from its checkpoint.
-func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
-	list, err := n.snaps.List()
+func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
+	list, err := j.snaps.List()
 	if err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
@@ -110,7 +122,7 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 		return errors.New("resume from the checkpoint: no checkpoint found")
 	}
 	latest := list[0]
-	if s := latest.Configuration.Servers; len(s) != 1 || string(s[0].ID) != n.id || s[0].Suffrage != raft.Voter {
+	if s := latest.Configuration.Servers; len(s) != 1 || string(s[0].ID) != j.id || s[0].Suffrage != raft.Voter {
 		return fmt.Errorf("the checkpoint belongs to a cluster of %d nodes, but the configuration lists only this one; "+
 			"add the others, so that they can readmit this node",
 			len(s))
@@ -118,8 +130,8 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 	if err := r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), latest.Term); err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
-	id := n.identity.Get()
-	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (datadir.Token{}) {
+	id := j.identity.Get()
+	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) {
 		id.Cluster = stateCluster // the configuration may have changed
 	}
 	entry, err := serialJumpEntry(id)
@@ -135,28 +147,28 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 	if err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
-	n.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
-	return n.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster = true, id.Cluster })
+	j.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
+	return j.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster = true, id.Cluster })
 }
 
 // requestAdmission asks the leader, if there is one, to admit this node.
-func (n *Node) requestAdmission(answers map[string]peerInfo) (bool, error) {
+func (j *joiner) requestAdmission(answers map[string]peerInfo) (bool, error) {
 	leaderAddress := ""
 	for _, peer := range answers {
 		if peer.Leads {
 			leaderAddress = peer.Address
 			break
 		}
-		if peer.Leader != "" && peer.Leader != n.id {
+		if peer.Leader != "" && peer.Leader != j.id {
 			leaderAddress = peer.LeaderAddress
 		}
 	}
 	if leaderAddress == "" {
-		n.setState(stateJoining, "the other nodes are running but have no leader to admit this node")
+		j.state.set(stateJoining, "the other nodes are running but have no leader to admit this node")
 		return false, nil
 	}
-	if err := n.requestAdmissionFrom(leaderAddress); err != nil {
-		n.setState(stateJoining, err.Error())
+	if err := j.requestAdmissionFrom(leaderAddress); err != nil {
+		j.state.set(stateJoining, err.Error())
 		return false, nil
 	}
 	return true, nil
@@ -164,21 +176,21 @@ func (n *Node) requestAdmission(answers map[string]peerInfo) (bool, error) {
 
 // requestAdmissionFrom asks a leader to admit this node, and saves the cluster that it then belongs
 // to.
-func (n *Node) requestAdmissionFrom(leaderAddress string) error {
-	ctx, cancel := context.WithTimeout(n.ctx, admitTimeout)
+func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
+	ctx, cancel := context.WithTimeout(j.ctx, admitTimeout)
 	defer cancel()
-	leader, err := n.sendHello(ctx, leaderAddress, callAdmit, n.peerInfo())
+	leader, err := j.peers.sendHello(ctx, leaderAddress, callAdmit, j.peers.localInfo())
 	if err != nil {
 		return fmt.Errorf("not admitted yet: %w", err)
 	}
-	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
+	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
 		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; "+
 			"move the data directory away to let this node join",
-			n.dir, stateCluster, leader.Cluster)
+			j.dir, stateCluster, leader.Cluster)
 	}
-	n.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
-	n.fsm.setHasVote(false)
-	return n.identity.Change(func(i *datadir.Identity) {
+	j.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
+	j.fsm.setHasVote(false)
+	return j.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
 		i.Nodes[leader.ID] = leader.Incarnation
 		i.NeedsAdmission, i.PreRecoveryPeers = false, nil
@@ -187,24 +199,24 @@ func (n *Node) requestAdmissionFrom(leaderAddress string) error {
 
 // contactPeers is called when a member has not heard from a leader for some time: its address may
 // have changed, or other nodes reject its incarnation. It announces its address to every node.
-func (n *Node) contactPeers() {
-	answers := n.queryPeers(n.peerInfo(), peerTimeout)
-	if err := n.checkDiskValid(answers); err != nil {
-		n.requestHalt(err)
+func (j *joiner) contactPeers() {
+	answers := j.peers.queryAll(j.peers.localInfo(), peerTimeout)
+	if err := j.validator.checkDiskValid(answers); err != nil {
+		j.state.requestHalt(err)
 		return
 	}
-	local := n.identity.Get()
+	local := j.identity.Get()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		if !peer.Leads || peer.Cluster != local.Cluster {
 			continue
 		}
 		if peer.Known {
-			n.acceptLeaderDisk(peer)
+			j.acceptLeaderDisk(peer)
 			continue
 		}
-		if err := n.requestAdmissionFrom(peer.Address); err != nil && !errors.Is(err, context.Canceled) {
-			n.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
+		if err := j.requestAdmissionFrom(peer.Address); err != nil && !errors.Is(err, context.Canceled) {
+			j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
 		}
 		return
 	}
@@ -215,15 +227,15 @@ func (n *Node) contactPeers() {
 // and both states must contain the same founding: if a majority of the nodes was wiped and
 // bootstrapped a new cluster, its founding differs, while a readmitted node has copied the state of
 // the cluster.
-func (n *Node) acceptLeaderDisk(leader peerInfo) {
-	local := n.peerInfo()
+func (j *joiner) acceptLeaderDisk(leader peerInfo) {
+	local := j.peers.localInfo()
 	sameFounding := leader.Founding != (datadir.Token{}) && leader.Founding == local.Founding
-	if !sameFounding || !leader.sharesHistory(local) || n.identity.Get().Nodes[leader.ID] == leader.Incarnation {
+	if !sameFounding || !leader.sharesHistory(local) || j.identity.Get().Nodes[leader.ID] == leader.Incarnation {
 		return
 	}
-	if err := n.identity.Change(func(i *datadir.Identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {
-		n.log.Warn("failed to save the leader's new incarnation", slog.String("leader", leader.ID), slog.Any("err", err))
+	if err := j.identity.Change(func(i *datadir.Identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {
+		j.log.Warn("failed to save the leader's new incarnation", slog.String("leader", leader.ID), slog.Any("err", err))
 		return
 	}
-	n.log.Info("leader's disk was replaced", slog.String("leader", leader.ID))
+	j.log.Info("leader's disk was replaced", slog.String("leader", leader.ID))
 }

@@ -17,28 +17,28 @@ import (
 type leader struct{ id, address string }
 
 // knownLeader returns the current leader and a channel that is closed when it changes.
-func (n *Node) knownLeader() (leader, <-chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.currentLeader, n.leaderChanged
+func (s *nodeState) knownLeader() (leader, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.currentLeader, s.leaderChanged
 }
 
 // setLeader sets the current leader and wakes all goroutines that wait for a change.
-func (n *Node) setLeader(l leader) {
-	n.mu.Lock()
-	if n.currentLeader == l {
-		n.mu.Unlock()
+func (s *nodeState) setLeader(l leader) {
+	s.mu.Lock()
+	if s.currentLeader == l {
+		s.mu.Unlock()
 		return
 	}
-	n.currentLeader = l
-	close(n.leaderChanged)
-	n.leaderChanged = make(chan struct{})
-	n.mu.Unlock()
+	s.currentLeader = l
+	close(s.leaderChanged)
+	s.leaderChanged = make(chan struct{})
+	s.mu.Unlock()
 	scheduling.RecordActivity()
 	if l.id != "" {
-		n.log.Info("leader known", slog.String("leader", l.id), slog.String("address", l.address))
-	} else if !n.stopping.Load() {
-		n.log.Warn("leader lost")
+		s.log.Info("leader known", slog.String("leader", l.id), slog.String("address", l.address))
+	} else if !s.stopping.Load() {
+		s.log.Warn("leader lost")
 	}
 }
 
@@ -48,16 +48,16 @@ var errNoLeaderKnown = errors.New("no leader is known")
 // findLeader returns the Raft instance of this node if it is the leader. Otherwise, it returns the
 // current leader and a channel that is closed when it changes. The error is errNoLeaderKnown, or
 // explains why Raft is not running on this node.
-func (n *Node) findLeader() (r *raftInstance, l leader, changed <-chan struct{}, err error) {
-	r = n.running.Load()
+func (s *nodeState) findLeader() (r *raftInstance, l leader, changed <-chan struct{}, err error) {
+	r = s.running.Load()
 	if r == nil {
-		return nil, l, nil, n.notRunningError()
+		return nil, l, nil, s.notRunningError()
 	}
 	if r.raft.State() == raft.Leader {
 		return r, l, nil, nil
 	}
-	l, changed = n.knownLeader()
-	if l.id == "" || l.id == n.id {
+	l, changed = s.knownLeader()
+	if l.id == "" || l.id == s.id {
 		err = errNoLeaderKnown
 	}
 	return nil, l, changed, err
@@ -66,7 +66,7 @@ func (n *Node) findLeader() (r *raftInstance, l leader, changed <-chan struct{},
 // WaitLeader waits for a leader and returns its ID.
 func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 	for {
-		l, changed := n.knownLeader()
+		l, changed := n.state.knownLeader()
 		if l.id != "" {
 			return l.id, nil
 		}
@@ -82,13 +82,13 @@ func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 
 // IsLeader reports whether this node is the leader, as far as it knows.
 func (n *Node) IsLeader() bool {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	return r != nil && r.raft.State() == raft.Leader
 }
 
 // HasLeader reports whether this node knows a leader.
 func (n *Node) HasLeader() bool {
-	l, _ := n.knownLeader()
+	l, _ := n.state.knownLeader()
 	return l.id != ""
 }
 
@@ -107,19 +107,19 @@ func (r *raftInstance) trackLeader() {
 	defer r.raft.DeregisterObserver(observer)
 	for {
 		address, id := r.raft.LeaderWithID()
-		r.node.setLeader(leader{string(id), string(address)})
+		r.node.state.setLeader(leader{string(id), string(address)})
 		select {
 		case <-observations:
 		case <-r.ctx.Done():
-			r.node.setLeader(leader{})
+			r.node.state.setLeader(leader{})
 			return
 		}
 	}
 }
 
 // waitForLeaderChange waits for a new leader or until the backoff ends, and increases the backoff.
-func (n *Node) waitForLeaderChange(ctx context.Context, d *time.Duration) {
-	_, changed := n.knownLeader()
+func (s *nodeState) waitForLeaderChange(ctx context.Context, d *time.Duration) {
+	_, changed := s.knownLeader()
 	t := time.NewTimer(*d/2 + rand.N(*d))
 	*d = min(2**d, maxBackoff)
 	defer t.Stop()
@@ -127,17 +127,17 @@ func (n *Node) waitForLeaderChange(ctx context.Context, d *time.Duration) {
 	case <-t.C:
 	case <-changed:
 	case <-ctx.Done():
-	case <-n.stopped:
+	case <-s.stopped:
 	}
 }
 
 // waitLeaderless waits until this node has lost its leader, since a failed leader is only detected
 // after the heartbeat timeout.
-func (n *Node) waitLeaderless(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.config.Timeouts.Heartbeat)
+func (s *nodeState) waitLeaderless(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*s.config.Timeouts.Heartbeat)
 	defer cancel()
 	for {
-		l, changed := n.knownLeader()
+		l, changed := s.knownLeader()
 		if l.id == "" {
 			return nil
 		}

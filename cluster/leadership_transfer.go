@@ -27,7 +27,7 @@ const (
 // other node with a complete log. It returns nil when that node is the leader. It can be called on
 // any node. If the transfer fails, the cluster continues to accept changes.
 func (n *Node) TransferLeadership(ctx context.Context, id string) error {
-	r, l, _, err := n.findLeader()
+	r, l, _, err := n.state.findLeader()
 	switch {
 	case r != nil && id == n.id:
 		return nil
@@ -78,7 +78,7 @@ func (r *raftInstance) transferLocked(ctx context.Context, to string) error {
 // eligibleSuccessors returns the nodes that may become the leader: the requested one, or all
 // healthy ones. The latter include witnesses only if no full node is available.
 func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
-	m, c, t := r.node.members, r.raft.GetConfiguration().Configuration(), r.node.table()
+	m, c, t := r.node.members, r.raft.GetConfiguration().Configuration(), r.node.settings.table()
 	known := m.incarnations()
 	isFenced := func(id raft.ServerID) bool { return t != nil && t.table.fenced(known[string(id)]) }
 	if to != "" {

@@ -15,7 +15,7 @@ import (
 func TestLeaseIsShorterThanHeartbeatTimeout(t *testing.T) {
 	c := config.Default()
 	c.Timeouts.Heartbeat, c.Timeouts.LeaderLease = 500*time.Millisecond, 500*time.Millisecond
-	n := &Node{id: "0", config: c, log: slog.New(slog.DiscardHandler)}
+	n := &Node{resources: resources{id: "0", config: c, log: slog.New(slog.DiscardHandler)}}
 	rc := n.raftConfig()
 	rc.HeartbeatTimeout--
 	if err := raft.ValidateConfig(rc); err != nil {

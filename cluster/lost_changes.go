@@ -48,7 +48,7 @@ func (g *historyGuard) history() (h progress.History) {
 	if id := n.identity.Get(); logs == nil || !id.Admitted || id.LostFrom != 0 {
 		return h
 	}
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
 		return progress.History{Applied: logs.Terms(n.Applied())}
 	}
@@ -73,7 +73,7 @@ func (g *historyGuard) summary() progress.History {
 // judge returns an error if this node must not run Raft, given the answers of the others.
 func (g *historyGuard) judge(answers map[string]peerInfo) error {
 	n := g.node
-	local, servers := n.peerInfo(), n.servers()
+	local, servers := n.peers.localInfo(), n.addresses.servers()
 	if len(servers) == 0 { // no checkpoint yet
 		for _, node := range n.config.Nodes {
 			servers = append(servers, newServer(node.ID, node.RaftLoc, node.Voter))
@@ -121,7 +121,7 @@ func (g *historyGuard) requestComparison() {
 
 // refuse returns the error for a leader that would replace the applied entries from index on.
 func (g *historyGuard) refuse(index uint64) error {
-	if r := g.node.running.Load(); r != nil { // otherwise the leader tries again
+	if r := g.node.state.running.Load(); r != nil { // otherwise the leader tries again
 		g.refused.Store(&refusal{index, r.raft.CurrentTerm()})
 		g.requestComparison()
 	}
@@ -137,7 +137,7 @@ func (g *historyGuard) run(r *raftInstance) {
 			return
 		}
 		if err := g.compare(r); err != nil && r.ctx.Err() == nil {
-			g.node.requestHalt(err)
+			g.node.state.requestHalt(err)
 			return
 		}
 		select {
@@ -149,14 +149,14 @@ func (g *historyGuard) run(r *raftInstance) {
 
 func (g *historyGuard) compare(r *raftInstance) error {
 	n, refused := g.node, g.refused.Swap(nil)
-	answers := n.queryPeers(n.peerInfo(), n.Patience(pollTimeout))
+	answers := n.peers.queryAll(n.peers.localInfo(), n.Patience(pollTimeout))
 	if err := g.judge(answers); err != nil || refused == nil {
 		return err
 	}
 	// A leader of an older release reports no history, and a summary may not reach the conflict.
 	_, id := r.raft.LeaderWithID()
 	leader := answers[string(id)]
-	isJudged := isComparable(n.peerInfo(), leader) && g.history().Conflict(leader.History) != 0
+	isJudged := isComparable(n.peers.localInfo(), leader) && g.history().Conflict(leader.History) != 0
 	if leader.Leads && r.raft.CurrentTerm() == refused.term && !isJudged {
 		return lostChangesError(refused.index)
 	}

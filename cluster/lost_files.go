@@ -24,26 +24,26 @@ var errLogReplaced = errors.New("a file of the log was deleted or replaced while
 func (r *raftInstance) watchFiles() {
 	n := r.node
 	for range scheduling.Ticks(r.ctx, min(cmp.Or(n.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
-		if n.running.Load() != r {
+		if n.state.running.Load() != r {
 			continue
 		}
 		for _, a := range n.identity.Repair(n.log) {
 			n.NoteAside(a)
 		}
-		if n.missingDirectory() == "" {
+		if n.logFiles.missingDirectory() == "" {
 			n.fsm.hint.Repair()
 		}
 		lost := r.logs.CheckPaths()
 		if lost == nil {
 			continue
 		}
-		if dir := n.missingDirectory(); dir != "" {
+		if dir := n.logFiles.missingDirectory(); dir != "" {
 			r.failLog(fmt.Errorf("the directory %s was moved or deleted while the node was running; "+
 				"keep the node running, and move the directory back or create it again with the same owner", dir))
 			r.waitForDirectories()
 			return
 		}
-		if n.disownLog() == nil { // otherwise diskErrors reports it
+		if n.logFiles.disown() == nil { // otherwise diskErrors reports it
 			r.failLog(lost)
 			return
 		}
@@ -58,15 +58,15 @@ func (r *raftInstance) failLog(reason error) {
 	}
 }
 
-// disownLog stores a start mark that no log has, so that the next start discards the log, too. Its
+// disown stores a start mark that no log has, so that the next start discards the log, too. Its
 // files may be older copies, which lack votes.
-func (n *Node) disownLog() error {
-	return n.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
+func (l *logFiles) disown() error {
+	return l.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
 }
 
 // missingDirectory returns the data directory or that of the log if it does not exist.
-func (n *Node) missingDirectory() string {
-	for _, dir := range []string{n.dir, n.raftDir} {
+func (l *logFiles) missingDirectory() string {
+	for _, dir := range []string{l.dir, l.raftDir} {
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 			return dir
 		}
@@ -80,31 +80,31 @@ func (n *Node) missingDirectory() string {
 func (r *raftInstance) waitForDirectories() {
 	n := r.node
 	for range scheduling.Ticks(n.ctx, retryInterval) {
-		if n.missingDirectory() == "" && (r.logs.CheckPaths() == nil || n.disownLog() == nil) {
+		if n.logFiles.missingDirectory() == "" && (r.logs.CheckPaths() == nil || n.logFiles.disown() == nil) {
 			return
 		}
 	}
 }
 
-// discardLostLog moves the rest of a closed log to quarantine if it is damaged, incomplete or not
+// discardLost moves the rest of a closed log to quarantine if it is damaged, incomplete or not
 // that of this node. The only node of a cluster first saves its state from memory.
-func (n *Node) discardLostLog() error {
-	facts, reason := raftlog.ReadFacts(n.raftDir)
+func (l *logFiles) discardLost() error {
+	facts, reason := raftlog.ReadFacts(l.raftDir)
 	isDamaged := errors.Is(reason, boltfile.ErrDamaged)
-	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(n.identity.Get().StartMark)
+	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(l.identity.Get().StartMark)
 	switch {
 	case isDisowned || !facts.There:
 		reason = errLogReplaced
 	case !isDamaged:
 		return nil
-	case n.Alone():
+	case l.addresses.isAlone():
 		return fmt.Errorf("the log in %s: %w; this is the only node of its cluster: move %s away to continue with the data that it serves",
-			n.raftDir, reason, raftlog.File)
+			l.raftDir, reason, raftlog.File)
 	}
-	if sm, ok := n.fsm.sm.(interface{ Checkpoint() error }); ok && n.Alone() {
+	if sm, ok := l.fsm.sm.(interface{ Checkpoint() error }); ok && l.addresses.isAlone() {
 		if err := sm.Checkpoint(); err != nil {
 			return fmt.Errorf("%w, and its changes are only in memory: %w", reason, err)
 		}
 	}
-	return n.quarantineLog(datadir.Quarantine, reason)
+	return l.quarantine(datadir.Quarantine, reason)
 }

@@ -99,7 +99,7 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op Me
 			op.ID)
 	case op.By != "" && findServer(c, op.By) == nil:
 		return 0, unknownMemberError(op.By)
-	case op.By != "" && m.node.isWitness(op.ID):
+	case op.By != "" && m.node.witnesses.has(op.ID):
 		if err := m.checkFullNodeRemains(c, op.By); err != nil {
 			return 0, err
 		}

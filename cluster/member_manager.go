@@ -89,7 +89,7 @@ func (m *memberManager) run(r *raftInstance) {
 			return
 		}
 		tick.Reset(scheduling.UntilNextTick(m.pollInterval(r)))
-		if m.sawOlderRelease.Swap(false) && m.node.upgradeMark() != nil && m.node.clearUpgrade(r.ctx) != nil {
+		if m.sawOlderRelease.Swap(false) && m.node.settings.upgradeMark() != nil && m.node.clearUpgrade(r.ctx) != nil {
 			m.sawOlderRelease.Store(true) // no leader yet: retry
 		}
 		switch {
@@ -97,7 +97,7 @@ func (m *memberManager) run(r *raftInstance) {
 			m.poll(r)
 		case m.isLeaderless(r):
 			m.resetPolls()
-			m.node.contactPeers()
+			m.node.joiner.contactPeers()
 		default:
 			m.resetPolls()
 		}
@@ -106,7 +106,7 @@ func (m *memberManager) run(r *raftInstance) {
 
 // isLeaderless reports whether this node has not heard from a leader for a long time.
 func (m *memberManager) isLeaderless(r *raftInstance) bool {
-	l, _ := m.node.knownLeader()
+	l, _ := m.node.state.knownLeader()
 	contact := r.raft.LastContact()
 	if contact.Before(r.started) {
 		contact = r.started // allow time for the first election
@@ -205,7 +205,7 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 		if s.Suffrage != raft.Voter {
 			voteless = append(voteless, string(s.ID))
 		}
-		if m.node.isWitness(string(s.ID)) {
+		if m.node.witnesses.has(string(s.ID)) {
 			witnesses = append(witnesses, string(s.ID))
 		}
 	}
@@ -225,7 +225,7 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 func (m *memberManager) incarnations() map[string]datadir.Token {
 	id := m.node.identity.Get()
 	nodes := make(map[string]datadir.Token, len(id.Nodes)+1)
-	for _, s := range m.node.servers() {
+	for _, s := range m.node.addresses.servers() {
 		if t, ok := id.Nodes[string(s.ID)]; ok {
 			nodes[string(s.ID)] = t
 		}

@@ -52,7 +52,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 		return "", ""
 	}
 	c := r.raft.GetConfiguration().Configuration()
-	t := m.node.table()
+	t := m.node.settings.table()
 	if t == nil {
 		return "", "the member list is not initialized yet"
 	}

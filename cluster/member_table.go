@@ -162,7 +162,7 @@ func (n *Node) changeTable(ctx context.Context, f func(*memberTable) error) erro
 	}
 	var planned error
 	_, err := record.Edit(ctx, "the table of members", n.Propose, nil, func() (c record.Change, err error) {
-		c, planned = n.planTable(f)
+		c, planned = n.settings.planTable(f)
 		if n.ClusterLevel() >= record.EventLevel {
 			c.By, c.Reason = memberAuthor(ctx)
 		}

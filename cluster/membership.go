@@ -145,7 +145,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op MemberOp) (memberResult, 
 			sent = true
 		}
 		if ctx.Err() == nil {
-			n.waitForLeaderChange(ctx, &pause)
+			n.state.waitForLeaderChange(ctx, &pause)
 		}
 		if ctx.Err() != nil || n.ctx.Err() != nil {
 			if sent {
@@ -157,7 +157,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op MemberOp) (memberResult, 
 }
 
 func (n *Node) requestMemberOpOnce(ctx context.Context, op MemberOp) (memberResult, error) {
-	r, l, _, err := n.findLeader()
+	r, l, _, err := n.state.findLeader()
 	if err != nil {
 		return memberResult{}, fmt.Errorf("%w: %w", errRetry, err)
 	}
@@ -184,7 +184,7 @@ func (n *Node) onMember(ctx context.Context, from port.Hello, payload []byte) ([
 	if err := json.Unmarshal(payload, &op); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil || r.raft.State() != raft.Leader {
 		return json.Marshal(memberResult{Retry: true, Error: fmt.Sprintf("node %s is not the leader", n.id)})
 	}
@@ -217,10 +217,10 @@ func (m *memberManager) list() Members {
 	id := m.node.identity.Get()
 	out := Members{Cluster: id.Name, ClusterID: id.Cluster.String(), Epoch: id.Epoch, Index: m.node.fsm.configIndex.Load()}
 	nodes := map[string]Member{}
-	for _, s := range m.node.servers() {
+	for _, s := range m.node.addresses.servers() {
 		nodes[string(s.ID)] = Member{ID: string(s.ID), Address: string(s.Address), In: true, Voter: s.Suffrage == raft.Voter}
 	}
-	if t := m.node.table(); t != nil {
+	if t := m.node.settings.table(); t != nil {
 		for id, e := range t.table.Nodes {
 			n := nodes[id]
 			n.ID, n.Vote, n.Replaces = id, e.Vote, e.Replaces

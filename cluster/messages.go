@@ -12,7 +12,7 @@ func (n *Node) Ask(ctx context.Context, id string, request []byte) ([]byte, erro
 	if id == n.id {
 		return n.onRequest(request)
 	}
-	address, ok := n.memberAddresses()[id]
+	address, ok := n.addresses.members()[id]
 	if !ok {
 		return nil, fmt.Errorf("there is no node %s in the cluster", id)
 	}
@@ -35,7 +35,7 @@ func (n *Node) Tell(ctx context.Context, message []byte) error {
 	if len(message) > MaxNote {
 		return fmt.Errorf("message of %d bytes is too long; the limit is %d", len(message), MaxNote)
 	}
-	r, to, _, err := n.findLeader()
+	r, to, _, err := n.state.findLeader()
 	switch {
 	case r != nil:
 		return n.onLeaderMessage(message)

@@ -3,80 +3,98 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
-	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/replication"
 )
 
 // Node is this node's part of the cluster. Its methods are safe for concurrent use.
 type Node struct {
-	id            string
-	self          config.Node
-	config        *config.Config
-	autoJoin      atomic.Bool // initially that of the configuration
-	dir           string
-	raftDir       string // directory of the log
-	tuning        Tuning
-	log           *slog.Logger
-	report        func() []byte
-	mayLead       func(report []byte) bool
-	agreedTime    func(context.Context) (time.Time, bool)
-	witnesses     witnessSet
-	onMessage     func(message []byte) error
-	onAppRequest  func(question []byte) ([]byte, error)
-	snaps         raft.SnapshotStore
-	fsm           *fsm
-	identity      *datadir.IdentityStore
-	port          *port.Port
-	calls         *port.ClientPool
-	snapshotCalls *port.ClientPool // sends snapshots on separate connections, so that other calls do not wait
-	probeCalls    *port.ClientPool // sends probes, which must neither wait behind other calls nor block them
-	members       *memberManager
-	content       *contentMember
-	progress      progressTracker
-	latencies     latencyRecorder
-	guard         historyGuard
+	resources
 
-	roundTrips      replication.RoundTrips
-	measureRequests chan struct{}                // requests a measurement of the round trips; has room for one
-	running         atomic.Pointer[raftInstance] // nil while Raft is not running
-	safe            atomic.Uint64                // entries up to this index are in the checkpoints of all live nodes
-	levelTimedOut   atomic.Bool                  // waiting for the first feature level timed out
-	haltedAt        atomic.Int64                 // when the state machine stopped, in Unix nanoseconds; 0: it is running
+	// These parts use only the resources and what connectParts passes to them.
+	state        *nodeState
+	addresses    *addressBook
+	settings     *appliedSettings
+	disk         *diskMonitor
+	logFiles     *logFiles
+	proposer     *proposer
+	reader       *indexReader
+	peers        *peerFinder
+	conflicts    *conflictResolver
+	validator    *diskValidator
+	bootstrapper *bootstrapper
+	joiner       *joiner
+	rejoiner     *rejoiner
+	witnesses    witnessSet
+	latencies    latencyRecorder
+	roundTrips   replication.RoundTrips
 
-	diverged atomic.Uint64 // first index at which the hash chain differs from that of the other nodes; 0: none known
+	// These parts coordinate the others, and refer to the node.
+	members  *memberManager
+	content  *contentMember
+	progress progressTracker
+	guard    historyGuard
 
-	lastConflict atomic.Pointer[conflictReport] // latest conflicting recovery
+	// Callbacks from Options. All but agreedTime may be nil.
+	report       func() []byte
+	mayLead      func(report []byte) bool
+	agreedTime   func(context.Context) (time.Time, bool)
+	onMessage    func(message []byte) error
+	onAppRequest func(question []byte) ([]byte, error)
 
-	lastTable        atomic.Pointer[appliedTable] // latest table of members
-	haltRequests     chan error                   // reasons to stop Raft permanently on this disk
-	process          datadir.Token                // random ID of this process, to detect copies of a data directory
-	recoveryRequests chan recoveryRequest         // requests to make this node the only voter
-	removed          chan struct{}                // closed when this node was removed from the cluster
-	restartRequired  chan struct{}                // closed when this node must restart with an empty disk
+	autoJoin atomic.Bool // initially that of the configuration
+	// safe is the index that the checkpoints of all nodes in the leader's last poll include. It
+	// decreases when a lagging node responds again.
+	safe atomic.Uint64
+	// diverged is the first index at which the hash chain differs from that of the other nodes, or 0.
+	// Only a comparison by a leader sets or clears it.
+	diverged atomic.Uint64
 
-	mu            sync.Mutex
-	state         string // state while Raft is not running: stateJoining, stateFailed, ...
-	reason        string
-	quarantined   []datadir.Aside // files moved to quarantine since the start
-	currentLeader leader
-	leaderChanged chan struct{} // closed when currentLeader changes
+	measureRequests  chan struct{}        // requests a measurement of the round trips; has room for one
+	recoveryRequests chan recoveryRequest // the supervisor receives from it only while Raft runs
 
-	ctx      context.Context // canceled when the shutdown starts
-	cancel   context.CancelFunc
-	stopping atomic.Bool   // Shutdown was called
-	stopped  chan struct{} // closed when the shutdown starts, to release waiting calls
-	done     chan struct{} // closed when supervise returns
+	cancel   context.CancelFunc // ends ctx
+	done     chan struct{}      // closed when supervise returns
 	stopOnce sync.Once
-	retrying sync.WaitGroup // runs retryWrites
+	retrying sync.WaitGroup // runs the loops of disk
+}
+
+// connectParts creates the parts of the node. Each comes after those that it uses.
+func (n *Node) connectParts() {
+	res := &n.resources
+	n.witnesses.self = n.self
+	n.state = &nodeState{
+		resources: res, name: stateStarting, leaderChanged: make(chan struct{}),
+		haltRequests: make(chan error, 1), restartRequired: make(chan struct{}),
+	}
+	n.addresses = &addressBook{resources: res, state: n.state}
+	n.settings = &appliedSettings{resources: res}
+	n.disk = &diskMonitor{resources: res, state: n.state}
+	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog}
+	n.proposer = &proposer{resources: res, state: n.state, progress: &n.progress}
+	n.reader = &indexReader{resources: res, state: n.state}
+	n.peers = &peerFinder{
+		resources: res, state: n.state, addresses: n.addresses, settings: n.settings,
+		guard: &n.guard, process: datadir.NewToken(),
+	}
+	n.conflicts = &conflictResolver{resources: res, state: n.state, addresses: n.addresses}
+	n.validator = &diskValidator{
+		resources: res, state: n.state, addresses: n.addresses, peers: n.peers,
+		conflicts: n.conflicts, guard: &n.guard, removed: make(chan struct{}),
+	}
+	n.bootstrapper = &bootstrapper{resources: res, state: n.state}
+	n.joiner = &joiner{
+		resources: res, state: n.state, addresses: n.addresses, peers: n.peers,
+		conflicts: n.conflicts, validator: n.validator, bootstrapper: n.bootstrapper,
+	}
+	n.rejoiner = &rejoiner{
+		resources: res, state: n.state, addresses: n.addresses, peers: n.peers,
+		conflicts: n.conflicts, validator: n.validator, logFiles: n.logFiles,
+	}
 }
 
 // SetAutoJoin changes the setting auto_join. It is safe for concurrent use.
@@ -99,7 +117,7 @@ func (n *Node) Applied() uint64 { return n.fsm.waiters.applied.Load() }
 func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopOnce.Do(func() {
 		n.stopping.Store(true)
-		if r := n.running.Load(); r != nil && ctx.Err() == nil {
+		if r := n.state.running.Load(); r != nil && ctx.Err() == nil {
 			r.prepareShutdown(ctx)
 		}
 		close(n.stopped)

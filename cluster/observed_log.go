@@ -44,7 +44,7 @@ func (l *observedLog) GetLog(index uint64, e *raft.Log) error {
 	if !errors.Is(err, raftlog.ErrEntryDamaged) {
 		return err
 	}
-	if n.running.Load() != r || index > min(n.durable(), r.raft.AppliedIndex()) { // r.raft may not be set yet
+	if n.state.running.Load() != r || index > min(n.durable(), r.raft.AppliedIndex()) { // r.raft may not be set yet
 		r.failLog(err)
 		runtime.Goexit()
 	}

@@ -30,28 +30,25 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		id:               o.ID,
-		self:             self,
-		config:           o.Config,
-		dir:              o.Dir,
-		tuning:           o.Tuning.withDefaults(o.Config, self),
-		log:              o.Log,
+		resources: resources{
+			id:      o.ID,
+			self:    self,
+			config:  o.Config,
+			dir:     o.Dir,
+			tuning:  o.Tuning.withDefaults(o.Config, self),
+			log:     o.Log,
+			stopped: make(chan struct{}),
+		},
 		report:           o.Report,
 		mayLead:          o.MayLead,
 		onMessage:        o.Told,
 		onAppRequest:     o.Asked,
-		state:            stateStarting,
-		leaderChanged:    make(chan struct{}),
-		stopped:          make(chan struct{}),
 		done:             make(chan struct{}),
-		haltRequests:     make(chan error, 1),
-		removed:          make(chan struct{}),
-		restartRequired:  make(chan struct{}),
 		recoveryRequests: make(chan recoveryRequest),
-		process:          datadir.NewToken(),
 		measureRequests:  make(chan struct{}, 1),
 		agreedTime:       o.AgreedTime,
 	}
+	n.connectParts()
 	if n.agreedTime == nil {
 		n.agreedTime = func(context.Context) (time.Time, bool) { return time.Now(), true }
 	}
@@ -78,7 +75,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			return nil, err
 		}
 	}
-	n.quarantined = inspection.Aside
+	n.state.quarantined = inspection.Aside
 	n.progress.node, n.content = n, newContentMember(n, o.Release)
 	n.guard.node, n.guard.wake = n, make(chan struct{}, 1)
 	n.SetStaleLimit(self.Stale.Limit)
@@ -110,7 +107,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		Gate: &peerAdmission{
 			identity:  n.identity,
 			log:       n.log,
-			isFenced:  func(t datadir.Token) bool { table := n.table(); return table != nil && table.table.fenced(t) },
+			isFenced:  func(t datadir.Token) bool { table := n.settings.table(); return table != nil && table.table.fenced(t) },
 			onConnect: n.requestMeasurement,
 		},
 	})
@@ -120,7 +117,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n.calls, n.snapshotCalls, n.probeCalls = port.NewClientPool(n.port), port.NewClientPool(n.port), port.NewClientPool(n.port)
 	n.members = newMembers(n)
 	n.port.Start()
-	n.retrying.Go(n.retryWrites)
+	n.retrying.Go(n.disk.retryWrites)
 	go n.supervise(r) // waits for both
 	return n, nil
 }
@@ -157,7 +154,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	}
 	sm := o.StateMachine
 	n.snaps = o.Snapshots
-	if r, err = n.replaceDamagedLog(r, err); err != nil {
+	if r, err = n.logFiles.replaceDamaged(r, err); err != nil {
 		return nil, err
 	}
 	if id, stateCluster := n.identity.Get(), clusterOf(sm); id.Admitted && stateCluster != (datadir.Token{}) && stateCluster != id.Cluster {
@@ -166,30 +163,30 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 			ErrForeign, n.dir, stateCluster, id.Cluster)
 		return nil, errors.Join(err, r.close())
 	}
-	logID, err := n.adoptLog(r.logs, sm)
+	logID, err := n.logFiles.adopt(r.logs, sm)
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
-	if r, err = n.markStart(r); err != nil {
+	if r, err = n.logFiles.markStart(r); err != nil {
 		return nil, err
 	}
 	hint, err := raftlog.OpenHint(n.dir, logID)
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
-	n.fsm = &fsm{sm: sm, hint: hint, snaps: n.snaps, log: n.log, onHalt: n.setHalted}
+	n.fsm = &fsm{sm: sm, hint: hint, snaps: n.snaps, log: n.log, onHalt: n.state.setHalted}
 	if sm, ok := sm.(interface{ Halted() error }); ok {
 		if err := sm.Halted(); err != nil {
-			n.setHalted(err)
+			n.state.setHalted(err)
 		}
 	}
 	n.fsm.loadConfigIndex()
-	r, err = n.ensureLogUsable(r)
+	r, err = n.logFiles.ensureUsable(r)
 	if r == nil {
 		return nil, errors.Join(err, n.fsm.hint.Close())
 	}
 	if err != nil {
-		n.setState(stateFailed, err.Error())
+		n.state.set(stateFailed, err.Error())
 		// Acknowledged changes, which the next checkpoint then includes.
 		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend)
 		n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))

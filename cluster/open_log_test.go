@@ -21,10 +21,11 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 		{ID: "0", RaftLoc: "127.0.0.1:1000", Voter: true, LogStore: config.LogWAL},
 		{ID: "1", RaftLoc: "127.0.0.1:1001", Voter: true},
 	}
-	n := &Node{
+	n := &Node{resources: resources{
 		id: "0", dir: dir, raftDir: dir, config: c, snaps: raft.NewDiscardSnapshotStore(), self: c.Nodes[0],
 		log: slog.New(slog.DiscardHandler),
-	}
+	}}
+	n.connectParts()
 	var err error
 	n.identity, err = datadir.OpenIdentity(dir, dir, "0", c)
 	must(t, err)
@@ -40,11 +41,11 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 		b[at] ^= 1
 	}
 	must(t, os.WriteFile(path, b, 0o600))
-	r, err := n.replaceDamagedLog(n.openLog())
+	r, err := n.logFiles.replaceDamaged(n.openLog())
 	must(t, err)
 	defer r.close()
-	if len(n.quarantined) != 2 {
-		t.Errorf("quarantined files: %+v", n.quarantined)
+	if len(n.state.quarantined) != 2 {
+		t.Errorf("quarantined files: %+v", n.state.quarantined)
 	}
 }
 

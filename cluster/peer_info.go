@@ -64,49 +64,62 @@ func (p *peerInfo) sharesHistory(other peerInfo) bool {
 	return p.Cluster == other.Cluster && p.Epoch == other.Epoch && p.Recovery == other.Recovery
 }
 
-// peerInfo returns the information about this node.
-func (n *Node) peerInfo() peerInfo {
-	id := n.identity.Get()
+// peerFinder exchanges peerInfo with other nodes. It uses port.ServiceJoin, so it also reaches
+// nodes that refuse this one as a member. A response may thus come from another cluster or epoch,
+// which the caller must check. It is safe for concurrent use.
+type peerFinder struct {
+	*resources
+	state     *nodeState
+	addresses *addressBook
+	settings  *appliedSettings
+	guard     *historyGuard
+
+	process datadir.Token // random ID of this process, to detect copies of a data directory
+}
+
+// localInfo returns the information about this node.
+func (f *peerFinder) localInfo() peerInfo {
+	id := f.identity.Get()
 	info := peerInfo{
-		ID: n.id, Name: id.Name, Cluster: id.Cluster, Epoch: id.Epoch, Incarnation: id.Incarnation,
-		Address: n.self.RaftLoc, Voter: n.self.Voter, State: helloEmpty, Process: n.process,
-		Expect: n.config.Expect, BootstrapList: id.BootstrapList,
-		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(n.servers()),
-		History: n.guard.summary(),
+		ID: f.id, Name: id.Name, Cluster: id.Cluster, Epoch: id.Epoch, Incarnation: id.Incarnation,
+		Address: f.self.RaftLoc, Voter: f.self.Voter, State: helloEmpty, Process: f.process,
+		Expect: f.config.Expect, BootstrapList: id.BootstrapList,
+		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(f.addresses.servers()),
+		History: f.guard.summary(),
 	}
-	leader, _ := n.knownLeader()
+	leader, _ := f.state.knownLeader()
 	info.Leader, info.LeaderAddress = leader.id, leader.address
-	if t := n.table(); t != nil {
+	if t := f.settings.table(); t != nil {
 		info.Founding = t.table.Founding
 	}
 	switch {
 	case id.Admitted:
 		info.State = helloRunning
-		r := n.running.Load()
-		if r != nil && r.raft.LastIndex() <= bootstrapIndex && n.fsm.sm.Applied() <= bootstrapIndex {
+		r := f.state.running.Load()
+		if r != nil && r.raft.LastIndex() <= bootstrapIndex && f.fsm.sm.Applied() <= bootstrapIndex {
 			info.State = helloFresh
 		}
 		info.Leads = r != nil && r.raft.State() == raft.Leader
-	case n.fsm.sm.Applied() > 0 || id.NeedsAdmission:
+	case f.fsm.sm.Applied() > 0 || id.NeedsAdmission:
 		info.State = helloWaiting
-		n.addAppliedState(&info)
+		f.addAppliedState(&info)
 	}
 	return info
 }
 
-// queryPeers sends callHello to all other nodes and returns the responses by node ID. Nodes that do
+// queryAll sends callHello to all other nodes and returns the responses by node ID. Nodes that do
 // not respond in time are missing.
-func (n *Node) queryPeers(local peerInfo, timeout time.Duration) map[string]peerInfo {
-	ctx, cancel := context.WithTimeout(n.ctx, timeout)
+func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]peerInfo {
+	ctx, cancel := context.WithTimeout(f.ctx, timeout)
 	defer cancel()
 	var mu sync.Mutex
 	answers := map[string]peerInfo{}
 	var calls sync.WaitGroup
-	for address, id := range n.peerAddresses() {
+	for address, id := range f.addresses.peers() {
 		calls.Go(func() {
 			for _, address := range resolveAddress(ctx, address, id) {
 				calls.Go(func() {
-					peer, err := n.sendHello(ctx, address, callHello, local)
+					peer, err := f.sendHello(ctx, address, callHello, local)
 					if err != nil || id != "" && peer.ID != id {
 						return
 					}
@@ -122,12 +135,12 @@ func (n *Node) queryPeers(local peerInfo, timeout time.Duration) map[string]peer
 }
 
 // sendHello calls callHello or callAdmit on the node at an address, and returns its response.
-func (n *Node) sendHello(ctx context.Context, address string, m port.Method, local peerInfo) (peerInfo, error) {
+func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Method, local peerInfo) (peerInfo, error) {
 	request, err := json.Marshal(local)
 	if err != nil {
 		return peerInfo{}, err
 	}
-	answer, hello, err := n.calls.Join(ctx, address, m, request)
+	answer, hello, err := f.calls.Join(ctx, address, m, request)
 	if err != nil {
 		return peerInfo{}, err
 	}
@@ -143,19 +156,19 @@ func (n *Node) sendHello(ctx context.Context, address string, m port.Method, loc
 
 // onHello answers callHello, by which a node looks for its cluster or announces its address.
 func (n *Node) onHello(peer peerInfo) peerInfo {
-	n.checkConflict(peer) // first, since the response includes whether this node yielded
+	n.conflicts.checkCaller(peer) // first, since the response includes whether this node yielded
 	n.members.observeOlderRelease(peer)
 	n.guard.observeHello(peer)
-	answer := n.peerInfo()
-	if t := n.table(); t != nil {
+	answer := n.peers.localInfo()
+	if t := n.settings.table(); t != nil {
 		answer.Removed = t.table.fenced(peer.Incarnation)
 	}
-	for _, s := range n.servers() {
+	for _, s := range n.addresses.servers() {
 		if string(s.ID) == peer.ID {
 			answer.YourAddress = string(s.Address)
 		}
 	}
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r != nil && answer.Leads && peer.isMember() && peer.sharesHistory(answer) {
 		answer.Known = n.members.confirmMember(r, peer)
 	}
@@ -163,9 +176,9 @@ func (n *Node) onHello(peer peerInfo) peerInfo {
 }
 
 // addAppliedState adds the last applied entry, so that a leader can check this node's history.
-func (n *Node) addAppliedState(info *peerInfo) {
-	at, term := n.lastSnapshot()
-	info.Applied, info.Chain = max(n.fsm.sm.Applied(), at), n.encodedChain()
+func (f *peerFinder) addAppliedState(info *peerInfo) {
+	at, term := f.lastSnapshot()
+	info.Applied, info.Chain = max(f.fsm.sm.Applied(), at), f.fsm.encodedChain()
 	if at == info.Applied {
 		info.Term = term
 	}
@@ -174,10 +187,10 @@ func (n *Node) addAppliedState(info *peerInfo) {
 // isRunningAt reports whether another process responds at an address with the identity of this
 // node. Such a process rejects this node, but its handshake contains its identity. If the address
 // leads back to this process (a host with two names), the cluster port has detected this.
-func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
-	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
+func (f *peerFinder) isRunningAt(address string, local datadir.Identity) bool {
+	ctx, cancel := context.WithTimeout(f.ctx, peerTimeout)
 	defer cancel()
-	before := n.port.OwnIdentityConns()
-	_, h, _ := n.calls.Join(ctx, address, callHello, nil)
-	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.OwnIdentityConns() == before
+	before := f.port.OwnIdentityConns()
+	_, h, _ := f.calls.Join(ctx, address, callHello, nil)
+	return h.ID == local.ID && h.Incarnation == local.Incarnation && f.port.OwnIdentityConns() == before
 }

@@ -34,13 +34,26 @@ func isPermanentHalt(err error) bool {
 		errors.Is(err, errDuplicateIdentity) || errors.Is(err, errSeparateCluster) || errors.As(err, new(lostChangesError))
 }
 
+// diskValidator decides from the responses of other nodes whether Raft may run on this disk.
+// Silence never counts against the disk, so that a node can start while the others are down.
+type diskValidator struct {
+	*resources
+	state     *nodeState
+	addresses *addressBook
+	peers     *peerFinder
+	conflicts *conflictResolver
+	guard     *historyGuard
+
+	removed chan struct{} // closed by persistHalt, which only the supervisor calls
+}
+
 // supersededError returns the error for a disk without which the cluster was recovered.
-func (n *Node) supersededError(id string, epoch uint64) error {
+func (v *diskValidator) supersededError(id string, epoch uint64) error {
 	return &supersededError{
 		epoch,
 		fmt.Errorf("%w: node %s is at epoch %d and this disk at epoch %d; this node accepts no changes and answers "+
 			"from its old state until it rejoins automatically, which requires contact with a leader of that cluster",
-			errSuperseded, id, epoch, n.identity.Get().Epoch),
+			errSuperseded, id, epoch, v.identity.Get().Epoch),
 	}
 }
 
@@ -55,70 +68,70 @@ func (e *supersededError) Unwrap() error { return e.error }
 // checkDiskValid checks whether other nodes have rejected this disk: because it was removed,
 // because the cluster was recovered without it, because another process is running with a copy of
 // it, or because its entries conflict with theirs. Only nodes of the same cluster are considered.
-func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
-	local := n.identity.Get()
+func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
+	local := v.identity.Get()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		switch {
-		case peer.Cluster != local.Cluster && n.Alone() && len(n.config.Join) > 0 && peer.isMember():
+		case peer.Cluster != local.Cluster && v.addresses.isAlone() && len(v.config.Join) > 0 && peer.isMember():
 			return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, "+
 				"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
-				errSeparateCluster, n.dir, local.Cluster, id, peer.Cluster)
+				errSeparateCluster, v.dir, local.Cluster, id, peer.Cluster)
 		case peer.Cluster != local.Cluster || !peer.isMember():
 		case peer.Epoch >= local.Epoch && peer.Removed: // a recovery preserves the removals
-			return n.removedError(id)
+			return v.removedError(id)
 		case peer.Epoch > local.Epoch:
-			return n.supersededError(id, peer.Epoch)
-		case n.isConflictingRecovery(peer):
-			if err := n.resolveConflict(peer); err != nil {
+			return v.supersededError(id, peer.Epoch)
+		case v.conflicts.isConflicting(peer):
+			if err := v.conflicts.resolve(peer); err != nil {
 				return err
 			}
-		case peer.YourAddress != "" && peer.YourAddress != n.self.RaftLoc && n.isRunningAt(peer.YourAddress, local):
+		case peer.YourAddress != "" && peer.YourAddress != v.self.RaftLoc && v.peers.isRunningAt(peer.YourAddress, local):
 			return fmt.Errorf("%w: a node %q with the same identity is running at %s; "+
 				"use an empty data directory and another ID for this node",
-				errDuplicateIdentity, n.id, peer.YourAddress)
+				errDuplicateIdentity, v.id, peer.YourAddress)
 		}
 	}
-	return n.guard.judge(answers)
+	return v.guard.judge(answers)
 }
 
 // removedError returns ErrRemoved as reported by another node.
-func (n *Node) removedError(id string) error {
+func (v *diskValidator) removedError(id string) error {
 	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, move its data directory %s away and run: %s",
-		ErrRemoved, id, n.dir, suggest.Command("eider cluster join %v", n.id))
+		ErrRemoved, id, v.dir, suggest.Command("eider cluster join %v", v.id))
 }
 
 // persistHalt saves the reason, so that it also applies after a restart.
-func (n *Node) persistHalt(reason error) {
-	n.setState(stateFailed, reason.Error())
+func (v *diskValidator) persistHalt(reason error) {
+	v.state.set(stateFailed, reason.Error())
 	var superseded *supersededError
 	if errors.As(reason, &superseded) {
-		if err := n.identity.Change(func(i *datadir.Identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
-			n.log.Warn("failed to save that the cluster was recovered without this disk", slog.Any("err", err))
+		if err := v.identity.Change(func(i *datadir.Identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
+			v.log.Warn("failed to save that the cluster was recovered without this disk", slog.Any("err", err))
 		}
 	}
 	var lost lostChangesError
 	if errors.As(reason, &lost) {
-		if err := n.identity.Change(func(i *datadir.Identity) { i.LostFrom = uint64(lost) }); err != nil {
-			n.log.Warn("failed to save that the leader has lost changes of this node", slog.Any("err", err))
+		if err := v.identity.Change(func(i *datadir.Identity) { i.LostFrom = uint64(lost) }); err != nil {
+			v.log.Warn("failed to save that the leader has lost changes of this node", slog.Any("err", err))
 		}
 	}
 	var conflict *conflictingRecoveryError
 	if errors.As(reason, &conflict) {
-		n.saveYielded(conflict.winner)
+		v.conflicts.saveYielded(conflict.winner)
 	}
 	if !errors.Is(reason, ErrRemoved) {
 		return
 	}
-	if err := n.identity.Change(func(i *datadir.Identity) { i.Removed = true }); err != nil {
-		n.log.Warn("failed to save the removal of this node", slog.Any("err", err))
+	if err := v.identity.Change(func(i *datadir.Identity) { i.Removed = true }); err != nil {
+		v.log.Warn("failed to save the removal of this node", slog.Any("err", err))
 	}
-	close(n.removed)
+	close(v.removed)
 }
 
 // Removed returns a channel that is closed when this node was removed from the cluster. It must
 // then stop answering queries.
-func (n *Node) Removed() <-chan struct{} { return n.removed }
+func (n *Node) Removed() <-chan struct{} { return n.validator.removed }
 
 // Leave removes this node from the cluster. The channel returned by Removed is then closed.
 func (n *Node) Leave(ctx context.Context) (uint64, error) {
@@ -128,7 +141,7 @@ func (n *Node) Leave(ctx context.Context) (uint64, error) {
 	index, err := n.ChangeMembers(ctx, MemberOp{Kind: MemberRemove, ID: n.id})
 	if err == nil {
 		n.log.Info("left the cluster", slog.Uint64("index", index))
-		n.requestHalt(fmt.Errorf("%w: it left the cluster as requested", ErrRemoved))
+		n.state.requestHalt(fmt.Errorf("%w: it left the cluster as requested", ErrRemoved))
 	}
 	return index, err
 }

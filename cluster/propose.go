@@ -47,17 +47,26 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 	}
-	return n.proposeEncoded(ctx, encoded)
+	return n.proposer.proposeEncoded(ctx, encoded)
+}
+
+// proposer takes encoded changes to the leader, and accepts those that other nodes forward. It
+// keeps nothing between calls: a retry is safe because the state machine recognizes the ID of a
+// change. It is safe for concurrent use.
+type proposer struct {
+	*resources
+	state    *nodeState
+	progress *progressTracker
 }
 
 // proposeEncoded implements Propose for changes that every node can apply.
-func (n *Node) proposeEncoded(ctx context.Context, encoded [][]byte) ([]record.Result, error) {
-	results, index, err := n.proposeAll(ctx, encoded)
+func (p *proposer) proposeEncoded(ctx context.Context, encoded [][]byte) ([]record.Result, error) {
+	results, index, err := p.proposeAll(ctx, encoded)
 	if index > 0 {
-		if waitErr := n.fsm.waiters.wait(ctx, index, n.stopped); waitErr != nil {
+		if waitErr := p.fsm.waiters.wait(ctx, index, p.stopped); waitErr != nil {
 			// A result implies that this node has applied the change. Changes that it has not
 			// applied get none.
-			applied := n.Applied()
+			applied := p.fsm.waiters.applied.Load()
 			if i := slices.IndexFunc(results, func(r record.Result) bool { return r.Index > applied }); i >= 0 {
 				err = fmt.Errorf("%w: committed at index %d, but not applied on this node yet: %w", ErrUnknown, results[i].Index, waitErr)
 				results = results[:i]
@@ -69,7 +78,7 @@ func (n *Node) proposeEncoded(ctx context.Context, encoded [][]byte) ([]record.R
 
 // proposeAll retries with each new leader until all changes have results or ctx ends. Retries have
 // the same IDs.
-func (n *Node) proposeAll(ctx context.Context, changes [][]byte) (results []record.Result, index uint64, err error) {
+func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []record.Result, index uint64, err error) {
 	uncertain := 0        // number of changes that were or may have been appended
 	firstTry := uint64(0) // result of batch.FirstTry before their first attempt
 	pause := minBackoff
@@ -78,9 +87,9 @@ func (n *Node) proposeAll(ctx context.Context, changes [][]byte) (results []reco
 	for {
 		since := firstTry
 		if uncertain <= len(results) {
-			firstTry, since = batch.FirstTry(n.fsm.sm), 0
+			firstTry, since = batch.FirstTry(p.fsm.sm), 0
 		}
-		result := n.attempt(ctx, changes[len(results):], since, leaderHint)
+		result := p.attempt(ctx, changes[len(results):], since, leaderHint)
 		if result.Unsure > 0 {
 			uncertain = max(uncertain, len(results)+result.Unsure)
 		}
@@ -97,8 +106,8 @@ func (n *Node) proposeAll(ctx context.Context, changes [][]byte) (results []reco
 			pause = minBackoff
 			continue // continue with the next part of a large batch
 		}
-		if ctx.Err() == nil && !n.isStopping() && !errors.Is(result.Err, batch.ErrRetryTooLate) {
-			n.waitForLeaderChange(ctx, &pause)
+		if ctx.Err() == nil && !p.isStopping() && !errors.Is(result.Err, batch.ErrRetryTooLate) {
+			p.state.waitForLeaderChange(ctx, &pause)
 			if ctx.Err() == nil {
 				continue
 			}
@@ -139,26 +148,26 @@ func failedOutcome(err error) proposeResult { return proposeResult{Outcome: batc
 
 // attempt proposes changes at the current leader. since is 0 for the first attempt. If the changes
 // may have been appended earlier, it is the result of batch.FirstTry.
-func (n *Node) attempt(ctx context.Context, changes [][]byte, since uint64, leaderHint leader) proposeResult {
-	r, target, changed, err := n.findLeader()
+func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, leaderHint leader) proposeResult {
+	r, target, changed, err := p.state.findLeader()
 	switch {
 	case r != nil:
-		return n.proposeLocal(ctx, r, changes[:min(len(changes), maxLocalChanges)], since)
-	case errors.Is(err, errNoLeaderKnown) && leaderHint.id != "" && leaderHint.id != n.id:
+		return p.proposeLocal(ctx, r, changes[:min(len(changes), maxLocalChanges)], since)
+	case errors.Is(err, errNoLeaderKnown) && leaderHint.id != "" && leaderHint.id != p.id:
 		target = leaderHint
 	case errors.Is(err, errNoLeaderKnown):
 		return failedOutcome(fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err))
 	case err != nil:
 		return failedOutcome(err)
 	}
-	return n.forward(ctx, target, changes, since, changed)
+	return p.forward(ctx, target, changes, since, changed)
 }
 
 // proposeLocal proposes changes while this node is the leader.
-func (n *Node) proposeLocal(ctx context.Context, r *raftInstance, changes [][]byte, since uint64) proposeResult {
+func (p *proposer) proposeLocal(ctx context.Context, r *raftInstance, changes [][]byte, since uint64) proposeResult {
 	if err := r.mayAppend(); err != nil {
 		result := failedOutcome(err)
-		result.leader, _ = n.knownLeader()
+		result.leader, _ = p.state.knownLeader()
 		return result
 	}
 	if since > 0 { // a new leader may not have applied its whole log, and its number of processed requests would be too low
@@ -172,8 +181,8 @@ func (n *Node) proposeLocal(ctx context.Context, r *raftInstance, changes [][]by
 // proposeSetting proposes operations on the condition that a setting still has its current value.
 // The operations must not need a higher level than all nodes have reported, whatever the cluster's
 // level is.
-func (n *Node) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
-	sm, ok := n.fsm.sm.(settingReader)
+func (p *proposer) proposeSetting(ctx context.Context, unchanged record.Setting, ops ...record.Op) (index uint64, err error) {
+	sm, ok := p.fsm.sm.(settingReader)
 	if !ok {
 		return 0, errNoTable
 	}
@@ -186,7 +195,7 @@ func (n *Node) proposeSetting(ctx context.Context, unchanged record.Setting, ops
 	if err != nil {
 		return 0, err
 	}
-	results, err := n.proposeEncoded(ctx, [][]byte{encoded})
+	results, err := p.proposeEncoded(ctx, [][]byte{encoded})
 	if err != nil {
 		return 0, err
 	}

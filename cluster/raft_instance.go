@@ -61,8 +61,8 @@ func (r *raftInstance) start() error {
 	applied := func() uint64 { return r.raft.AppliedIndex() } // called only after Raft has started
 	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
 		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
-		Halted: func() bool { return n.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers, Applied: applied,
-		IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: n.guard.checkSnapshot,
+		Halted: func() bool { return n.state.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers,
+		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: n.guard.checkSnapshot,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return n.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
@@ -83,8 +83,8 @@ func (r *raftInstance) start() error {
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	n.port.Attach(r.stream)
-	n.running.Store(r)
-	n.setState("", "")
+	n.state.running.Store(r)
+	n.state.set("", "")
 	r.wg.Go(r.trackLeader)
 	r.wg.Go(func() { r.batcher.Run(r.raft, r.mayAppend) })
 	r.wg.Go(r.reads.run)
@@ -123,7 +123,7 @@ func (r *raftInstance) mayAppend() error {
 
 // checkApplying returns an error if the state machine has stopped applying entries.
 func (r *raftInstance) checkApplying() error {
-	if r.node.haltedAt.Load() != 0 {
+	if r.node.state.haltedAt.Load() != 0 {
 		return fmt.Errorf("the state machine of leader %s stopped; see its status", r.node.id)
 	}
 	return nil
@@ -154,7 +154,7 @@ func (r *raftInstance) lastEntry() raftlog.End {
 
 // followers returns the other nodes if this one is the leader.
 func (r *raftInstance) followers() []raft.Server {
-	if r.node.running.Load() != r || r.raft.State() != raft.Leader { // r.raft may not be set yet
+	if r.node.state.running.Load() != r || r.raft.State() != raft.Leader { // r.raft may not be set yet
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(r.servers()), func(s raft.Server) bool { return string(s.ID) == r.node.id })
@@ -162,7 +162,7 @@ func (r *raftInstance) followers() []raft.Server {
 
 // close stops Raft, then closes its connections and its log.
 func (r *raftInstance) close() error {
-	r.node.running.CompareAndSwap(r, nil)
+	r.node.state.running.CompareAndSwap(r, nil)
 	r.cancel()
 	if r.raft != nil {
 		r.node.port.Detach(r.stream)
@@ -191,14 +191,14 @@ func (r *raftInstance) await(f raft.Future) error {
 
 // isReplicating reports whether this node is the leader of a term and replicates to a node.
 func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
-	return r.ctx.Err() == nil && r.node.running.Load() == r && // r.raft may not be set yet
+	return r.ctx.Err() == nil && r.node.state.running.Load() == r && // r.raft may not be set yet
 		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
 		findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
 }
 
 // isNonVoter reports whether a node is a member without a vote.
 func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
-	if r.node.running.Load() != r { // r.raft may not be set yet
+	if r.node.state.running.Load() != r { // r.raft may not be set yet
 		return false
 	}
 	s := findServer(r.raft.GetConfiguration().Configuration(), string(id))

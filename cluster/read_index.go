@@ -25,7 +25,7 @@ var ErrUnconfirmed = errors.New("read not confirmed")
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
 	defer cancel()
-	index, err := n.confirmIndex(ctx)
+	index, err := n.reader.confirmIndex(ctx)
 	if err == nil {
 		err = n.WaitApplied(ctx, index)
 	}
@@ -35,22 +35,29 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	return index, nil
 }
 
+// indexReader obtains the index for a linearizable read from the readConfirmer of the leader, which
+// may be this node. It is safe for concurrent use.
+type indexReader struct {
+	*resources
+	state *nodeState
+}
+
 // confirmIndex queries the leader and retries if that fails, since it changes nothing.
-func (n *Node) confirmIndex(ctx context.Context) (uint64, error) {
+func (ir *indexReader) confirmIndex(ctx context.Context) (uint64, error) {
 	pause := minBackoff
 	lastErr := errors.New("no response in time")
 	for {
-		index, err := n.confirmIndexOnce(ctx)
+		index, err := ir.confirmIndexOnce(ctx)
 		switch {
 		case err == nil:
 			return index, nil
-		case n.isStopping():
+		case ir.isStopping():
 			return 0, ErrStopped
 		case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled):
 			lastErr = err
 		}
 		if ctx.Err() == nil {
-			n.waitForLeaderChange(ctx, &pause)
+			ir.state.waitForLeaderChange(ctx, &pause)
 		}
 		if ctx.Err() != nil {
 			return 0, lastErr
@@ -58,8 +65,8 @@ func (n *Node) confirmIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-func (n *Node) confirmIndexOnce(ctx context.Context) (uint64, error) {
-	r, leader, changed, err := n.findLeader()
+func (ir *indexReader) confirmIndexOnce(ctx context.Context) (uint64, error) {
+	r, leader, changed, err := ir.state.findLeader()
 	if err != nil {
 		return 0, err
 	}
@@ -69,7 +76,7 @@ func (n *Node) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, port.TimeLeft(ctx, maxForwardTime))
 	defer cancel()
 	request := binary.BigEndian.AppendUint32(nil, uint32(port.TimeLeft(ctx, maxForwardTime).Milliseconds()))
-	answer, err := n.calls.CallUntil(ctx, changed, leader.address, callRead, request)
+	answer, err := ir.calls.CallUntil(ctx, changed, leader.address, callRead, request)
 	if err == nil && len(answer) != 8 {
 		err = fmt.Errorf("%w: an index of %d bytes", errInvalidCall, len(answer))
 	}
@@ -80,16 +87,16 @@ func (n *Node) confirmIndexOnce(ctx context.Context) (uint64, error) {
 }
 
 // onRead answers callRead.
-func (n *Node) onRead(ctx context.Context, payload []byte) ([]byte, error) {
+func (ir *indexReader) onRead(ctx context.Context, payload []byte) ([]byte, error) {
 	if len(payload) != 4 {
 		return nil, fmt.Errorf("%w: a timeout of %d bytes", errInvalidCall, len(payload))
 	}
 	timeout := min(time.Duration(binary.BigEndian.Uint32(payload))*time.Millisecond, maxForwardTime)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r := n.running.Load()
+	r := ir.state.running.Load()
 	if r == nil {
-		return nil, n.notRunningError()
+		return nil, ir.state.notRunningError()
 	}
 	index, err := r.reads.confirm(ctx)
 	if err != nil {

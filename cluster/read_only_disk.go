@@ -17,21 +17,21 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 		}
 	}
 	n.snaps = o.Snapshots
-	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, onHalt: n.setHalted}
+	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, onHalt: n.state.setHalted}
 	n.fsm.waiters.publish(o.StateMachine.Applied())
-	n.setState(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
+	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
 		"and neither votes nor accepts changes; check the disk, and mount it writable", o.Found.ReadOnly))
-	n.retrying.Go(n.restartWhenWritable)
+	n.retrying.Go(n.disk.restartWhenWritable)
 	return &raftInstance{node: n, ctx: n.ctx, cancel: func() {}}, nil
 }
 
 // restartWhenWritable requests a restart of the process once the disk is writable, since the files
 // have not been inspected.
-func (n *Node) restartWhenWritable() {
-	for range scheduling.Ticks(n.ctx, retryInterval) {
-		if datadir.ReadOnlyDir(n.dir, n.raftDir) == "" {
-			n.log.Info("disk became writable; restarting")
-			close(n.restartRequired)
+func (d *diskMonitor) restartWhenWritable() {
+	for range scheduling.Ticks(d.ctx, retryInterval) {
+		if datadir.ReadOnlyDir(d.dir, d.raftDir) == "" {
+			d.log.Info("disk became writable; restarting")
+			close(d.state.restartRequired)
 			return
 		}
 	}

@@ -169,12 +169,12 @@ type recoveryRequest struct{ done chan error }
 // answering queries. It fails if there is a leader or a majority. Unless force is set, it also
 // fails if another reachable node has more recent state.
 func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error) {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
-			n.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
+			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
 	}
-	if err := n.waitLeaderless(ctx); err != nil {
+	if err := n.state.waitLeaderless(ctx); err != nil {
 		return 0, err
 	}
 	disks := n.Disks(ctx)

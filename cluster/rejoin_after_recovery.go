@@ -25,11 +25,11 @@ type historyAnswer struct {
 
 // onCheckHistory answers callCheckHistory.
 func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil || r.mayAppend() != nil {
 		return nil, fmt.Errorf("node %s is not the leader", n.id)
 	}
-	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.table() == nil {
+	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.settings.table() == nil {
 		return nil, errors.New("the cluster membership is not initialized yet")
 	}
 	var a historyAnswer
@@ -43,7 +43,7 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 // across the latest recovery.
 func (m *memberManager) checkHistory(peer peerInfo) error {
 	n := m.node
-	local, t := n.identity.Get(), n.table()
+	local, t := n.identity.Get(), n.settings.table()
 	if peer.Applied == 0 {
 		return nil // an empty history is a prefix of any other
 	}
@@ -74,7 +74,7 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 	}
 	// Within an epoch, there is at most one entry with a given index and term, with one history
 	// before it (Raft section 5.3).
-	r := n.running.Load()
+	r := n.state.running.Load()
 	var e raft.Log
 	if r == nil || peer.Term == 0 || r.logs.GetLog(peer.Applied, &e) != nil || e.Term != peer.Term {
 		return fmt.Errorf("entry %d, the last one it applied, may differ from that of the leader", peer.Applied)
@@ -82,47 +82,59 @@ func (m *memberManager) checkHistory(peer peerInfo) error {
 	return nil
 }
 
-// rejoinAfterRecovery waits until this node can rejoin the recovered cluster, or resume after a
+// rejoiner brings a node back whose disk was superseded by a recovery, or yielded to one. It runs
+// on the supervisor's goroutine while the log is closed, so the applied state does not advance.
+type rejoiner struct {
+	*resources
+	state     *nodeState
+	addresses *addressBook
+	peers     *peerFinder
+	conflicts *conflictResolver
+	validator *diskValidator
+	logFiles  *logFiles
+}
+
+// run waits until this node can rejoin the recovered cluster, or resume after a
 // conflicting recovery that also yielded. It returns the Raft instance to continue with, or nil
 // when the node shuts down. If only the operator can resolve the situation, it waits for the
 // shutdown.
-func (n *Node) rejoinAfterRecovery() *raftInstance {
+func (j *rejoiner) run() *raftInstance {
 	tick := time.NewTicker(rejoinInterval)
 	defer tick.Stop()
 	for {
-		try, id := n.tryRejoin, n.identity.Get()
+		try, id := j.tryRejoin, j.identity.Get()
 		if id.SupersededBy <= id.Epoch {
 			if id.YieldedTo == (datadir.Token{}) {
 				break
 			}
-			try = n.tryReclaim
+			try = j.tryResume
 		}
 		if r := try(); r != nil {
 			return r
 		}
 		select {
 		case <-tick.C:
-		case <-n.ctx.Done():
+		case <-j.ctx.Done():
 			return nil
 		}
 	}
-	<-n.ctx.Done()
+	<-j.ctx.Done()
 	return nil
 }
 
 // tryRejoin makes one attempt to rejoin. It returns nil if it must be repeated.
-func (n *Node) tryRejoin() *raftInstance {
-	local := n.identity.Get()
+func (j *rejoiner) tryRejoin() *raftInstance {
+	local := j.identity.Get()
 	leader := peerInfo{}
-	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
+	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
 		switch {
 		case peer.Cluster != local.Cluster:
 		case peer.Epoch >= local.SupersededBy && peer.Removed:
-			n.persistHalt(n.removedError(peer.ID))
-			<-n.ctx.Done()
+			j.validator.persistHalt(j.validator.removedError(peer.ID))
+			<-j.ctx.Done()
 			return nil
 		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
-			n.setState(stateFailed,
+			j.state.set(stateFailed,
 				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
 					"decide which one to keep, and stop the other",
 					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
@@ -134,98 +146,98 @@ func (n *Node) tryRejoin() *raftInstance {
 	if leader.ID == "" {
 		return nil
 	}
-	if sm, ok := n.fsm.sm.(interface{ Checkpoint() error }); ok {
+	if sm, ok := j.fsm.sm.(interface{ Checkpoint() error }); ok {
 		if err := sm.Checkpoint(); err != nil { // preserve the applied state, which needs the log otherwise
-			n.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
+			j.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
 			return nil
 		}
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
+	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
 	defer cancel()
-	info := n.peerInfo()
-	n.addAppliedState(&info)
+	info := j.peers.localInfo()
+	j.peers.addAppliedState(&info)
 	request, err := json.Marshal(info)
 	if err != nil {
 		return nil
 	}
-	b, _, err := n.calls.Join(ctx, leader.Address, callCheckHistory, request)
+	b, _, err := j.calls.Join(ctx, leader.Address, callCheckHistory, request)
 	var peer historyAnswer
 	if err != nil || json.Unmarshal(b, &peer) != nil {
 		return nil // retry with the next leader, or the same one later
 	}
 	if peer.Reason != "" {
-		n.discardState(leader, peer.Reason)
+		j.discardState(leader, peer.Reason)
 		return nil
 	}
-	err = n.quarantineLog(datadir.QuarantineLeftBehind,
+	err = j.logFiles.quarantine(datadir.QuarantineLeftBehind,
 		fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
 			errSuperseded, leader.Epoch, info.Applied))
 	if err != nil {
-		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
-	r, err := n.reopenLog()
+	r, err := j.logFiles.reopen()
 	if err == nil {
-		err = n.identity.Change(func(i *datadir.Identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
+		err = j.identity.Change(func(i *datadir.Identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
 	}
 	if err != nil {
 		if r != nil {
 			err = errors.Join(err, r.close())
 		}
-		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
-	n.log.Info("rejoining the recovered cluster with the existing checkpoint",
+	j.log.Info("rejoining the recovered cluster with the existing checkpoint",
 		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", info.Applied))
 	return r
 }
 
 // discardState requests a restart that moves the log and checkpoint to quarantine.
-func (n *Node) discardState(leader peerInfo, reason string) {
+func (j *rejoiner) discardState(leader peerInfo, reason string) {
 	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
-	for _, s := range n.servers() {
-		if string(s.ID) != n.id && string(s.ID) != leader.ID {
+	for _, s := range j.addresses.servers() {
+		if string(s.ID) != j.id && string(s.ID) != leader.ID {
 			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: string(s.Address)})
 		}
 	}
 	text := fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, reason)
-	if err := n.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
-		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+	if err := j.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
+		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return
 	}
-	n.log.Error("restarting with an empty disk to rejoin the recovered cluster; the log and checkpoint are moved to quarantine",
+	j.log.Error("restarting with an empty disk to rejoin the recovered cluster; the log and checkpoint are moved to quarantine",
 		slog.String("leader", leader.ID), slog.String("err", text))
-	n.setState(stateFailed, text)
-	close(n.restartRequired)
-	<-n.ctx.Done()
+	j.state.set(stateFailed, text)
+	close(j.state.restartRequired)
+	<-j.ctx.Done()
 }
 
 // Anew returns a channel that is closed when this node must be shut down and opened again. The next
 // start moves the state that it cannot keep to quarantine.
-func (n *Node) Anew() <-chan struct{} { return n.restartRequired }
+func (n *Node) Anew() <-chan struct{} { return n.state.restartRequired }
 
-// tryReclaim returns an instance to resume with if this recovery and another one yielded to each
+// tryResume returns an instance to resume with if this recovery and another one yielded to each
 // other, because each decided with outdated information. The one with the larger recovery ID
 // resumes. Both have saved that they yielded, and only this function reverts it, so they never both
 // resume.
-func (n *Node) tryReclaim() *raftInstance {
-	local := n.identity.Get()
-	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
-		if !n.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
+func (j *rejoiner) tryResume() *raftInstance {
+	local := j.identity.Get()
+	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
+		if !j.conflicts.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
 			continue
 		}
-		r, err := n.reopenLog()
+		r, err := j.logFiles.reopen()
 		if err == nil {
-			err = n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
+			err = j.identity.Change(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
 		}
 		if err != nil {
 			if r != nil {
 				err = errors.Join(err, r.close())
 			}
-			n.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
+			j.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
 			return nil
 		}
-		n.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
+		j.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
 		return r
 	}
 	return nil

@@ -52,7 +52,7 @@ func (r *raftInstance) quorumRoundTrip() time.Duration {
 // Patience returns the timeout for an operation that may take the given time on nearby nodes. It
 // adds time for the distance of the nodes. It is safe for concurrent use.
 func (n *Node) Patience(near time.Duration) time.Duration {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
 		return near
 	}
@@ -167,9 +167,9 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 
 // onLeaderSilence answers callLeaderSilence.
 func (n *Node) onLeaderSilence() ([]byte, error) {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
-		return nil, n.notRunningError()
+		return nil, n.state.notRunningError()
 	}
 	return json.Marshal(r.leaderSilence())
 }

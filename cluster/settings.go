@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,9 +17,19 @@ type settingReader interface {
 	Setting(record.Setting) []byte // returns a copy; safe for concurrent use
 }
 
-// setting returns the value of a setting that this node has applied, or nil.
-func (n *Node) setting(s record.Setting) []byte {
-	if sm, ok := n.fsm.sm.(settingReader); ok {
+// appliedSettings reads the cluster's own settings from the local state machine: the feature level
+// and the table of members. They may be outdated, so a change that depends on one carries it as a
+// precondition. It is safe for concurrent use.
+type appliedSettings struct {
+	*resources
+
+	lastTable     atomic.Pointer[appliedTable] // valid while its first part equals the setting
+	levelTimedOut atomic.Bool                  // waitFirstLevel has timed out, and does not wait again
+}
+
+// value returns the value of a setting that this node has applied, or nil.
+func (a *appliedSettings) value(s record.Setting) []byte {
+	if sm, ok := a.fsm.sm.(settingReader); ok {
 		return sm.Setting(s)
 	}
 	return nil
@@ -26,8 +37,10 @@ func (n *Node) setting(s record.Setting) []byte {
 
 // ClusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
 // leader has not set it yet.
-func (n *Node) ClusterLevel() uint16 {
-	sm, ok := n.fsm.sm.(settingReader)
+func (n *Node) ClusterLevel() uint16 { return n.settings.level() }
+
+func (a *appliedSettings) level() uint16 {
+	sm, ok := a.fsm.sm.(settingReader)
 	if !ok {
 		return FeatureLevel // the state machine has no settings
 	}
@@ -36,26 +49,26 @@ func (n *Node) ClusterLevel() uint16 {
 
 // waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
 // it; a leader of an older release never does.
-func (n *Node) waitFirstLevel(ctx context.Context) uint16 {
-	level := n.ClusterLevel()
-	if level > 0 || n.levelTimedOut.Load() {
+func (a *appliedSettings) waitFirstLevel(ctx context.Context) uint16 {
+	level := a.level()
+	if level > 0 || a.levelTimedOut.Load() {
 		return level
 	}
 	tick := time.NewTicker(firstLevelPoll)
 	defer tick.Stop()
-	for deadline := time.Now().Add(firstLevelTimeout); ; level = n.ClusterLevel() {
+	for deadline := time.Now().Add(firstLevelTimeout); ; level = a.level() {
 		if level > 0 {
 			return level
 		}
 		if time.Now().After(deadline) {
-			n.levelTimedOut.Store(true)
+			a.levelTimedOut.Store(true)
 			return level
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return level
-		case <-n.stopped:
+		case <-a.stopped:
 			return level
 		}
 	}
@@ -69,8 +82,8 @@ type appliedTable struct {
 }
 
 // table returns the latest table that this node has applied, or nil if there is none.
-func (n *Node) table() *appliedTable {
-	sm, ok := n.fsm.sm.(settingReader)
+func (a *appliedSettings) table() *appliedTable {
+	sm, ok := a.fsm.sm.(settingReader)
 	if !ok {
 		return nil
 	}
@@ -79,7 +92,7 @@ func (n *Node) table() *appliedTable {
 		if first == nil {
 			return nil
 		}
-		if cached := n.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
+		if cached := a.lastTable.Load(); cached != nil && bytes.Equal(cached.first, first) {
 			return cached
 		}
 		t, serial, err := decodeTable(first, sm.Setting)
@@ -87,20 +100,20 @@ func (n *Node) table() *appliedTable {
 			continue
 		}
 		read := &appliedTable{first, serial, t}
-		n.lastTable.Store(read)
+		a.lastTable.Store(read)
 		return read
 	}
-	return n.lastTable.Load()
+	return a.lastTable.Load()
 }
 
 // tableReadAttempts limits the attempts to read a table that is changing.
 const tableReadAttempts = 8
 
 // planTable returns the change that f makes to the current table.
-func (n *Node) planTable(f func(*memberTable) error) (record.Change, error) {
+func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, error) {
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
 	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
-	if old := n.table(); old != nil {
+	if old := a.table(); old != nil {
 		next, serial, before = old.table.clone(), old.serial, int(old.first[1])
 		pre.Data = [][]byte{old.first}
 	}
@@ -123,8 +136,8 @@ func (n *Node) planTable(f func(*memberTable) error) (record.Change, error) {
 
 // shouldVote reports whether a node should be a voter, according to the operator or, by default, to
 // the node's configuration.
-func (n *Node) shouldVote(id string, byConfig bool) bool {
-	if t := n.table(); t != nil {
+func (a *appliedSettings) shouldVote(id string, byConfig bool) bool {
+	if t := a.table(); t != nil {
 		switch t.table.Nodes[id].Vote {
 		case voteYes:
 			return true
@@ -137,8 +150,8 @@ func (n *Node) shouldVote(id string, byConfig bool) bool {
 
 // formerNodes returns the IDs of nodes that left the cluster, by host. It omits hosts of current
 // nodes.
-func (n *Node) formerNodes(servers []raft.Server) map[string]string {
-	t := n.table()
+func (a *appliedSettings) formerNodes(servers []raft.Server) map[string]string {
+	t := a.table()
 	if t == nil || len(t.table.Left) == 0 {
 		return nil
 	}

@@ -50,7 +50,7 @@ type observation struct {
 func (t *progressTracker) observe() observation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now, r := time.Now(), t.node.running.Load()
+	now, r := time.Now(), t.node.state.running.Load()
 	o := observation{stalenessMS: -1}
 	if r != nil {
 		t.update(now, r)
@@ -82,7 +82,7 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	if r.raft.State() == raft.Leader {
 		term = r.raft.CurrentTerm()
 	}
-	t.staleness.Observe(now, contact, position, t.node.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
+	t.staleness.Observe(now, contact, position, t.node.state.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
 }
 

@@ -15,7 +15,7 @@ func (r *raftInstance) yieldStalledLeadership() {
 	timeout := r.node.config.Timeouts.Heartbeat
 	ctx, cancel := context.WithTimeout(r.ctx, timeout/2)
 	defer cancel()
-	full, witnesses := r.node.splitWitnesses(r.servers()) // a witness comes first only if its log is longer
+	full, witnesses := r.node.witnesses.split(r.servers()) // a witness comes first only if its log is longer
 	for _, successor := range r.trans.Successors(append(full, witnesses...), raft.ServerID(r.node.id), timeout) {
 		if ctx.Err() != nil {
 			return // the followers now start an election on their own

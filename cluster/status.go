@@ -108,21 +108,19 @@ type NodeStatus struct {
 }
 
 // Status returns the status of this node. It queries no other nodes and does not block.
-func (n *Node) Status() Status { return n.status() }
-
-func (n *Node) status() Status {
+func (n *Node) Status() Status {
 	id := n.identity.Get()
-	l, _ := n.knownLeader()
+	l, _ := n.state.knownLeader()
 	observed := n.progress.observe()
-	n.mu.Lock()
+	n.state.mu.Lock()
 	s := Status{
 		ID:           n.id,
 		Address:      n.self.RaftLoc,
 		Cluster:      id.Name,
 		ClusterID:    id.Cluster.String(),
 		Incarnation:  id.Incarnation.String(),
-		State:        n.state,
-		Reason:       n.reason,
+		State:        n.state.name,
+		Reason:       n.state.reason,
 		Leader:       l.id,
 		LeaderAddr:   l.address,
 		WantsVote:    n.self.Voter,
@@ -135,22 +133,22 @@ func (n *Node) status() Status {
 		Delays:       observed.delays,
 		Level:        FeatureLevel,
 		ClusterLevel: n.ClusterLevel(),
-		Aside:        slices.Clone(n.quarantined),
+		Aside:        slices.Clone(n.state.quarantined),
 		Diverged:     cmp.Or(id.LostFrom, n.divergedAt()),
 	}
-	n.mu.Unlock()
-	s.ToVote = n.shouldVote(n.id, n.self.Voter)
+	n.state.mu.Unlock()
+	s.ToVote = n.settings.shouldVote(n.id, n.self.Voter)
 	s.Content = n.content.currentStatus()
 	s.HoldsLostChanges = id.LostFrom != 0
-	s.Troubles = n.diskErrors()
-	s.Upgrade = UpgradeOf(n.setting)
+	s.Troubles = n.disk.diskErrors()
+	s.Upgrade = UpgradeOf(n.settings.value)
 	switch {
 	case id.SupersededBy > id.Epoch:
 		s.LeftBehind = id.SupersededBy
 	case id.YieldedTo != (datadir.Token{}):
 		s.LeftBehind = id.Epoch
 	case s.Reason == "":
-		s.Reason = n.recentConflict()
+		s.Reason = n.conflicts.recent()
 	}
 	s.Durable = n.durable()
 	if sm, ok := n.fsm.sm.(checkpointSummer); ok {
@@ -158,7 +156,7 @@ func (n *Node) status() Status {
 			s.StateSum = sum
 		}
 	}
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil {
 		return s
 	}
@@ -168,7 +166,7 @@ func (n *Node) status() Status {
 	s.Commit = max(s.Applied, min(r.raft.CommitIndex(), r.logs.ToApply()))
 	s.FirstIndex, _ = r.logs.Ends()
 	c := r.raft.GetConfiguration().Configuration()
-	s.Voters, s.Left = countVoters(c.Servers), n.formerNodes(c.Servers)
+	s.Voters, s.Left = countVoters(c.Servers), n.settings.formerNodes(c.Servers)
 	s.NonVoters = len(c.Servers) - s.Voters
 	if at := findServer(c, n.id); at != nil {
 		s.Voter = at.Suffrage == raft.Voter && (state == raft.Leader || !n.fsm.isVoteless())
@@ -213,9 +211,9 @@ func (n *Node) onStatus(from port.Hello, payload []byte) ([]byte, error) {
 			return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 		}
 		n.applyLeaderUpdate(from, update)
-		answer.Chain, answer.IsComparisonDue = n.encodedChain(), n.content.isDue()
+		answer.Chain, answer.IsComparisonDue = n.fsm.encodedChain(), n.content.isDue()
 	}
-	answer.Status = n.status()
+	answer.Status = n.Status()
 	if answer.HoldsLostChanges {
 		answer.Chain = nil // the leader would advise wiping this node
 	}
@@ -226,11 +224,11 @@ func (n *Node) onStatus(from port.Hello, payload []byte) ([]byte, error) {
 // write, the node reports a disk error but still responds, since it is reachable. The leader sends
 // the information again with the next poll.
 func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
-	r := n.running.Load()
+	r := n.state.running.Load()
 	if r == nil || update.Term < r.raft.CurrentTerm() || len(update.Nodes) > config.MaxNodes {
 		return
 	}
-	if l, _ := n.knownLeader(); l.id != from.ID {
+	if l, _ := n.state.knownLeader(); l.id != from.ID {
 		return
 	}
 	n.safe.Store(update.Safe)
@@ -279,15 +277,15 @@ func (n *Node) queryStatus(ctx context.Context, address string, update []byte) (
 func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, n.Patience(statusTimeout))
 	defer cancel()
-	addresses := n.memberAddresses()
+	addresses := n.addresses.members()
 	ids := slices.Collect(maps.Keys(addresses))
 	config.SortIDs(ids)
 	out := make([]NodeStatus, len(ids))
 	var calls sync.WaitGroup
 	for i, id := range ids {
-		out[i] = NodeStatus{ID: id, Address: addresses[id], Witness: n.isWitness(id)}
+		out[i] = NodeStatus{ID: id, Address: addresses[id], Witness: n.witnesses.has(id)}
 		if id == n.id {
-			out[i].Reachable, out[i].Status, out[i].Report = true, n.status(), n.currentReport()
+			out[i].Reachable, out[i].Status, out[i].Report = true, n.Status(), n.currentReport()
 			continue
 		}
 		calls.Go(func() {
@@ -309,8 +307,4 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 }
 
 // NoteAside adds a quarantined file to the status.
-func (n *Node) NoteAside(a datadir.Aside) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.quarantined = append(n.quarantined, a)
-}
+func (n *Node) NoteAside(a datadir.Aside) { n.state.addQuarantined(a) }

@@ -15,7 +15,7 @@ const (
 // supervise keeps Raft running until the node shuts down.
 func (n *Node) supervise(r *raftInstance) {
 	defer close(n.done)
-	failed := n.status().State == stateFailed // the preflight check failed
+	failed := n.Status().State == stateFailed // the preflight check failed
 	pause := minRestartDelay
 	for n.ctx.Err() == nil {
 		if failed {
@@ -23,13 +23,13 @@ func (n *Node) supervise(r *raftInstance) {
 				<-n.ctx.Done()
 				break
 			}
-			r = n.rejoinAfterRecovery()
+			r = n.rejoiner.run()
 			if r == nil {
 				break
 			}
 			failed = false
 		}
-		err := n.waitForMembership(r)
+		err := n.joiner.waitForMembership(r)
 		if err == nil {
 			err = r.start()
 		}
@@ -38,7 +38,7 @@ func (n *Node) supervise(r *raftInstance) {
 			select {
 			case <-n.ctx.Done():
 			case err = <-r.logs.Failed:
-			case err = <-n.haltRequests:
+			case err = <-n.state.haltRequests:
 			case request := <-n.recoveryRequests:
 				if r, err = n.recoverInstance(r, request); err == nil {
 					continue
@@ -56,23 +56,23 @@ func (n *Node) supervise(r *raftInstance) {
 				n.log.Warn("failed to close the log", slog.Any("err", closeErr))
 			}
 			select {
-			case repeated := <-n.haltRequests: // it refers to the previous disk
+			case repeated := <-n.state.haltRequests: // it refers to the previous disk
 				n.log.Debug("ignored a repeated request to stop Raft", slog.Any("err", repeated))
 			default:
 			}
 			r, failed = nil, true
-			n.persistHalt(err)
+			n.validator.persistHalt(err)
 			continue
 		}
-		n.setState(stateFailed, err.Error())
-		n.freeSpace(err)
-		n.saveBeforeDamage(err)
+		n.state.set(stateFailed, err.Error())
+		n.logFiles.freeSpace(err)
+		n.logFiles.saveBeforeDamage(err)
 		r, pause = n.reopen(r, pause)
 		if r == nil {
 			break
 		}
-		if r, err = n.ensureLogUsable(r); err != nil {
-			n.setState(stateFailed, err.Error())
+		if r, err = n.logFiles.ensureUsable(r); err != nil {
+			n.state.set(stateFailed, err.Error())
 			failed = true
 		}
 		if r == nil {
@@ -86,7 +86,7 @@ func (n *Node) supervise(r *raftInstance) {
 	n.port.Close()
 	n.retrying.Wait()
 	err = errors.Join(err, n.fsm.hint.Close())
-	n.setState(stateStopped, "")
+	n.state.set(stateStopped, "")
 	if err != nil {
 		n.log.Warn("failed to close the node", slog.Any("err", err))
 	}
@@ -107,11 +107,11 @@ func (n *Node) reopen(r *raftInstance, pause time.Duration) (*raftInstance, time
 			return nil, pause
 		}
 		pause = min(2*pause, maxRestartDelay)
-		r, err := n.reopenLog()
+		r, err := n.logFiles.reopen()
 		if err == nil {
 			return r, pause
 		}
-		n.setState(stateFailed, err.Error())
-		n.freeSpace(err)
+		n.state.set(stateFailed, err.Error())
+		n.logFiles.freeSpace(err)
 	}
 }

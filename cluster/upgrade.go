@@ -119,7 +119,9 @@ func (m *upgradeMark) startedAt(now int64) int64 {
 }
 
 // upgradeMark returns the current upgrade mark that this node has applied, or nil.
-func (n *Node) upgradeMark() *upgradeMark { return decodeUpgradeMark(n.setting(record.SettingUpgrade)) }
+func (a *appliedSettings) upgradeMark() *upgradeMark {
+	return decodeUpgradeMark(a.value(record.SettingUpgrade))
+}
 
 // advanceUpgrade starts an upgrade, finishes one that is due, or resets one after a node was
 // downgraded. The leader calls it after each poll.
@@ -129,7 +131,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 	common, unheard := m.commonLevel(servers, answers)
-	level, mark := n.ClusterLevel(), n.upgradeMark()
+	level, mark := n.ClusterLevel(), n.settings.upgradeMark()
 	if mark != nil && common < mark.Level { // regardless of nodes that did not respond
 		_ = n.clearUpgrade(r.ctx) // the next poll retries it
 		return
@@ -157,7 +159,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	case mark == nil || *mark != next:
 		var value []byte
 		if value, err = json.Marshal(next); err == nil {
-			_, err = n.proposeSetting(ctx, record.SettingUpgrade,
+			_, err = n.proposer.proposeSetting(ctx, record.SettingUpgrade,
 				record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade, Data: [][]byte{value}})
 		}
 		if err == nil && mark == nil {
@@ -175,7 +177,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 func (n *Node) clearUpgrade(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	_, err := n.proposeSetting(ctx, record.SettingUpgrade, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
+	_, err := n.proposer.proposeSetting(ctx, record.SettingUpgrade, record.Op{Kind: record.OpSetting, Type: record.SettingUpgrade})
 	if err == nil {
 		n.log.Info("a node runs an older release again; the upgrade continues when all nodes run the new one")
 	}
@@ -186,7 +188,7 @@ func (n *Node) clearUpgrade(ctx context.Context) error {
 // node becomes the next leader, its release does not know that the upgrade must start again.
 func (m *memberManager) observeOlderRelease(peer peerInfo) {
 	local := m.node.identity.Get()
-	mark := m.node.upgradeMark()
+	mark := m.node.settings.upgradeMark()
 	runsInCluster := peer.State == helloRunning && peer.Cluster == local.Cluster && peer.Epoch == local.Epoch
 	if mark != nil && peer.Level < mark.Level && runsInCluster {
 		m.sawOlderRelease.Store(true)

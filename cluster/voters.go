@@ -35,7 +35,7 @@ func (m *memberManager) shouldVote(id string) bool {
 	m.stateMu.Lock()
 	wants := m.polled[id].status.WantsVote
 	m.stateMu.Unlock()
-	return m.node.shouldVote(id, wants)
+	return m.node.settings.shouldVote(id, wants)
 }
 
 // promote makes a non-voter a voter.

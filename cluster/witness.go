@@ -9,17 +9,25 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
 )
 
 // witnessSet contains the IDs of the nodes that are known to be witnesses. It is not replicated:
 // it starts with the configuration, and follows the leader's polls. If it is outdated, a witness may
 // become the leader, and then transfers leadership. It is safe for concurrent use.
 type witnessSet struct {
+	self config.Node // no poll overrides the role of this node
+
 	mu  sync.Mutex
 	ids map[string]bool
 }
 
+// has reports whether a node is a witness, as far as this node knows.
 func (w *witnessSet) has(id string) bool {
+	if id == w.self.ID {
+		return w.self.Witness
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.ids[id]
@@ -38,18 +46,10 @@ func (w *witnessSet) set(id string, isWitness bool) {
 	}
 }
 
-// isWitness reports whether a node is a witness, as far as this node knows.
-func (n *Node) isWitness(id string) bool {
-	if id == n.id {
-		return n.self.Witness
-	}
-	return n.witnesses.has(id)
-}
-
-// splitWitnesses separates full nodes from witnesses, and keeps their order.
-func (n *Node) splitWitnesses(servers []raft.Server) (full, witnesses []raft.Server) {
+// split separates full nodes from witnesses, and keeps their order.
+func (w *witnessSet) split(servers []raft.Server) (full, witnesses []raft.Server) {
 	for _, s := range servers {
-		if n.isWitness(string(s.ID)) {
+		if w.has(string(s.ID)) {
 			witnesses = append(witnesses, s)
 		} else {
 			full = append(full, s)
@@ -60,7 +60,7 @@ func (n *Node) splitWitnesses(servers []raft.Server) (full, witnesses []raft.Ser
 
 // preferFullNodes removes the witnesses from successors if one of the full nodes is reachable.
 func (r *raftInstance) preferFullNodes(successors []raft.Server) []raft.Server {
-	full, _ := r.node.splitWitnesses(successors)
+	full, _ := r.node.witnesses.split(successors)
 	if len(r.trans.Successors(full, raft.ServerID(r.node.id), r.heartbeatTimeout())) == 0 {
 		return successors
 	}
@@ -82,7 +82,7 @@ func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][
 	n := m.node
 	successors = slices.DeleteFunc(successors, func(s raft.Server) bool {
 		id := string(s.ID)
-		return n.isWitness(id) || !m.isCaughtUp(id) || m.hasProblem(id) || n.mayLead != nil && !n.mayLead(reports[id])
+		return n.witnesses.has(id) || !m.isCaughtUp(id) || m.hasProblem(id) || n.mayLead != nil && !n.mayLead(reports[id])
 	})
 	if len(successors) == 0 {
 		return
@@ -114,9 +114,9 @@ func (m *memberManager) restartCatchUp(servers []raft.Server) {
 // member, or if the member is the last full node that is reachable. DNS service would stop, and a
 // removed data directory cannot join again.
 func (m *memberManager) checkFullNodeRemains(c raft.Configuration, id string) error {
-	full, witnesses := m.node.splitWitnesses(c.Servers)
+	full, witnesses := m.node.witnesses.split(c.Servers)
 	others := slices.DeleteFunc(full, func(s raft.Server) bool { return string(s.ID) == id })
-	if len(witnesses) == 0 || m.node.isWitness(id) {
+	if len(witnesses) == 0 || m.node.witnesses.has(id) {
 		return nil
 	}
 	if len(others) == 0 {

@@ -124,7 +124,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
 		}, []string{raftlog.File}, true},
 		{
-			"missing log, which is handled by claimLog",
+			"missing log, which is handled by cluster.Open",
 			func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, nil, true,
 		},
 		{"identity that is not valid JSON", flip(IdentityFile, 0), []string{IdentityFile, raftlog.File}, true},
