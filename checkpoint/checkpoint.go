@@ -93,9 +93,9 @@ type FSM struct {
 	applying  applyLock // held while the state changes; taken before writeMu
 	recording atomic.Pointer[recording]
 
-	writeMu   sync.Mutex // held while writing a checkpoint
-	written   chan struct{}
-	writtenMu sync.Mutex // protects written
+	writeMu   sync.Mutex    // held while writing a checkpoint
+	written   chan struct{} // closed and replaced after each attempt to write a checkpoint
+	writtenMu sync.Mutex    // protects written
 
 	complete      atomic.Pointer[CompleteFunc]
 	configuration atomic.Pointer[decodedConfiguration] // of the latest checkpoint for which metadata was requested

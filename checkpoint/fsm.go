@@ -29,6 +29,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	f.observe(answers)
 	f.applying.unlock()
+	// The observer needed all zones, but a caller must get the same result as its retry would.
 	truncateZones(answers)
 	f.stats.applyNanos.Add(int64(time.Since(start)))
 	f.afterApply()
@@ -41,6 +42,8 @@ func (f *FSM) applyEntries(logs []*raft.Log) []any {
 	entries := make([]store.Entry, 0, len(logs))
 	positions := make([]int, 0, len(logs)) // index in logs of each entry
 	cluster := f.store.Cluster()
+	// Consecutive commands are applied together, as one view. They are flushed before a
+	// configuration and before a halt, so that the store always holds a prefix of the log.
 	flush := func() {
 		for i, results := range f.store.Apply(entries) {
 			if results == nil {
@@ -63,6 +66,8 @@ func (f *FSM) applyEntries(logs []*raft.Log) []any {
 				err = fmt.Errorf("feature level %d; this release supports up to %d", e.Level, Level)
 			}
 			if err == nil && l.Index > f.store.Applied() {
+				// An empty store adopts the cluster of its first entry, which may not be flushed
+				// yet.
 				if cluster == ([16]byte{}) {
 					cluster = e.Cluster
 				}
@@ -173,6 +178,7 @@ func (f *FSM) StoreConfiguration(index uint64, c raft.Configuration) {
 // Snapshot returns immediately: the snapshot is the store's file, which Persist updates.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if h := f.halted.Load(); h != nil {
+		// Raft counts the entries after the halt as applied, and would trim them after a snapshot.
 		return nil, h.err
 	}
 	return fsmSnapshot{f}, nil

@@ -52,11 +52,15 @@ func (f *FSM) Repair(ctx context.Context, from io.Reader, sum uint64, logs raft.
 	}
 	defer f.applying.unlock()
 	_ = f.writeCheckpoint(store.LogPosition{}) // completes the old file, unless that is damaged
+	// With both locks, neither the state nor its file advances. The replacement thus reaches the
+	// position of the old file, up to which Raft may have trimmed the log.
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 	if err := f.replay(ctx, replacement, logs); err != nil {
 		return err
 	}
+	// The wrong data may have changed the results of entries that this node has already reported. A
+	// repair would hide that.
 	own, replayed := f.Chain(), replacement.Current().Chain
 	if agreement, _ := own.Compare(&replayed); agreement != record.Agree || own.Index != replayed.Index {
 		return errors.New("later entries have other results with the data of the majority")

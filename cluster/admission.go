@@ -44,6 +44,8 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		}
 		index = removed.Index()
 	}
+	// The cluster port accepts the new disk from here on. This must follow the removal, or the
+	// empty disk would count as the old voter, and precede the addition, which starts replication.
 	if err := n.identity.Change(func(i *datadir.Identity) { i.Nodes[peer.ID] = peer.Incarnation }); err != nil {
 		return err
 	}

@@ -48,6 +48,7 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 			}
 			return
 		case wins:
+			// This node yields only once, since the preferred voter may never start.
 			waited = true
 			if !r.sleep(2*roundTrip + 2*campaignSpacing) { // the other node should start an election by then
 				return
@@ -103,6 +104,8 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 			start := time.Now()
 			if a, err := r.node.queryLeaderSilence(ctx, string(s.Address)); err == nil {
 				now := time.Now()
+				// Only durations are exchanged, so the clocks need not agree. The response is
+				// assumed to be half a round trip old.
 				voter = &silentVoter{a, s.ID, now.Add(-time.Duration(a.SilentMS)*time.Millisecond - now.Sub(start)/2)}
 			}
 			select {
@@ -122,7 +125,7 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 			}
 		case <-timer.C:
 			expired = true
-			pending++
+			pending++ // this iteration has consumed no response
 		case <-ctx.Done():
 			return list
 		}

@@ -39,6 +39,8 @@ func (r *raftInstance) runElectionTimer() {
 	timer := time.NewTimer(electionCheckInterval)
 	defer timer.Stop()
 	randomDelay := func() time.Duration { return rand.N(r.node.config.Timeouts.Heartbeat/electionSpread + 1) }
+	// last is the start of the current silence: the latest of the start, the last contact with a
+	// leader, and the last call of checkTimeoutNow.
 	last, delay := r.started, randomDelay()
 	var yieldedFor time.Time   // start of the stalled write for which leadership was yielded
 	var lastCampaign time.Time // last contact for which campaignIfLeaderLost was called
@@ -87,6 +89,8 @@ func (r *raftInstance) runElectionTimer() {
 		// election without it and loses remains a candidate for more than a second, although there
 		// is a leader.
 		first := last.Equal(r.started) && roundTrip < campaignSpacing
+		// The library's election is the fallback, so it waits until a campaign has had time to
+		// finish.
 		extra := delay
 		if !first {
 			extra += 2*roundTrip + 3*campaignSpacing

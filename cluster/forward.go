@@ -40,6 +40,7 @@ const (
 // connection is lost after sending, the outcome is uncertain. This also applies if the leader
 // changes, since the call is then canceled.
 func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
+	// Only a prefix is sent, of at least one change; proposeAll continues with the rest.
 	count, size, resultSize := 0, 0, 0
 	for count < len(changes) && count < maxForwardChanges {
 		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
@@ -57,6 +58,8 @@ func (p *proposer) forward(ctx context.Context, target leader, changes [][]byte,
 		defer cancel()
 	}
 	response, err := p.calls.CallUntil(ctx, canceled, target.address, callPropose, request)
+	// In both cases, nothing was appended: onPropose returns an error only before it proposes, and
+	// puts later failures into its response.
 	var remote port.RemoteError
 	if errors.Is(err, port.ErrNotSent) || errors.As(err, &remote) {
 		return failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
@@ -80,6 +83,8 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+	// Results are matched to changes by position, so nothing after a disputed change is proposed,
+	// and its refusal is only added once all earlier changes have results.
 	undisputed := len(changes) // number of changes before the first disputed one
 	for i, encoded := range changes {
 		if _, err := record.DecodeChange(encoded); err != nil {

@@ -83,6 +83,7 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	local := j.peers.localInfo()
 	answers := j.peers.queryAll(local, peerTimeout)
 	for _, peer := range answers {
+		// A running cluster comes first: a bootstrap could create a second one.
 		if peer.State == helloRunning && peer.Name == local.Name {
 			return j.requestAdmission(answers)
 		}
@@ -134,6 +135,7 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) {
 		id.Cluster = stateCluster // the configuration may have changed
 	}
+	// The lost entries may have used serials that secondaries have seen.
 	entry, err := serialJumpEntry(id)
 	if err == nil {
 		err = r.logs.StoreLog(&raft.Log{
@@ -189,6 +191,7 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 			j.dir, stateCluster, leader.Cluster)
 	}
 	j.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
+	// The local configuration may still list this node as a voter, from before its readmission.
 	j.fsm.setHasVote(false)
 	return j.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery

@@ -57,6 +57,7 @@ func (s *nodeState) findLeader() (r *raftInstance, l leader, changed <-chan stru
 		return r, l, nil, nil
 	}
 	l, changed = s.knownLeader()
+	// currentLeader may still name this node after it has stepped down.
 	if l.id == "" || l.id == s.id {
 		err = errNoLeaderKnown
 	}
@@ -106,6 +107,8 @@ func (r *raftInstance) trackLeader() {
 	r.raft.RegisterObserver(observer)
 	defer r.raft.DeregisterObserver(observer)
 	for {
+		// An observation is only a signal to read the state, since Raft drops those that do not
+		// fit.
 		address, id := r.raft.LeaderWithID()
 		r.node.state.setLeader(leader{string(id), string(address)})
 		select {
@@ -120,6 +123,7 @@ func (r *raftInstance) trackLeader() {
 // waitForLeaderChange waits for a new leader or until the backoff ends, and increases the backoff.
 func (s *nodeState) waitForLeaderChange(ctx context.Context, d *time.Duration) {
 	_, changed := s.knownLeader()
+	// The jitter keeps callers that failed together from retrying together.
 	t := time.NewTimer(*d/2 + rand.N(*d))
 	*d = min(2**d, maxBackoff)
 	defer t.Stop()

@@ -68,6 +68,7 @@ func (r *raftInstance) transferLocked(ctx context.Context, to string) error {
 		if err == nil {
 			err = r.transferTo(ctx, successors)
 		}
+		// If the leadership has ended despite an error, the election decides the result.
 		if err != nil && r.raft.State() == raft.Leader {
 			return err
 		}
@@ -126,6 +127,7 @@ func (m *memberManager) hasWrongData(id string) bool {
 // transferTo transfers leadership to the first node that is ready. New changes wait for the
 // transfer, but at most for the duration of one step. An unresponsive node does not delay them.
 func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server) error {
+	// Changes continue during this first wait, which may be for a node that is down.
 	successor, err := r.waitReady(ctx, successors)
 	if err != nil {
 		return err
@@ -133,6 +135,8 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 	id := string(successor.ID)
 	drain, cancel := context.WithTimeout(ctx, r.transferStepTimeout())
 	defer cancel()
+	// While successor is set, mayAppend refuses changes. resume may run late, so it compares the
+	// pointer, and cannot unblock the changes during a later transfer.
 	resume := func() { r.successor.CompareAndSwap(&id, nil) }
 	r.successor.Store(&id)
 	defer resume()
@@ -140,6 +144,8 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 	if err := r.batcher.Drain(drain); err != nil {
 		return fmt.Errorf("earlier changes have not been committed yet: %w", err)
 	}
+	// The log may have grown since the first wait, and voters refuse a candidate with a shorter
+	// one.
 	if _, err := r.waitReady(drain, []raft.Server{successor}); err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ func (g *historyGuard) history() (h progress.History) {
 		h.Led = r.logs.Terms(r.raft.LastIndex())
 	}
 	h.Applied, h.Term = r.logs.Terms(n.Applied()), r.raft.CurrentTerm()
+	// The reads are not atomic. After a new term, the log may no longer be that of a leader.
 	if h.Term != term {
 		h.Led = nil
 	}

@@ -31,8 +31,12 @@ const (
 // It makes one change at a time, based on the configuration with which the decision was made.
 type memberManager struct {
 	node *Node
-	mu   sync.Mutex // held during a change
+	// mu serializes changes of members, of the feature level and of leadership. It is held while
+	// waiting for other nodes, and taken before stateMu.
+	mu sync.Mutex
 
+	// stateMu protects what this leader has learned from its polls. run discards all of it when it
+	// finds that this node does not lead, since it would be outdated in a later term.
 	stateMu          sync.Mutex
 	polled           map[string]pollResult
 	unreachableSince map[string]time.Time // unreachable nodes, and since when
@@ -160,6 +164,7 @@ func (m *memberManager) poll(r *raftInstance) {
 		})
 	}
 	calls.Wait()
+	// Nodes that did not respond do not hold the log back; they may need a snapshot later.
 	safe := n.durable()
 	for _, st := range answers {
 		safe = min(safe, st.Durable)

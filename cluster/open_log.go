@@ -15,10 +15,9 @@ import (
 // Raft would panic or silently skip entries.
 var errLogMismatch = errors.New("the log does not match the checkpoint")
 
-// logFiles decides whether the log on disk can be trusted, and replaces it otherwise. It maintains
-// one invariant: a node never runs Raft under its old incarnation with a log that may lack one of
-// its votes or acknowledged entries. It could otherwise vote twice in a term, or elect a leader
-// without a committed entry.
+// logFiles decides whether the log on disk can be trusted, and replaces it otherwise. A replaced
+// log always means a new incarnation: with the old one, the node could vote twice in a term, or
+// elect a leader that lacks a committed entry.
 //
 // A method that takes and returns an instance may close it; the caller continues with the result.
 type logFiles struct {
@@ -112,6 +111,8 @@ func (l *logFiles) reopen() (*raftInstance, error) {
 // is restored from an older copy, the next start detects it; votes would be lost. If a write fails,
 // the node starts without the mark. It reopens the log, as after any failed write.
 func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
+	// The two files cannot be written atomically. The log therefore accepts both marks until the
+	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
 	mark, prior := datadir.NewToken(), l.identity.Get().StartMark
 	err := r.logs.Mark(mark, prior)
 	if err == nil {
@@ -162,6 +163,8 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 			return logID, fmt.Errorf("store the ID of the log: %w", err)
 		}
 	}
+	// One write stores the new log ID and the new incarnation, so that no crash pairs an empty log
+	// with the old incarnation.
 	lost := id.LogID != (datadir.Token{})
 	if lost {
 		l.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", sm.Applied()))

@@ -39,6 +39,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 	encoded := make([][]byte, len(changes))
 	for i := range changes {
 		c := changes[i]
+		// The ID is fixed before the first attempt, so that every retry is the same request.
 		if c.ID == (record.RequestID{}) {
 			c.ID = record.RequestID(datadir.NewToken())
 		}
@@ -79,6 +80,9 @@ func (p *proposer) proposeEncoded(ctx context.Context, encoded [][]byte) ([]reco
 // proposeAll retries with each new leader until all changes have results or ctx ends. Retries have
 // the same IDs.
 func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []record.Result, index uint64, err error) {
+	// Results arrive in order, so changes[:len(results)] are decided. Those from there up to
+	// uncertain may be in some leader's log, and the rest are in none. uncertain never decreases: a
+	// later refusal proves nothing about an earlier attempt.
 	uncertain := 0        // number of changes that were or may have been appended
 	firstTry := uint64(0) // result of batch.FirstTry before their first attempt
 	pause := minBackoff
@@ -86,6 +90,8 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 	var lastErr error
 	for {
 		since := firstTry
+		// If no undecided change can be in a log, this counts as a first attempt. Otherwise, the
+		// leader must check that it would still recognize the IDs.
 		if uncertain <= len(results) {
 			firstTry, since = batch.FirstTry(p.fsm.sm), 0
 		}
@@ -99,6 +105,7 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 			return results, index, nil
 		}
 		leaderHint = result.leader
+		// The end of ctx would hide the cause that an earlier attempt has found.
 		if result.Err != nil && !errors.Is(result.Err, context.DeadlineExceeded) && !errors.Is(result.Err, context.Canceled) {
 			lastErr = result.Err
 		}
@@ -115,6 +122,8 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 		if lastErr == nil {
 			lastErr = errors.New("no response in time")
 		}
+		// ErrNoLeader promises that the rest will never be made, so all attempts decide the kind of
+		// the error, not only the last one.
 		kind := ErrNoLeader
 		if uncertain > len(results) {
 			kind = ErrUnknown
@@ -154,6 +163,7 @@ func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, 
 	case r != nil:
 		return p.proposeLocal(ctx, r, changes[:min(len(changes), maxLocalChanges)], since)
 	case errors.Is(err, errNoLeaderKnown) && leaderHint.id != "" && leaderHint.id != p.id:
+		// The node that refused the last attempt may learn of a new leader before this one does.
 		target = leaderHint
 	case errors.Is(err, errNoLeaderKnown):
 		return failedOutcome(fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err))

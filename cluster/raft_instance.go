@@ -83,6 +83,8 @@ func (r *raftInstance) start() error {
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	n.port.Attach(r.stream)
+	// This publishes the fields of r. Raft's goroutines are already running, so callbacks such as
+	// followers check running before they use r.raft.
 	n.state.running.Store(r)
 	n.state.set("", "")
 	r.wg.Go(r.trackLeader)

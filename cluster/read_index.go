@@ -166,6 +166,7 @@ func (c *readConfirmer) run() {
 		}
 		c.mu.Lock()
 		round := c.next
+		// A read must not join a round that has started: its heartbeats may precede the read.
 		c.next = nil
 		c.mu.Unlock()
 		if round != nil {
@@ -206,6 +207,7 @@ func (c *readConfirmer) waitForMajority(term uint64) error {
 	tick := time.NewTicker(readCheckInterval)
 	defer tick.Stop()
 	for {
+		// The channel is obtained before the check, so that no confirmation in between is missed.
 		confirmed := c.trans.NextConfirmation()
 		if err := c.checkLeading(term); err != nil {
 			return err

@@ -131,6 +131,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	if err != nil {
 		return err
 	}
+	// The term is stored before its entries: a node's log never has a later term than the node.
 	next := max(current, term) + 1
 	if err := logs.SetUint64([]byte(raftlog.KeyCurrentTerm), next); err != nil {
 		return fmt.Errorf("write the term: %w", err)
@@ -227,6 +228,7 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 		return r, err
 	}
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
+	// The epoch is only checked in the handshake. It may have changed even after an error.
 	n.port.CloseConns()
 	if err == nil {
 		n.log.Warn("cluster recovered: this node is its only voter",

@@ -169,6 +169,8 @@ func (j *rejoiner) tryRejoin() *raftInstance {
 		j.discardState(leader, peer.Reason)
 		return nil
 	}
+	// The leader has only confirmed the applied state. Later entries of the log may conflict with
+	// the recovered history, so the log is replaced, and the node gets a new incarnation.
 	err = j.logFiles.quarantine(datadir.QuarantineLeftBehind,
 		fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
 			errSuperseded, leader.Epoch, info.Applied))

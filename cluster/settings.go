@@ -111,6 +111,7 @@ const tableReadAttempts = 8
 
 // planTable returns the change that f makes to the current table.
 func (a *appliedSettings) planTable(f func(*memberTable) error) (record.Change, error) {
+	// The first part contains the serial, so a precondition on it covers the whole table.
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMembers}
 	next, serial, before := (&memberTable{}).clone(), uint64(0), 0
 	if old := a.table(); old != nil {

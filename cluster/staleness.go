@@ -73,6 +73,8 @@ func (t *progressTracker) observe() observation {
 // update records the position of the node. The caller holds t.mu.
 func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	position, contact, term := r.position(), r.raft.LastContact(), uint64(0)
+	// No node polls the leader, so it sets its own target. Without a quorum, it sets none and
+	// becomes stale like a follower: another leader may be committing changes.
 	if r.leadsQuorum() {
 		contact = now
 		t.staleness.Expect(now, position.Target())

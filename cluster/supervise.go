@@ -15,7 +15,10 @@ const (
 // supervise keeps Raft running until the node shuts down.
 func (n *Node) supervise(r *raftInstance) {
 	defer close(n.done)
-	failed := n.Status().State == stateFailed // the preflight check failed
+	// At the start of each iteration, Raft is not running, and one of three cases holds. Without
+	// failed, r has an open log and can start. With failed and an r, the disk is unusable. With
+	// failed and no r, the node has halted permanently, and its log is closed.
+	failed := n.Status().State == stateFailed // the preflight check failed, or the disk is read-only
 	pause := minRestartDelay
 	for n.ctx.Err() == nil {
 		if failed {
@@ -44,6 +47,8 @@ func (n *Node) supervise(r *raftInstance) {
 					continue
 				}
 			}
+			// Only a run that lasted resets the pause, so that a failing disk is retried less
+			// often.
 			if time.Since(began) > maxRestartDelay {
 				pause = minRestartDelay
 			}
@@ -84,6 +89,7 @@ func (n *Node) supervise(r *raftInstance) {
 		err = r.close()
 	}
 	n.port.Close()
+	// retryWrites uses the commit hint, so it must end first.
 	n.retrying.Wait()
 	err = errors.Join(err, n.fsm.hint.Close())
 	n.state.set(stateStopped, "")

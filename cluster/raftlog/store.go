@@ -213,6 +213,8 @@ func (l *Store) StoreLogs(entries []*raft.Log) error {
 		l.reportFailure(fmt.Errorf("append to the log: %w", err))
 		return err
 	}
+	// The copies in memory change only now, so that Ends never reports an entry before it is
+	// durable.
 	l.addTerms(entries)
 	n := 0
 	for _, e := range entries {

@@ -53,6 +53,7 @@ func (l *Store) DropPrefix(high uint64) error {
 	entries := last - low + 1
 	high = min(high, last-1)
 	if low <= high {
+		// The terms outlive their entries, so that nodes can still detect conflicting histories.
 		l.KeepTerms(l.Terms(high))
 	}
 	for low <= high {
@@ -91,6 +92,7 @@ func (l *Store) lastDeletable(first, last uint64) uint64 {
 		return 0
 	}
 	limit := last - l.options.KeepEntries
+	// A lagging node holds entries back only within these limits, so that it cannot fill the disk.
 	if last-first < maxHeldEntries && l.size.Load() < cmp.Or(l.options.HeldBytes, maxHeldBytes) {
 		limit = min(limit, l.safeIndex())
 	}

@@ -30,6 +30,11 @@ type CommitNotifier struct {
 }
 
 // follower is the replication state of a follower in one term.
+//
+// CommitNotifier.mu protects it. address and term never change, and match never decreases: after a
+// rejection, or with another term or address, the whole value is replaced. Only match proves that
+// entries are on the follower's disk. sent is optimistic, and returns to match when a pipeline
+// stops.
 type follower struct {
 	address        raft.ServerAddress
 	term           uint64          // term of this leader

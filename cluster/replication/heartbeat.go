@@ -65,6 +65,8 @@ func (t *Transport) sendHeartbeats(
 		case err := <-failed:
 			return err
 		case <-ticker.C:
+			// This response is made up to keep the library's lease. It is recorded neither as an
+			// exchange nor as a confirmation, so it cannot extend HasLease or confirm a read.
 			if t.hasRecentContact(id) {
 				*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true}
 				return nil

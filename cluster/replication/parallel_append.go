@@ -49,6 +49,7 @@ func (n *CommitNotifier) startPipeline(id raft.ServerID, f *follower) {
 
 // stopPipeline stops a pipeline. The caller holds n.mu.
 func (n *CommitNotifier) stopPipeline(f *follower, pipeline *appendPipeline) {
+	// Both goroutines of a pipeline call this, possibly after the next pipeline has started.
 	if f.pipeline != pipeline {
 		return
 	}
@@ -253,6 +254,8 @@ func (n *CommitNotifier) answerFromPipeline(
 		return f.notifiedCommit >= min(args.LeaderCommitIndex, endIndex(args)) || f.enqueue(*args)
 	}
 	pipeline := f.pipeline
+	// The pipeline can take the message only if it leaves no gap. It gets a copy, since it may send
+	// it after this call has returned.
 	if first > f.sent {
 		m := *args
 		m.Entries = slices.Clone(args.Entries)
@@ -260,6 +263,7 @@ func (n *CommitNotifier) answerFromPipeline(
 			return false
 		}
 	}
+	// The library counts each response as contact, so an old one would extend its lease.
 	if f.match >= first && !hasFreshAnswer {
 		return false
 	}

@@ -167,6 +167,7 @@ func (a *snapshotReceiver) addPiece(ctx context.Context, offset int64, data []by
 			return err
 		}
 	}
+	// A sender that resumes may repeat pieces that Raft has already read.
 	if offset >= a.consumed {
 		a.pending[offset] = data
 		a.signalProgress()

@@ -24,6 +24,8 @@ type termConfirmation struct {
 func (c *termConfirmations) record(id raft.ServerID, term uint64, sent time.Time, resp *raft.AppendEntriesResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// A rejection in the same term is a proof, too. The time of sending counts, since a response
+	// may have been on its way while the follower voted for another leader.
 	if resp.Term != term || sent.Before(c.latest[id].sent) {
 		return
 	}

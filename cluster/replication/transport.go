@@ -331,6 +331,7 @@ func (t *Transport) QuorumContact(servers []raft.Server) time.Time {
 		}
 	}
 	slices.SortFunc(heard, time.Time.Compare)
+	// This element and the later ones are the smallest majority.
 	return heard[(len(heard)-1)/2]
 }
 

@@ -29,6 +29,9 @@ type Position struct {
 // Target returns the index that a leader at this position expects all nodes to apply. It includes
 // every acknowledged change.
 func (p Position) Target() uint64 {
+	// Commit may be an entry that no state machine sees, and an uncommitted ToApply may be
+	// replaced. Applied is always safe, since a change is acknowledged only after the leader has
+	// applied it.
 	if p.ToApply <= p.Commit {
 		return max(p.Applied, p.ToApply)
 	}
@@ -79,22 +82,28 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 		s.pending = nil
 		return
 	}
+	// The newest applied target also settles all older ones.
 	for i, t := range slices.Backward(s.pending) {
 		if p.hasApplied(t.index) {
 			s.reached, s.pending = t.renewed, slices.Delete(s.pending, 0, i+1)
 			break
 		}
 	}
+	// Contact alone proves no progress, so it counts only for a while after an applied target, and
+	// never beyond a missing one.
 	asOf := earlier(contact, s.reached.Add(pollValidity))
 	if len(s.pending) > 0 {
 		next := s.pending[0]
 		asOf = earlier(asOf, next.at)
+		// Once the log has the target, only applying is progress. Further entries would otherwise
+		// hide a state machine that hangs.
 		isReceiving := s.position.Last < next.index && (p.Last != s.position.Last || p.Received != s.position.Received)
 		if isReceiving || p.Applied != s.position.Applied {
 			s.advanced = now
 		}
 	}
 	s.position = p
+	// AsOf never decreases. A value from before a restart stays until a target is reached.
 	if !s.reached.IsZero() && asOf.After(s.AsOf) {
 		s.AsOf = asOf
 	}
