@@ -24,12 +24,12 @@ var points = []struct {
 	edits   []edit
 }{
 	{
-		name:  "fold-before",
-		edits: pointBefore("store/file/checkpoint.go", "\tif err := f.commit(run.write); err != nil {", "fold-before"),
+		name:  "checkpoint-before",
+		edits: pointBefore("store/file/checkpoint.go", "\tif err := f.commit(run.write); err != nil {", "checkpoint-before"),
 	},
 	{
-		name:  "fold-after",
-		edits: pointBefore("store/file/checkpoint.go", "\tf.checkpointed, f.sum = to.Root, run.meta.Sum", "fold-after"),
+		name:  "checkpoint-after",
+		edits: pointBefore("store/file/checkpoint.go", "\tf.checkpointed, f.sum = to.Root, run.meta.Sum", "checkpoint-after"),
 	},
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},

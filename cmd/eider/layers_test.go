@@ -433,7 +433,7 @@ func commandImports(more ...string) []string {
 	)
 }
 
-// rootDirs are the folders of the root that packages are below; there is no further one.
+// rootDirs are the directories of the root that packages are below; there is no further one.
 var rootDirs = []string{"checkpoint", "cluster", "cmd", "nameserver", "store", "zonefile"}
 
 // The walls between the tops stand: what each package imports is in the table,

@@ -11,7 +11,7 @@ import (
 
 // If the backup directory hangs, a reload can switch to another one. On shutdown the node still
 // waits for the hanging backup, also after a reload disabled the schedule.
-func TestBackupsLeaveAFolderThatHangs(t *testing.T) {
+func TestBackupsLeaveADirectoryThatHangs(t *testing.T) {
 	n := &Node{settings: &Settings{Config: config.Default(), Node: config.Node{ID: "0"}}}
 	hangs := &backupSchedule{n: n, config: config.Backup{Dir: "hangs"}, stopped: make(chan struct{}), cancel: func() {}}
 	n.backups.Store(hangs)

@@ -17,7 +17,7 @@ func (n *Node) followClockSteps(ctx context.Context) {
 		case step := <-n.clock.Steps():
 			n.log.Warn("agreed time stepped; scheduled jobs are planned again", slog.Duration("by", step.Round(time.Second)))
 			n.signer.Replan()
-			n.puller.Replan()
+			n.transfersIn.Replan()
 			if b := n.backups.Load(); b != nil {
 				b.replan()
 			}

@@ -29,8 +29,9 @@ func (n *Node) problems() []monitor.Problem {
 // collectConditions reads the components for the list of problems. It may block on a hung disk.
 func (n *Node) collectConditions() monitor.Conditions {
 	c := monitor.Conditions{
-		FullDisks: n.fullDisks(), CertificateErrors: n.certificateErrors(), EmptyPrimaries: n.puller.EmptyPrimaries(),
-		QueryPanics: n.dns.Stats().Panics, ExpiredZones: n.puller.Stats().Expired, LastValidExpires: n.proposer.validator.Stats().Expires,
+		FullDisks: n.fullDisks(), CertificateErrors: n.certificateErrors(), EmptyPrimaries: n.transfersIn.EmptyPrimaries(),
+		QueryPanics: n.dns.Stats().Panics, ExpiredZones: n.transfersIn.Stats().Expired,
+		LastValidExpires: n.proposer.validator.Stats().Expires,
 	}
 	if b := n.backups.Load(); b != nil {
 		if text := b.lastError.Load(); text != nil {

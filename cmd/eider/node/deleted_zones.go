@@ -18,14 +18,14 @@ const (
 // keepDeletedZones applies the leader's configuration for deleted zones to the cluster, for one term.
 // Every log entry removes expired zones; if there are no other changes, it adds an entry.
 func (n *Node) keepDeletedZones(term context.Context) {
-	leaps := serialJump{n: n}
+	jump := serialJump{n: n}
 	for {
 		select {
 		case <-time.After(deletedZonesInterval): // first, since a new leader may not have applied all entries
 		case <-term.Done():
 			return
 		}
-		leaps.run(term)
+		jump.run(term)
 		if op, due := n.deletedZonesOp(n.clock.Time()); due && term.Err() == nil {
 			if _, err := n.proposer.Propose(term, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 				n.log.Debug("failed to set the limits for deleted zones", slog.Any("err", err)) // retried at the next tick

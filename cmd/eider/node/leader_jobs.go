@@ -24,7 +24,7 @@ func (n *Node) startLeaderJobs() (stop func()) {
 	running.Go(func() { n.clock.Run(ctx) })
 	running.Go(func() { n.followClockSteps(ctx) })
 	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.keepDeletedZones) })
-	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.undoExpiredTrials) })
+	running.Go(func() { scheduling.Lead(ctx, n.isLeader, n.undoUnconfirmedChanges) })
 	return func() {
 		cancel()
 		running.Wait()

@@ -9,7 +9,7 @@ import (
 )
 
 // notifyMessage starts a message that makes the leader notify the secondaries of a zone; the apex
-// follows. Other messages are for the puller.
+// follows. Other messages concern incoming transfers.
 const notifyMessage = 'n'
 
 // secondariesRequest starts a request about secondaries. Requests without such a prefix are for the
@@ -41,20 +41,20 @@ func (n *Node) requestFromLeader(ctx context.Context, question []byte) ([]byte, 
 }
 
 // sendToLeader sends a message to the leader.
-func (n *Node) sendToLeader(ctx context.Context, note []byte) error {
+func (n *Node) sendToLeader(ctx context.Context, message []byte) error {
 	c := n.proposer.get()
 	if c == nil {
 		return errors.New("this node is still starting")
 	}
-	return c.Tell(ctx, note)
+	return c.Tell(ctx, message)
 }
 
 // receiveMessage handles a message to the leader.
-func (n *Node) receiveMessage(note []byte) error {
-	if len(note) < 2 || note[0] != notifyMessage {
-		return n.puller.Told(note)
+func (n *Node) receiveMessage(message []byte) error {
+	if len(message) < 2 || message[0] != notifyMessage {
+		return n.transfersIn.Told(message)
 	}
-	apex := record.Name(note[1:])
+	apex := record.Name(message[1:])
 	if !apex.Valid() {
 		return errors.New("message without a zone")
 	}

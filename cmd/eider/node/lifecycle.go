@@ -86,7 +86,7 @@ type Node struct {
 	taps              dnstapOutput
 	recorders         queryRecorders
 	inspector         *inspect.Inspector
-	puller            *secondary.Puller
+	transfersIn       *secondary.Puller
 	catalogs          *catalog.Follower
 	signer            *signer.Signer
 	clock             *leases.Clock // agreed time of the cluster
@@ -309,8 +309,8 @@ func (n *Node) stop(ctx context.Context) error {
 	if n.catalogs != nil {
 		n.catalogs.Close() // the next leader continues, as for the components below
 	}
-	if n.puller != nil {
-		n.puller.Close()
+	if n.transfersIn != nil {
+		n.transfersIn.Close()
 	}
 	if n.proposer.validator != nil {
 		n.proposer.validator.Close()

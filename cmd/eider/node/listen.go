@@ -75,7 +75,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Negotiator:      n.kerberos,
 		FindContext:     n.kerberos.QueryContext,
 		Notify: func(packet []byte, from netip.AddrPort, t nameserver.Transport) []byte {
-			return n.puller.Notify(packet, from, t)
+			return n.transfersIn.Notify(packet, from, t)
 		},
 		Left: n.remainingValidity,
 		Now:  n.clock.Time,
@@ -90,7 +90,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.setDnstap(s.Node.Dnstap)
 	n.inspector = n.newInspector()
 	n.secrets = n.newCookieKeeper()
-	n.puller = n.newPuller()
+	n.transfersIn = n.newTransfersIn()
 	n.catalogs = catalog.Open(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
 		Propose:     n.proposer.Propose,
@@ -114,7 +114,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Traffic:       n.queryStats,
 		RotateCookies: n.secrets.Rotate,
 		Members:       n.proposer,
-		Puller:        n.puller,
+		Puller:        n.transfersIn,
 		Catalogs:      n.catalogs,
 		Signer:        n.signer,
 		Checks:        n.checks,
@@ -177,7 +177,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Kerberos:   n.kerberos.Stats,
 		Notifies:   n.notifies.Stats,
 		Behind:     n.notifies.Tally,
-		Pulls:      n.puller.Stats,
+		Pulls:      n.transfersIn.Stats,
 		Catalogs:   n.catalogs.Stats,
 		DNSSEC:     n.signer.Stats,
 		Validation: n.proposer.validator.Stats,
@@ -201,8 +201,8 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	return err
 }
 
-// newPuller returns the component that transfers secondary zones while this node is the leader.
-func (n *Node) newPuller() *secondary.Puller {
+// newTransfersIn returns the component that transfers secondary zones while this node is the leader.
+func (n *Node) newTransfersIn() *secondary.Puller {
 	return secondary.Open(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
 		Leading: n.leadsOnline, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,

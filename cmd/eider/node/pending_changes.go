@@ -9,17 +9,17 @@ import (
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
-// trialInterval is the interval at which the leader checks for expired pending changes.
-const trialInterval = 250 * time.Millisecond
+// undoCheckInterval is the interval at which the leader checks for expired pending changes.
+const undoCheckInterval = 250 * time.Millisecond
 
-// trialRetryDelay is the delay after a failed attempt to undo a change.
-const trialRetryDelay = 5 * time.Second
+// undoRetryDelay is the delay after a failed attempt to undo a change.
+const undoRetryDelay = 5 * time.Second
 
-// undoExpiredTrials undoes unconfirmed changes after their time has expired, for one term.
-func (n *Node) undoExpiredTrials(term context.Context) {
+// undoUnconfirmedChanges undoes unconfirmed changes after their time has expired, for one term.
+func (n *Node) undoUnconfirmedChanges(term context.Context) {
 	var rest time.Time
 	said := ""
-	for now := range scheduling.Ticks(term, trialInterval) {
+	for now := range scheduling.Ticks(term, undoCheckInterval) {
 		if now.Before(rest) {
 			continue
 		}
@@ -35,7 +35,7 @@ func (n *Node) undoExpiredTrials(term context.Context) {
 			said = ""
 			continue
 		}
-		rest = time.Now().Add(trialRetryDelay)
+		rest = time.Now().Add(undoRetryDelay)
 		if text := err.Error(); text != said {
 			said = text
 			n.log.Warn("failed to undo an unconfirmed change", slog.Any("err", err))

@@ -155,7 +155,7 @@ func (n *Node) apply(next *activeConfig) {
 	}
 	n.stale.update()
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
-	n.puller.SetMemory(limits.PullMemory)
+	n.transfersIn.SetMemory(limits.PullMemory)
 	n.admin.SetAutoZone(n.autoZone(next.config))
 	n.admin.SetWebURL(n.webURL())
 	if !old.config.OpenID.Equal(&next.config.OpenID) {

@@ -50,7 +50,9 @@ func transferRate(l *config.Limits) int {
 }
 
 // remainingValidity returns the time until a secondary zone expires, in seconds.
-func (n *Node) remainingValidity(zone uint32) (seconds uint32, ok bool) { return n.puller.Left(zone) }
+func (n *Node) remainingValidity(zone uint32) (seconds uint32, ok bool) {
+	return n.transfersIn.Left(zone)
+}
 
 // catchUp waits until this node has applied all changes committed before the call, or until the
 // timeout.
@@ -103,7 +105,7 @@ func (n *Node) currentAccess() *access.Snapshot {
 // applied is called with changed zones after a change was applied, before its proposer receives the
 // result.
 func (n *Node) applied(zones []record.ZoneSerial, more bool) {
-	n.puller.Changed(zones, more)
+	n.transfersIn.Changed(zones, more)
 	n.notifies.Changed(zones, more)
 }
 

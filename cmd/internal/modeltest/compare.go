@@ -86,13 +86,13 @@ func (e *episode) readZone(apex string) (z model.Zone, serial int) {
 				_, err := fmt.Sscan(data, &r.View, &v.TTL, &r.Type, &r.Data)
 				must(err)
 			}
-			for _, claim := range s.Claims {
-				if claim.Record != data {
+			for _, ownership := range s.Claims {
+				if ownership.Record != data {
 					continue
 				}
-				v.Owner = claim.Owner
-				if !claim.Expires.IsZero() {
-					v.Lease = &model.Lease{End: e.leaseEnd(claim.Expires)}
+				v.Owner = ownership.Owner
+				if !ownership.Expires.IsZero() {
+					v.Lease = &model.Lease{End: e.leaseEnd(ownership.Expires)}
 				}
 			}
 			z.Records[r] = v

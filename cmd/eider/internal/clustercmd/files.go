@@ -145,10 +145,10 @@ func writeNodeFiles(dir string, files []nodeFile) error {
 func writeArchive(w io.Writer, files []nodeFile) error {
 	out := tar.NewWriter(w)
 	now := time.Now().Truncate(time.Second) // running nodes detect new files by their modification time
-	folders := map[string]bool{".": true}
+	directories := map[string]bool{".": true}
 	for _, f := range append(slices.Clone(files[1:]), files[0]) {
-		if dir := path.Dir(f.path); !folders[dir] {
-			folders[dir] = true
+		if dir := path.Dir(f.path); !directories[dir] {
+			directories[dir] = true
 			if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o700, ModTime: now}); err != nil {
 				return err
 			}

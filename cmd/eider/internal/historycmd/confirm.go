@@ -42,7 +42,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	case c.Bool("list") && c.Bool("json"):
 		return output.JSON(c, pending)
 	case c.Bool("list"):
-		return output.Each(c, pending, formatTrial)
+		return output.Each(c, pending, formatUnconfirmedChange)
 	}
 	// Undo later changes first: they may depend on earlier ones.
 	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) })
@@ -78,8 +78,8 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	return status
 }
 
-// formatTrial formats a pending change.
-func formatTrial(t *client.Trial) string {
+// formatUnconfirmedChange formats a pending change.
+func formatUnconfirmedChange(t *client.Trial) string {
 	mine := ""
 	if t.Mine {
 		mine = " (yours)"

@@ -54,7 +54,7 @@ func (r *Restorer) commentOps(ctx context.Context, zone *savedZone, replace bool
 		return nil, err
 	}
 	var removals []record.Op
-	saved := r.savedNotes(zone)
+	saved := r.savedAnnotations(zone)
 	for set := range current.Notes(zone.Apex, "") {
 		wanted := saved[rrsetID{set.Owner.Lower(), set.Type}]
 		if len(set.Note.Comments) > 0 && len(wanted.Comments) == 0 {
@@ -71,7 +71,7 @@ func (r *Restorer) commentOps(ctx context.Context, zone *savedZone, replace bool
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
 func (r *Restorer) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
-	if r.level < record.AttributesLevel || set.Type != record.TypePTR || !zonefile.IsReverse(zone.Apex) || !r.restoresClaims(zone) {
+	if r.level < record.AttributesLevel || set.Type != record.TypePTR || !zonefile.IsReverse(zone.Apex) || !r.restoresOwnership(zone) {
 		return nil
 	}
 	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data)
@@ -87,13 +87,13 @@ type rrsetID struct {
 	t    record.Type
 }
 
-// savedNotes returns the result of annotatedRRsets by RRset.
-func (r *Restorer) savedNotes(zone *savedZone) map[rrsetID]record.Note {
-	notes := map[rrsetID]record.Note{}
+// savedAnnotations returns the result of annotatedRRsets by RRset.
+func (r *Restorer) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
+	annotations := map[rrsetID]record.Note{}
 	for set := range r.annotatedRRsets(zone) {
-		notes[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
+		annotations[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
 	}
-	return notes
+	return annotations
 }
 
 // removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the

@@ -35,12 +35,12 @@ func (r *Restorer) readClocks(ctx context.Context) error {
 
 // hasLeases reports whether a zone is restored with any lease.
 func (r *Restorer) hasLeases(zone *savedZone) bool {
-	if !r.restoresClaims(zone) {
+	if !r.restoresOwnership(zone) {
 		return false
 	}
 	if zone.deletedVersion != nil {
-		for set := range r.claimableRRsets(zone) {
-			if r.savedClaims(zone, set.Owner, set.Type).FirstExpiry() != 0 {
+		for set := range r.ownableRRsets(zone) {
+			if r.savedOwnerships(zone, set.Owner, set.Type).FirstExpiry() != 0 {
 				return true
 			}
 		}
@@ -69,7 +69,8 @@ type recordID struct {
 	data string
 }
 
-// recordIDOf returns the ID of a record with the data of its saved claim, whose case a load restores.
+// recordIDOf returns the ID of a record with the data of its saved ownership, whose case a load
+// restores.
 func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
 	return recordID{rec.Zone.Lower(), rrsetID{rec.Name.Lower(), rec.Type}, string(saved.RData)}
 }
@@ -146,10 +147,10 @@ func (r *Restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
 		return nil
 	}
 	size, mayDefer := 0, r.mayOmitRecords(zone)
-	for set := range r.claimableRRsets(zone) {
-		claims := r.savedClaims(zone, set.Owner, set.Type)
+	for set := range r.ownableRRsets(zone) {
+		ownerships := r.savedOwnerships(zone, set.Owner, set.Type)
 		for _, data := range set.Data {
-			saved := claims.Of(set.Type, data)
+			saved := ownerships.Of(set.Type, data)
 			_, exists := r.leaseEnds[servedRecordID(zone, &set, saved.RData)]
 			if saved.Owner != "" || saved.Expires == 0 || exists {
 				continue
@@ -207,8 +208,8 @@ func (r *Restorer) addDeferredLeases(ctx context.Context) error {
 					Kind: record.OpAdd, Flags: record.OpLenient, Zone: zone.Apex,
 					Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: [][]byte{data},
 				}
-				claim := r.savedClaims(zone, set.Owner, set.Type).Of(set.Type, data)
-				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, claim))
+				ownership := r.savedOwnerships(zone, set.Owner, set.Type).Of(set.Type, data)
+				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, ownership))
 			}
 		}
 		for len(ops) > 0 {

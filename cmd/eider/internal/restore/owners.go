@@ -12,9 +12,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// restoresClaims reports whether a zone gets owners and leases. A copy gets none, since the owners
-// do not maintain it.
-func (r *Restorer) restoresClaims(zone *savedZone) bool {
+// restoresOwnership reports whether a zone gets owners and leases. A copy gets none, since the
+// owners do not maintain it.
+func (r *Restorer) restoresOwnership(zone *savedZone) bool {
 	return !zone.isCopy() && r.setting(zone, record.ZoneSecondary) == nil
 }
 
@@ -30,19 +30,19 @@ func (r *Restorer) restoreOwners(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	hasClaims := map[record.Name]bool{}
+	hasOwnerships := map[record.Name]bool{}
 	for _, count := range counts {
 		apex, _ := record.ParseName(count.Zone) // was formatted from a name
-		hasClaims[apex.Lower()] = true
+		hasOwnerships[apex.Lower()] = true
 	}
 	for _, zone := range r.zones {
 		if zone.isCopy() && r.view.HasClaims(zone.originalName) {
 			r.out.Noticef("the copy %s has no owners or leases: all its records are permanent", zone.Apex)
 		}
-		if !r.restoresClaims(zone) || !hasClaims[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
+		if !r.restoresOwnership(zone) || !hasOwnerships[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
 			continue
 		}
-		if err := r.restoreClaims(ctx, zone); err != nil { // a token may not restore owners, but everything else
+		if err := r.restoreZoneOwners(ctx, zone); err != nil { // a token may not restore owners, but everything else
 			r.failures++
 			r.out.Noticef("restore: owners and leases of zone %s: %v", zone.Apex, err)
 		}
@@ -50,23 +50,23 @@ func (r *Restorer) restoreOwners(ctx context.Context) (err error) {
 	return nil
 }
 
-// savedClaims returns the claims of an RRset in the backup.
-func (r *Restorer) savedClaims(zone *savedZone, name record.Name, t record.Type) record.Claims {
+// savedOwnerships returns the owners and leases of an RRset in the backup.
+func (r *Restorer) savedOwnerships(zone *savedZone, name record.Name, t record.Type) record.Claims {
 	if zone.deletedVersion != nil {
 		return r.view.KeptClaimsOf(zone.deletedVersion, name, t)
 	}
 	return r.view.ClaimsOf(zone.Apex, name, t)
 }
 
-// savedClaim returns the claim of a served record in the backup. ok is false if the backup does not
-// have the record.
-func (r *Restorer) savedClaim(zone *savedZone, name record.Name, t record.Type, rdata []byte) (claim record.Claim, ok bool) {
-	return r.savedClaims(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(r.view, zone.ID, name, t).Data, rdata)
+// savedOwnership returns the ownership of a served record in the backup. ok is false if the backup
+// does not have the record.
+func (r *Restorer) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Claim, ok bool) {
+	return r.savedOwnerships(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(r.view, zone.ID, name, t).Data, rdata)
 }
 
-// claimableRRsets iterates over the served and then the disabled records of a zone in the backup
-// that can have claims.
-func (r *Restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
+// ownableRRsets iterates over the served and then the disabled records of a zone in the backup
+// that can have owners and leases.
+func (r *Restorer) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		visit := func(set record.RRset) bool {
 			return !record.Claimable(set.Type, set.Owner.Equal(zone.Apex)) || yield(set)
@@ -84,8 +84,8 @@ func (r *Restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 	}
 }
 
-// eachSavedRecord calls fn for each current record of a zone that the backup has, with its claim in
-// the backup. Others were added since, for example by reverse=auto or a DHCP server.
+// eachSavedRecord calls fn for each current record of a zone that the backup has, with its
+// ownership in the backup. Others were added since, for example by reverse=auto or a DHCP server.
 func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *OwnedRecord, saved record.Claim)) error {
 	if r.level < record.AttributesLevel {
 		return r.eachSavedServedRecord(ctx, zone, fn)
@@ -95,9 +95,9 @@ func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 		return err
 	}
 	existing, _ := current.FindZone(zone.Apex)
-	for set := range r.claimableRRsets(zone) {
-		saved, claims := r.savedClaims(zone, set.Owner, set.Type), current.ClaimsOf(zone.Apex, set.Owner, set.Type)
-		if len(saved)+len(claims) == 0 {
+	for set := range r.ownableRRsets(zone) {
+		saved, ownerships := r.savedOwnerships(zone, set.Owner, set.Type), current.ClaimsOf(zone.Apex, set.Owner, set.Type)
+		if len(saved)+len(ownerships) == 0 {
 			continue
 		}
 		served := draft.RRsetIn(current, existing.ID, set.Owner, set.Type).Data
@@ -107,21 +107,21 @@ func (r *Restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func
 		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
-				fn(&OwnedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: claims.Of(set.Type, d)}, saved.Of(set.Type, d))
+				fn(&OwnedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
 			}
 		}
 	}
 	return nil
 }
 
-// eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no claims.
+// eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no owners.
 func (r *Restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
 		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}
-		if saved, ok := r.savedClaim(zone, rr.Owner, rr.Type, rr.Data); ok {
+		if saved, ok := r.savedOwnership(zone, rr.Owner, rr.Type, rr.Data); ok {
 			fn(&OwnedRecord{zone.Apex, rr.Owner, rr.Type, rec.TTL, ListedOwnership(&rec, rr.Data)}, saved)
 		}
 		return nil
@@ -129,9 +129,9 @@ func (r *Restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, f
 	return err
 }
 
-// restoreClaims changes the claims of a zone that differ from the backup. It shortens no lease. A
-// lease that has ended since the backup ends again after the grace period.
-func (r *Restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
+// restoreZoneOwners changes the owners and leases of a zone that differ from the backup. It
+// shortens no lease. A lease that has ended since the backup ends again after the grace period.
+func (r *Restorer) restoreZoneOwners(ctx context.Context, zone *savedZone) error {
 	changes := NewOwnershipChanges(r.level, r.clocks.Now().Earliest)
 	err := r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 		if end, ok := r.leaseEnds[recordIDOf(rec, saved)]; ok {

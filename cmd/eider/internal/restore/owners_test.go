@@ -7,7 +7,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-func TestRestoreHasNoClaimForRecordsAddedAfterTheBackup(t *testing.T) {
+func TestRecordsAddedAfterTheBackupHaveNoSavedOwner(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText("$ORIGIN example.org.\n@ 300 SOA ns.test. admin 1 1 1 1 1\n@ 300 NS ns.test.\nwww 300 A 192.0.2.1\n")
 	r := Restorer{view: s.View()}
@@ -19,7 +19,7 @@ func TestRestoreHasNoClaimForRecordsAddedAfterTheBackup(t *testing.T) {
 	} {
 		op := storetest.Op(t, record.OpAdd, line)
 		zone, _ := r.view.ZoneOf(op.Owner)
-		if _, ok := r.savedClaim(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
+		if _, ok := r.savedOwnership(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
 			t.Errorf("%s: in the backup: %t, want %t", line, ok, want)
 		}
 	}

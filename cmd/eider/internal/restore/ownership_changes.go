@@ -9,14 +9,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxClaimChanges is the number of changes that OwnershipChanges proposes at once.
-const maxClaimChanges = 64
+// maxOwnershipChanges is the number of changes that OwnershipChanges proposes at once.
+const maxOwnershipChanges = 64
 
 var errSharedLevel = errors.New("records that were added under a rule with --shared get no owner, since the cluster is below " +
 	"feature level 7; finish the upgrade and repeat the command")
 
-// OwnershipChanges collects the changes that give existing records the owners and leases of a backup
-// or a dump.
+// OwnershipChanges collects the changes that give existing records the owners and leases of a
+// backup or a dump.
 type OwnershipChanges struct {
 	level uint16    // feature level of the cluster
 	now   time.Time // start of the leases below record.AttributesLevel
@@ -30,7 +30,7 @@ func NewOwnershipChanges(level uint16, now time.Time) *OwnershipChanges {
 	return &OwnershipChanges{level: level, now: now, permanent: writerChanges{}, assigned: writerChanges{}}
 }
 
-// OwnedRecord is a record of the cluster with its current claim.
+// OwnedRecord is a record of the cluster with its current ownership.
 type OwnedRecord struct {
 	Zone, Name record.Name
 	Type       record.Type
@@ -38,7 +38,7 @@ type OwnedRecord struct {
 	record.Claim
 }
 
-// ListedOwnership returns the claim of a listed record.
+// ListedOwnership returns the ownership of a listed record.
 func ListedOwnership(rec *history.Record, rdata []byte) record.Claim {
 	c := record.Claim{RData: rdata, Owner: rec.OwnerID, Shared: rec.Shared}
 	if !rec.Expires.IsZero() {
@@ -47,7 +47,7 @@ func ListedOwnership(rec *history.Record, rdata []byte) record.Claim {
 	return c
 }
 
-// Add plans to give a record the claim wanted. It shortens no lease.
+// Add plans to give a record the wanted owner and lease. It shortens no lease.
 func (p *OwnershipChanges) Add(rec *OwnedRecord, wanted record.Claim) {
 	wanted = wanted.Restored(rec.Claim)
 	switch {
@@ -85,7 +85,7 @@ func (p *OwnershipChanges) Fail(err error) { p.err = err }
 
 // Apply proposes the changes. After a refusal, it continues with the other owners.
 func (p *OwnershipChanges) Apply(propose func([]record.Change) ([]record.Result, error)) error {
-	for changes := range slices.Chunk(append(p.permanent.changes(), p.assigned.changes()...), maxClaimChanges) {
+	for changes := range slices.Chunk(append(p.permanent.changes(), p.assigned.changes()...), maxOwnershipChanges) {
 		results, err := propose(changes)
 		if err != nil {
 			return err

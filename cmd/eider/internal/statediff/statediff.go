@@ -28,7 +28,7 @@ const (
 	Zones          Kind = "zones"
 	Records        Kind = "records"
 	Digests        Kind = "ZONEMD records" // those that the cluster does not generate
-	Claims         Kind = "owners and leases"
+	Ownerships     Kind = "owners and leases"
 	Comments       Kind = "comments"
 	Disabled       Kind = "disabled records"
 	Settings       Kind = "zone settings"

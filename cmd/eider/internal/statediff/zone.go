@@ -25,7 +25,7 @@ func (c *comparison) compareZone(apex record.Name) {
 		return
 	}
 	c.compareRecords(from, to)
-	c.compareItems(Claims, name, func(s State) items { return c.claimItems(s, apex) })
+	c.compareItems(Ownerships, name, func(s State) items { return c.ownershipItems(s, apex) })
 	c.compareItems(Comments, name, func(s State) items { return commentItems(s, apex) })
 	c.compareItems(Disabled, name, func(s State) items { return disabledItems(s, apex) })
 	c.compareItems(Settings, name, func(s State) items { return settingItems(s, from) })
@@ -106,24 +106,24 @@ func writtenRRsets(sets iter.Seq[record.RRset], own, other *draft.Classes) iter.
 	}
 }
 
-// claimItems returns the owners and leases of a zone. A lease that the second state has renewed is
-// the same lease.
-func (c *comparison) claimItems(s State, apex record.Name) items {
+// ownershipItems returns the owners and leases of a zone. A lease that the second state has renewed
+// is the same lease.
+func (c *comparison) ownershipItems(s State, apex record.Name) items {
 	list := items{}
 	for set := range s.Claims(apex, "") {
 		before, after := c.from.ClaimsOf(apex, set.Name, set.Type), c.to.ClaimsOf(apex, set.Name, set.Type)
-		for _, claim := range set.Claims {
-			from, to := before.Of(set.Type, claim.RData), after.Of(set.Type, claim.RData)
-			if claim.Owner == record.OwnerReverse || from.SameTerms(to) && from.Expires <= to.Expires {
+		for _, ownership := range set.Claims {
+			from, to := before.Of(set.Type, ownership.RData), after.Of(set.Type, ownership.RData)
+			if ownership.Owner == record.OwnerReverse || from.SameTerms(to) && from.Expires <= to.Expires {
 				continue
 			}
 			var end time.Time
-			if claim.Expires != 0 {
-				end = time.Unix(claim.Expires, 0).UTC()
+			if ownership.Expires != 0 {
+				end = time.Unix(ownership.Expires, 0).UTC()
 			}
-			text := fmt.Sprintf("%s %s %s ; %s", set.Name, zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, claim.RData),
-				operator.DescribeClaim(claim.Owner, end))
-			list[text] = fmt.Sprint(claim.Shared)
+			text := fmt.Sprintf("%s %s %s ; %s", set.Name, zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, ownership.RData),
+				operator.DescribeClaim(ownership.Owner, end))
+			list[text] = fmt.Sprint(ownership.Shared)
 		}
 	}
 	return list

@@ -107,7 +107,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		output.Warning(c, "%s", zonefile.AutomaticSkipped)
 	}
 	if c.Bool(flagFromTransfer) {
-		if d.More, err = inheritClaims(ctx, node, d.Diff); err != nil {
+		if d.More, err = inheritOwnership(ctx, node, d.Diff); err != nil {
 			return err
 		}
 	}

@@ -219,9 +219,9 @@ type rrsetKey struct {
 
 // replacedRecords are the records that a difference removes from an RRset, and those that it adds.
 type replacedRecords struct {
-	set     record.RRset // has the added records
-	removed [][]byte
-	claims  []record.Claim // of the removed records
+	set        record.RRset // has the added records
+	removed    [][]byte
+	ownerships []record.Claim // of the removed records
 }
 
 // replacementsIn returns the RRsets in which a difference both removes and adds records.
@@ -242,24 +242,24 @@ func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
 	return replaced
 }
 
-// inheritedClaim returns the owner and the latest lease end of the removed records. ok is false if
-// they have none, or different owners.
-func (r *replacedRecords) inheritedClaim() (claim record.Claim, ok bool) {
-	for i, c := range r.claims {
+// inheritedOwnership returns the owner and the latest lease end of the removed records. ok is false
+// if they have none, or different owners.
+func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool) {
+	for i, c := range r.ownerships {
 		if i == 0 {
-			claim = c
-		} else if !c.SameTerms(claim) {
-			return claim, false
-		} else if claim.Expires != 0 {
-			claim.Expires = c.Restored(claim).Expires // a permanent record makes the successors permanent
+			ownership = c
+		} else if !c.SameTerms(ownership) {
+			return ownership, false
+		} else if ownership.Expires != 0 {
+			ownership.Expires = c.Restored(ownership).Expires // a permanent record makes the successors permanent
 		}
 	}
-	return claim, claim.Owner != record.OwnerReverse && (claim.Owner != "" || claim.Expires != 0)
+	return ownership, ownership.Owner != record.OwnerReverse && (ownership.Owner != "" || ownership.Expires != 0)
 }
 
-// inheritClaims returns the ops that give new records the owner and the lease of the records that
-// they replace. Without them, the program that wrote a record could not change it again.
-func inheritClaims(ctx context.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
+// inheritOwnership returns the ops that give new records the owner and the lease of the records
+// that they replace. Without them, the program that wrote a record could not change it again.
+func inheritOwnership(ctx context.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
 	replaced := replacementsIn(d)
 	if len(replaced) == 0 {
 		return nil, nil
@@ -272,19 +272,19 @@ func inheritClaims(ctx context.Context, node *client.Client, d *draft.Diff) (ops
 		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
 			return nil
 		}
-		if len(r.claims) == 0 {
+		if len(r.ownerships) == 0 {
 			listed = append(listed, r)
 		}
-		r.claims = append(r.claims, restore.ListedOwnership(&rec, nil))
+		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
 		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the owners of the replaced records: %w", err)
 	}
 	for _, r := range listed {
-		if claim, ok := r.inheritedClaim(); ok {
-			for _, claim.RData = range r.set.Data {
-				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, claim))
+		if ownership, ok := r.inheritedOwnership(); ok {
+			for _, ownership.RData = range r.set.Data {
+				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, ownership))
 			}
 		}
 	}
