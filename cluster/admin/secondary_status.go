@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
@@ -27,31 +28,13 @@ type SecondaryTracker interface {
 var errNoNotify = errors.New("this node does not notify secondaries")
 
 // ZonePropagation lists the nodes and secondaries of a zone with their serials.
-type ZonePropagation struct {
-	Zone        string                `json:"zone"`
-	Serial      uint32                `json:"serial"`           // on this node
-	Changed     time.Time             `json:"changed,omitzero"` // time of the last change; zero if the journal does not contain it
-	Nodes       []NodeZoneStatus      `json:"nodes"`
-	Secondaries []SecondaryZoneStatus `json:"secondaries"`
-}
+type ZonePropagation = client.ZonePropagation
 
 // NodeZoneStatus is the state of a zone on a cluster node.
-type NodeZoneStatus struct {
-	Node   string  `json:"node"`
-	Has    bool    `json:"has"` // the node has the current version
-	Serial *uint32 `json:"serial,omitempty"`
-	// time of the current change, or of the first missing one; zero if the journal does not contain
-	// it
-	Since   time.Time `json:"since,omitzero"`
-	Changes int       `json:"changes,omitempty"`
-	Why     string    `json:"why,omitempty"` // reason why Has is false
-}
+type NodeZoneStatus = client.NodeZoneStatus
 
 // SecondaryZoneStatus is the state of a zone on a secondary.
-type SecondaryZoneStatus struct {
-	notify.Place
-	Changes int `json:"changes,omitempty"` // number of missing changes; 0 if none, or if the journal does not contain its serial
-}
+type SecondaryZoneStatus = client.SecondaryZoneStatus
 
 // zoneChange is a change in the journal of a zone.
 type zoneChange struct {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
@@ -23,21 +24,7 @@ type changesBody struct {
 }
 
 // opBody is one operation of a transaction.
-type opBody struct {
-	Do      string   `json:"do"`      // one of opMembers
-	Zone    string   `json:"zone"`    // of the RRset; empty: the closest one
-	Expires string   `json:"expires"` // add, replace: lease of these records, such as 8h, or never
-	Name    string   `json:"name"`
-	Type    string   `json:"type"`
-	TTL     *uint32  `json:"ttl"` // seconds
-	Records []string `json:"records"`
-	Force   bool     `json:"force"` // delete-zone: even if the parent zone may have a DS record for it
-
-	Servers  []string          `json:"servers"`  // create-zone: its name servers; empty: those of the template, or ns1 below the apex
-	Template string            `json:"template"` // create-zone: name of the template
-	Comments []string          `json:"comments"` // comment: all comments of the RRset; empty: removes them
-	Settings map[string]string `json:"settings"` // set-zone, create-zone: as in `eider zone set`; an empty value removes a setting
-}
+type opBody client.Step
 
 // RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
 func (opBody) RejectUnknownMembers() {}

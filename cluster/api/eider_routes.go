@@ -61,7 +61,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/rrsets", readRole,
 			"list the RRsets of all zones, zone by zone in canonical order, in pages",
-			rrsetQuery, nil, searchPage{}, 200, getAllRRsets).AllowRules(),
+			rrsetQuery, nil, client.SearchPage{}, 200, getAllRRsets).AllowRules(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/owners", readRole, "count the records of each owner, zone by zone",
 			[]endpoint.Parameter{{"zone", "only this zone"}}, nil, []client.OwnerCount{}, 200, endpoint.OnView(getOwners)).AllowRules(),
@@ -168,14 +168,14 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			nil, endpoint.SecondaryStatus{}, 200, getSecondaryStatus).WithAdmin(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/behind", readRole,
 			"list zones with lagging secondaries, one row for each secondary, in pages",
-			pageParameters, nil, laggingPage{}, 200, getLaggingSecondaries).WithAdmin(),
+			pageParameters, nil, client.LaggingPage{}, 200, getLaggingSecondaries).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/checks", readRole,
 			"list the addresses of pools with their state and the last result of each node",
 			nil, nil, []checks.Address{}, 200, getChecks).WithAdmin(),
 		endpoint.NewRoute(http.MethodPut, endpoint.EiderPath+"/checks/{address}", adminRole,
 			"override the state of an address, for maintenance or external monitoring",
-			nil, stateOverride{}, endpoint.ChangeResult{}, 200, putCheck).WithAdmin(),
+			nil, client.StateOverride{}, endpoint.ChangeResult{}, 200, putCheck).WithAdmin(),
 		endpoint.NewRoute(http.MethodDelete, endpoint.EiderPath+"/checks/{address}", adminRole,
 			"remove the override of an address", nil, nil, endpoint.ChangeResult{}, 200, deleteCheck).WithAdmin(),
 		endpoint.NewRoute(get, eiderZonePath+"/pools", readRole,

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -22,17 +23,11 @@ func getChecks(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, addresses)
 }
 
-// stateOverride sets the state of an address, whatever its health checks find.
-type stateOverride struct {
-	State string `json:"state"`         // up, down or drained
-	For   string `json:"for,omitempty"` // for example 10m; empty: until it is changed
-}
-
 // maxOverrideTime is the maximum duration of an override. A longer one is probably a wrong unit.
 const maxOverrideTime = 366 * 24 * time.Hour
 
 func putCheck(c *endpoint.Call) error {
-	var in stateOverride
+	var in client.StateOverride
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -195,19 +196,6 @@ func withNotedRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Se
 	}
 }
 
-// searchPage is a page of matches in all zones, zone by zone in canonical order.
-type searchPage struct {
-	RRsets []zoneRRset `json:"rrsets"`
-	Next   string      `json:"next,omitempty"`
-}
-
-// zoneRRset is an RRset with its zone.
-type zoneRRset struct {
-	Zone      string `json:"zone"`
-	Secondary bool   `json:"secondary,omitempty"` // the zone can only be changed at its primaries
-	endpoint.RRset
-}
-
 // getAllRRsets searches all zones.
 func getAllRRsets(c *endpoint.Call) error {
 	search, err := newRRsetSearch(c)
@@ -230,11 +218,11 @@ func getAllRRsets(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
-	out := searchPage{RRsets: []zoneRRset{}}
+	out := client.SearchPage{RRsets: []client.ZoneRRset{}}
 	searchZone := func(z record.Zone) bool {
 		secondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
 		end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) {
-			out.RRsets = append(out.RRsets, zoneRRset{z.Apex.String(), secondary, row})
+			out.RRsets = append(out.RRsets, client.ZoneRRset{Zone: z.Apex.String(), Secondary: secondary, RRset: row})
 		})
 		cursor = (rrsetCursor{})
 		if more {

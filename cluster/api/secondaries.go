@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -37,13 +37,6 @@ func getSecondaryStatus(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-// laggingPage is a page of the secondaries that lag behind.
-type laggingPage struct {
-	Behind   []notify.SecondaryStatus `json:"behind"`
-	Next     string                   `json:"next,omitempty"`
-	Complete bool                     `json:"complete"` // the status of all other secondaries is known
-}
-
 func getLaggingSecondaries(c *endpoint.Call) error {
 	limit, err := rowLimit(c)
 	if err != nil {
@@ -55,7 +48,7 @@ func getLaggingSecondaries(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "cannot get the lagging secondaries from the leader: %v", err)
 	}
-	out := laggingPage{Behind: list.Places, Complete: list.Complete}
+	out := client.LaggingPage{Behind: list.Places, Complete: list.Complete}
 	if len(list.Places) == limit {
 		out.Next = list.Places[limit-1].Key()
 	}

@@ -5,39 +5,14 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // ChangeResult is the result of a change, or with dry_run the expected result.
-type ChangeResult struct {
-	Status  string                `json:"status"`            // OK, UNCHANGED, NOT-FOUND
-	DryRun  bool                  `json:"dry_run,omitempty"` // the change was not applied
-	Index   uint64                `json:"index"`             // log index of the change; with dry_run that of the state it was tested on
-	Zones   []zoneSerial          `json:"zones"`             // changed zones with their new serials
-	Diff    []history.ChangeEntry `json:"diff"`              // differences in each zone, if they are in the journal
-	Note    string                `json:"note,omitempty"`
-	Remark  string                `json:"remark,omitempty"`  // the note without the omissions and without commands
-	Serving []string              `json:"serving,omitempty"` // with wait=all: nodes that serve the change
-	Behind  []string              `json:"behind,omitempty"`  // nodes that do not serve it yet
-	// Steps that address records of other owners were skipped; note describes them.
-	Conflict bool `json:"conflict,omitempty"`
-
-	history.Omissions // of an undo or a rollback
-	effects.Report    // of a dry run; other results only have warnings
-
-	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
-
-	Change uint64 `json:"change,omitempty"` // number for `eider undo`
-}
-
-// zoneSerial is the current serial of a zone.
-type zoneSerial struct {
-	Zone   string `json:"zone"`
-	Serial uint32 `json:"serial"`
-}
+type ChangeResult = client.ChangeReport
 
 // NewChangeResult returns the part of a result that the caller may see: a change can also affect
 // other zones, such as the parent zone.
@@ -53,7 +28,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 		Status:      res.Status.String(),
 		Index:       res.Index,
 		Change:      res.Change,
-		Zones:       []zoneSerial{},
+		Zones:       []client.ZoneSerial{},
 		Diff:        diff,
 		Note:        res.Reason,
 		Remark:      remark,
@@ -70,7 +45,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return !IsZoneVisible(restricted, z.Zone) })
 	}
 	for _, z := range res.Zones {
-		out.Zones = append(out.Zones, zoneSerial{z.Zone.String(), z.Serial})
+		out.Zones = append(out.Zones, client.ZoneSerial{Zone: z.Zone.String(), Serial: z.Serial})
 	}
 	return out
 }

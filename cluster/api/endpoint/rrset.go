@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
@@ -29,8 +30,8 @@ func NewRRset(set record.RRset) RRset { return (&operator.StoredRRset{RRset: set
 // currentState is the state that did not match the preconditions of a change. Clients can send it
 // as `expect` of the next attempt.
 type currentState struct {
-	Zones  []zoneSerial   `json:"zones,omitempty"`
-	RRsets []currentRRset `json:"rrsets,omitempty"`
+	Zones  []client.ZoneSerial `json:"zones,omitempty"`
+	RRsets []currentRRset      `json:"rrsets,omitempty"`
 }
 
 // currentRRset is an RRset that another client has changed. It has no records if the RRset does not
@@ -50,7 +51,7 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 		switch p.Kind {
 		case record.PreSerialIs:
 			if z, ok := record.ZoneAt(view, p.Owner); ok && z.Serial != p.Serial {
-				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
+				out.Zones = append(out.Zones, client.ZoneSerial{Zone: z.Apex.String(), Serial: z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
 			set, zone := record.RRset{Owner: p.Owner, Type: p.Type}, operator.ZoneOfRRset(view, p.Zone, p.Owner, p.Type)

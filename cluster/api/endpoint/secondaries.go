@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,11 +17,7 @@ const (
 )
 
 // SecondaryStatus is the result of waiting for secondaries.
-type SecondaryStatus struct {
-	Arrived bool                     `json:"arrived"`           // all secondaries have the serial
-	Lacking []notify.SecondaryStatus `json:"lacking,omitempty"` // secondaries that do not have it yet
-	Error   string                   `json:"error,omitempty"`   // reason why the status is unknown
-}
+type SecondaryStatus = client.SecondaryStatus
 
 // parseWithin returns the time to wait for secondaries.
 func parseWithin(q url.Values) (time.Duration, error) {
