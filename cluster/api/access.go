@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -31,23 +32,34 @@ func listRoute[T any](path string, role tokens.Role, summary string, list func(e
 }
 
 // noBody stands for an empty request or response body.
-type noBody struct{}
+type noBody = client.NoBody
 
 // actionRoute returns a route for administrators that passes the request body to action and
 // responds with its result.
 func actionRoute[In, Out any](
 	method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error),
 ) *endpoint.Route {
-	var requestBody, responseBody any
+	return handleAction(route.Route{Method: method, Path: path, Role: tokens.Admin, Sum: summary, Status: status}, action)
+}
+
+// declaredAction is actionRoute for a route of package client.
+func declaredAction[In, Out any](
+	r client.JSONRoute[In, Out], action func(context.Context, *endpoint.Call, In) (Out, error),
+) *endpoint.Route {
+	return handleAction(*r.Route, action)
+}
+
+// handleAction returns a route with the body types of action, and a handler that calls it.
+func handleAction[In, Out any](r route.Route, action func(context.Context, *endpoint.Call, In) (Out, error)) *endpoint.Route {
 	if v := any(*new(In)); v != any(noBody{}) {
-		requestBody = v
+		r.In = v
 	}
-	if status != http.StatusNoContent {
-		responseBody = *new(Out)
+	if r.Status != http.StatusNoContent {
+		r.Out = *new(Out)
 	}
-	return endpoint.NewRoute(method, path, tokens.Admin, summary, nil, requestBody, responseBody, status, func(c *endpoint.Call) error {
+	return endpoint.Handle(&r, func(c *endpoint.Call) error {
 		var in In
-		if requestBody != nil && c.R.ContentLength != 0 {
+		if r.In != nil && c.R.ContentLength != 0 {
 			if err := c.ReadJSON(&in); err != nil {
 				return err
 			}
@@ -68,10 +80,10 @@ func actionRoute[In, Out any](
 			return err
 		}
 		c.WriteWarnings()
-		if status == http.StatusNoContent {
+		if r.Status == http.StatusNoContent {
 			return c.NoContent()
 		}
-		return c.WriteJSON(status, out)
+		return c.WriteJSON(r.Status, out)
 	})
 }
 

@@ -8,15 +8,12 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/api/signin"
-	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -37,39 +34,25 @@ func (s *Server) allRoutes() []*endpoint.Route {
 func (s *Server) eiderRoutes() []*endpoint.Route {
 	const get, post, patch = http.MethodGet, http.MethodPost, http.MethodPatch
 	const readRole, adminRole = tokens.Read, tokens.Admin
-	textQuery := endpoint.Parameter{
-		"q", "only entries that contain this text, in any case; with the wildcards * and ?, the whole text must match",
-	}
-	rrsetQuery := append([]endpoint.Parameter{
-		textQuery,
-		{"type", "only these record types, for example A,AAAA"},
-		{"name", "only this owner name"},
-		{"owned_by", "only RRsets with a record of this owner"},
-	}, pageParameters...)
-	rrsetQuery = append(rrsetQuery, endpoint.Parameter{"details", "1: add versions, disabled records and forms with Unicode"})
+	transaction := endpoint.Handle(client.RouteTransaction.Route, postChanges)
+	transaction.In = changesBody{} // other clients also send preconditions and a reason
 	return []*endpoint.Route{
 		endpoint.NewRoute(post, endpoint.EiderPath+"/parse", readRole, "convert records as a user types them to their canonical form",
 			nil, parseBody{}, parseResult{}, 200, postParse).AllowRules(),
-		endpoint.NewRoute(post, endpoint.EiderPath+"/changes", adminRole, "change records and zones in one transaction",
-			endpoint.ChangeParameters, changesBody{}, endpoint.ChangeResult{}, 200, postChanges).AllowRules(),
+		transaction.AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/zones", readRole, "list zones in canonical order, in pages",
-			append([]endpoint.Parameter{textQuery}, pageParameters...), nil, zonesPage{}, 200, getEiderZones).AllowRules(),
+			append([]endpoint.Parameter{parameters.Search}, parameters.Page...), nil, zonesPage{}, 200, getEiderZones).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath, readRole, "show a summary of a zone", nil, nil, admin.ZoneLine{},
 			200, endpoint.OnZone(getEiderZone)).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/rrsets", readRole, "list the RRsets of a zone in canonical order, in pages",
-			rrsetQuery, nil, rrsetsPage{}, 200, getRRsets).AllowRules(),
+			parameters.RRsets, nil, rrsetsPage{}, 200, getRRsets).AllowRules(),
 
-		endpoint.NewRoute(get, endpoint.EiderPath+"/rrsets", readRole,
-			"list the RRsets of all zones, zone by zone in canonical order, in pages",
-			rrsetQuery, nil, client.SearchPage{}, 200, getAllRRsets).AllowRules(),
+		endpoint.Handle(client.RouteRRsets.Route, getAllRRsets).AllowRules(),
 
-		endpoint.NewRoute(get, endpoint.EiderPath+"/owners", readRole, "count the records of each owner, zone by zone",
-			[]endpoint.Parameter{{"zone", "only this zone"}}, nil, []client.OwnerCount{}, 200, endpoint.OnView(getOwners)).AllowRules(),
+		endpoint.Handle(client.RouteOwners.Route, endpoint.OnView(getOwners)).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/owners", readRole, "count the records of each owner in a zone", nil,
 			nil, []client.OwnerCount{}, 200, endpoint.OnZone(getZoneOwners)).AllowRules(),
-		endpoint.NewRoute(post, endpoint.EiderPath+"/owners", adminRole, "give existing records another owner, or none",
-			[]endpoint.Parameter{{endpoint.ForceParam, "1: also change records that have an owner (users only, not tokens)"}},
-			client.OwnerChange{}, client.OwnerChangeResult{}, 200, postOwners),
+		endpoint.Handle(client.RouteChangeOwner.Route, postOwners),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/types", readRole, "list record types with the fields of their data",
 			nil, nil, []zonefile.Written{}, 200, func(c *endpoint.Call) error {
@@ -109,10 +92,10 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			endpoint.ChangeParameters, map[string]string{}, endpoint.ChangeResult{}, 200, patchSettings),
 		endpoint.NewRoute(post, eiderZonePath+"/import", adminRole, "import a zone file from the body; only differences are applied",
 			importParameters, route.Body{Type: "text/dns", Max: maxImportSize}, importResult{}, 200, s.postImport),
-		syncStateRoute(),
+		endpoint.Handle(client.RouteSyncState, getSyncState).AllowRepeated("zone"),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/export", readRole, "download the zone files of all zones as a ZIP archive",
-			[]endpoint.Parameter{textQuery}, nil, route.Body{Type: "application/zip"}, 200, getExports),
+			[]endpoint.Parameter{parameters.Search}, nil, route.Body{Type: "application/zip"}, 200, getExports),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/export", readRole, "download the zone files of the given zones as a ZIP archive",
 			nil, exportBody{}, route.Body{Type: "application/zip"}, 200, postExports),
 		endpoint.NewRoute(get, eiderZonePath+"/queries", readRole,
@@ -120,31 +103,17 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			[]endpoint.Parameter{{"for", "duration, for example 2s; at most 10s"}}, nil, tail.QueryCounts{}, 200,
 			getQueryCount).WithAdmin(),
 
-		endpoint.NewRoute(get, endpoint.EiderPath+"/explain", readRole,
-			"explain which response a client gets for a name", []endpoint.Parameter{
-				{"name", "query name"},
-				{"from", "address of the client"},
-				{"type", "query type, by default all types of the name"},
-			},
-			nil, diagnose.Explained{}, 200, getExplanation),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/views", readRole, "list views, which give some clients other responses",
-			nil, nil, []zoneconfig.CountedView{}, 200, endpoint.OnView(getViews)),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/views/{name}", readRole, "show a view and its records", nil,
-			nil, zoneconfig.ViewRecords{}, 200, endpoint.OnView(getView)),
-		actionRoute(post, endpoint.EiderPath+"/views", "create or replace a view", 200, saveView),
-		actionRoute(http.MethodDelete, endpoint.EiderPath+"/views/{name}", "remove a view that has no records", 204, removeView),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/countries", readRole, "show the GeoIP database, which maps addresses to countries",
-			nil, nil, countries.Summary{}, 200, endpoint.OnView(getGeoIP)),
-		endpoint.NewRoute(http.MethodPut, endpoint.EiderPath+"/countries", adminRole,
-			"replace the GeoIP database by the body, in MaxMind DB format (.mmdb)", nil,
-			route.Body{Type: "application/octet-stream", Max: maxGeoIPFile}, countries.Summary{}, 200, s.putGeoIP),
-		endpoint.NewRoute(http.MethodDelete, endpoint.EiderPath+"/countries", adminRole,
-			"remove the GeoIP database; views then match no countries", nil, nil, nil, 204, deleteGeoIP),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/templates", readRole, "list templates for new zones", nil, nil,
-			[]zoneconfig.Template{}, 200, endpoint.OnView(getTemplates)),
-		actionRoute(post, endpoint.EiderPath+"/templates", "create or replace a template", 200, saveTemplate),
-		actionRoute(http.MethodDelete, endpoint.EiderPath+"/templates/{name}",
-			"remove a template; zones created from it stay", 204, removeTemplate),
+		endpoint.Handle(client.RouteExplain.Route, getExplanation),
+		endpoint.Handle(client.RouteViews.Route, endpoint.OnView(getViews)),
+		endpoint.Handle(client.RouteView.Route, endpoint.OnView(getView)),
+		handleAction(*client.RouteSetView.Route, saveView), // it also accepts an item of the list
+		declaredAction(client.RouteRemoveView, removeView),
+		endpoint.Handle(client.RouteGeoIP.Route, endpoint.OnView(getGeoIP)),
+		endpoint.Handle(client.RouteSetGeoIP.Route, s.putGeoIP),
+		endpoint.Handle(client.RouteRemoveGeoIP.Route, deleteGeoIP),
+		endpoint.Handle(client.RouteTemplates.Route, endpoint.OnView(getTemplates)),
+		declaredAction(client.RouteSetTemplate, saveTemplate),
+		declaredAction(client.RouteRemoveTemplate, removeTemplate),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/dnssec", readRole, "list signed zones that require action",
 			nil, nil, admin.SigningActions{}, 200, getSigningActions).WithAdmin(),
@@ -159,33 +128,20 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(post, eiderZonePath+"/dnssec/ds-seen", adminRole, "confirm which DS records the parent zone has",
 			nil, client.DSSeen{}, admin.SignedZone{}, 200, postDSSeen).WithAdmin(),
 
-		endpoint.NewRoute(get, eiderZonePath+"/where", readRole,
-			"show the serial of a zone on each node and secondary; queries all secondaries",
-			nil, nil, admin.ZonePropagation{}, 200, endpoint.OnZone(getZoneSerials)).WithAdmin(),
-		endpoint.NewRoute(get, eiderZonePath+"/arrived", readRole,
-			"wait until all secondaries of a zone have a serial, and list those that do not",
-			[]endpoint.Parameter{{"serial", "minimum serial, by default the current one"}, endpoint.WithinParameter},
-			nil, endpoint.SecondaryStatus{}, 200, getSecondaryStatus).WithAdmin(),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/behind", readRole,
-			"list zones with lagging secondaries, one row for each secondary, in pages",
-			pageParameters, nil, client.LaggingPage{}, 200, getLaggingSecondaries).WithAdmin(),
+		endpoint.Handle(client.RoutePropagation.Route, endpoint.OnZone(getZoneSerials)).WithAdmin(),
+		endpoint.Handle(client.RouteAwaitSecondaries.Route, getSecondaryStatus).WithAdmin(),
+		endpoint.Handle(client.RouteLagging.Route, getLaggingSecondaries).WithAdmin(),
 
-		endpoint.NewRoute(get, endpoint.EiderPath+"/checks", readRole,
-			"list the addresses of pools with their state and the last result of each node",
-			nil, nil, []checks.Address{}, 200, getChecks).WithAdmin(),
-		endpoint.NewRoute(http.MethodPut, endpoint.EiderPath+"/checks/{address}", adminRole,
-			"override the state of an address, for maintenance or external monitoring",
-			nil, client.StateOverride{}, endpoint.ChangeResult{}, 200, putCheck).WithAdmin(),
-		endpoint.NewRoute(http.MethodDelete, endpoint.EiderPath+"/checks/{address}", adminRole,
-			"remove the override of an address", nil, nil, endpoint.ChangeResult{}, 200, deleteCheck).WithAdmin(),
+		endpoint.Handle(client.RouteChecks.Route, getChecks).WithAdmin(),
+		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin(),
+		endpoint.Handle(client.RouteRemoveOverride.Route, deleteCheck).WithAdmin(),
 		endpoint.NewRoute(get, eiderZonePath+"/pools", readRole,
 			"list names with a pool, their current responses and the state of each address",
 			nil, nil, []poolInfo{}, 200, endpoint.OnZone(getPools)).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/members", readRole,
 			"list cluster members and nodes that want to join", nil, nil, memberList{}, 200, getMembers),
-		endpoint.NewRoute(post, endpoint.EiderPath+"/members/{act}", adminRole, client.MemberOpsSummary,
-			client.MemberParameters, nil, client.MemberResult{}, 200, postMembers),
+		endpoint.Handle(client.RouteChangeMembers.Route, postMembers),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/watch", readRole,
 			"stream server-sent events: change (as in /changes), nodes every second (as in /cluster), and gap after missing changes",
 			[]endpoint.Parameter{{"after", "start after this log index, like Last-Event-ID"}}, nil, nil, 200, s.getWatch).AllowRules(),

@@ -17,9 +17,6 @@ import (
 )
 
 const (
-	// maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take
-	// half of it.
-	maxGeoIPFile = 160 << 20
 	// geoIPTimeout limits the time for storing a GeoIP database in the cluster.
 	geoIPTimeout = time.Minute
 )

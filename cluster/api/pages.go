@@ -21,11 +21,6 @@ const (
 	maxPageScan     = 100_000 // number of zones or RRsets to scan for matches
 )
 
-var pageParameters = []endpoint.Parameter{
-	{"after", "start of the page: the `next` of the previous page"},
-	{"limit", "maximum number of rows, 200 by default, at most 10000"},
-}
-
 // rowLimit returns the requested number of rows.
 func rowLimit(c *endpoint.Call) (int, error) {
 	text := c.R.URL.Query().Get("limit")

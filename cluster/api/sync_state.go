@@ -5,18 +5,9 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zonesync"
 	"github.com/eider-dns/eider/store/record"
 )
-
-func syncStateRoute() *endpoint.Route {
-	return endpoint.NewRoute(http.MethodGet, zonesync.StatePath, tokens.Read,
-		"stream zones in wire format with the owners of their records, for `eider zone sync`",
-		[]endpoint.Parameter{{"zone", "name of a zone; repeatable"}}, nil,
-		route.Body{Of: zonesync.StateLine{}, Lines: true}, 200, getSyncState).AllowRepeated("zone")
-}
 
 // getSyncState needs a leader: a plan for outdated zones would be wrong, or wrongly empty.
 func getSyncState(c *endpoint.Call) error {

@@ -32,17 +32,17 @@ func (c *Client) AddKey(ctx context.Context, k Key) (Changed, error) {
 
 // RemoveKey removes a TSIG key that is not in use.
 func (c *Client) RemoveKey(ctx context.Context, name record.Name) (Changed, error) {
-	return v1RemoveKey.call(ctx, c, nameQuery(name.String()), noBody{})
+	return v1RemoveKey.call(ctx, c, nameQuery(name.String()), NoBody{})
 }
 
 // Keys lists the TSIG keys without their secrets.
 func (c *Client) Keys(ctx context.Context) ([]access.KeyInfo, error) {
-	return v1Keys.call(ctx, c, nil, noBody{})
+	return v1Keys.call(ctx, c, nil, NoBody{})
 }
 
 // Key returns a TSIG key with its secret.
 func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
-	return v1Key.call(ctx, c, nameQuery(name.String()), noBody{})
+	return v1Key.call(ctx, c, nameQuery(name.String()), NoBody{})
 }
 
 // AddRule adds an access rule.
@@ -52,18 +52,18 @@ func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
 
 // RemoveRule removes an access rule by its ID.
 func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
-	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, noBody{})
+	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, NoBody{})
 }
 
 // RemoveRuleZone removes a zone from an access rule, and the rule with its last zone. A node of an
 // earlier release ignores the zone.
 func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (Changed, error) {
-	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {apex.String()}}, noBody{})
+	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {apex.String()}}, NoBody{})
 }
 
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
-	return v1Rules.call(ctx, c, nil, noBody{})
+	return v1Rules.call(ctx, c, nil, NoBody{})
 }
 
 // AddToken creates a token. If lifetime is 0, it does not expire.
@@ -81,12 +81,12 @@ func (c *Client) AddTokenWithOptions(ctx context.Context, in accounts.NewToken, 
 
 // RemoveToken removes a token.
 func (c *Client) RemoveToken(ctx context.Context, name string) (Changed, error) {
-	return v1RemoveToken.call(ctx, c, nameQuery(name), noBody{})
+	return v1RemoveToken.call(ctx, c, nameQuery(name), NoBody{})
 }
 
 // Tokens lists the tokens without their secrets.
 func (c *Client) Tokens(ctx context.Context) ([]tokens.Token, error) {
-	return v1Tokens.call(ctx, c, nil, noBody{})
+	return v1Tokens.call(ctx, c, nil, NoBody{})
 }
 
 // AddUser adds a user who signs in with a password.
@@ -96,22 +96,22 @@ func (c *Client) AddUser(ctx context.Context, name string, role tokens.Role) (ac
 
 // ResetUser removes the password of a user.
 func (c *Client) ResetUser(ctx context.Context, name string) (accounts.NewUser, error) {
-	return v1ResetUser.call(ctx, c, nameQuery(name), noBody{})
+	return v1ResetUser.call(ctx, c, nameQuery(name), NoBody{})
 }
 
 // RemoveUser removes a user.
 func (c *Client) RemoveUser(ctx context.Context, name string) (Changed, error) {
-	return v1RemoveUser.call(ctx, c, nameQuery(name), noBody{})
+	return v1RemoveUser.call(ctx, c, nameQuery(name), NoBody{})
 }
 
 // Users lists the users.
 func (c *Client) Users(ctx context.Context) ([]tokens.User, error) {
-	return v1Users.call(ctx, c, nil, noBody{})
+	return v1Users.call(ctx, c, nil, NoBody{})
 }
 
 // WebLink creates a link that signs in to the node's web interface.
 func (c *Client) WebLink(ctx context.Context) (accounts.WebLink, error) {
-	return v1WebLink.call(ctx, c, nil, noBody{})
+	return v1WebLink.call(ctx, c, nil, NoBody{})
 }
 
 func nameQuery(name string) url.Values { return url.Values{"name": {name}} }

@@ -9,12 +9,12 @@ import (
 
 // DNSSEC returns the signing status of a zone, or of all signed zones if apex is empty.
 func (c *Client) DNSSEC(ctx context.Context, apex record.Name) ([]signer.Status, error) {
-	return v1DNSSEC.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1DNSSEC.call(ctx, c, zoneQuery(apex), NoBody{})
 }
 
 // CheckDNSSEC verifies the signatures of a zone as served by the node.
 func (c *Client) CheckDNSSEC(ctx context.Context, apex record.Name) (signer.Report, error) {
-	return v1CheckDNSSEC.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1CheckDNSSEC.call(ctx, c, zoneQuery(apex), NoBody{})
 }
 
 // RollKeys starts a key rollover and returns the signing status.
@@ -35,7 +35,7 @@ func (c *Client) ImportZoneKeys(ctx context.Context, apex record.Name, keys []Zo
 
 // ExportZoneKeys returns the keys of a zone, including the private keys.
 func (c *Client) ExportZoneKeys(ctx context.Context, apex record.Name) ([]ZoneKey, error) {
-	return v1ExportKeys.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1ExportKeys.call(ctx, c, zoneQuery(apex), NoBody{})
 }
 
 // KeyRoll is the request for a key rollover.

@@ -140,7 +140,7 @@ type ChangeResult struct {
 func (c *Client) Undo(ctx context.Context, number uint64, options operator.ChangeOptions) (ChangeResult, error) {
 	q := url.Values{"change": {strconv.FormatUint(number, 10)}}
 	options.SetParams(q)
-	done, err := v1Undo.call(ctx, c, q, noBody{})
+	done, err := v1Undo.call(ctx, c, q, NoBody{})
 	if isUnknownRoute(err) {
 		err = errors.New("this node runs an older release without undo; use an upgraded node or `eider zone rollback`")
 	}
@@ -158,7 +158,7 @@ func (c *Client) RollbackWithOptions(
 ) (ChangeResult, error) {
 	q := url.Values{"zone": {apex.String()}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
 	options.SetParams(q)
-	return v1Rollback.call(ctx, c, q, noBody{})
+	return v1Rollback.call(ctx, c, q, NoBody{})
 }
 
 // Trial is a change that is reverted unless it is confirmed in time.
@@ -173,7 +173,7 @@ type Trial struct {
 
 // Trials returns the unconfirmed changes.
 func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
-	return v1Unconfirmed.call(ctx, c, nil, noBody{})
+	return v1Unconfirmed.call(ctx, c, nil, NoBody{})
 }
 
 // EndTrial confirms an unconfirmed change, or reverts it if undo is set.
@@ -182,5 +182,5 @@ func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeResu
 	if undo {
 		q.Set("undo", "1")
 	}
-	return v1EndUnconfirmed.call(ctx, c, q, noBody{})
+	return v1EndUnconfirmed.call(ctx, c, q, NoBody{})
 }

@@ -18,7 +18,7 @@ type MemberResult struct {
 
 // Members returns the members of the cluster.
 func (c *Client) Members(ctx context.Context) (cluster.Members, error) {
-	return v1Members.call(ctx, c, nil, noBody{})
+	return v1Members.call(ctx, c, nil, NoBody{})
 }
 
 // ChangeMembers runs a membership operation (cluster.Node.ChangeMembers).
@@ -46,7 +46,7 @@ func (c *Client) Leave(ctx context.Context) (MemberResult, error) {
 
 // Disks returns the state of the disks of all reachable nodes.
 func (c *Client) Disks(ctx context.Context) ([]cluster.Disk, error) {
-	return v1Disks.call(ctx, c, nil, noBody{})
+	return v1Disks.call(ctx, c, nil, NoBody{})
 }
 
 // Recover makes the node the only voter of its cluster and starts a new epoch.
@@ -60,5 +60,5 @@ func (c *Client) Recover(ctx context.Context, ignoreWarnings bool) (MemberResult
 
 func (c *Client) changeMembers(ctx context.Context, operation string, q url.Values) (MemberResult, error) {
 	q.Set("act", operation)
-	return v1ChangeMembers.call(ctx, c, q, noBody{})
+	return v1ChangeMembers.call(ctx, c, q, NoBody{})
 }

@@ -15,12 +15,12 @@ import (
 
 // Status returns the status of the node.
 func (c *Client) Status(ctx context.Context) (monitor.NodeStatus, error) {
-	return v1Status.call(ctx, c, nil, noBody{})
+	return v1Status.call(ctx, c, nil, NoBody{})
 }
 
 // Cluster returns the status of all nodes as seen by this node.
 func (c *Client) Cluster(ctx context.Context) (monitor.ClusterStatus, error) {
-	return v1Cluster.call(ctx, c, nil, noBody{})
+	return v1Cluster.call(ctx, c, nil, NoBody{})
 }
 
 // DigestInfo is a digest of a node's data. Nodes with equal digests at the same index have equal
@@ -32,7 +32,7 @@ type DigestInfo struct {
 
 // Digest returns a digest of the node's data and its index.
 func (c *Client) Digest(ctx context.Context) (DigestInfo, error) {
-	return v1Digest.call(ctx, c, nil, noBody{})
+	return v1Digest.call(ctx, c, nil, NoBody{})
 }
 
 // WaitFor contains the conditions to wait for.
@@ -58,7 +58,7 @@ func (c *Client) Wait(ctx context.Context, f WaitFor) (monitor.ClusterStatus, er
 	if f.Zone != "" {
 		q.Set("zone", f.Zone.String())
 	}
-	return v1Wait.call(ctx, c, q, noBody{})
+	return v1Wait.call(ctx, c, q, NoBody{})
 }
 
 const (
@@ -120,7 +120,7 @@ type KeyChange struct {
 
 // Reload makes the node reload its configuration. If the configuration is invalid, nothing changes.
 func (c *Client) Reload(ctx context.Context) (Reloaded, error) {
-	return v1Reload.call(ctx, c, nil, noBody{})
+	return v1Reload.call(ctx, c, nil, NoBody{})
 }
 
 // Rotated is the response to a rotation of the cookie secrets.
@@ -130,5 +130,5 @@ type Rotated struct {
 
 // RotateCookies replaces the secrets of DNS Cookies.
 func (c *Client) RotateCookies(ctx context.Context) (Rotated, error) {
-	return v1RotateCookies.call(ctx, c, nil, noBody{})
+	return v1RotateCookies.call(ctx, c, nil, NoBody{})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -23,6 +22,9 @@ type requirement struct {
 	level  uint16 // of the first release that knows it
 }
 
+// routeRequirements contains the routes that are declared with since.
+var routeRequirements routeIndex[requirement]
+
 func optionsRequirement(o operator.ChangeOptions) requirement {
 	switch {
 	case o.ForceOnly != 0:
@@ -39,11 +41,15 @@ func optionsRequirement(o operator.ChangeOptions) requirement {
 
 // requestRequirement returns the requirement of an HTTP request. path may include a query string.
 func requestRequirement(method, path string) requirement {
-	path, rawQuery, _ := strings.Cut(path, "?")
-	q, _ := url.ParseQuery(rawQuery) // the node reports invalid parameters
+	u, err := url.Parse(path)
+	if err != nil { // the request cannot be sent
+		return requirement{}
+	}
+	if r, ok := routeRequirements.find(method, u); ok {
+		return r
+	}
+	q := u.Query() // the node reports invalid parameters
 	switch {
-	case method == http.MethodPost && strings.HasPrefix(path, "/eider/v1/tokens/") && strings.HasSuffix(path, "/rotate"):
-		return requirement{"the rotation of tokens", record.TokenRotationLevel} // its status 404 would suggest a wrong name
 	case !isRead(method):
 		options, _ := operator.ParseChangeOptions(q)
 		return optionsRequirement(options)

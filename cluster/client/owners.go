@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	"github.com/eider-dns/eider/store/record"
@@ -48,18 +47,18 @@ type OwnerChangeResult struct {
 
 // Owners lists the owners of a zone, or of all zones if apex is empty.
 func (c *Client) Owners(ctx context.Context, apex record.Name) ([]OwnerCount, error) {
-	path := "/eider/v1/owners"
+	q := url.Values{}
 	if apex != "" {
-		path += "?" + url.Values{"zone": {apex.String()}}.Encode()
+		q.Set("zone", apex.String())
 	}
-	return Call[[]OwnerCount](ctx, c, http.MethodGet, path, nil)
+	return RouteOwners.Call(ctx, c, q, NoBody{})
 }
 
 // ChangeOwner gives records another owner. force also changes records that have one.
 func (c *Client) ChangeOwner(ctx context.Context, change OwnerChange, force bool) (OwnerChangeResult, error) {
-	path := "/eider/v1/owners"
+	q := url.Values{}
 	if force {
-		path += "?force=1"
+		q.Set("force", "1")
 	}
-	return Call[OwnerChangeResult](ctx, c, http.MethodPost, path, change)
+	return RouteChangeOwner.Call(ctx, c, q, change)
 }

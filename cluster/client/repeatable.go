@@ -3,7 +3,9 @@ package client
 import (
 	"net/http"
 	"net/url"
-	"sync"
+	"path"
+
+	"github.com/eider-dns/eider/cluster/route"
 )
 
 // repetition determines what a client does with a request if its node fails.
@@ -32,73 +34,39 @@ const (
 )
 
 // repeatRules contains the exceptions: other GET requests are harmless, and the rest is ifNotSent.
-// A route must not be byRequest if it makes several changes, unless they are safe to repeat and use
-// operator.WithoutRequest.
-var repeatRules = map[string]repeatRule{
-	"GET /debug/pprof/":        {repetition: never},
-	"POST /v1/config/reload":   {repetition: never},
-	"POST /v1/members/leave":   {repetition: never},
-	"POST /v1/members/recover": {repetition: never},
+var repeatRules routeIndex[func(*url.URL) repeatRule]
 
-	"POST /eider/v1/members/leave":   {repetition: never},
-	"POST /eider/v1/members/recover": {repetition: never},
-
-	"POST /v1/sandboxes":    {repetition: harmless},
-	"POST /v1/web":          {repetition: harmless},
-	"POST /v1/zone/refresh": {repetition: harmless},
-
-	"POST /v1/zone":           {repetition: byRequest},
-	"POST /v1/zone/rollback":  {byRequest, lostOmissions},
-	"POST /v1/undo":           {byRequest, lostOmissions},
-	"POST /v1/trials/end":     {byRequest, lostOmissions},
-	"POST /v1/keys":           {repetition: byRequest},
-	"POST /v1/keys/remove":    {repetition: byRequest},
-	"POST /v1/rules":          {byRequest, "`eider acl list` shows the number of the rule"},
-	"POST /v1/rules/remove":   {repetition: byRequest},
-	"POST /v1/tokens":         {byRequest, "the secret is lost; remove the token, and add it again"},
-	"POST /v1/tokens/remove":  {repetition: byRequest},
-	"POST /v1/people":         {byRequest, lostInvitation},
-	"POST /v1/people/reset":   {byRequest, lostInvitation},
-	"POST /v1/people/remove":  {repetition: byRequest},
-	"POST /v1/dnssec/roll":    {byRequest, lostSigningStatus},
-	"POST /v1/dnssec/ds-seen": {byRequest, lostSigningStatus},
-	"POST /v1/dnssec/keys":    {repetition: byRequest},
-	"POST /v1/rotate-cookies": {repetition: byRequest},
-
-	"POST /eider/v1/changes":                {repetition: byRequest}, // commands send only small ones, which need no load
-	"POST /eider/v1/owners":                 {byRequest, "`eider owner list` shows whether records remain"},
-	"POST /eider/v1/views":                  {repetition: byRequest},
-	"DELETE /eider/v1/views/{name}":         {repetition: byRequest},
-	"POST /eider/v1/templates":              {repetition: byRequest},
-	"DELETE /eider/v1/templates/{name}":     {repetition: byRequest},
-	"PUT /eider/v1/checks/{address}":        {repetition: byRequest},
-	"DELETE /eider/v1/checks/{address}":     {repetition: byRequest},
-	"POST /eider/v1/tokens/{name}/rotate":   {byRequest, "the new secret is lost; rotate the token again"},
-	"POST /eider/v1/people/{name}/role":     {repetition: byRequest},
-	"DELETE /eider/v1/people/{name}/factor": {repetition: byRequest},
-	"DELETE /eider/v1/sessions/{id}":        {repetition: byRequest},
-	"POST /eider/v1/keytabs":                {byRequest, "`eider keytab list` shows the entries"},
-	"POST /eider/v1/keytabs/remove":         {repetition: byRequest},
-	"POST /eider/v1/revocations":            {repetition: byRequest},
+// These routes are not of the type JSONRoute.
+func init() {
+	repeatRules.add(v1OpenSandbox, fixedRule(harmless))
+	repeatRules.add(&route.Route{Method: http.MethodGet, Path: "/debug/pprof/"}, fixedRule(never))
 }
 
-// repeatPatterns finds the key in repeatRules for a request.
-var repeatPatterns = sync.OnceValue(func() *http.ServeMux {
-	mux := http.NewServeMux()
-	for pattern := range repeatRules {
-		mux.Handle(pattern, http.NotFoundHandler())
+func fixedRule(r repetition) func(*url.URL) repeatRule {
+	return func(*url.URL) repeatRule { return repeatRule{repetition: r} }
+}
+
+// memberRule is the rule for membership operations, two of which concern the node that receives them.
+func memberRule(u *url.URL) repeatRule {
+	if operation := path.Base(u.Path); operation == "leave" || operation == "recover" {
+		return repeatRule{repetition: never}
 	}
-	return mux
-})
+	return repeatRule{repetition: ifNotSent}
+}
+
+// confirmationRule is the rule for confirming or undoing a change. A confirmation restores nothing.
+func confirmationRule(u *url.URL) repeatRule {
+	if u.Query().Has("undo") {
+		return repeatRule{byRequest, lostOmissions}
+	}
+	return repeatRule{repetition: byRequest}
+}
 
 // ruleFor returns the rule for a request. path may include a query string.
 func ruleFor(method, path string) repeatRule {
 	if u, err := url.Parse(path); err == nil {
-		if _, pattern := repeatPatterns().Handler(&http.Request{Method: method, URL: u}); pattern != "" {
-			if u.Path == v1EndUnconfirmed.Path && !u.Query().Has("undo") { // a confirmation restores nothing
-				return repeatRule{repetition: byRequest}
-			}
-			return repeatRules[pattern]
+		if rule, ok := repeatRules.find(method, u); ok {
+			return rule(u)
 		}
 	}
 	if isRead(method) {

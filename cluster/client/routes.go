@@ -71,7 +71,7 @@ var (
 		withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
 	v1Dump = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
 
-	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback",
+	v1Rollback = postJSON[NoBody, ChangeResult]("/v1/zone/rollback",
 		"restore the content that a zone had at a serial, with a new serial", query{
 			zoneParam,
 			{"serial", "serial to restore"},
@@ -79,63 +79,67 @@ var (
 			{"owner", "make the change as this owner of records"},
 			{"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"},
 			timeoutParam,
-		})
-	v1Undo = postJSON[noBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
+		}).oneChange(lostOmissions)
+	v1Undo = postJSON[NoBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
 		{"change", "number of the change"},
 		forceParam,
 		{"owner", "make the change as this owner of records"},
 		{"confirm", "revert the undo unless it is confirmed within this time, for example 10m"},
 		timeoutParam,
-	})
+	}).oneChange(lostOmissions)
 	v1Unconfirmed    = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
-	v1EndUnconfirmed = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
-		query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
-	v1Refresh = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now",
-		query{zoneParam, {"force", "1: transfer the whole zone"}})
+	v1EndUnconfirmed = postJSON[NoBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
+		query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam}).repeated(confirmationRule)
+	v1Refresh = postJSON[NoBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now",
+		query{zoneParam, {"force", "1: transfer the whole zone"}}).repeated(fixedRule(harmless))
 
 	v1Propose = postChanges("/v1/propose",
 		"apply changes, each preceded by its length in four bytes; the response contains a frame for each")
 	v1Preview = postChanges("/v1/try", "preview changes: same as /v1/propose, but nothing is applied")
 
 	v1Keys      = getJSON[[]access.KeyInfo]("/v1/keys", readRole, "TSIG keys without their secrets", nil)
-	v1AddKey    = postJSON[Key, Changed]("/v1/keys", "add a TSIG key", query{timeoutParam})
-	v1RemoveKey = postJSON[noBody, Changed]("/v1/keys/remove", "remove a TSIG key that is not in use",
-		query{{"name", "name of the key"}, timeoutParam})
+	v1AddKey    = postJSON[Key, Changed]("/v1/keys", "add a TSIG key", query{timeoutParam}).oneChange("")
+	v1RemoveKey = postJSON[NoBody, Changed]("/v1/keys/remove", "remove a TSIG key that is not in use",
+		query{{"name", "name of the key"}, timeoutParam}).oneChange("")
 	v1Key = getJSON[Key]("/v1/keys/export", adminRole, "a TSIG key with its secret", query{{"name", "name of the key"}})
 
-	v1Rules      = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
-	v1AddRule    = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule", query{timeoutParam})
-	v1RemoveRule = postJSON[noBody, Changed]("/v1/rules/remove", "remove an access rule",
-		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, timeoutParam})
+	v1Rules   = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
+	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
+		query{timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
+	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
+		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, timeoutParam}).oneChange("")
 
 	v1Tokens   = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)
 	v1AddToken = postJSON[accounts.NewToken, accounts.NewToken]("/v1/tokens",
-		"create an API token; only this response contains it", query{timeoutParam})
-	v1RemoveToken = postJSON[noBody, Changed]("/v1/tokens/remove", "remove an API token",
-		query{{"name", "name of the token"}, timeoutParam})
+		"create an API token; only this response contains it",
+		query{timeoutParam}).oneChange("the secret is lost; remove the token, and add it again")
+	v1RemoveToken = postJSON[NoBody, Changed]("/v1/tokens/remove", "remove an API token",
+		query{{"name", "name of the token"}, timeoutParam}).oneChange("")
 
 	v1Users   = getJSON[[]tokens.User]("/v1/people", adminRole, "users", nil)
 	v1AddUser = postJSON[accounts.NewUser, accounts.NewUser]("/v1/people",
-		"add a user; the response contains an invitation link to set the password", query{timeoutParam})
-	v1ResetUser = postJSON[noBody, accounts.NewUser]("/v1/people/reset",
+		"add a user; the response contains an invitation link to set the password", query{timeoutParam}).oneChange(lostInvitation)
+	v1ResetUser = postJSON[NoBody, accounts.NewUser]("/v1/people/reset",
 		"remove the password of a user and end the user's sessions; the response contains a link to set a new password",
-		query{{"name", "name of the user"}, timeoutParam})
-	v1RemoveUser = postJSON[noBody, Changed]("/v1/people/remove", "remove a user", query{{"name", "name of the user"}, timeoutParam})
-	v1WebLink    = postJSON[noBody, accounts.WebLink]("/v1/web", "create a link that signs in to the web interface", query{timeoutParam})
+		query{{"name", "name of the user"}, timeoutParam}).oneChange(lostInvitation)
+	v1RemoveUser = postJSON[NoBody, Changed]("/v1/people/remove", "remove a user",
+		query{{"name", "name of the user"}, timeoutParam}).oneChange("")
+	v1WebLink = postJSON[NoBody, accounts.WebLink]("/v1/web", "create a link that signs in to the web interface",
+		query{timeoutParam}).repeated(fixedRule(harmless))
 
 	v1Members       = getJSON[cluster.Members]("/v1/members", readRole, "members of the cluster, and nodes that ask to join", nil)
 	v1Disks         = getJSON[[]cluster.Disk]("/v1/disks", readRole, "data on the disks of the nodes", nil)
-	v1ChangeMembers = postJSON[noBody, MemberResult]("/v1/members/{act}", MemberOpsSummary,
-		append(query{timeoutParam}, MemberParameters...))
+	v1ChangeMembers = postJSON[NoBody, MemberResult]("/v1/members/{act}", MemberOpsSummary,
+		append(query{timeoutParam}, MemberParameters...)).repeated(memberRule)
 
 	v1DNSSEC      = getJSON[[]signer.Status]("/v1/dnssec", readRole, "signing status of signed zones", query{zoneParam})
 	v1CheckDNSSEC = getJSON[signer.Report]("/v1/dnssec/check", readRole, "verify a signed zone as it is served", query{zoneParam})
 	v1RollKeys    = postJSON[KeyRoll, []signer.Status]("/v1/dnssec/roll", "start a key rollover",
-		query{zoneParam}).withMaxBody(maxSettingsBody)
+		query{zoneParam}).oneChange(lostSigningStatus).withMaxBody(maxSettingsBody)
 	v1ConfirmDS = postJSON[DSSeen, []signer.Status]("/v1/dnssec/ds-seen",
-		"report the DS records of a zone's parent", query{zoneParam}).withMaxBody(maxSettingsBody)
+		"report the DS records of a zone's parent", query{zoneParam}).oneChange(lostSigningStatus).withMaxBody(maxSettingsBody)
 	v1ImportKeys = postJSON[[]ZoneKey, struct{}]("/v1/dnssec/keys",
-		"import the keys with which a zone is signed on another server", query{zoneParam}).withMaxBody(maxKeysBody)
+		"import the keys with which a zone is signed on another server", query{zoneParam}).oneChange("").withMaxBody(maxKeysBody)
 	v1ExportKeys = getJSON[[]ZoneKey]("/v1/dnssec/keys/export", adminRole,
 		"signing keys of a zone, including the private keys", query{zoneParam})
 
@@ -143,15 +147,16 @@ var (
 	// signer.Status.
 	v1Zone = getJSON[ZoneDetail]("/v1/zone", readRole, "serial and settings of a zone", withConsistencyParams(zoneParam))
 	_      = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting",
-		query{zoneParam, timeoutParam}).withMaxBody(maxSettingsBody)
+		query{zoneParam, timeoutParam}).oneChange("").withMaxBody(maxSettingsBody)
 
 	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)
 	v1Tail   = getStream[tail.Query]("/v1/tail", adminRole,
 		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters)
 	_               = getFile("/v1/openapi.json", readRole, "description of these routes (OpenAPI 3.1)", "application/json", nil)
-	v1RotateCookies = postJSON[noBody, Rotated]("/v1/rotate-cookies", "replace the secrets of DNS Cookies", query{timeoutParam})
-	v1Reload        = postJSON[noBody, Reloaded]("/v1/config/reload",
-		"reload the configuration; the response lists the changed keys, and those that require a restart", nil)
+	v1RotateCookies = postJSON[NoBody, Rotated]("/v1/rotate-cookies", "replace the secrets of DNS Cookies",
+		query{timeoutParam}).oneChange("")
+	v1Reload = postJSON[NoBody, Reloaded]("/v1/config/reload",
+		"reload the configuration; the response lists the changed keys, and those that require a restart", nil).repeated(fixedRule(never))
 )
 
 // These routes for administrators work without a quorum.

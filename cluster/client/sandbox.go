@@ -26,7 +26,7 @@ var (
 		Method: http.MethodPost, Path: SandboxPath, Role: tokens.Admin, Query: query{timeoutParam}, Out: SandboxInfo{},
 		Sum: "open a private copy of the data until the client disconnects; its routes are below " + SandboxPath + "/ID",
 	})
-	v1SandboxEffect = postJSON[noBody, Effect](SandboxPath+"/{id}", "effect of all changes in a sandbox", nil)
+	v1SandboxEffect = postJSON[NoBody, Effect](SandboxPath+"/{id}", "effect of all changes in a sandbox", nil)
 )
 
 // SandboxInfo is the response that opens a sandbox.
@@ -99,7 +99,7 @@ func sandboxError(err error) error {
 
 // Effect returns the effect of all changes so far.
 func (s *Sandbox) Effect(ctx context.Context) (Effect, error) {
-	return v1SandboxEffect.call(ctx, s.node, url.Values{"id": {s.Client.sandbox}}, noBody{})
+	return v1SandboxEffect.call(ctx, s.node, url.Values{"id": {s.Client.sandbox}}, NoBody{})
 }
 
 // Close discards the sandbox, and closes idle connections.

@@ -4,7 +4,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// StateLine is a line of the response of StatePath. Each zone is followed by its RRsets.
+// StateLine is a line of the response of RouteSyncState. Each zone is followed by its RRsets.
 type StateLine struct {
 	Zone  *ZoneHeader `json:"zone,omitempty"`
 	RRset *WireRRset  `json:"rrset,omitempty"`

@@ -5,21 +5,27 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 )
 
-// Step is one operation of a transaction.
-type Step struct {
-	Do      string   `json:"do"`      // for example add, replace, remove or comment
-	Zone    string   `json:"zone"`    // of the RRset; empty: the closest one
-	Expires string   `json:"expires"` // add, replace: lease of these records, such as 8h, or never
-	Name    string   `json:"name"`
-	Type    string   `json:"type"`
-	TTL     *uint32  `json:"ttl"` // seconds
-	Records []string `json:"records"`
-	Force   bool     `json:"force"` // delete-zone: even if the parent zone may have a DS record for it
+// Transaction is a list of steps that are applied completely or not at all.
+type Transaction struct {
+	Ops []Step `json:"ops"`
+}
 
-	Servers  []string          `json:"servers"`  // create-zone: its name servers; empty: those of the template, or ns1 below the apex
-	Template string            `json:"template"` // create-zone: name of the template
-	Comments []string          `json:"comments"` // comment: all comments of the RRset; empty: removes them
-	Settings map[string]string `json:"settings"` // set-zone, create-zone: as in `eider zone set`; an empty value removes a setting
+// Step is one operation of a Transaction. Unused members are omitted, since older nodes reject
+// those that they do not know.
+type Step struct {
+	Do      string   `json:"do"`               // for example add, replace, remove or comment
+	Zone    string   `json:"zone,omitzero"`    // of the RRset; empty: the closest one
+	Expires string   `json:"expires,omitzero"` // add, replace: lease of these records, such as 8h, or never
+	Name    string   `json:"name"`
+	Type    string   `json:"type,omitzero"`
+	TTL     *uint32  `json:"ttl,omitzero"` // seconds
+	Records []string `json:"records,omitzero"`
+	Force   bool     `json:"force,omitzero"` // delete-zone: even if the parent zone may have a DS record for it
+
+	Servers  []string          `json:"servers,omitzero"`  // create-zone: name servers; empty: from the template, or ns1 below the apex
+	Template string            `json:"template,omitzero"` // create-zone: name of the template
+	Comments []string          `json:"comments,omitzero"` // comment: all comments of the RRset; empty: removes them
+	Settings map[string]string `json:"settings,omitzero"` // set-zone, create-zone: as in `eider zone set`; an empty value removes a setting
 }
 
 // ChangeReport is the result of a change in the Eider API, or with dry_run the expected result.

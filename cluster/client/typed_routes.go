@@ -24,71 +24,32 @@ func addRoute(r route.Route) *route.Route {
 	return &r
 }
 
-// noBody is the request type of routes without a request body.
-type noBody struct{}
-
-// jsonRoute is a route with a JSON request of type In and a JSON response of type Out.
-type jsonRoute[In, Out any] struct{ *route.Route }
-
 // getJSON adds a GET route.
-func getJSON[Out any](path string, role tokens.Role, summary string, q query) jsonRoute[noBody, Out] {
-	return jsonRoute[noBody, Out]{
+func getJSON[Out any](path string, role tokens.Role, summary string, q query) JSONRoute[NoBody, Out] {
+	return JSONRoute[NoBody, Out]{
 		addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)}),
 	}
 }
 
 // postJSON adds a POST route for administrators.
-func postJSON[In, Out any](path, summary string, q query) jsonRoute[In, Out] {
+func postJSON[In, Out any](path, summary string, q query) JSONRoute[In, Out] {
 	r := route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: q, Out: *new(Out)}
-	if in := any(*new(In)); in != any(noBody{}) {
+	if in := bodyOf[In](); in != nil {
 		r.In = route.Body{Of: in}
 	}
-	return jsonRoute[In, Out]{addRoute(r)}
+	return JSONRoute[In, Out]{addRoute(r)}
 }
 
-// withMaxBody sets the maximum size of the request body in bytes.
-func (a jsonRoute[In, Out]) withMaxBody(maxBytes int64) jsonRoute[In, Out] {
-	a.In = route.Body{Of: *new(In), Max: maxBytes}
-	return a
-}
-
-// call sends a request to the route. If the node has a deadline or makes a change, the client waits
-// a little longer, so that the node can report the outcome.
-func (a jsonRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, in In) (out Out, err error) {
-	var body any
-	if a.In != nil {
-		body = in
-	}
-	path := a.URL(c.queryParams(ctx, a.Route, q))
-	if a.Method != http.MethodGet || a.HasParameter("timeout") && !a.HasParameter("consistency") {
+// call is Call for a route below /v1, which gets the consistency level or the timeout. If the node has
+// a deadline or makes a change, the client waits a little longer, so that the node can report the outcome.
+func (r JSONRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, in In) (Out, error) {
+	params := c.queryParams(ctx, r.Route, q)
+	if r.Method != http.MethodGet || r.HasParameter("timeout") && !r.HasParameter("consistency") {
 		var cancel context.CancelFunc
 		ctx, cancel = withGrace(ctx)
 		defer cancel()
 	}
-	return Call[Out](ctx, c, a.Method, path, body)
-}
-
-// Call sends a request and decodes the JSON response. Commands use it for routes below /eider/v1.
-// path includes the query string; in is the request body to encode, or nil.
-func Call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
-	var body []byte
-	if in != nil {
-		if body, err = route.MarshalValidUTF8(in); err != nil {
-			return out, err
-		}
-	}
-	resp, err := c.request(ctx, ruleFor(method, path), method, path, body)
-	if err != nil {
-		return out, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNoContent {
-		return out, nil
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBody)).Decode(&out); err != nil {
-		return out, fmt.Errorf("reading the node's response: %w", err)
-	}
-	return out, nil
+	return r.Call(ctx, c, params, in)
 }
 
 // queryParams adds the consistency level and the timeout to the parameters of a request.
@@ -188,7 +149,7 @@ func isUnknownRoute(err error) bool {
 	return errors.As(err, &reqErr) && reqErr.noRoute
 }
 
-// Routes returns all routes.
+// Routes returns all routes below /v1.
 func Routes() []*route.Route { return slices.Clone(routeTable) }
 
 // StreamEnd is the last line of a response with one JSON value per line, so that clients detect

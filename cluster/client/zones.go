@@ -58,7 +58,7 @@ type ZoneDetail struct {
 
 // Zone returns a zone with its settings.
 func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error) {
-	return v1Zone.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1Zone.call(ctx, c, zoneQuery(apex), NoBody{})
 }
 
 // GeneratedRecords returns which kinds of records of a zone the cluster generates.
@@ -112,7 +112,7 @@ func (c *Client) Refresh(ctx context.Context, apex record.Name, force bool) erro
 	if force {
 		q.Set("force", "1")
 	}
-	_, err := v1Refresh.call(ctx, c, q, noBody{})
+	_, err := v1Refresh.call(ctx, c, q, NoBody{})
 	return err
 }
 

@@ -8,11 +8,10 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
-
-const viewsRoute = "/eider/v1/views"
 
 // viewTask is the import state of one view.
 type viewTask struct {
@@ -38,7 +37,7 @@ func (t *Importer) compareViews(ctx context.Context) error {
 	if len(t.Plan.Views) == 0 {
 		return nil
 	}
-	var existing []record.ClientView
+	var existing []zoneconfig.CountedView
 	if t.Node != nil {
 		level, err := t.Node.FeatureLevel(ctx)
 		if err != nil {
@@ -48,7 +47,7 @@ func (t *Importer) compareViews(ctx context.Context) error {
 			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; "+
 				"upgrade all nodes, then run `eider cluster upgrade finish`",
 				record.ViewsLevel, max(level, 1))
-		} else if existing, err = client.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
+		} else if existing, err = client.RouteViews.Call(ctx, t.Node, nil, client.NoBody{}); err != nil {
 			return err
 		}
 	}
@@ -93,7 +92,7 @@ func (t *Importer) addViews(ctx context.Context) error {
 			continue
 		}
 		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := client.Call[record.ClientView](ctx, t.Node, "POST", viewsRoute, v.ClientView)
+			_, err := client.RouteSetView.Call(ctx, t.Node, nil, v.ClientView)
 			return err
 		})
 		if err != nil {

@@ -19,10 +19,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// StatePath is the route that responds with WriteState.
-const StatePath = "/eider/v1/sync-state"
-
-// StateLine is a line of the response of StatePath. Each zone is followed by its RRsets.
+// StateLine is a line of the response of client.RouteSyncState. Each zone is followed by its RRsets.
 type StateLine = client.StateLine
 
 // ZoneHeader describes a zone.
@@ -117,7 +114,7 @@ func (s *Syncer) readZones(ctx context.Context, apexes []record.Name) (zones []*
 func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneState, caller record.OwnerID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	resp, err := s.Node.Request(ctx, http.MethodGet, StatePath+"?"+query, nil)
+	resp, err := s.Node.Request(ctx, client.RouteSyncState.Method, client.RouteSyncState.Path+"?"+query, nil)
 	var refused *client.RequestError
 	switch {
 	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:

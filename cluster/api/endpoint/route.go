@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -18,7 +19,7 @@ import (
 )
 
 // EiderPath is the path prefix of the Eider API.
-const EiderPath = "/eider/v1"
+const EiderPath = client.EiderPath
 
 // isEiderAPI reports whether the request is for the Eider API.
 func isEiderAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, EiderPath+"/") }
@@ -40,10 +41,14 @@ type Parameter = route.Parameter
 func NewRoute(
 	method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
 ) *Route {
-	r := &Route{
-		Route:  route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status},
-		handle: handle,
-	}
+	r := route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}
+	return Handle(&r, handle)
+}
+
+// Handle returns a copy of a declared route, such as one of package client, with its handler.
+func Handle(declared *route.Route, handle func(*Call) error) *Route {
+	r := &Route{Route: *declared, handle: handle}
+	r.Query = slices.Clip(r.Query) // WithSandbox appends to it
 	if r.HasParameter(dryRunParam) {
 		r.Preview = ChangeResult{}
 	}

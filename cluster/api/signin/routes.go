@@ -7,8 +7,8 @@ package signin
 import (
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
 )
 
@@ -22,11 +22,8 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(post, "/eider/v1/session", noAuth, "sign in; the response sets a cookie that is valid on every node for 12 hours",
 			nil, route.Body{Of: signInBody{}, Max: maxSignInBody}, sessionBody{}, 200, postSession),
 		endpoint.NewRoute(del, "/eider/v1/session", noAuth, "sign out and end the session on all nodes", nil, nil, nil, 204, deleteSession),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/sessions", route.AnyRole,
-			"list your browser sessions, newest first; administrators get those of all users",
-			nil, nil, []accounts.BrowserSession{}, 200, getSessions).WithAdmin(),
-		endpoint.NewRoute(del, endpoint.EiderPath+"/sessions/{id}", route.AnyRole,
-			"end a browser session on all nodes", nil, nil, nil, 204, endSession).WithAdmin(),
+		endpoint.Handle(client.RouteSessions.Route, getSessions).WithAdmin(),
+		endpoint.Handle(client.RouteEndSession.Route, endSession).WithAdmin(),
 
 		endpoint.NewRoute(get, signInPath, noAuth, "list sign-in methods other than passwords, tokens and links",
 			nil, nil, signInMethods{}, 200, getSignInMethods),

@@ -1,0 +1,106 @@
+package client
+
+import (
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// This file declares the routes below EiderPath that commands use. cluster/api adds their handlers,
+// and declares the routes that only browsers and other programs use.
+
+// Routes for records and their owners.
+var (
+	// Commands send only small transactions, which need no load and are therefore one change.
+	RouteTransaction = action[Transaction, ChangeReport](post, "/changes", "change records and zones in one transaction",
+		parameters.Change...).oneChange("")
+	RouteRRsets = read[SearchPage]("/rrsets", "list the RRsets of all zones, zone by zone in canonical order, in pages",
+		parameters.RRsets...)
+	RouteExplain = read[diagnose.Explained]("/explain", "explain which response a client gets for a name",
+		parameter{"name", "query name"}, parameter{"from", "address of the client"},
+		parameter{"type", "query type, by default all types of the name"})
+	RouteOwners      = read[[]OwnerCount]("/owners", "count the records of each owner, zone by zone", parameter{"zone", "only this zone"})
+	RouteChangeOwner = action[OwnerChange, OwnerChangeResult](post, "/owners", "give existing records another owner, or none",
+		parameter{"force", "1: also change records that have an owner (users only, not tokens)"},
+	).oneChange("`eider owner list` shows whether records remain")
+
+	// The response is a stream, which needs Client.Request.
+	RouteSyncState = &route.Route{
+		Method: http.MethodGet, Path: EiderPath + "/sync-state", Role: readRole, Status: http.StatusOK,
+		Sum:   "stream zones in wire format with the owners of their records, for `eider zone sync`",
+		Query: query{{"zone", "name of a zone; repeatable"}}, Out: route.Body{Of: StateLine{}, Lines: true},
+	}
+)
+
+// Routes for views, the GeoIP database and templates.
+var (
+	RouteViews      = read[[]zoneconfig.CountedView]("/views", "list views, which give some clients other responses")
+	RouteView       = read[zoneconfig.ViewRecords]("/views/{name}", "show a view and its records")
+	RouteSetView    = action[record.ClientView, record.ClientView](post, "/views", "create or replace a view").oneChange("")
+	RouteRemoveView = removal("/views/{name}", "remove a view that has no records").oneChange("")
+
+	RouteGeoIP    = read[countries.Summary]("/countries", "show the GeoIP database, which maps addresses to countries")
+	RouteSetGeoIP = upload[countries.Summary]("/countries",
+		"replace the GeoIP database by the body, in MaxMind DB format (.mmdb)", maxGeoIPFile)
+	RouteRemoveGeoIP = removal("/countries", "remove the GeoIP database; views then match no countries")
+
+	RouteTemplates   = read[[]zoneconfig.Template]("/templates", "list templates for new zones")
+	RouteSetTemplate = action[zoneconfig.Template, zoneconfig.Template](post, "/templates", "create or replace a template").oneChange("")
+
+	RouteRemoveTemplate = removal("/templates/{name}", "remove a template; zones created from it stay").oneChange("")
+)
+
+// maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take half of it.
+const maxGeoIPFile = 160 << 20
+
+// Routes for secondaries, health checks and members.
+var (
+	RoutePropagation = read[ZonePropagation]("/zones/{zone}/where",
+		"show the serial of a zone on each node and secondary; queries all secondaries")
+	RouteAwaitSecondaries = read[SecondaryStatus]("/zones/{zone}/arrived",
+		"wait until all secondaries of a zone have a serial, and list those that do not",
+		parameter{"serial", "minimum serial, by default the current one"}, parameters.Within)
+	RouteLagging = read[LaggingPage]("/behind", "list zones with lagging secondaries, one row for each secondary, in pages",
+		parameters.Page...)
+
+	RouteChecks      = read[[]checks.Address]("/checks", "list the addresses of pools with their state and the last result of each node")
+	RouteSetOverride = action[StateOverride, ChangeReport](put, "/checks/{address}",
+		"override the state of an address, for maintenance or external monitoring").oneChange("")
+	RouteRemoveOverride = action[NoBody, ChangeReport](del, "/checks/{address}", "remove the override of an address").oneChange("")
+
+	RouteChangeMembers = action[NoBody, MemberResult](post, "/members/{act}", MemberOpsSummary, MemberParameters...).repeated(memberRule)
+)
+
+// Routes for credentials.
+var (
+	RouteRotateToken = action[accounts.TokenRotation, accounts.NewToken](post, "/tokens/{name}/rotate",
+		"give a token a new secret; the old one stays valid for the duration keep, by default a day",
+	).oneChange("the new secret is lost; rotate the token again").since(record.TokenRotationLevel, "the rotation of tokens")
+
+	RouteSetRole = action[RoleChange, Changed](post, "/people/{name}/role",
+		"change a user's role, also for their current sessions").oneChange("")
+	RouteRemoveFactor = action[NoBody, Changed](del, "/people/{name}/factor",
+		"remove the second factor of a user who has lost it").oneChange("")
+
+	RouteSessions = read[[]accounts.BrowserSession]("/sessions",
+		"list your browser sessions, newest first; administrators get those of all users").withRole(route.AnyRole)
+	RouteEndSession = removal("/sessions/{id}", "end a browser session on all nodes").withRole(route.AnyRole).oneChange("")
+
+	RouteRevocations = read[[]tokens.Revocation]("/revocations", "list revoked operator certificates")
+	RouteRevoke      = action[CertificateSelection, Changed](post, "/revocations",
+		"revoke the certificates of an operator, or one of them").oneChange("")
+
+	RouteKeytabs      = read[[]KeytabEntry]("/keytabs", "list the Kerberos services and key versions, without keys")
+	RouteImportKeytab = action[KeytabFile, ImportedKeytab](post, "/keytabs",
+		"import a keytab, which is encoded in base64").oneChange("`eider keytab list` shows the entries")
+	RouteRemoveKeytab = action[KeytabSelection, Changed](post, "/keytabs/remove",
+		"remove the keys of a Kerberos service, or one key version").oneChange("")
+)

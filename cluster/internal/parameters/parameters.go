@@ -1,0 +1,48 @@
+// Package parameters describes the query parameters that several routes of the HTTP API share.
+package parameters
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/route"
+)
+
+// Change contains the parameters of all changes.
+var Change = []route.Parameter{
+	{
+		"wait",
+		"all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it",
+	},
+	Within,
+	DryRun,
+	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
+	{"force", "owner or guard: override only the owners of records, or the guards of zones (users only, not tokens); " +
+		"1: override both, and delete a zone although the parent zone may have a DS record for it"},
+	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
+	{"expires", "remove the added records after this time, for example 24h or 7d"},
+}
+
+// DryRun requests a preview.
+var DryRun = route.Parameter{"dry_run", "1: test the change and return its result without applying it"}
+
+// Within is the time to wait for secondaries.
+var Within = route.Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
+
+// Page selects a page of a list.
+var Page = []route.Parameter{
+	{"after", "start of the page: the `next` of the previous page"},
+	{"limit", "maximum number of rows, 200 by default, at most 10000"},
+}
+
+// Search filters a list by a text.
+var Search = route.Parameter{
+	"q", "only entries that contain this text, in any case; with the wildcards * and ?, the whole text must match",
+}
+
+// RRsets contains the parameters of lists of RRsets.
+var RRsets = slices.Concat([]route.Parameter{
+	Search,
+	{"type", "only these record types, for example A,AAAA"},
+	{"name", "only this owner name"},
+	{"owned_by", "only RRsets with a record of this owner"},
+}, Page, []route.Parameter{{"details", "1: add versions, disabled records and forms with Unicode"}})
