@@ -3,14 +3,14 @@ package main
 import (
 	"fmt"
 	"maps"
-	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cmd/eider/internal/recordcmd"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -67,12 +67,7 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 			}
 		}
 	}
-	type rrset struct {
-		recordcmd.CommentedRRset
-		Disabled []string
-		Version  string
-	}
-	page, err := client.Call[struct{ RRsets []rrset }](ctx, p.node, http.MethodGet, "/eider/v1/rrsets?details=1&limit=10000", nil)
+	page, err := client.RouteRRsets.Call(ctx, p.node, url.Values{"details": {"1"}, "limit": {"10000"}}, client.NoBody{})
 	p.must(err)
 	p.versions = map[fact]string{}
 	for _, set := range page.RRsets {
@@ -81,8 +76,8 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 			f[fact{set.Zone, commentFact, set.Name, set.Type, c.Text}] = attributes{}
 		}
 		for _, data := range set.Disabled {
-			var c recordcmd.Claim
-			if i := slices.IndexFunc(set.Claims, func(c recordcmd.Claim) bool { return c.Record == data }); i >= 0 {
+			var c operator.Claim
+			if i := slices.IndexFunc(set.Claims, func(c operator.Claim) bool { return c.Record == data }); i >= 0 {
 				c = set.Claims[i]
 			}
 			f[fact{set.Zone, disabledFact, set.Name, set.Type, data}] = newAttributes(0, c.OwnerID, c.Expires)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -13,14 +12,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 func openSessions(node *client.Client, ctx context.Context) ([]accounts.BrowserSession, error) { //nolint:revive // as a method of Client
-	return client.Call[[]accounts.BrowserSession](ctx, node, http.MethodGet, api.EiderPrefix+"sessions", nil)
+	return client.RouteSessions.Call(ctx, node, nil, client.NoBody{})
 }
 
 func sessionLine(s *accounts.BrowserSession) string {
@@ -62,7 +60,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 	}
 	var failed []error
 	for _, id := range e.ids {
-		if _, err := client.Call[struct{}](ctx, node, http.MethodDelete, api.EiderPrefix+"sessions/"+url.PathEscape(id), nil); err != nil {
+		if _, err := client.RouteEndSession.Call(ctx, node, url.Values{"id": {id}}, client.NoBody{}); err != nil {
 			failed = append(failed, err)
 			continue
 		}

@@ -2,14 +2,12 @@ package accesscmd
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -42,8 +40,7 @@ func parseRotation(c *cli.Context) (accounts.TokenRotation, error) {
 }
 
 func rotateToken(ctx context.Context, c *cli.Context, node *client.Client, in accounts.TokenRotation) error {
-	path := api.EiderPrefix + "tokens/" + url.PathEscape(c.Args().First()) + "/rotate"
-	made, err := client.Call[accounts.NewToken](ctx, node, http.MethodPost, path, in)
+	made, err := client.RouteRotateToken.Call(ctx, node, url.Values{"name": {c.Args().First()}}, in)
 	if err != nil {
 		return err
 	}

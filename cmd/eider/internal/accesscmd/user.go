@@ -3,14 +3,12 @@ package accesscmd
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -83,5 +81,5 @@ func formatUser(p *tokens.User) string {
 func removeSecondFactor(
 	node *client.Client, ctx context.Context, name string,
 ) (client.Changed, error) { //nolint:revive // as a method of Client
-	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.EiderPrefix+"people/"+url.PathEscape(name)+"/factor", nil)
+	return client.RouteRemoveFactor.Call(ctx, node, url.Values{"name": {name}}, client.NoBody{})
 }

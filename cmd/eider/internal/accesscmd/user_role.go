@@ -2,12 +2,10 @@ package accesscmd
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/advice"
@@ -39,8 +37,7 @@ func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user 
 	err := command.RunChange(func(
 		node *client.Client, ctx context.Context, name string,
 	) (client.Changed, error) { //nolint:revive // as a method of Client
-		return client.Call[client.Changed](ctx, node, http.MethodPost,
-			api.EiderPrefix+"people/"+url.PathEscape(name)+"/role", map[string]tokens.Role{"role": user.Role})
+		return client.RouteSetRole.Call(ctx, node, url.Values{"name": {name}}, client.RoleChange{Role: string(user.Role)})
 	})(ctx, c, node, user.Name)
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -21,8 +19,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
-
-const revocationsRoute = api.EiderPrefix + "revocations"
 
 func revokeCommand() *cli.Command {
 	return command.Client(command.Changes, "revoke", "revoke the certificates of an operator", "[NAME]",
@@ -44,37 +40,31 @@ func revokedCommand() *cli.Command {
 		option.RequestFlags(), cmdline.NoArgs, command.PrintList(revocations, "OPERATOR\tSERIAL\tREVOKED\tBY", formatRevocation))
 }
 
-// revocationRequest selects the certificates to revoke.
-type revocationRequest struct {
-	Operator string `json:"operator"`
-	Serial   string `json:"serial"`
-}
-
-func parseRevocation(c *cli.Context) (revocationRequest, error) {
+func parseRevocation(c *cli.Context) (client.CertificateSelection, error) {
 	file := c.String("file")
 	if file == "" {
 		name := c.Args().First()
 		if err := cmdline.CheckArgs(c, 1, 1, "the NAME of an operator"); err != nil {
-			return revocationRequest{}, err
+			return client.CertificateSelection{}, err
 		}
 		if looksLikeCertificateFile(name) {
-			return revocationRequest{}, cmdline.Errorf(c, "%q looks like a file, not the name of an operator; use --file", name)
+			return client.CertificateSelection{}, cmdline.Errorf(c, "%q looks like a file, not the name of an operator; use --file", name)
 		}
-		return revocationRequest{Operator: name}, nil
+		return client.CertificateSelection{Operator: name}, nil
 	}
 	if err := cmdline.CheckArgs(c, 0, 0, "either NAME or --file"); err != nil {
-		return revocationRequest{}, err
+		return client.CertificateSelection{}, err
 	}
 	certs, err := pki.ReadCertificates(file)
 	if err != nil {
-		return revocationRequest{}, err
+		return client.CertificateSelection{}, err
 	}
 	name, err := pki.NameOf(certs[0])
 	if err != nil || name.Role != pki.RoleOperator {
-		return revocationRequest{}, fmt.Errorf("%s is not the certificate of an operator; "+
+		return client.CertificateSelection{}, fmt.Errorf("%s is not the certificate of an operator; "+
 			"to withdraw that of a node, replace the CA: eider certificate rotate-ca", file)
 	}
-	return revocationRequest{name.ID, tokens.CertificateOf(name.ID, certs[0]).Serial}, nil
+	return client.CertificateSelection{Operator: name.ID, Serial: tokens.CertificateOf(name.ID, certs[0]).Serial}, nil
 }
 
 func looksLikeCertificateFile(name string) bool {
@@ -83,8 +73,8 @@ func looksLikeCertificateFile(name string) bool {
 		slices.Contains([]string{".pem", ".crt", ".cer", ".key"}, strings.ToLower(filepath.Ext(name)))
 }
 
-func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client, r revocationRequest) error {
-	done, err := client.Call[client.Changed](ctx, node, http.MethodPost, revocationsRoute, r)
+func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client, r client.CertificateSelection) error {
+	done, err := client.RouteRevoke.Call(ctx, node, nil, r)
 	if err := output.Changed(c, done, err); err != nil {
 		return err
 	}
@@ -97,7 +87,7 @@ func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client
 }
 
 func revocations(node *client.Client, ctx context.Context) ([]tokens.Revocation, error) { //nolint:revive // as a method of Client
-	return client.Call[[]tokens.Revocation](ctx, node, http.MethodGet, revocationsRoute, nil)
+	return client.RouteRevocations.Call(ctx, node, nil, client.NoBody{})
 }
 
 func formatRevocation(r *tokens.Revocation) string {

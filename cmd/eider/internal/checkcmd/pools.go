@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -25,8 +24,6 @@ import (
 // Commands for the health checks of POOL addresses. `eider check` lists them, too, unless it has a
 // data directory to verify (commands.go).
 
-const checksPath = "/eider/v1/checks"
-
 func poolAddressArg(c *cli.Context) (a netip.Addr, err error) {
 	if err := cmdline.CheckArgs(c, 1, 1, "the ADDRESS"); err != nil {
 		return a, err
@@ -40,7 +37,7 @@ func poolAddressArg(c *cli.Context) (a netip.Addr, err error) {
 	return a, nil
 }
 
-// overrideResult is the response of a node when the state of an address is overridden.
+// overrideResult is the output with --json when the state of an address is overridden.
 type overrideResult struct {
 	Status string              `json:"status"`
 	Index  uint64              `json:"index"`
@@ -48,13 +45,12 @@ type overrideResult struct {
 	Note   string              `json:"note,omitempty"`
 }
 
-func setOverride(ctx context.Context, c *cli.Context, node *client.Client, method string, a netip.Addr, override any) error {
-	done, err := client.Call[overrideResult](ctx, node, method, checksPath+"/"+url.PathEscape(a.String()), override)
+func printOverride(c *cli.Context, done client.ChangeReport, err error) error {
 	switch {
 	case err != nil:
 		return err
 	case c.Bool("json"):
-		return output.JSON(c, done)
+		return output.JSON(c, overrideResult{done.Status, done.Index, done.Zones, done.Note})
 	}
 	if done.Index > 0 {
 		done.Status += fmt.Sprintf(" index=%d", done.Index)
@@ -64,7 +60,7 @@ func setOverride(ctx context.Context, c *cli.Context, node *client.Client, metho
 }
 
 func printChecks(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
-	all, err := client.Call[[]checks.Address](ctx, node, http.MethodGet, checksPath, nil)
+	all, err := client.RouteChecks.Call(ctx, node, nil, client.NoBody{})
 	if err != nil {
 		return err
 	}
@@ -147,13 +143,15 @@ func poolCheckCommands() []*cli.Command {
 }
 
 func drainAddress(ctx context.Context, c *cli.Context, node *client.Client, a netip.Addr) error {
-	override := map[string]string{"state": "drained"}
+	override := client.StateOverride{State: "drained"}
 	if c.IsSet("for") {
-		override["for"] = c.Duration("for").String()
+		override.For = c.Duration("for").String()
 	}
-	return setOverride(ctx, c, node, http.MethodPut, a, override)
+	done, err := client.RouteSetOverride.Call(ctx, node, url.Values{"address": {a.String()}}, override)
+	return printOverride(c, done, err)
 }
 
 func undrainAddress(ctx context.Context, c *cli.Context, node *client.Client, a netip.Addr) error {
-	return setOverride(ctx, c, node, http.MethodDelete, a, nil)
+	done, err := client.RouteRemoveOverride.Call(ctx, node, url.Values{"address": {a.String()}}, client.NoBody{})
+	return printOverride(c, done, err)
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"text/tabwriter"
@@ -65,9 +64,9 @@ func PrintList[T any](get func(*client.Client, context.Context) ([]T, error), he
 }
 
 // DeleteFrom deletes the named item of a route.
-func DeleteFrom(route string) RequestFunc[string] {
+func DeleteFrom(route client.JSONRoute[client.NoBody, client.NoBody]) RequestFunc[string] {
 	return func(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
-		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, route+"/"+url.PathEscape(name), nil)
+		_, err := route.Call(ctx, node, url.Values{"name": {name}}, client.NoBody{})
 		return output.QuietOutcome(c, err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -29,15 +28,11 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	defer cancel()
 	var lacking []string
 	for _, z := range zones {
-		q := url.Values{"within": {max(time.Until(end), 0).String()}}
+		q := url.Values{"zone": {z.Zone}, "within": {max(time.Until(end), 0).String()}}
 		if z.Serial != 0 { // 0 stands for the current serial
 			q.Set("serial", strconv.FormatUint(uint64(z.Serial), 10))
 		}
-		done, err := client.Call[struct {
-			Arrived bool
-			Lacking []LaggingZone
-			Error   string
-		}](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(z.Zone)+"/arrived?"+q.Encode(), nil)
+		done, err := client.RouteAwaitSecondaries.Call(ctx, node, q, client.NoBody{})
 		switch {
 		case err != nil:
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %w", err)
@@ -71,14 +66,4 @@ func FinishRestoring(c *cli.Context, node *client.Client, done client.ChangeResu
 		return err
 	}
 	return exit.StatusError(exit.PartlyUndone)
-}
-
-// LaggingZone is a zone for which a secondary is behind.
-type LaggingZone struct {
-	Zone      string    `json:"zone"`
-	Secondary string    `json:"secondary"`
-	Serial    *uint32   `json:"serial,omitempty"`
-	Since     time.Time `json:"since"`
-	Cause     string    `json:"cause"`
-	Why       string    `json:"why,omitempty"`
 }

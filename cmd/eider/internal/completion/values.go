@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -19,10 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
-	"github.com/eider-dns/eider/cmd/eider/internal/viewcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/zonecmd"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // valueSource returns the values for the completion of a word. It may omit those that do not start
@@ -36,8 +32,8 @@ var namedThings = map[string]valueSource{
 	"key":      listedBy((*client.Client).Keys, func(k access.KeyInfo) string { return k.Name }),
 	"token":    listedBy((*client.Client).Tokens, func(t tokens.Token) string { return t.Name }),
 	"user":     listedBy((*client.Client).Users, func(u tokens.User) string { return u.Name }),
-	"view":     listedBy(getList[record.ClientView](viewcmd.ViewsRoute), func(v record.ClientView) string { return v.Name }),
-	"template": listedBy(getList[zoneconfig.Template](zonecmd.TemplatesRoute), func(t zoneconfig.Template) string { return t.Name }),
+	"view":     listedBy(getList(client.RouteViews), func(v zoneconfig.CountedView) string { return v.Name }),
+	"template": listedBy(getList(client.RouteTemplates), func(t zoneconfig.Template) string { return t.Name }),
 }
 
 // flagValues returns the source for the value of a flag, or nil.
@@ -158,9 +154,9 @@ func listedBy[T any](list func(*client.Client, context.Context) ([]T, error), na
 	}
 }
 
-func getList[T any](route string) func(*client.Client, context.Context) ([]T, error) {
+func getList[T any](route client.JSONRoute[client.NoBody, []T]) func(*client.Client, context.Context) ([]T, error) {
 	return func(node *client.Client, ctx context.Context) ([]T, error) { //nolint:revive // as a method of Client
-		return client.Call[[]T](ctx, node, http.MethodGet, route, nil)
+		return route.Call(ctx, node, nil, client.NoBody{})
 	}
 }
 

@@ -23,10 +23,7 @@ type Answer struct {
 }
 
 // ZoneSerial is a zone and its serial after a change.
-type ZoneSerial struct {
-	Zone   string `json:"zone"`
-	Serial uint32 `json:"serial"`
-}
+type ZoneSerial = client.ZoneSerial
 
 // Succeeded reports whether the requested state exists.
 func (a Answer) Succeeded() bool {
@@ -102,7 +99,7 @@ func ChangeResult(c *cli.Context, done client.ChangeResult, start string) error 
 
 func ZoneSerials(zones []client.ZoneInfo) (out []ZoneSerial) {
 	for _, z := range zones {
-		out = append(out, ZoneSerial{z.Zone, z.Serial})
+		out = append(out, ZoneSerial{Zone: z.Zone, Serial: z.Serial})
 	}
 	return out
 }

@@ -10,10 +10,10 @@ func TestParseAnswer(t *testing.T) {
 		text string
 		want Answer
 	}{
-		{"OK index=7 zone=a.test. serial=9", Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{"a.test.", 9}}}},
+		{"OK index=7 zone=a.test. serial=9", Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}}}},
 		{
 			"OK index=7 zone=a.test. serial=9 zone=b.test. serial=1",
-			Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{"a.test.", 9}, {"b.test.", 1}}},
+			Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}, {Zone: "b.test.", Serial: 1}}},
 		},
 		{`OK index=7 note="a \"b\""`, Answer{Status: "OK", Index: 7, Reason: `a "b"`}},
 		{"NOT-FOUND index=3", Answer{Status: "NOT-FOUND", Index: 3}},

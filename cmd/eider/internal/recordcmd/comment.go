@@ -7,11 +7,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
@@ -19,28 +19,15 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// CommentedRRset is an RRset in a response of /eider/v1/rrsets.
-type CommentedRRset struct {
-	Zone     string    `json:"zone"`
-	Name     string    `json:"name"`
-	Type     string    `json:"type"`
-	TTL      uint32    `json:"ttl"`
-	Records  []string  `json:"records"`
-	Comments []comment `json:"comments"`
-	Claims   []Claim   `json:"claims,omitempty"`
-}
-
-// Claim is the owner and the lease of a record.
-type Claim struct {
-	Record  string         `json:"record"`
-	OwnerID record.OwnerID `json:"owned_by,omitempty"`
-	Expires time.Time      `json:"expires,omitzero"`
-}
-
-type comment struct {
-	Text string    `json:"text"`
-	By   string    `json:"by,omitempty"`
-	Time time.Time `json:"time,omitzero"`
+// commentedRRset is the output of `eider record show --json`.
+type commentedRRset struct {
+	Zone     string             `json:"zone"`
+	Name     string             `json:"name"`
+	Type     string             `json:"type"`
+	TTL      uint32             `json:"ttl"`
+	Records  []string           `json:"records"`
+	Comments []operator.Comment `json:"comments"`
+	Claims   []operator.Claim   `json:"claims,omitempty"`
 }
 
 // viewType is the type of records that replace others for the clients of a view.
@@ -78,9 +65,8 @@ func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err 
 }
 
 // fetchRRsets returns the RRsets of a name with their comments; rrtype "" selects all types.
-func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]CommentedRRset, error) {
-	got, err := client.Call[struct{ RRsets []CommentedRRset }](ctx, node, "GET",
-		"/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
+func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]client.ZoneRRset, error) {
+	got, err := client.RouteRRsets.Call(ctx, node, url.Values{"name": {name}, "type": {rrtype}}, client.NoBody{})
 	return got.RRsets, err
 }
 
@@ -95,9 +81,10 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	for _, set := range sets {
 		if c.Bool("json") {
 			if set.Comments == nil {
-				set.Comments = []comment{}
+				set.Comments = []operator.Comment{}
 			}
-			if err := output.JSON(c, set); err != nil {
+			shown := commentedRRset{set.Zone, set.Name, set.Type, set.TTL, set.Records, set.Comments, set.Claims}
+			if err := output.JSON(c, shown); err != nil {
 				return err
 			}
 			continue
@@ -112,7 +99,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 				continue
 			}
 			owner := ""
-			if i := slices.IndexFunc(set.Claims, func(cl Claim) bool { return cl.Record == data }); i >= 0 {
+			if i := slices.IndexFunc(set.Claims, func(cl operator.Claim) bool { return cl.Record == data }); i >= 0 {
 				owner = claimComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
 			}
 			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, owner)
@@ -139,7 +126,7 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 			isNamed := err == nil && ok && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
 			exists, hasOthers = exists || isNamed, hasOthers || !isNamed
 		}
-		replaces = slices.ContainsFunc(set.Comments, func(c comment) bool { return !slices.Contains(comments, c.Text) })
+		replaces = slices.ContainsFunc(set.Comments, func(c operator.Comment) bool { return !slices.Contains(comments, c.Text) })
 	}
 	switch {
 	case !exists:
@@ -159,22 +146,13 @@ func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 		}
 		a.rrtype = viewType
 	}
-	type operation struct {
-		Do       string   `json:"do"`
-		Name     string   `json:"name"`
-		Type     string   `json:"type"`
-		Comments []string `json:"comments"`
-	}
-	done, err := client.Call[struct {
-		Status string `json:"status"`
-		Index  uint64 `json:"index"`
-		Change uint64 `json:"change,omitempty"` // number for `eider undo`
-	}](ctx, node, "POST", "/eider/v1/changes", map[string]any{"ops": []operation{{"comment", a.name, a.rrtype, c.Args().Slice()[2:]}}})
+	step := client.Step{Do: "comment", Name: a.name, Type: a.rrtype, Comments: c.Args().Slice()[2:]}
+	done, err := client.RouteTransaction.Call(ctx, node, nil, client.Transaction{Ops: []client.Step{step}})
 	if err != nil {
 		return errors.New(strings.TrimPrefix(err.Error(), "ops[0]: ")) // the request has only one operation
 	}
 	if c.Bool("json") {
-		return output.JSON(c, done)
+		return output.JSON(c, client.ChangeResult{Status: done.Status, Index: done.Index, Change: done.Change})
 	}
 	output.Line(c, "%s index=%d%s", done.Status, done.Index, output.FormatChangeNumber(done.Change))
 	return nil

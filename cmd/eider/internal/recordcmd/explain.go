@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -33,7 +32,7 @@ func parseExplainQuery(c *cli.Context) (url.Values, error) {
 }
 
 func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, query url.Values) error {
-	got, err := client.Call[diagnose.Explained](ctx, node, "GET", "/eider/v1/explain?"+query.Encode(), nil)
+	got, err := client.RouteExplain.Call(ctx, node, query, client.NoBody{})
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,8 @@ package restore
 
 import (
 	"context"
-	"net/http"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/geoip"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/countries"
 )
 
@@ -16,15 +15,12 @@ func (r *Restorer) restoreGeoIP(ctx context.Context) error {
 	}
 	return r.retryWithoutLeader(ctx, func() error {
 		if !r.isWhole {
-			has, err := geoip.IsInstalled(ctx, r.node)
+			has, err := r.node.HasGeoIP(ctx)
 			if has || err != nil {
 				return err
 			}
 		}
-		resp, err := r.node.Request(ctx, http.MethodPut, geoip.Route, packed)
-		if err != nil {
-			return err
-		}
-		return resp.Body.Close()
+		_, err := client.RouteSetGeoIP.Call(ctx, r.node, nil, packed)
+		return err
 	})
 }

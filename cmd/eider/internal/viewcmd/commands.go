@@ -48,10 +48,8 @@ func View() *cli.Command {
 			command.Help("A view cannot be removed while records refer to it; `eider view list NAME` shows them.",
 				"eider view remove office"),
 			option.RequestFlags(),
-			cmdline.OneArg("NAME"), command.DeleteFrom(ViewsRoute)))
+			cmdline.OneArg("NAME"), command.DeleteFrom(client.RouteRemoveView)))
 }
-
-const ViewsRoute = "/eider/v1/views"
 
 // addClients adds clients to a view: a prefix, an address, countries or continents.
 func addClients(v *record.ClientView, word string) error {
@@ -88,7 +86,7 @@ func parseView(c *cli.Context) (v record.ClientView, err error) {
 }
 
 func setView(ctx context.Context, c *cli.Context, node *client.Client, v record.ClientView) error {
-	if _, err := client.Call[record.ClientView](ctx, node, "POST", ViewsRoute, v); err != nil {
+	if _, err := client.RouteSetView.Call(ctx, node, nil, v); err != nil {
 		return err
 	}
 	if err := output.Outcome(c, map[string]string{"status": "OK", "view": v.Name}, "OK view=%s", v.Name); err != nil {
@@ -102,13 +100,17 @@ func setView(ctx context.Context, c *cli.Context, node *client.Client, v record.
 
 func listViews(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
 	if name == "" {
-		list, err := client.Call[[]record.ClientView](ctx, node, "GET", ViewsRoute, nil)
+		list, err := client.RouteViews.Call(ctx, node, nil, client.NoBody{})
 		if err != nil {
 			return err
 		}
-		return output.Each(c, list, func(v *record.ClientView) string { return v.Name + "\t" + zoneconfig.FormatViewClients(v) })
+		views := make([]record.ClientView, len(list)) // --json has no counts
+		for i := range list {
+			views[i] = list[i].ClientView
+		}
+		return output.Each(c, views, func(v *record.ClientView) string { return v.Name + "\t" + zoneconfig.FormatViewClients(v) })
 	}
-	v, err := client.Call[zoneconfig.ViewRecords](ctx, node, "GET", ViewsRoute+"/"+url.PathEscape(name), nil)
+	v, err := client.RouteView.Call(ctx, node, url.Values{"name": {name}}, client.NoBody{})
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,6 @@ package viewcmd
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -14,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/geoip"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/countries"
 )
@@ -24,7 +20,7 @@ const uploadTimeout = 2 * time.Minute
 
 // warnNoGeoIP prints a warning if a view by country has no GeoIP database.
 func warnNoGeoIP(ctx context.Context, c *cli.Context, node *client.Client) error {
-	has, err := geoip.IsInstalled(ctx, node)
+	has, err := node.HasGeoIP(ctx)
 	if err == nil && !has {
 		output.Warning(c, "without a GeoIP database, views by country have no clients; to install one: eider view geoip FILE.mmdb")
 	}
@@ -39,26 +35,14 @@ func parseGeoIPFile(c *cli.Context) (string, error) {
 	return cmdline.OptionalArg("[FILE.mmdb]")(c)
 }
 
-func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path string) (err error) {
+func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path string) error {
 	if c.Bool("remove") {
-		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, geoip.Route, nil)
+		_, err := client.RouteRemoveGeoIP.Call(ctx, node, nil, client.NoBody{})
 		return output.QuietOutcome(c, err)
 	}
-	method, database := http.MethodGet, []byte(nil)
-	if path != "" {
-		method = http.MethodPut
-		if database, err = os.ReadFile(path); err != nil {
-			return err
-		}
-	}
-	resp, err := node.Request(ctx, method, geoip.Route, database)
+	m, err := showOrInstallGeoIP(ctx, node, path)
 	if err != nil {
 		return err
-	}
-	defer resp.Body.Close()
-	var m countries.Summary
-	if err := json.NewDecoder(resp.Body).Decode(&m); err != nil {
-		return fmt.Errorf("invalid response of the node: %w", err)
 	}
 	if c.Bool("json") {
 		return output.JSON(c, m)
@@ -67,4 +51,16 @@ func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path 
 	output.Line(c, "continents: %s", strings.Join(m.Continents, " "))
 	output.Line(c, "countries: %s", strings.Join(m.Countries, " "))
 	return nil
+}
+
+// showOrInstallGeoIP installs the database at path, if any, and returns the summary of the current one.
+func showOrInstallGeoIP(ctx context.Context, node *client.Client, path string) (countries.Summary, error) {
+	if path == "" {
+		return client.RouteGeoIP.Call(ctx, node, nil, client.NoBody{})
+	}
+	database, err := os.ReadFile(path)
+	if err != nil {
+		return countries.Summary{}, err
+	}
+	return client.RouteSetGeoIP.Call(ctx, node, nil, database)
 }

@@ -112,7 +112,7 @@ func (z *newZone) ops(ctx context.Context, node *client.Client, t *zoneconfig.Te
 func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones []newZone) error {
 	var t zoneconfig.Template
 	if name := c.String("template"); name != "" {
-		list, err := client.Call[[]zoneconfig.Template](ctx, node, "GET", TemplatesRoute, nil)
+		list, err := client.RouteTemplates.Call(ctx, node, nil, client.NoBody{})
 		if err != nil {
 			return err
 		}

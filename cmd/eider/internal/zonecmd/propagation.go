@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"text/tabwriter"
@@ -12,16 +11,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Client, zone string) error {
-	w, err := client.Call[admin.ZonePropagation](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
+	w, err := client.RoutePropagation.Call(ctx, node, url.Values{"zone": {zone}}, client.NoBody{})
 	if err != nil {
 		return err
 	}
@@ -71,14 +68,20 @@ func serialOrDash(serial *uint32) string {
 	return strconv.FormatUint(uint64(*serial), 10)
 }
 
+// laggingZone is the output with --json for a zone at which a secondary is behind.
+type laggingZone struct {
+	Zone      string    `json:"zone"`
+	Secondary string    `json:"secondary"`
+	Serial    *uint32   `json:"serial,omitempty"`
+	Since     time.Time `json:"since"`
+	Cause     string    `json:"cause"`
+	Why       string    `json:"why,omitempty"`
+}
+
 func printLagging(ctx context.Context, c *cli.Context, node *client.Client) error {
 	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for after, first := "", true; first || after != ""; first = false {
-		page, err := client.Call[struct {
-			Behind   []command.LaggingZone `json:"behind"`
-			Next     string                `json:"next"`
-			Complete bool                  `json:"complete"`
-		}](ctx, node, http.MethodGet, "/eider/v1/behind?"+url.Values{"limit": {"1000"}, "after": {after}}.Encode(), nil)
+		page, err := client.RouteLagging.Call(ctx, node, url.Values{"limit": {"1000"}, "after": {after}}, client.NoBody{})
 		if err != nil {
 			return err
 		}
@@ -87,7 +90,7 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 		}
 		for _, r := range page.Behind {
 			if c.Bool("json") {
-				if err := output.JSON(c, r); err != nil {
+				if err := output.JSON(c, laggingZone{r.Zone, r.Secondary, r.Serial, r.Since, r.Cause, r.Why}); err != nil {
 					return err
 				}
 				continue

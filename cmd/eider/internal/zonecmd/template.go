@@ -37,10 +37,8 @@ func Template() *cli.Command {
 		command.Client(command.Changes, "remove", "remove a template", "NAME",
 			command.Help("Zones created from the template do not change.", "eider template remove web"),
 			option.RequestFlags(),
-			cmdline.OneArg("NAME"), command.DeleteFrom(TemplatesRoute)))
+			cmdline.OneArg("NAME"), command.DeleteFrom(client.RouteRemoveTemplate)))
 }
-
-const TemplatesRoute = "/eider/v1/templates"
 
 // formatSettings formats settings as KEY=VALUE arguments.
 func formatSettings(settings map[string]string) string {
@@ -77,7 +75,7 @@ func readTemplate(c *cli.Context) ([]byte, error) {
 }
 
 func listTemplates(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
-	list, err := client.Call[[]zoneconfig.Template](ctx, node, "GET", TemplatesRoute, nil)
+	list, err := client.RouteTemplates.Call(ctx, node, nil, client.NoBody{})
 	if err != nil {
 		return err
 	}
@@ -117,6 +115,6 @@ func parseTemplate(c *cli.Context) (t zoneconfig.Template, err error) {
 }
 
 func setTemplate(ctx context.Context, c *cli.Context, node *client.Client, t zoneconfig.Template) error {
-	_, err := client.Call[zoneconfig.Template](ctx, node, "POST", TemplatesRoute, t)
+	_, err := client.RouteSetTemplate.Call(ctx, node, nil, t)
 	return output.QuietOutcome(c, err)
 }
