@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -24,25 +25,13 @@ const MaxServedWait = 2 * time.Second
 const maxHeaderValue = 255
 
 // ChangeParameters contains the parameters of all changes.
-var ChangeParameters = []Parameter{
-	{
-		"wait",
-		"all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it",
-	},
-	WithinParameter,
-	DryRunParameter,
-	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
-	{ForceParam, "owner or guard: override only the owners of records, or the guards of zones (users only, not tokens); " +
-		"1: override both, and delete a zone although the parent zone may have a DS record for it"},
-	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
-	{"expires", "remove the added records after this time, for example 24h or 7d"},
-}
+var ChangeParameters = parameters.Change
 
 // DryRunParameter requests a preview.
-var DryRunParameter = Parameter{dryRunParam, "1: test the change and return its result without applying it"}
+var DryRunParameter = parameters.DryRun
 
 // WithinParameter is the time to wait for secondaries.
-var WithinParameter = Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
+var WithinParameter = parameters.Within
 
 // SubmitOps submits ops on one zone, if its serial matches If-Match.
 func (c *Call) SubmitOps(apex record.Name, ops []record.Op) (record.Result, error) {
