@@ -127,6 +127,7 @@ var allowedImports = map[string][]string{
 		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "cluster/internal/comparison", "cluster/internal/progress",
 	},
 	"cluster/internal/comparison": {},
+	"cluster/internal/parameters": {"cluster/route"},
 	"cluster/internal/progress":   {},
 	"cluster/internal/zonetest":   {"store", "store/record", "store/storetest", "zonefile"},
 
@@ -159,22 +160,17 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
-		"cluster/internal/timeline",
-		"cluster/effects", "cluster/inspect", "cluster/statistics", "cluster/zoneload",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
-		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator",
-		"cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/countries",
-		"nameserver/countries/mmdb", "nameserver/notify", "nameserver/signer", "store", "store/draft", "store/record", "zonefile",
-		"zonefile/sorted", "zonefile/wire",
-		"cluster/zonesync",
+		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/effects", "cluster/history", "cluster/inspect",
+		"cluster/internal/parameters", "cluster/internal/timeline", "cluster/monitor", "cluster/operator", "cluster/route",
+		"cluster/statistics", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync",
+		"nameserver/access", "nameserver/countries", "nameserver/countries/mmdb", "nameserver/signer", "store", "store/draft",
+		"store/record", "zonefile", "zonefile/sorted", "zonefile/wire",
 	},
 	"cluster/api/endpoint": {
-		"cluster/effects",
-		"cluster/inspect",
-		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
-		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store",
-		"store/draft", "store/record", "zonefile",
-		"zonefile/wire", "cluster/zoneconfig",
+		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/effects", "cluster/history", "cluster/inspect",
+		"cluster/internal/parameters", "cluster/monitor", "cluster/oidc", "cluster/operator", "cluster/route", "cluster/tokens",
+		"cluster/zoneconfig", "nameserver/access", "store", "store/draft", "store/record", "zonefile", "zonefile/wire",
 	},
 	"cluster/api/powerdns": {
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",
@@ -182,19 +178,18 @@ var allowedImports = map[string][]string{
 		"zonefile/wire",
 	},
 	"cluster/api/signin": {
-		"cluster/accounts", "cluster/api/endpoint", "cluster/audit", "cluster/oidc", "cluster/operator", "cluster/route", "cluster/tokens",
-		"cluster/zoneconfig", "nameserver/access", "store/record", "github.com/boombuler/barcode",
+		"cluster/accounts", "cluster/api/endpoint", "cluster/audit", "cluster/client", "cluster/oidc", "cluster/operator", "cluster/route",
+		"cluster/tokens", "cluster/zoneconfig", "nameserver/access", "store/record", "github.com/boombuler/barcode",
 	},
 	"cluster/api/web": {},
 	"cluster/audit":   {"cluster/operator", "cluster/zoneconfig", "nameserver/access", "store/record", "store/slots", "zonefile"},
 	"cluster/batch":   {"store/record", "github.com/hashicorp/raft"},
 	"cluster/checks":  {"cluster/config", "nameserver/scheduling", "store/record"},
 	"cluster/client": {
-		"nameserver/gss",
-		"cluster", "cluster/accounts", "cluster/effects", "cluster/history", "cluster/monitor", "cluster/operator",
-		"cluster/pki", "cluster/route",
-		"cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/catalog", "nameserver/secondary",
-		"nameserver/signer", "store/draft", "store/record", "zonefile",
+		"cluster", "cluster/accounts", "cluster/checks", "cluster/diagnose", "cluster/effects", "cluster/history",
+		"cluster/internal/parameters", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail",
+		"cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/catalog", "nameserver/countries", "nameserver/gss",
+		"nameserver/notify", "nameserver/secondary", "nameserver/signer", "store/draft", "store/record", "zonefile",
 	},
 	"cluster/clustertest": {
 		"cluster", "cluster/clustertest/ports", "cluster/config", "cluster/datadir", "cluster/pki", "store/record",
@@ -324,7 +319,7 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/zonecmd",
 	),
 	"cmd/eider/internal/accesscmd": commandImports(
-		"cluster/accounts", "cluster/api", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
+		"cluster/accounts", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
 		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig",
 	),
 	"cmd/eider/internal/apicmd": commandImports("cluster/admin", "cluster/api", "cluster/tokens"),
@@ -332,15 +327,14 @@ var allowedImports = map[string][]string{
 		"cluster/config", "cluster/datadir", "cluster/zoneload", "cmd/eider/internal/restore", "cmd/eider/internal/statediff",
 		"cmd/eider/node", "nameserver/access", "store/backup", "store/newfile",
 	),
-	"cmd/eider/internal/certcmd":  commandImports("cluster/api", "cluster/config", "cluster/pki", "cluster/tokens"),
+	"cmd/eider/internal/certcmd":  commandImports("cluster/config", "cluster/pki", "cluster/tokens"),
 	"cmd/eider/internal/checkcmd": commandImports("cluster/checks", "cluster/datadir", "cmd/eider/node"),
 	"cmd/eider/internal/clustercmd": commandImports(
 		"cluster", "cluster/config", "cluster/datadir", "cluster/monitor", "cluster/pki", "cmd/eider/internal/certcmd", "cmd/eider/node",
 		"nameserver/access", "store/newfile",
 	),
 	"cmd/eider/internal/completion": commandImports(
-		"cluster", "cluster/config", "cluster/tokens", "cluster/zoneconfig", "cmd/eider/internal/viewcmd", "cmd/eider/internal/zonecmd",
-		"nameserver/access",
+		"cluster", "cluster/config", "cluster/tokens", "cluster/zoneconfig", "nameserver/access",
 	),
 	"cmd/eider/internal/contextcmd": commandImports("cluster/pki"),
 	"cmd/eider/internal/dnsseccmd": commandImports(
@@ -361,11 +355,11 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/recordcmd": commandImports(
 		"cluster/console", "cluster/diagnose", "cluster/history", "cluster/zoneconfig", "nameserver/signer", "zonefile/text",
 	),
-	"cmd/eider/internal/viewcmd": commandImports("cluster/zoneconfig", "cmd/eider/internal/geoip", "nameserver/countries"),
+	"cmd/eider/internal/viewcmd": commandImports("cluster/zoneconfig", "nameserver/countries"),
 	"cmd/eider/internal/zonecmd": commandImports(
-		"cluster/admin", "cluster/history", "cluster/monitor", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync",
-		"cmd/eider/internal/advice", "cmd/eider/internal/restore", "nameserver/catalog", "nameserver/reverse", "nameserver/secondary",
-		"store/draft", "store/newfile", "zonefile/text",
+		"cluster/history", "cluster/monitor", "cluster/zoneconfig", "cluster/zoneload", "cluster/zonesync", "cmd/eider/internal/advice",
+		"cmd/eider/internal/restore", "nameserver/catalog", "nameserver/reverse", "nameserver/secondary", "store/draft", "store/newfile",
+		"zonefile/text",
 	),
 
 	"cmd/eider/internal/advice": {
@@ -373,12 +367,11 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
 		"store/slots", "zonefile",
 	},
-	"cmd/eider/internal/geoip": {"cluster/client", "nameserver/countries"},
 	"cmd/eider/internal/restore": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/history", "cluster/leases", "cluster/operator", "cluster/tokens",
-		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/internal/geoip", "cmd/eider/internal/statediff", "nameserver/access",
-		"nameserver/countries", "nameserver/gss", "nameserver/reverse", "nameserver/secondary", "nameserver/signer", "store",
-		"store/backup", "store/dnssec", "store/draft", "store/record", "store/slots", "zonefile",
+		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/internal/statediff", "nameserver/access", "nameserver/countries",
+		"nameserver/gss", "nameserver/reverse", "nameserver/secondary", "nameserver/signer", "store", "store/backup", "store/dnssec",
+		"store/draft", "store/record", "store/slots", "zonefile",
 	},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",
