@@ -107,7 +107,7 @@ type faultyCluster struct {
 
 // startFaultyCluster starts n nodes with one signed, still valid zone per signing error.
 func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyCluster {
-	c, err := eidertest.New(bin, t.TempDir(), n, map[string]any{"secret_file": "secret.key"})
+	c, err := eidertest.New(bin, t.TempDir(), n, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "1m"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -38,7 +39,7 @@ func (s *session) breakDuringRun() {
 	switch s.breaks {
 	case "silent":
 		n.Node.Signal(syscall.SIGSTOP)
-		time.Sleep(probeTimeout + time.Second)
+		_ = eidertest.Until("the probe notices it", s.hasFailed) // otherwise the run passes, which is the error
 		n.Node.Signal(syscall.SIGCONT)
 	case "exit":
 		n.Node.Kill()

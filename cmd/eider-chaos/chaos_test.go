@@ -86,11 +86,18 @@ func TestLongSignedZones(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	for _, tt := range []struct{ mutant, wantOutput string }{{"", "  green\n"}, {"no-rule", "is bogus"}} {
+	for _, tt := range []struct {
+		mutant, wantOutput string
+		steps              int
+	}{
+		{"", "  green\n", 2},
+		{"no-rule", "is bogus", len(signedSteps)}, // it ends in the first rollover, unless that is slow enough to be safe
+	} {
 		t.Run(tt.mutant, func(t *testing.T) {
 			var out strings.Builder
 			o := options{
-				dir: filepath.Join(t.TempDir(), "run"), seed: chaosSeed, steps: 2, signed: true, mutant: tt.mutant, nodes: 3, out: &out,
+				dir: filepath.Join(t.TempDir(), "run"), seed: chaosSeed, steps: tt.steps, signed: true, mutant: tt.mutant,
+				nodes: 3, out: &out,
 			}
 			ok, err := o.runOnce(context.Background())
 			t.Log(out.String())

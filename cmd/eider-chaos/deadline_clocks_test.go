@@ -110,8 +110,8 @@ func (d *deadlineClocks) newName(suffix string) string {
 func (d *deadlineClocks) startAndCheck() {
 	d.Helper()
 	zone := d.newName(".test.")
-	d.retry(d.skewed.Node, "zone", "create", zone)
-	d.retry(d.skewed.Node, "zone", "delete", zone)
+	d.retry(d.skewed.Node, "zone", "create", "--if-absent", zone)
+	d.retry(d.skewed.Node, "zone", "delete", patiently, zone)
 	d.deleted = append(d.deleted, zone)
 
 	d.startAndCheckRecords()
@@ -161,7 +161,8 @@ func (d *deadlineClocks) startAndCheckRecords() {
 func (d *deadlineClocks) startAndCheckTokens() {
 	d.Helper()
 	var token struct{ Token string }
-	d.must(json.Unmarshal([]byte(d.retry(d.skewed.Node, "token", "add", d.newName(""), "--expires", "1h", "--json")), &token))
+	out := d.retry(d.skewed.Node, "token", "add", patiently, d.newName(""), "--expires", "1h", "--json")
+	d.must(json.Unmarshal([]byte(out), &token))
 	d.tokens = append(d.tokens, token.Token)
 	for _, n := range d.c.Nodes[:2] {
 		for i, secret := range d.tokens {

@@ -13,7 +13,7 @@ type mutant struct {
 	description string
 	edits       []edit
 	only        string // the faults that expose it
-	finding     string // part of the oracle's violation; the run injects each fault once and stops at it
+	finding     string // part of the expected failure; the run injects each fault once and stops at it
 	// test names a package and a test that must fail instead of a chaos run. It is for bugs that
 	// external faults cannot expose.
 	test [2]string
@@ -57,7 +57,7 @@ var mutants = map[string]mutant{
 			"if (entries != m.Entries || total != m.Sum) && false {",
 		},
 	}},
-	"no-rule": {description: "key rollovers do not wait for resolver caches to expire", only: signedKind, edits: []edit{
+	"no-rule": {description: "key rollovers do not wait for resolver caches to expire", only: signedKind, finding: "is bogus", edits: []edit{
 		{
 			ourModule, "store/dnssec/rollover/validity_rule.go", "\tcase d.keys == 0:\n",
 			"\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n",

@@ -39,6 +39,7 @@ type nodeSnapshot struct {
 	epoch      uint64 // incremented by each state change; a query that spans epochs may fail
 	answered   bool   // has answered since its last start
 	started    time.Time
+	logStart   int  // length of its log before that start
 	catchingUp bool // lost data and has not caught up yet
 	dataLosses int  // number of times it lost data
 }
@@ -66,12 +67,14 @@ func (n *node) setState(state nodeState) {
 
 // start starts the process. From then on the node must answer queries.
 func (n *node) start() error {
+	logStart := len(n.Log())
 	if err := n.Node.Start("--log-level", "info"); err != nil {
 		return err
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.state, n.epoch, n.answered, n.started = up, n.epoch+1, false, time.Now()
+	n.logStart = logStart
 	return nil
 }
 
@@ -166,9 +169,22 @@ func (n *node) isReplaying(at nodeSnapshot) bool {
 	if time.Since(at.started) > replayWindow {
 		return false
 	}
-	log := n.Log()
-	log = log[max(0, strings.LastIndex(log, "listening for queries")):]
-	return strings.Contains(log, "answering from the checkpoint while later changes are reapplied")
+	// The log can arrive after the first responses. This line follows the one in question.
+	for !n.hasLogged(at, "msg=answering ") {
+		if !n.Running() {
+			return true // the end of its log is lost
+		}
+		if time.Since(at.started) > replayWindow {
+			break
+		}
+		time.Sleep(probeInterval)
+	}
+	return n.hasLogged(at, "answering from the checkpoint while later changes are reapplied")
+}
+
+// hasLogged reports whether the node has logged a text since the start that at belongs to.
+func (n *node) hasLogged(at nodeSnapshot, text string) bool {
+	return strings.Contains(n.Log()[at.logStart:], text)
 }
 
 // status returns the node's status, or false if the node does not respond.

@@ -61,8 +61,8 @@ func (o *observer) createZones() error {
 	s := o.s
 	for _, args := range [][]string{
 		{"key", "init-secret"},
-		{"zone", "create", healthZone, "--ns", "ns.example.net"},
-		{"zone", "create", quietZone, "--ns", "ns.example.net"},
+		{"zone", "create", "--if-absent", healthZone, "--ns", "ns.example.net"},
+		{"zone", "create", "--if-absent", quietZone, "--ns", "ns.example.net"},
 		{"record", "add", quietName, "AAAA", quietAddress},
 		{"zone", "set", quietZone, "dnssec=on"},
 	} {

@@ -102,13 +102,17 @@ func (s *session) fail(format string, args ...any) {
 	if s.verbose {
 		fmt.Fprintln(s.out, "FAIL:", text)
 	}
-	stopAfter := maxFailures
-	if s.signed && s.mutant != "" || mutants[s.mutant].finding != "" {
-		stopAfter = 1
-	}
-	if s.failed == stopAfter && s.stop != nil {
+	finding := mutants[s.mutant].finding
+	isExposed := finding != "" && strings.Contains(text, finding)
+	if (isExposed || s.failed == maxFailures) && s.stop != nil {
 		s.stop()
 	}
+}
+
+func (s *session) hasFailed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed > 0
 }
 
 // failureLimit returns the number of failures to keep. It reserves room for those of the final
@@ -256,13 +260,11 @@ func (s *session) seedZone() error {
 	if err := s.waitHealthy(healTimeout); err != nil {
 		return err
 	}
-	if out, err := s.cluster.Run("zone", "create", "-c", s.cluster.Config, "-n", s.nodes[0].ID, apex); err != nil {
-		return fmt.Errorf("zone create: %w\n%s", err, out)
+	if err := s.eider("zone", "create", "--if-absent", apex); err != nil {
+		return err
 	}
-	if got, err := s.nodes[0].Line("ADD: fixed." + apex + " 60 A " + fixedAddress); err != nil || !strings.HasPrefix(got, "OK") {
-		return fmt.Errorf("adding the fixed record: %s (%w)", got, err)
-	} else {
-		s.initialSerial = parseSerial(got)
+	if err := s.eider("record", "add", "fixed."+apex, "60", "A", fixedAddress); err != nil {
+		return err
 	}
 	for _, n := range s.nodes {
 		err := eidertest.Until("node "+n.ID+" answers", func() bool {
@@ -273,15 +275,23 @@ func (s *session) seedZone() error {
 			return err
 		}
 	}
-	return nil
+	return eidertest.Until("the serial is known", func() bool {
+		s.initialSerial = soaSerial(strings.Join(s.nodes[0].Data(apex, dns.TypeSOA), ""))
+		return s.initialSerial != 0
+	})
 }
 
 // eider runs a command and retries it for up to healTimeout, since there may be no leader.
 func (s *session) eider(args ...string) error {
+	const rolloverInProgress = "is already in progress"
 	var out string
 	var err error
 	for end := time.Now().Add(healTimeout); ; time.Sleep(200 * time.Millisecond) {
+		mayBeApplied := err != nil && !strings.Contains(out, rolloverInProgress)
 		out, err = s.cluster.Run(append(args, "-c", s.cluster.Config)...)
+		if mayBeApplied && strings.Contains(out, rolloverInProgress) {
+			return nil // the leader was killed before it had responded
+		}
 		if err == nil || time.Now().After(end) {
 			break
 		}

@@ -65,8 +65,8 @@ func (m *leaderKiller) restartIfCrashed(ctx context.Context, n *node) {
 	m.kills.Add(1)
 	m.writeControlFiles()
 	n.kill()
-	if log := n.Log(); !strings.Contains(lastLine(log), "chaos: killed at") {
-		m.r.fail("node %s exited unexpectedly: %s", n.ID, tail(log))
+	if !n.hasLogged(n.snapshot(), "chaos: killed at") { // queued lines may follow it
+		m.r.fail("node %s exited unexpectedly: %s", n.ID, tail(n.Log()))
 	}
 	m.r.logf("node %s: %s", n.ID, lastLine(n.Log()))
 	m.r.count("leaders killed at a transition")

@@ -54,7 +54,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	u.run("zone", "create", "-c", c.Config, "gone.test")
 	u.run("zone", "delete", "-c", c.Config, "gone.test")
 	u.line(c.Nodes[0], "ADD: fixed.up.test A 192.0.2.1")
-	u.run("cluster", "wait", "--all", "--zone", "up.test", "-c", c.Config)
+	u.waitFixedRecord()
 	stop := u.load()
 	t.Cleanup(stop)
 
@@ -68,12 +68,12 @@ func TestLongRollingUpgrade(t *testing.T) {
 		if step.bin != current {
 			continue
 		}
-		out, err := c.Run("zone", "undelete", "--socket", c.Nodes[step.node].Socket, "gone.test")
+		out, err := c.Run("zone", "undelete", patiently, "--socket", c.Nodes[step.node].Socket, "gone.test")
 		if err == nil || !strings.Contains(out, "cannot be undeleted") {
 			t.Errorf("undelete was not refused while a node runs the older release: %s", out)
 		}
 		if token == "" {
-			out, err := c.Run("token", "add", "robot", "--role", "admin", "--socket", c.Nodes[step.node].Socket)
+			out, err := c.Run("token", "add", patiently, "robot", "--role", "admin", "--socket", c.Nodes[step.node].Socket)
 			u.must(err)
 			token = strings.TrimSpace(out[strings.Index(out, "eider_"):])
 			token, _, _ = strings.Cut(token, "\n")
@@ -99,7 +99,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	}
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
 	// Zones deleted before the upgrade are not retained.
-	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil ||
+	if out, err := c.Run("zone", "undelete", patiently, "-c", c.Config, "gone.test"); err == nil ||
 		!strings.Contains(out, "cannot restore zone gone.test.: no deleted version") {
 		t.Errorf("undelete of a zone that the older release deleted: %s", out)
 	}
@@ -134,7 +134,8 @@ func (u *upgrade) comment(n *eidertest.Node, token string) (status int, text str
 		defer res.Body.Close()
 		b, err := io.ReadAll(res.Body)
 		status, text = res.StatusCode, string(b)
-		return err == nil && status != http.StatusUnauthorized && !strings.Contains(text, "leader")
+		isEarly := status == http.StatusUnauthorized || status == http.StatusGatewayTimeout || strings.Contains(text, "leader")
+		return err == nil && !isEarly
 	}))
 	return status, text
 }
@@ -174,18 +175,32 @@ func (u *upgrade) must(err error) {
 	}
 }
 
+// patiently lets a command outlast elections. Repeating it would fail if the first attempt was applied.
+const patiently = "--timeout=2m"
+
+// waitFixedRecord waits until all nodes serve the record that the tests query throughout.
+func (u *upgrade) waitFixedRecord() {
+	u.Helper()
+	for _, n := range u.c.Nodes {
+		u.must(eidertest.Until("node "+n.ID+" has the record", func() bool { return len(n.Data("fixed.up.test.", dns.TypeA)) == 1 }))
+	}
+}
+
 func (u *upgrade) run(args ...string) {
 	u.Helper()
-	if out, err := u.c.Run(args...); err != nil {
+	if out, err := u.c.Run(append(args, patiently)...); err != nil {
 		u.Fatalf("%v: %v\n%s", args, err, out)
 	}
 }
 
 func (u *upgrade) line(n *eidertest.Node, line string) {
 	u.Helper()
+	attempts := 0
 	u.must(eidertest.Until(line, func() bool {
+		attempts++
 		got, err := n.Line(line)
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
+		wasRemoved := attempts > 1 && strings.HasPrefix(got, "NOT-FOUND")
+		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || wasRemoved)
 	}))
 }
 
@@ -251,7 +266,7 @@ func (u *upgrade) load() (stop func()) {
 		running.Go(func() {
 			for k := 0; ctx.Err() == nil; k++ {
 				line := fmt.Sprintf("ADD: w%d-%d.up.test A 192.0.2.9", i, k)
-				for ctx.Err() == nil { // retry while the node is down
+				for sleep(ctx, 5*time.Millisecond) { // retry while the node is down
 					got, err := n.Line(line)
 					if err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED")) {
 						u.next[i].Add(1)
@@ -265,7 +280,7 @@ func (u *upgrade) load() (stop func()) {
 			}
 		})
 		running.Go(func() {
-			for ctx.Err() == nil {
+			for sleep(ctx, 5*time.Millisecond) {
 				r, err := n.Ask("udp", "fixed.up.test.", dns.TypeA)
 				if err != nil { // the node is down
 					continue
@@ -273,10 +288,6 @@ func (u *upgrade) load() (stop func()) {
 				u.responses.Add(1)
 				if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
 					u.Errorf("node %s: %v", n.ID, r)
-				}
-				select {
-				case <-ctx.Done():
-				case <-time.After(5 * time.Millisecond):
 				}
 			}
 		})

@@ -57,7 +57,7 @@ func writeErrors(t *testing.T, bin, logStore string) {
 	u.run("cluster", "wait", "--all", "-c", c.Config)
 	u.run("zone", "create", "-c", c.Config, "up.test")
 	u.line(c.Nodes[0], "ADD: fixed.up.test A 192.0.2.1")
-	u.run("cluster", "wait", "--all", "--zone", "up.test", "-c", c.Config)
+	u.waitFixedRecord()
 
 	for _, tt := range []struct {
 		file   string
