@@ -33,9 +33,7 @@ func TestLeaderUsesAgreedTime(t *testing.T) {
 	if _, err := n.Propose(t.Context(), []record.Change{setLevel(cluster.FeatureLevel - 1)}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Node(c.WaitLeader()).AppendBarrier(); err != nil { // an entry without a time
-		t.Fatal(err)
-	}
+	c.Until("an entry without a time is committed", func() error { return c.Node(c.WaitLeader()).AppendBarrier() })
 	if at := n.LastEntryTime(); at.Sub(start).Abs() > time.Second {
 		t.Errorf("the last entry has the time %v, want %v", at, start)
 	}

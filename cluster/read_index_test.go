@@ -196,9 +196,10 @@ func TestReadsAfterLeaderRestart(t *testing.T) {
 	for range 3 { // the first new leader may append other entries
 		leader := c.WaitLeader()
 		propose(t, c.Node(leader), 1)
-		if err := c.Node(leader).AppendBarrier(); err != nil {
-			t.Fatal(err)
-		}
+		c.Until("a barrier is committed", func() error {
+			leader = c.WaitLeader()
+			return c.Node(leader).AppendBarrier()
+		})
 		c.Stop(leader)
 		c.Restart(leader)
 		c.Lead(leader)

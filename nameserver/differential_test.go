@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
@@ -65,7 +66,7 @@ func compare(t *testing.T, s *Server, addr, other string, zones map[string]strin
 		if err := ours.Unpack(s.Handle(packet, nil, TCP)); err != nil {
 			t.Fatalf("%v: %v", m.Question[0], err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(testTimeout))
 		if err := conn.WriteMsg(m); err != nil {
 			t.Fatal(err)
 		}
@@ -218,5 +219,14 @@ func startOther(t *testing.T, m *others.Make, zones map[string]string) (addr str
 			t.Fatal(err)
 		}
 	}
-	return m.StartForTest(t, s).Addr
+	addr = m.StartForTest(t, s).Addr
+	for name := range zones { // Knot responds before it has loaded them
+		if err := eidertest.Until(m.Name+" serves "+name, func() bool {
+			r, err := dns.Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeSOA), addr)
+			return err == nil && r.Authoritative && len(r.Answer) > 0
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return addr
 }
