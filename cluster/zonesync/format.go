@@ -89,12 +89,12 @@ func (p *Plan) summary() string {
 	}
 	count(&zones, n.Created, "zone", " to create")
 	count(&zones, n.Changed, "zone", " to change")
-	if p.Skipped+n.Conflicts == 0 {
+	if p.skipped+n.Conflicts == 0 {
 		count(&zones, p.InSync, "zone", " in sync")
 	} else { // a reader would take "in sync" for the result of the whole sync
 		count(&zones, p.InSync, "zone", " without differences")
 	}
-	count(&zones, p.Skipped, "zone", " with skipped lines")
+	count(&zones, p.skipped, "zone", " with skipped lines")
 	count(&zones, n.Conflicts, "conflict", "")
 	count(&records, n.Added, "record", " to add")
 	count(&records, n.Removed, "record", " to remove")

@@ -16,7 +16,7 @@ type Plan struct {
 	Zones  []*ZonePlan    // only zones with changes, conflicts or notes
 	InSync int            // number of zones without changes, conflicts and skipped lines
 
-	Skipped int // number of zones whose notes name lines or TTLs of the file that are not applied
+	skipped int // number of zones whose notes name lines or TTLs of the file that are not applied
 
 	// Unresolved is the number of differences that the plan only names in notes: zones without a
 	// file, and records without an owner in RRsets of a file. It is not saved.

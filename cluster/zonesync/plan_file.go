@@ -66,7 +66,7 @@ type otherJSON struct {
 
 // WriteJSON writes the plan as one line of JSON, with the results of applying it, if any.
 func (p *Plan) WriteJSON(w io.Writer, results []Result) error {
-	summary := summaryJSON{p.Count(), p.InSync, p.Skipped}
+	summary := summaryJSON{p.Count(), p.InSync, p.skipped}
 	out := planJSON{Version: planVersion, Owner: p.Owner, Summary: summary, Zones: []zoneJSON{}, Results: results}
 	for _, z := range p.Zones {
 		zone := zoneJSON{
@@ -148,7 +148,7 @@ func ReadPlan(r io.Reader) (*Plan, error) {
 	case in.Version != planVersion || dec.More():
 		return nil, errors.New("invalid plan; create one with --out")
 	}
-	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync, Skipped: in.Summary.Skipped}
+	plan := &Plan{Owner: in.Owner, InSync: in.Summary.InSync, skipped: in.Summary.Skipped}
 	if id, err := operator.ParseOwner(string(in.Owner)); in.Owner != "" && (err != nil || id != in.Owner || id == operator.OwnerSelf) {
 		return nil, fmt.Errorf("invalid plan: invalid owner %.80q", in.Owner)
 	}

@@ -92,7 +92,7 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 		c.compareFile(f.Content)
 		plan.Unresolved += c.unowned
 		if c.hasSkipped {
-			plan.Skipped++
+			plan.skipped++
 		} else if len(z.Changes)+len(z.Conflicts) == 0 {
 			plan.InSync++
 		}

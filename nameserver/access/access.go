@@ -213,12 +213,12 @@ var ErrUndecryptableKey = errors.New("this node cannot decrypt the TSIG key beca
 // is false if the signature is invalid; end is the length of the message without its TSIG record.
 // An error wraps ErrUndecryptableKey or tsig.ErrFormat.
 func (s *Snapshot) Verify(msg []byte, from netip.Addr, now time.Time) (client Client, sig *tsig.Request, end int, err error) {
-	return s.VerifyWithContexts(msg, from, nil, now)
+	return s.verifyWithContexts(msg, from, nil, now)
 }
 
-// VerifyWithContexts is like Verify, and also accepts GSS-TSIG unless findContext is nil. The client of
+// verifyWithContexts is like Verify, and also accepts GSS-TSIG unless findContext is nil. The client of
 // such a message has the rights of an unsigned one.
-func (s *Snapshot) VerifyWithContexts(msg []byte, from netip.Addr, findContext tsig.ContextFunc, now time.Time) (
+func (s *Snapshot) verifyWithContexts(msg []byte, from netip.Addr, findContext tsig.ContextFunc, now time.Time) (
 	client Client, sig *tsig.Request, end int, err error,
 ) {
 	client.From = from.Unmap()

@@ -9,7 +9,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// VerifyQuery is like VerifyWithContexts, and also returns the error of find, which may be nil. After
+// VerifyQuery is like verifyWithContexts, and also returns the error of find, which may be nil. After
 // any error but tsig.ErrFormat, only another node can respond.
 func (s *Snapshot) VerifyQuery(msg []byte, from netip.Addr, find func(record.Name) (tsig.Context, error), now time.Time,
 ) (Client, *tsig.Request, error) {
@@ -20,6 +20,6 @@ func (s *Snapshot) VerifyQuery(msg []byte, from netip.Addr, find func(record.Nam
 		}
 		return found
 	}
-	client, sig, _, err := s.VerifyWithContexts(msg, from, findContext, now)
+	client, sig, _, err := s.verifyWithContexts(msg, from, findContext, now)
 	return client, sig, cmp.Or(err, contextErr)
 }
