@@ -129,13 +129,13 @@ func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change
 
 // annotationOps returns the ops to apply after a load, which does not change comments and disabled
 // records. For each affected name, these are all ops in order, since they leave the loaded data
-// unchanged when applied again. Markers, restored attributes and the end of a trial are always
-// included.
+// unchanged when applied again. Markers, restored attributes and the end of an unconfirmed change
+// are always included.
 func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
 	annotated := make(map[record.Name]bool)
 	for _, op := range ops {
 		if op.Kind == record.OpNote || op.Flags&record.OpNoted != 0 {
-			if note := view.NoteOf(apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
+			if comments := view.NoteOf(apex, op.Owner, op.Type); op.Kind == record.OpNote || !comments.Empty() {
 				annotated[op.Owner.Lower()] = true
 			}
 		}

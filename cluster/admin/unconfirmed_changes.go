@@ -15,16 +15,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Trials returns the trials, sorted by expiration. A trial is a change that is reverted unless it
+// Trials returns the unconfirmed changes, sorted by expiration. Each is reverted unless it
 // is confirmed in time.
 func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
 	out := []client.Trial{}
 	for _, t := range history.OpenTrials(view) {
-		trial := client.Trial{ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index}
+		unconfirmed := client.Trial{ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index}
 		for _, z := range t.Zones {
-			trial.Zones = append(trial.Zones, z.Zone)
+			unconfirmed.Zones = append(unconfirmed.Zones, z.Zone)
 		}
-		out = append(out, trial)
+		out = append(out, unconfirmed)
 	}
 	return out
 }
@@ -37,8 +37,8 @@ func isAuthor(t *history.OpenTrial, caller operator.Caller) bool {
 // ErrNoTrial is wrapped by errors about changes that are not waiting for confirmation.
 var ErrNoTrial = errors.New("this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
 
-// findTrial returns the change with this ID in one of the lists.
-func (s *Server) findTrial(id string, lists ...func(history.View) []history.OpenTrial) (history.OpenTrial, error) {
+// findUnconfirmed returns the change with this ID in one of the lists.
+func (s *Server) findUnconfirmed(id string, lists ...func(history.View) []history.OpenTrial) (history.OpenTrial, error) {
 	view, err := s.Now()
 	if err != nil {
 		return history.OpenTrial{}, err
@@ -56,7 +56,7 @@ func (s *Server) findTrial(id string, lists ...func(history.View) []history.Open
 
 // ConfirmTrial confirms a change, or what remains of one that was partly undone.
 func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	t, err := s.findTrial(id, history.OpenTrials, history.PartlyUndoneTrials)
+	t, err := s.findUnconfirmed(id, history.OpenTrials, history.PartlyUndoneTrials)
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -72,7 +72,7 @@ func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id strin
 
 // UndoTrialWithOmissions is UndoTrial, but returns the omissions separately instead of in a note.
 func (s *Server) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
-	t, err := s.findTrial(id, history.OpenTrials)
+	t, err := s.findUnconfirmed(id, history.OpenTrials)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
@@ -81,11 +81,11 @@ func (s *Server) UndoTrialWithOmissions(ctx context.Context, caller operator.Cal
 
 // UndoTrial returns the expected result of Server.UndoTrialWithOmissions.
 func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, history.Omissions, error) {
-	t, err := p.server.findTrial(id, history.OpenTrials)
+	t, err := p.server.findUnconfirmed(id, history.OpenTrials)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
-	plan, err := p.server.trialPlanner(p.caller, &t, nil)(p.view)
+	plan, err := p.server.unconfirmedPlanner(p.caller, &t, nil)(p.view)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
@@ -156,12 +156,12 @@ func (s *Server) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTria
 	if !slices.ContainsFunc(t.Zones, isMissing) { // avoids planning an ordinary undo twice
 		return nil, false
 	}
-	whole, err := s.trialPlanner(caller, t, nil)(view)
-	if !errors.Is(err, history.ErrZoneDeleted) && (err != nil || endsTrial(&whole)) {
+	whole, err := s.unconfirmedPlanner(caller, t, nil)(view)
+	if !errors.Is(err, history.ErrZoneDeleted) && (err != nil || endsUnconfirmed(&whole)) {
 		return nil, false
 	}
 	for i := range t.Zones {
-		step := s.trialPlanner(caller, t, &t.Zones[i])
+		step := s.unconfirmedPlanner(caller, t, &t.Zones[i])
 		if plan, err := step(view); err == nil && plan.HasEffect() {
 			steps = append(steps, step)
 		}
@@ -169,8 +169,9 @@ func (s *Server) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTria
 	return steps, true
 }
 
-// endsTrial reports whether the undo of a change is final, instead of waiting for a deleted zone.
-func endsTrial(plan *history.Plan) bool {
+// endsUnconfirmed reports whether the undo of a change is final, instead of waiting for a deleted
+// zone.
+func endsUnconfirmed(plan *history.Plan) bool {
 	return slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return history.EndsTrial(&op) })
 }
 
@@ -185,12 +186,12 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
-	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.trialPlanner(caller, t, nil))
+	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.unconfirmedPlanner(caller, t, nil))
 	if err != nil || !res.TooLarge() {
 		return res, plan.Omissions, err
 	}
 	ctx = operator.WithoutRequest(ctx)
-	if !endsTrial(&plan) {
+	if !endsUnconfirmed(&plan) {
 		steps, _ := s.stepsBeforeUndelete(caller, t)
 		for _, step := range steps {
 			if res, _, err = s.applyPlan(ctx, caller, record.MaxOps, step); err != nil || res.Status == record.Refused {
@@ -201,20 +202,20 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 	}
 	var steps history.Plan
 	for i := range t.Zones {
-		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
+		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.unconfirmedPlanner(caller, t, &t.Zones[i]))
 		if err != nil || res.Status == record.Refused {
 			return res, history.Omissions{}, err
 		}
 		steps.Include(&plan)
 	}
-	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t.WithoutContent(), nil))
+	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.unconfirmedPlanner(caller, t.WithoutContent(), nil))
 	steps.Include(&plan)
 	return res, steps.Omissions, err
 }
 
-// trialPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
+// unconfirmedPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
 // zone. The undo is made as the owner of that change.
-func (s *Server) trialPlanner(caller operator.Caller, t *history.OpenTrial, zone *record.TrialZone) planner {
+func (s *Server) unconfirmedPlanner(caller operator.Caller, t *history.OpenTrial, zone *record.TrialZone) planner {
 	return func(view operator.Reader) (plan history.Plan, err error) {
 		if zone == nil {
 			plan, err = s.Restorer(view).UndoTrial(t)

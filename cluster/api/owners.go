@@ -40,13 +40,13 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 	for z := range zones {
 		counts := map[record.OwnerID]client.OwnerCount{}
 		for set := range operator.Claims(view, z.Apex, "") {
-			for _, claim := range set.Claims {
-				count := counts[claim.Owner]
+			for _, ownership := range set.Claims {
+				count := counts[ownership.Owner]
 				count.Records++
-				if claim.Expires != 0 {
+				if ownership.Expires != 0 {
 					count.Leased++
 				}
-				counts[claim.Owner] = count
+				counts[ownership.Owner] = count
 			}
 		}
 		for _, id := range slices.Sorted(maps.Keys(counts)) {
@@ -199,9 +199,9 @@ func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *r
 	if r.t != 0 && set.Type != r.t || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
 		return nil
 	}
-	claims := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
+	ownerships := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
 	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
-		owner := claims.Of(set.Type, d).Owner
+		owner := ownerships.Of(set.Type, d).Owner
 		return owner == r.to || owner == record.OwnerReverse || r.from != "" && owner != r.from
 	})
 }

@@ -118,8 +118,8 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 
 // applyUpdates proposes verified updates, again after concurrent changes, and returns their results.
 func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
-	trials := &trialTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
-	proposer := operator.ChangeOptions{Force: s.Options.Force, ForceOnly: s.Options.ForceOnly}.WrapProposer(trials)
+	unconfirmed := &unconfirmedTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
+	proposer := operator.ChangeOptions{Force: s.Options.Force, ForceOnly: s.Options.ForceOnly}.WrapProposer(unconfirmed)
 	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
 	record.RetryEach(slices.Clone(updates), func(earlier int, pending []*update) []*update {
 		if earlier > 0 {
@@ -130,7 +130,7 @@ func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	})
 	results := make([]Result, len(updates))
 	for i, u := range updates {
-		results[i] = trials.withTrials(u, u.outcome())
+		results[i] = unconfirmed.withUnconfirmed(u, u.outcome())
 	}
 	return results
 }

@@ -56,15 +56,15 @@ func undoable(updates []*update, level uint16, waiting int) error {
 	return nil
 }
 
-// trialTracker is a Proposer that collects the IDs of the applied changes that need confirmation.
-type trialTracker struct {
+// unconfirmedTracker is a Proposer that collects the IDs of the applied changes that need confirmation.
+type unconfirmedTracker struct {
 	operator.Proposer
 
 	mu  sync.Mutex               // a loader proposes concurrently
 	ids map[record.Name][]string // by apex in lower case
 }
 
-func (t *trialTracker) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (t *unconfirmedTracker) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	results, err := t.Proposer.Propose(ctx, changes)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,8 +81,8 @@ func (t *trialTracker) Propose(ctx context.Context, changes []record.Change) ([]
 	return results, err
 }
 
-// withTrials returns the outcome of u with the IDs of all its pending changes.
-func (t *trialTracker) withTrials(u *update, out Result) Result {
+// withUnconfirmed returns the outcome of u with the IDs of all its pending changes.
+func (t *unconfirmedTracker) withUnconfirmed(u *update, out Result) Result {
 	ids := t.ids[u.plan.Apex.Lower()]
 	note := fmt.Sprintf("%s will be undone after %s without a confirmation: %s",
 		operator.Count(len(ids), "change"), u.options.Confirm, suggest.Command("eider confirm %v", ids))
