@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const manualPage = "../../docs/configuration.md"
+const manualPage = "../../docs/reference/configuration.md"
 
 // manualKeys returns the keys in the tables of manualPage, with their defaults if these are literal
 // values.
@@ -43,7 +43,7 @@ func manualKeys(t *testing.T) map[string]string {
 	return keys
 }
 
-// docs/configuration.md lists exactly the valid keys, as the errors for unknown keys name them.
+// docs/reference/configuration.md lists exactly the valid keys, as the errors for unknown keys name them.
 func TestManualHasEveryKey(t *testing.T) {
 	const unknown = `{"?": 0}`
 	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+

@@ -8,7 +8,7 @@ import (
 )
 
 // Reloaded returns c with those settings of next that node id can apply while it runs. The others
-// require a restart. A test compares this list with docs/configuration.md.
+// require a restart. A test compares this list with docs/reference/configuration.md.
 func (c *Config) Reloaded(next *Config, id string) *Config {
 	out := *c
 	out.QueryACL, out.CheckAllow, out.Backup, out.AutoZone = next.QueryACL, next.CheckAllow, next.Backup, next.AutoZone

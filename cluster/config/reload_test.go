@@ -22,7 +22,7 @@ const baseConfig = `{
 			"dnstap": {"to": "/a"}, "stale_limit": "1h"},
 		"1": {"raft_loc": "127.0.0.1:11", "query_loc": "127.0.0.1:12"}}}`
 
-// changedValues has, for each key in docs/configuration.md, a value that differs from baseConfig.
+// changedValues has, for each key in docs/reference/configuration.md, a value that differs from baseConfig.
 var changedValues = map[string]string{
 	"nodes":              `{"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:9"}}`,
 	"cluster":            `"b"`,
@@ -160,7 +160,7 @@ func withValue(t *testing.T, key, value string) *Config {
 	return c
 }
 
-// docs/configuration.md lists exactly the keys that Reloaded applies.
+// docs/reference/configuration.md lists exactly the keys that Reloaded applies.
 func TestManualListsReloadedKeys(t *testing.T) {
 	page, err := os.ReadFile(manualPage)
 	if err != nil {

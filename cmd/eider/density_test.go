@@ -28,7 +28,7 @@ var (
 	// outputDirs contain no sources.
 	outputDirs = []string{".git", "bin", "dist", "eider-data", "node_modules"}
 	// generatedOrRecorded matches generated pages and test data.
-	generatedOrRecorded = regexp.MustCompile(`^docs/commands[\w-]*\.md$|/testdata/.*\.(txt|txtar|json|fail)$`)
+	generatedOrRecorded = regexp.MustCompile(`^docs/reference/commands[\w-]*\.md$|/testdata/.*\.(txt|txtar|json|fail)$`)
 	// unbreakable matches a row of a Markdown table, and a JSON member whose value is a string.
 	unbreakable = regexp.MustCompile(`^\s*(\|.*\||"\w+": "(\\.|[^"\\])*",?)$`)
 )

@@ -35,11 +35,11 @@ func TestLimitsInManual(t *testing.T) {
 		{"access.md", "in the list | N |", record.MaxSessions},
 		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
 		{"dynamic-update.md", "at most N rules", record.MaxCredentials},
-		{"guarantees.md", "at most N members", config.MaxNodes},
+		{"concepts.md", "at most N members", config.MaxNodes},
 		{"members.md", "at most N members", config.MaxNodes},
-		{"openid.md", "at most N of them", config.MaxRoles},
-		{"records.md", "at most N records", store.MaxSetRecords},
-		{"records.md", "at most N types", store.MaxNameTypes},
+		{"access.md", "at most N of them", config.MaxRoles},
+		{"zones.md", "at most N records", store.MaxSetRecords},
+		{"zones.md", "at most N types", store.MaxNameTypes},
 		{"zones.md", "at most N templates", record.MaxTemplates},
 	} {
 		page, err := os.ReadFile("../../docs/" + tt.page)

@@ -13,9 +13,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// projectPages are the pages of the manual that are not written for operators.
-var projectPages = []string{"architecture.md", "development.md", "performance.md", "releasing.md"}
-
 // Pages for operators describe the current release. Tests, measurements and the differences between
 // releases each have one page.
 func TestUserPagesOmitProjectDetails(t *testing.T) {
@@ -32,12 +29,12 @@ func TestUserPagesOmitProjectDetails(t *testing.T) {
 	}{
 		{regexp.MustCompile(`\b(Test|Benchmark)[A-Z]\w+|\bgo test\b|eider-bench`), nil, "move it to performance.md or development.md"},
 		{regexp.MustCompile(`(?i)\bformerly\b`), nil, "describe only the current behavior"},
-		{regexp.MustCompile(`(?i)\bfeature\s+level`), []string{"upgrades.md", "glossary.md", "metrics.md"}, "move it to upgrades.md"},
-		{regexp.MustCompile(`\b(release\s+0\.\d|` + strings.Join(commits, "|") + `)`), []string{"upgrades.md"}, "move it to upgrades.md"},
+		{regexp.MustCompile(`(?i)\bfeature\s+level`), []string{"members.md", "concepts.md", "metrics.md"}, "move it to members.md"},
+		{regexp.MustCompile(`\b(release\s+0\.\d|` + strings.Join(commits, "|") + `)`), []string{"members.md"}, "move it to members.md"},
 	}
 	eachSource(t, func(name, text string) {
 		page := path.Base(name)
-		if name != "README.md" && path.Dir(name) != "docs" || slices.Contains(projectPages, page) {
+		if !isManualPage(name) || path.Dir(name) == "docs/project" {
 			return
 		}
 		for _, rule := range rules {
@@ -49,14 +46,14 @@ func TestUserPagesOmitProjectDetails(t *testing.T) {
 }
 
 func TestUpgradePageListsEveryRelease(t *testing.T) {
-	page, err := os.ReadFile("../../docs/upgrades.md")
+	page, err := os.ReadFile("../../docs/members.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for level := range uint16(math.MaxUint8) {
 		commit := record.Release(level)
 		if row := fmt.Sprintf("| `%s` | %d |", commit, level); commit != "" && !strings.Contains(string(page), row) {
-			t.Errorf("docs/upgrades.md has no row with %q", row)
+			t.Errorf("docs/members.md has no row with %q", row)
 		}
 	}
 }

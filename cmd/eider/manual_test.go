@@ -23,23 +23,23 @@ const generatedMarker = "<!-- `make docs` generates the rest of this page from t
 
 // The command reference repeats the help of each command. `make docs` updates it.
 func TestCommandsPage(t *testing.T) {
-	index, err := os.ReadFile("../../docs/commands.md")
+	index, err := os.ReadFile("../../docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	head, _, ok := strings.Cut(string(index), generatedMarker)
 	if !ok {
-		t.Fatalf("docs/commands.md has no line %q", generatedMarker)
+		t.Fatalf("docs/reference/commands.md has no line %q", generatedMarker)
 	}
 	pages := describeCommands(t, newApp(nil, nil, nil))
 	pages["commands.md"] = head + generatedMarker + pages["commands.md"]
 	for name, page := range pages {
-		if old, _ := os.ReadFile("../../docs/" + name); page == string(old) {
+		if old, _ := os.ReadFile("../../docs/reference/" + name); page == string(old) {
 			continue
 		}
 		if !*updatePage {
-			t.Errorf("docs/%s is outdated: run `make docs` and commit the page", name)
-		} else if err := os.WriteFile("../../docs/"+name, []byte(page), 0o644); err != nil {
+			t.Errorf("docs/reference/%s is outdated: run `make docs` and commit the page", name)
+		} else if err := os.WriteFile("../../docs/reference/"+name, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -177,9 +177,9 @@ func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(escapeMarkdown(strings.TrimSpace(text)), `\|`, "|"), "|", `\|`)
 }
 
-// docs/architecture.md states the responsibility of each package, except for subpackages of those.
+// docs/project/architecture.md states the responsibility of each package, except for subpackages of those.
 func TestArchitectureListsEveryPackage(t *testing.T) {
-	const name = "../../docs/architecture.md"
+	const name = "../../docs/project/architecture.md"
 	page, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
@@ -197,13 +197,13 @@ var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|"
 
 // The query path and the write path refer to existing functions.
 func TestArchitectureRefersToExistingFunctions(t *testing.T) {
-	page, err := os.ReadFile("../../docs/architecture.md")
+	page, err := os.ReadFile("../../docs/project/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	steps := flowStep.FindAllStringSubmatch(string(page), -1)
 	if len(steps) < 10 {
-		t.Errorf("docs/architecture.md lists %d functions, want at least 10", len(steps))
+		t.Errorf("docs/project/architecture.md lists %d functions, want at least 10", len(steps))
 	}
 	for _, step := range steps {
 		code, err := os.ReadFile("../../" + step[1])
@@ -211,7 +211,7 @@ func TestArchitectureRefersToExistingFunctions(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + step[2] + `\(`).Match(code) {
-			t.Errorf("docs/architecture.md: function %s not found in %s", step[2], step[1])
+			t.Errorf("docs/project/architecture.md: function %s not found in %s", step[2], step[1])
 		}
 	}
 }
@@ -232,7 +232,7 @@ func TestNamedFiles(t *testing.T) {
 		if d.IsDir() && (d.Name() == "bin" || d.Name() == "eider-data" || d.Name() == ".git") {
 			return fs.SkipDir
 		}
-		if d.IsDir() || d.Name() != "DESIGN.md" && path.Dir(page) != "docs" {
+		if d.IsDir() || d.Name() != "DESIGN.md" && !isManualPage(page) {
 			return nil
 		}
 		text, err := fs.ReadFile(root, page)
@@ -268,12 +268,8 @@ var (
 
 // The commands and options in the manual exist.
 func TestNamedCommands(t *testing.T) {
-	pages, err := fs.Glob(os.DirFS("../.."), "docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	app, checked := newApp(nil, nil, nil), 0
-	for _, page := range append(pages, "README.md") {
+	for _, page := range manualPages(t) {
 		text, err := os.ReadFile("../../" + page)
 		if err != nil {
 			t.Fatal(err)
@@ -335,4 +331,17 @@ func commandLineError(app *cli.App, words []string) string {
 		}
 	}
 	return ""
+}
+
+func isManualPage(name string) bool {
+	return name == "README.md" || strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md"
+}
+
+func manualPages(t *testing.T) (names []string) {
+	eachSource(t, func(name, _ string) {
+		if isManualPage(name) {
+			names = append(names, name)
+		}
+	})
+	return names
 }

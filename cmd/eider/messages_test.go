@@ -124,7 +124,7 @@ func firstColumn(t *testing.T, page string) (spans []string) {
 }
 
 func TestManualListsEveryWarningAndError(t *testing.T) {
-	documented, used := firstColumn(t, "log-messages.md"), map[string]bool{}
+	documented, used := firstColumn(t, "reference/log-messages.md"), map[string]bool{}
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		message, ok := logMessage(n)
 		if !ok {
@@ -132,14 +132,14 @@ func TestManualListsEveryWarningAndError(t *testing.T) {
 		}
 		i := slices.IndexFunc(documented, func(start string) bool { return strings.HasPrefix(message, start) })
 		if i < 0 {
-			t.Errorf("%s: %q is missing from docs/log-messages.md", at, message)
+			t.Errorf("%s: %q is missing from docs/reference/log-messages.md", at, message)
 			return
 		}
 		used[documented[i]] = true
 	})
 	for _, start := range documented {
 		if !used[start] {
-			t.Errorf("docs/log-messages.md lists %q, which is never logged", start)
+			t.Errorf("docs/reference/log-messages.md lists %q, which is never logged", start)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func TestManualListsEveryZoneSetting(t *testing.T) {
 	for line := range strings.Lines(zoneconfig.SettingsHelp()) {
 		settings = append(settings, strings.Fields(line)[0])
 	}
-	if documented := firstColumn(t, "zone-settings.md"); !slices.Equal(documented, settings) {
-		t.Errorf("docs/zone-settings.md lists %v, want %v", documented, settings)
+	if documented := firstColumn(t, "reference/zone-settings.md"); !slices.Equal(documented, settings) {
+		t.Errorf("docs/reference/zone-settings.md lists %v, want %v", documented, settings)
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-var updateDocs = flags.Bool("update", false, "update the metrics in docs/metrics.md")
+var updateDocs = flags.Bool("update", false, "update the metrics in docs/reference/metrics.md")
 
 const (
-	metricsPage     = "../../../docs/metrics.md"
+	metricsPage     = "../../../docs/reference/metrics.md"
 	generatedMarker = "<!-- From here on `make docs` writes the page, from what the metrics say of themselves. -->\n"
 )
 
@@ -39,7 +39,7 @@ func descriptions(t *testing.T) (list [][3]string) {
 	return slices.Compact(list)
 }
 
-// docs/metrics.md lists every metric. `make docs` updates it.
+// docs/reference/metrics.md lists every metric. `make docs` updates it.
 func TestMetricsPage(t *testing.T) {
 	old, err := os.ReadFile(metricsPage)
 	if err != nil {
@@ -74,8 +74,12 @@ func TestManualNamesMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	nested, err := filepath.Glob("../../../docs/*/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	known := descriptions(t)
-	for _, page := range pages {
+	for _, page := range append(pages, nested...) {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -27,7 +27,7 @@ $(BIN)/helm $(BIN)/kubecheck $(BIN)/kube-apiserver:
 	cd $(KUBECHECK) && GOFLAGS= CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false \
 		-ldflags '-s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES)' -o $(abspath $@) $(TOOL)
 
-chart-check: chart-tools ## lint and validate the chart, and run the commands of docs/kubernetes.md
+chart-check: chart-tools ## lint and validate the chart, and run the commands of docs/containers.md
 	$(GO) test -count 1 -v -run 'TestChart|TestManualKubernetes' ./cmd/eidertest/deployment
 
 kubernetes: $(BIN)/helm $(BIN)/kube-apiserver ## install the chart on a real API server (needs etcd, kubectl and 15 CPU minutes to build)

@@ -27,13 +27,13 @@ type recordedClaims struct {
 	Log       string         // log text for the refused user
 }
 
-// With the settings in docs/openid.md, users of each provider can sign in. If a user may not sign
+// With the settings in docs/access.md, users of each provider can sign in. If a user may not sign
 // in, the log lists the received claims.
 func TestOpenIDProviders(t *testing.T) {
 	t.Parallel()
 	c, p, openid := openIDCluster(t, 1)
 	n := c.Nodes[0]
-	page, err := os.ReadFile("../../../docs/openid.md")
+	page, err := os.ReadFile("../../../docs/access.md")
 	Must(t, err)
 	blocks := regexp.MustCompile("(?s)<!-- openid: (\\w+) -->\n```json\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	files, err := filepath.Glob("testdata/openid/*.json")
@@ -86,7 +86,7 @@ func TestOpenIDProviders(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
 	for _, m := range regexp.MustCompile("(?m)(?:^\\| |logs )`([^`]+)`").FindAllStringSubmatch(section, -1) {
 		if !logsUnescaped(n, m[1]) {
-			t.Errorf("docs/openid.md quotes %s, which is not in the log:\n%s", m[1], Tail(n.Log(), 2000))
+			t.Errorf("docs/access.md quotes %s, which is not in the log:\n%s", m[1], Tail(n.Log(), 2000))
 		}
 	}
 }

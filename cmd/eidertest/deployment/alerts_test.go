@@ -72,7 +72,7 @@ func TestManualAlerts(t *testing.T) {
 	Must(t, eidertest.Until("a backup exists", hasBackup))
 
 	advice := ManualRow(t, "alerts", "`EiderCertificateEnds`")
-	if !strings.Contains(advice, "new certificate](certificates.md)") {
+	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
 		t.Errorf("the manual advises %q", advice)
 	}
 	RunShell(t, c, "eider certificate node 0 --days 5 --force -c "+c.Config)

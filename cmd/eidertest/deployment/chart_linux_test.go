@@ -224,7 +224,7 @@ func TestChartCheckerFindsMistakes(t *testing.T) {
 	}
 }
 
-// The commands of docs/kubernetes.md build a cluster from the chart's pods.
+// The commands of docs/containers.md build a cluster from the chart's pods.
 func TestManualKubernetes(t *testing.T) {
 	t.Parallel()
 	runKubernetesManual(t, "standins.sh", "HELM="+chartTool(t, "helm"))
@@ -274,7 +274,7 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	}
 }
 
-// runKubernetesManual runs the commands of docs/kubernetes.md. The cluster starts, grows, restarts
+// runKubernetesManual runs the commands of docs/containers.md. The cluster starts, grows, restarts
 // pod by pod for a new configuration while it receives changes, and shrinks. No change is lost.
 func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	t.Helper()
@@ -291,7 +291,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	block := func(name string) string {
 		found := ManualBlocks(t, "kubernetes: "+name)
 		if len(found) != 1 {
-			t.Fatalf("docs/kubernetes.md has %d blocks %q", len(found), name)
+			t.Fatalf("docs/containers.md has %d blocks %q", len(found), name)
 		}
 		return found[0]
 	}

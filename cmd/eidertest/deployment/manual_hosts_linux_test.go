@@ -68,7 +68,7 @@ func TestManualQuorumLoss(t *testing.T) {
 	CheckShownOutput(t, "recover", out)
 }
 
-// The commands of docs/certificates.md renew all certificates and replace the CA. Afterwards the
+// The commands of docs/access.md renew all certificates and replace the CA. Afterwards the
 // cluster accepts the update of docs/dynamic-update.md, and Prometheus can monitor it.
 func TestManualCertificatesAndUpdate(t *testing.T) {
 	t.Parallel()

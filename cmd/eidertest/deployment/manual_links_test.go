@@ -21,8 +21,7 @@ var (
 // Every link in the manual points to an existing file and heading.
 func TestManualLinks(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../../../docs/*.md")
-	Must(t, err)
+	pages := ManualPages(t)
 	pages = append(pages, "../../../CHANGELOG.md", "../../../README.md")
 	anchors := map[string]map[string]bool{}
 	texts := map[string]string{}
@@ -54,14 +53,14 @@ func TestManualLinks(t *testing.T) {
 			} else if anchor != "" && !anchors[target][anchor] {
 				t.Errorf("%s links to %s, but that heading does not exist", page, l[1])
 			}
-			if page == "../../../README.md" || page == "../../../docs/commands.md" {
+			if filepath.Base(page) == "README.md" || page == "../../../docs/reference/commands.md" {
 				linked[target] = true
 			}
 		}
 	}
 	for _, page := range pages[:len(pages)-1] {
 		if !linked[page] && !strings.HasPrefix(texts[page], "This page has moved") {
-			t.Errorf("README.md does not link to %s", page)
+			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func TestManualExamples(t *testing.T) {
 	CheckShownOutput(t, "example", out)
 }
 
-// The plans in docs/zone-sync.md are those of a zone that others also write to.
+// The plans in docs/owners.md are those of a zone that others also write to.
 func TestManualZoneSync(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it shows an unsigned zone")

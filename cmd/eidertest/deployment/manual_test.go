@@ -20,8 +20,8 @@ import (
 func TestManualBlocksArePortable(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
-		"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history",
-		"guards", "records", "input-lines", "migrate-hosted", "members", "certificates", "dynamic-update", "recovery",
+		"install", "first-cluster", "containers", "monitoring", "zones", "history",
+		"migration", "members", "access", "dynamic-update", "recovery",
 	} {
 		text, err := os.ReadFile("../../../docs/" + page + ".md")
 		Must(t, err)

@@ -35,7 +35,7 @@ func resolves(resolver, name string, qtype uint16, want string) bool {
 const childServer = "192.168.2.20"
 
 // resolverSetup describes a validating resolver at 127.0.0.1:{port} that uses the file eider.conf as
-// docs/resolvers.md says. Its root server is 198.18.0.1, with the key {tag} and {digest}.
+// docs/office.md says. Its root server is 198.18.0.1, with the key {tag} and {digest}.
 type resolverSetup struct {
 	format, command string
 	files           map[string]string

@@ -22,30 +22,30 @@ var (
 // symptom, follows the instructions and verifies the fix. A value that starts with "- " explains
 // why there is no test.
 var runbooks = map[string]string{
-	"certificates: When a certificate expires": "TestManualAlerts",
+	"access: When a certificate expires": "TestManualAlerts",
 
 	"containers: When a container does not start": "TestFilesOwnedByRoot",
 	"containers: `permission denied`":             "TestFilesOwnedByRoot",
 	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
-	"contexts: When a node fails":       "TestCommandsSkipAPausedLeader",
-	"contexts: When a node is replaced": "TestManualMembers",
-	"contexts: the usual output":        "TestDelayedAttemptHasNoEffect",
-	"contexts: `the change was applied": "TestLostResponses",
-	"contexts: `not done`":              "TestKillTwoOfThree",
-	"contexts: `outcome unknown`":       "TestLostResponses",
+	"install: When a node fails":       "TestCommandsSkipAPausedLeader",
+	"install: When a node is replaced": "TestManualMembers",
+	"install: the usual output":        "TestDelayedAttemptHasNoEffect",
+	"install: `the change was applied": "TestLostResponses",
+	"install: `not done`":              "TestKillTwoOfThree",
+	"install: `outcome unknown`":       "TestLostResponses",
 
-	"kerberos: `clock`":           "TestKerberosRefusals",
-	"kerberos: `key_version`":     "TestKerberosRefusals",
-	"kerberos: `service_name`":    "TestKerberosRefusals",
-	"kerberos: `encryption_type`": "TestKerberosRefusals",
-	"kerberos: `realm`":           "TestKerberosRefusals",
-	"kerberos: `no_rule`":         "TestKerberosRefusals",
-	"kerberos: `ticket_expired`":  "TestKerberosRefusals",
-	"kerberos: `invalid_token`":   "TestKerberosRefusals",
-	"kerberos: `secret`":          "- it only refers to the list of problems",
-	"kerberos: `NXDOMAIN`":        "TestKeytabAPI",
-	"kerberos: `REFUSED`":         "TestMachinesOwnTheirRecordsAndExpire",
+	"dynamic-update: `clock`":           "TestKerberosRefusals",
+	"dynamic-update: `key_version`":     "TestKerberosRefusals",
+	"dynamic-update: `service_name`":    "TestKerberosRefusals",
+	"dynamic-update: `encryption_type`": "TestKerberosRefusals",
+	"dynamic-update: `realm`":           "TestKerberosRefusals",
+	"dynamic-update: `no_rule`":         "TestKerberosRefusals",
+	"dynamic-update: `ticket_expired`":  "TestKerberosRefusals",
+	"dynamic-update: `invalid_token`":   "TestKerberosRefusals",
+	"dynamic-update: `secret`":          "- it only refers to the list of problems",
+	"dynamic-update: `NXDOMAIN`":        "TestKeytabAPI",
+	"dynamic-update: `REFUSED`":         "TestMachinesOwnTheirRecordsAndExpire",
 
 	"office: When a host fails": "TestManualOffice",
 
@@ -71,15 +71,15 @@ var runbooks = map[string]string{
 	"install: `the node was not restarted`":   "TestManualInstall",
 	"install: `Job for eider.service failed`": "TestManualInstall",
 
-	"kubernetes: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
-	"kubernetes: a pod restarts repeatedly":                "- it only refers to the log",
-	"kubernetes: `forbidden: updates to statefulset spec`": "- needs a real API server",
-	"kubernetes: port 853 refuses":                         "TestLongAPIServer",
-	"kubernetes: a load balancer remains `<pending>`":      "- needs a provider's load balancer",
-	"kubernetes: access lists and rate limits treat":       "TestBehindDnsdist",
-	"kubernetes: `exec ... sh` fails":                      "TestImageContents",
-	"kubernetes: pods cannot find each other":              "- needs a network policy",
-	"kubernetes: a pod remains `Terminating`":              "TestLongAPIServerUpgradeKeepsQuorum",
+	"containers: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
+	"containers: a pod restarts repeatedly":                "- it only refers to the log",
+	"containers: `forbidden: updates to statefulset spec`": "- needs a real API server",
+	"containers: port 853 refuses":                         "TestLongAPIServer",
+	"containers: a load balancer remains `<pending>`":      "- needs a provider's load balancer",
+	"containers: access lists and rate limits treat":       "TestBehindDnsdist",
+	"containers: `exec ... sh` fails":                      "TestImageContents",
+	"containers: pods cannot find each other":              "- needs a network policy",
+	"containers: a pod remains `Terminating`":              "TestLongAPIServerUpgradeKeepsQuorum",
 
 	"members: a new host":                         "TestManualMembers",
 	"members: a host is retired":                  "TestManualMembers",
@@ -174,21 +174,20 @@ var runbooks = map[string]string{
 	"troubleshooting: a node reports disk errors":       "TestFullDisks",
 	"troubleshooting: a user cannot sign in":            "TestSecondFactor",
 
-	"members: there are only two hosts":         "TestWitnessJoins",
-	"two-machines: When the witness leads":      "TestWitnessHasOnlyCopyOfLastChange",
-	"two-machines: one full node":               "TestWitnessClusterSurvivesEachLoss",
-	"two-machines: the witness":                 "TestWitnessClusterSurvivesEachLoss",
-	"two-machines: the network between":         "TestStaleLimit",
-	"two-machines: a full node and the witness": "TestKillTwoOfThree",
-	"two-machines: both full nodes":             "TestWitnessHasOnlyCopyOfLastChange",
-	"two-machines: the disk of any":             "TestWipedAndLaggingNodes",
+	"members: there are only two hosts":    "TestWitnessJoins",
+	"install: When the witness leads":      "TestWitnessHasOnlyCopyOfLastChange",
+	"install: one full node":               "TestWitnessClusterSurvivesEachLoss",
+	"install: the witness":                 "TestWitnessClusterSurvivesEachLoss",
+	"install: the network between":         "TestStaleLimit",
+	"install: a full node and the witness": "TestKillTwoOfThree",
+	"install: both full nodes":             "TestWitnessHasOnlyCopyOfLastChange",
+	"install: the disk of any":             "TestWipedAndLaggingNodes",
 }
 
 // Every symptom in the manual has a test. When you add one, write the test and list it in runbooks.
 func TestManualRunbooksHaveTests(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../../../docs/*.md")
-	Must(t, err)
+	pages := ManualPages(t)
 	var found []string
 	for _, page := range pages {
 		text, err := os.ReadFile(page)

@@ -18,7 +18,7 @@ import (
 
 // With 1,000 zones, a witness needs less than 80 MB of memory and 100 MB of disk space, also after
 // more changes than its log and the stored results of requests hold. The history of zones is
-// replicated state, so the zones limit it as docs/two-machines.md recommends.
+// replicated state, so the zones limit it as docs/install.md recommends.
 func TestMeasureWitnessSize(t *testing.T) {
 	eidertest.Measurement(t)
 	const zones, changes, batch, rate = 1000, 100_000, 50, 500 // rate is in changes per second

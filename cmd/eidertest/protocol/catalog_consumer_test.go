@@ -145,7 +145,7 @@ func TestCatalogFromKnot(t *testing.T) {
 	}
 }
 
-// The commands of docs/primaries-and-catalogs.md work with BIND as the primary.
+// The commands of docs/secondaries.md work with BIND as the primary.
 func TestManualSecondaryZones(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it converts a zone to a secondary zone")

@@ -101,7 +101,7 @@ func TestKdigOverTLS(t *testing.T) {
 		"eider acl add", fmt.Sprintf("%s acl add -c %s", Binary, c.Config)).Replace(ManualBlock(t, "over tls: commands"))
 	if out, err := RunProgram(t, nil, "", "sh", "-euc", block); err != nil ||
 		strings.Count(out, "192.0.2.80") != 3 || !strings.Contains(out, "OK index=") {
-		t.Errorf("the block of docs/dns-over-tls.md: %v\n%s", err, out)
+		t.Errorf("the block of docs/proxies.md: %v\n%s", err, out)
 	}
 
 	axfr := []string{"zone.test", "AXFR", "-y", "hmac-sha256:" + xfrKey + ":" + UpdateSecret}

@@ -185,7 +185,7 @@ func failoverCluster(t *testing.T) (*eidertest.Cluster, string) {
 	return c, APIToken(t, c, "monitoring", "admin")
 }
 
-// The examples of docs/failover.md work. They use documentation addresses, which are never probed
+// The examples of docs/views.md work. They use documentation addresses, which are never probed
 // and count as healthy.
 func TestManualFailover(t *testing.T) {
 	t.Parallel()

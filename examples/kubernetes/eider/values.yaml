@@ -1,4 +1,4 @@
-# See docs/kubernetes.md for a walkthrough and a description of each key.
+# See docs/containers.md for a walkthrough and a description of each key.
 
 # Number of nodes. 3 accept changes with one node down, 5 with two. Change it here, not with `kubectl scale`:
 # each pod needs its configuration.
@@ -29,7 +29,7 @@ certificates:
 # Protocols that use certificates.dns: tls and quic on port 853, https on port 443.
 dnsOver: [tls, quic]
 
-# Cluster-wide keys of cluster-config.json (see docs/configuration.md):
+# Cluster-wide keys of cluster-config.json (see docs/reference/configuration.md):
 #   {auto_zone: true, query_acl: {deny: [192.0.2.0/24]}, limits: {rrl: 500}}
 config: {}
 # Keys under "nodes", applied to every node: {stale_limit: 24h, labels: {site: north}}

@@ -12,18 +12,18 @@ const sections = {
   zones: 'zones.md',
   views: 'views.md',
   history: 'history.md',
-  statistics: 'statistics.md#query-statistics',
-  lookup: 'statistics.md#lookup',
+  statistics: 'monitoring.md#query-statistics',
+  lookup: 'monitoring.md#lookup',
   access: 'access.md',
   nodes: 'members.md',
-  account: 'users.md',
+  account: 'access.md#users',
   'zone/': 'web.md#change-records',
-  'zone/pools': 'failover.md',
+  'zone/pools': 'views.md#failover-and-alias',
   'zone/history': 'web.md#undo-changes',
   'zone/queries': 'monitoring.md#watch-queries',
   'zone/dnssec': 'dnssec.md',
   'zone/delegation': 'zones.md#delegation',
-  'zone/settings': 'zone-settings.md',
+  'zone/settings': 'reference/zone-settings.md',
 };
 
 /** The attributes of a link that opens the manual in a new tab. @param {string} section */

@@ -133,7 +133,7 @@ function topSection(top) {
     null,
     h('h2', null, t.topQueries),
     !top.since
-      ? h('p.muted', null, t.topDisabled, ' ', h('a', manualLink('statistics.md#top-names-and-clients'), t.topEnableHow))
+      ? h('p.muted', null, t.topDisabled, ' ', h('a', manualLink('monitoring.md#top-names-and-clients'), t.topEnableHow))
       : h(
           'p.muted',
           null,

@@ -32,7 +32,7 @@ func ExampleZone(t *testing.T) string {
 	return path
 }
 
-// TLSServerName is the name in the certificates of docs/dns-over-tls.md.
+// TLSServerName is the name in the certificates of docs/proxies.md.
 const TLSServerName = "ns1.example.com"
 
 // ServerCertificate holds the files of a certificate for the name server and of its CA.

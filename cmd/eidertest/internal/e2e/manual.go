@@ -67,8 +67,7 @@ type markedBlock struct{ Page, Comment, text string }
 // MarkedBlocks is like ManualBlocks, but also returns the page and the comment of each block.
 func MarkedBlocks(t *testing.T, marker string) (blocks []markedBlock) {
 	t.Helper()
-	pages, err := filepath.Glob("../../../docs/*.md")
-	Must(t, err)
+	pages := ManualPages(t)
 	for _, page := range append(pages, "../../../README.md") {
 		text, err := os.ReadFile(page)
 		Must(t, err)
@@ -83,4 +82,14 @@ func MarkedBlocks(t *testing.T, marker string) (blocks []markedBlock) {
 		}
 	}
 	return blocks
+}
+
+// ManualPages returns the paths of all pages below docs.
+func ManualPages(t *testing.T) []string {
+	t.Helper()
+	pages, err := filepath.Glob("../../../docs/*.md")
+	Must(t, err)
+	nested, err := filepath.Glob("../../../docs/*/*.md")
+	Must(t, err)
+	return append(pages, nested...)
 }

@@ -20,7 +20,7 @@ var (
 func WithoutTarget(out string) string { return targetOptions.ReplaceAllString(out, "") }
 
 // CheckShownOutput fails the test unless out contains each block that the manual marks as the output
-// of name. docs/development.md describes the comparison.
+// of name. docs/project/development.md describes the comparison.
 func CheckShownOutput(t *testing.T, name, out string) {
 	t.Helper()
 	out = WithoutTarget(out) // the manual's commands do not select a node

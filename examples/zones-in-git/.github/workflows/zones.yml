@@ -1,4 +1,4 @@
-# Zones in Git: a pull request shows and saves a plan, and its merge applies that plan (docs/zone-sync.md).
+# Zones in Git: a pull request shows and saves a plan, and its merge applies that plan (docs/owners.md).
 #
 # Copy the directory zones-in-git into a private repository and add the cluster's tls/ca.pem. The self-hosted runner
 # needs eider, gh and access to port 8053 of the nodes. Create two secrets named EIDER_TOKEN, since every branch can

@@ -1,4 +1,4 @@
-# Runs the script on standard input with stubs for kubectl and helm that implement the commands of docs/kubernetes.md
+# Runs the script on standard input with stubs for kubectl and helm that implement the commands of docs/containers.md
 # without a server. HELM is the path of the real helm, which renders the objects.
 . "$(dirname "$0")/kubelet.sh"
 mkdir /run/secrets
