@@ -75,7 +75,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			endpoint.ChangeParameters, nil, endpoint.ChangeResult{}, 200, postUndoChange).WithAdmin().AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", readRole,
 			"list changes that are undone unless they are confirmed, earliest deadline first",
-			nil, nil, []client.Trial{}, 200, endpoint.OnView(getTrials)).AllowRules(),
+			nil, nil, []client.Trial{}, 200, endpoint.OnView(getUnconfirmed)).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/confirm", adminRole, "confirm a pending change",
 			nil, nil, endpoint.ChangeResult{}, 200, postConfirm).WithAdmin().AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/undo", adminRole, "undo a pending change now",

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getTrials(c *endpoint.Call, view operator.Reader) error {
+func getUnconfirmed(c *endpoint.Call, view operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, visibleUnconfirmed(c, view))
 }
 

@@ -98,14 +98,14 @@ func (search *rrsetSearch) searchZone(
 	}
 	written := draft.Written(sets)
 	if search.details && hasComments {
-		written = withNotedRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
+		written = withCommentedRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
 	}
 	for set, addresses := range written {
 		if search.name != "" && !set.Owner.Equal(search.name) {
 			break
 		}
 		stored := operator.StoredRRset{RRset: set}
-		if hasComments { // claims are stored with the comments
+		if hasComments { // owners are stored with the comments
 			stored = operator.WithAttributes(view, z.Apex, set)
 		}
 		isListed := len(set.Data) > 0 || search.details && isListedWithoutRecords(set.Type, &stored.Note)
@@ -159,30 +159,31 @@ func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRse
 		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
 }
 
-// isListedWithoutRecords reports whether a note has disabled records, or comments on addresses,
+// isListedWithoutRecords reports whether an RRset has disabled records, or comments on addresses,
 // which a POOL or an ALIAS may generate.
-func isListedWithoutRecords(t record.Type, note *record.Note) bool {
-	return len(note.Disabled) > 0 || t.Address() && len(note.UserComments()) > 0
+func isListedWithoutRecords(t record.Type, comments *record.Note) bool {
+	return len(comments.Disabled) > 0 || t.Address() && len(comments.UserComments()) > 0
 }
 
-// withNotedRRsets inserts an empty RRset for each note that isListedWithoutRecords and whose
-// RRset is not in sets. Both are in canonical order.
-func withNotedRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Seq[store.NotedSet],
+// withCommentedRRsets inserts an empty RRset for each commented one that isListedWithoutRecords and
+// whose RRset is not in sets. Both are in canonical order.
+func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commentedSets iter.Seq[store.NotedSet],
 ) iter.Seq2[record.RRset, []record.RRset] {
 	return func(yield func(record.RRset, []record.RRset) bool) {
-		next, stop := iter.Pull(notes)
+		next, stop := iter.Pull(commentedSets)
 		defer stop()
-		note, more := next()
-		yieldNote := func() bool {
-			return !isListedWithoutRecords(note.Type, &note.Note) || yield(record.RRset{Owner: note.Owner, Type: note.Type}, nil)
+		commented, more := next()
+		yieldCommented := func() bool {
+			return !isListedWithoutRecords(commented.Type, &commented.Note) ||
+				yield(record.RRset{Owner: commented.Owner, Type: commented.Type}, nil)
 		}
 		for set, addresses := range sets {
-			for ; more && set.Type != record.TypeSOA; note, more = next() { // the SOA comes first, out of order
-				order := cmp.Or(bytes.Compare(note.Owner.Key(), set.Owner.Key()), cmp.Compare(note.Type, set.Type))
+			for ; more && set.Type != record.TypeSOA; commented, more = next() { // the SOA comes first, out of order
+				order := cmp.Or(bytes.Compare(commented.Owner.Key(), set.Owner.Key()), cmp.Compare(commented.Type, set.Type))
 				if order > 0 {
 					break
 				}
-				if order < 0 && note.Type != record.TypeSOA && !yieldNote() {
+				if order < 0 && commented.Type != record.TypeSOA && !yieldCommented() {
 					return
 				}
 			}
@@ -190,8 +191,8 @@ func withNotedRRsets(sets iter.Seq2[record.RRset, []record.RRset], notes iter.Se
 				return
 			}
 		}
-		for more && yieldNote() {
-			note, more = next()
+		for more && yieldCommented() {
+			commented, more = next()
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (c *comparison) notef(format string, args ...any) {
 }
 
 // manages reports whether an existing record is removed unless the file has it.
-func (c *comparison) manages(set *claimedSet, data []byte) bool {
+func (c *comparison) manages(set *ownedSet, data []byte) bool {
 	if !record.Claimable(set.Type, set.Owner.Equal(c.plan.Apex)) {
 		return true
 	}
@@ -60,7 +60,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 		if set.Type == record.TypeView { // as the state machine stores them
 			set.TTL, set.Data = 0, record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
 		}
-		wanted.add(claimedSet{RRset: c.withoutMarked(set)})
+		wanted.add(ownedSet{RRset: c.withoutMarked(set)})
 	}
 	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
 	// additions and removals.
@@ -73,7 +73,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 		for _, set := range c.zone.names[name] {
 			// VIEW records have no owners. An owner only manages those of names where the file has some.
 			if !sets.has(set.Type) && (set.Type != record.TypeView || c.owner == "") {
-				sets = append(sets, claimedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
+				sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
 			}
 		}
 		changes, conflict := c.compareName(name, sets)
@@ -130,7 +130,7 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 	}
 	current, automatic := withoutReplacedPTRs(c.zone.names[name], wanted)
 	endsDelegation := c.endsDelegation(current, wanted)
-	isManaged := func(set *claimedSet, data []byte) bool {
+	isManaged := func(set *ownedSet, data []byte) bool {
 		return c.manages(set, data) || endsDelegation && set.Type == record.TypeDS && set.isGenerated(data)
 	}
 	for _, want := range wanted {
@@ -161,8 +161,8 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 // withoutReplacedPTRs returns the RRsets of a name without the automatic PTR records that wanted
 // records replace, and those records. They are replaced even if the cluster no longer maintains them.
 func withoutReplacedPTRs(current, wanted nameSets) (_ nameSets, automatic [][]byte) {
-	at := slices.IndexFunc(current, func(s claimedSet) bool { return s.Type == record.TypePTR })
-	if at < 0 || !slices.ContainsFunc(wanted, func(s claimedSet) bool { return len(s.Data) > 0 && s.Type.ReplacesAutomaticPTR() }) {
+	at := slices.IndexFunc(current, func(s ownedSet) bool { return s.Type == record.TypePTR })
+	if at < 0 || !slices.ContainsFunc(wanted, func(s ownedSet) bool { return len(s.Data) > 0 && s.Type.ReplacesAutomaticPTR() }) {
 		return current, nil
 	}
 	current = slices.Clone(current)
@@ -175,12 +175,12 @@ func withoutReplacedPTRs(current, wanted nameSets) (_ nameSets, automatic [][]by
 // endsDelegation reports whether a name loses all its NS records.
 func (c *comparison) endsDelegation(current, wanted nameSets) bool {
 	servers := current.find(record.TypeNS)
-	return slices.ContainsFunc(wanted, func(s claimedSet) bool { return s.Type == record.TypeNS && len(s.Data) == 0 }) &&
+	return slices.ContainsFunc(wanted, func(s ownedSet) bool { return s.Type == record.TypeNS && len(s.Data) == 0 }) &&
 		!slices.ContainsFunc(servers.Data, func(data []byte) bool { return !c.manages(&servers, data) })
 }
 
 // compareRRset returns the change that gives an RRset the wanted records.
-func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(*claimedSet, []byte) bool) RRsetChange {
+func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged func(*ownedSet, []byte) bool) RRsetChange {
 	t := want.Type
 	change := RRsetChange{
 		Name:   want.Owner,
@@ -272,7 +272,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		var wanted nameSets
 		name := rest[0].Name.Lower()
 		for n := 0; n < len(rest) && rest[n].Name.Equal(name); n++ {
-			wanted = append(wanted, claimedSet{RRset: rest[n].wanted()})
+			wanted = append(wanted, ownedSet{RRset: rest[n].wanted()})
 		}
 		changes, conflict := c.compareName(name, wanted)
 		if conflict != "" {

@@ -111,7 +111,7 @@ func (p *Plan) summary() string {
 }
 
 // describeStale compares what a planned change expects with the current RRset.
-func describeStale(planned *RRsetChange, current claimedSet) string {
+func describeStale(planned *RRsetChange, current ownedSet) string {
 	t := planned.Type
 	expected := record.SortRData(t, slices.Concat(planned.Keep, planned.Adopt, planned.Remove))
 	want, found := describeRecords(t, planned.OldTTL, expected, nil), describeRecords(t, current.TTL, current.Data, current.ownerships)

@@ -17,26 +17,26 @@ type zoneState struct {
 	disabled nameIndex
 }
 
-// claimedSet is an RRset with the owners and leases of its records.
-type claimedSet struct {
+// ownedSet is an RRset with the owners and leases of its records.
+type ownedSet struct {
 	record.RRset
 	ownerships record.Claims
 	generated  [][]byte // the records with record.ClassGenerated
 }
 
-func (s *claimedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }
+func (s *ownedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }
 
 // nameSets holds the RRsets of one name.
-type nameSets []claimedSet
+type nameSets []ownedSet
 
 // find returns the RRset of a type. Its Data is empty if the name lacks the type.
-func (sets nameSets) find(t record.Type) claimedSet {
+func (sets nameSets) find(t record.Type) ownedSet {
 	for _, s := range sets {
 		if s.Type == t {
 			return s
 		}
 	}
-	return claimedSet{}
+	return ownedSet{}
 }
 
 func (sets nameSets) has(t record.Type) bool { return len(sets.find(t).Data) > 0 }
@@ -45,7 +45,7 @@ func (sets nameSets) has(t record.Type) bool { return len(sets.find(t).Data) > 0
 type nameIndex map[record.Name]nameSets
 
 // add adds an RRset. Its signatures join the RRSIG RRset of the name.
-func (names nameIndex) add(set claimedSet) {
+func (names nameIndex) add(set ownedSet) {
 	name := set.Owner.Lower()
 	sets, sigs := names[name], set.Sigs
 	set.Sigs = nil
@@ -53,9 +53,9 @@ func (names nameIndex) add(set claimedSet) {
 		sets = append(sets, set)
 	}
 	if len(sigs) > 0 {
-		at := slices.IndexFunc(sets, func(s claimedSet) bool { return s.Type == record.TypeRRSIG })
+		at := slices.IndexFunc(sets, func(s ownedSet) bool { return s.Type == record.TypeRRSIG })
 		if at < 0 {
-			at, sets = len(sets), append(sets, claimedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
+			at, sets = len(sets), append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
 		}
 		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
 	}

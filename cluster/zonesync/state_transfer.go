@@ -137,7 +137,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 		case line.Zone != nil:
 			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}})
 		case set != nil:
-			claims, err := record.DecodeClaims(set.Claims)
+			ownerships, err := record.DecodeClaims(set.Claims)
 			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
 				return nil, "", errors.New("the node's response contains an invalid RRset")
 			}
@@ -146,7 +146,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 				index = zones[len(zones)-1].disabled
 			}
 			rrset := record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
-			index.add(claimedSet{rrset, claims, set.Generated})
+			index.add(ownedSet{rrset, ownerships, set.Generated})
 		}
 	}
 }

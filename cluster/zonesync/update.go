@@ -233,9 +233,9 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 	for i := range u.changes {
 		c := &u.changes[i]
 		name := c.Name.Lower()
-		after := claimedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
+		after := ownedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
 		others, _ := withoutReplacedPTRs(names[name], nameSets{{RRset: c.wanted()}})
-		others = slices.DeleteFunc(slices.Clone(others), func(s claimedSet) bool { return s.Type == c.Type })
+		others = slices.DeleteFunc(slices.Clone(others), func(s ownedSet) bool { return s.Type == c.Type })
 		names[name] = append(others, after)
 	}
 	content := draft.New(apex, draft.Bounds{})

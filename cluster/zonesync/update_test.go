@@ -11,7 +11,7 @@ import (
 func TestChangeOfTTLIsAlwaysConditional(t *testing.T) {
 	apex, address := record.MustName("example.org."), [][]byte{{192, 0, 2, 1}}
 	zone := &zoneState{ZoneHeader: ZoneHeader{Exists: true, Serial: 7}, names: nameIndex{}}
-	zone.names.add(claimedSet{RRset: record.RRset{Owner: apex, Type: record.TypeA, TTL: 300, Data: address}})
+	zone.names.add(ownedSet{RRset: record.RRset{Owner: apex, Type: record.TypeA, TTL: 300, Data: address}})
 	for _, tt := range []struct {
 		ignoreSerial bool
 		kind         record.PreKind

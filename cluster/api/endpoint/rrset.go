@@ -19,9 +19,9 @@ type (
 	Claim   = operator.Claim
 )
 
-// NewClaims formats the claims of an RRset.
-func NewClaims(set *record.RRset, claims record.Claims) (out []Claim) {
-	return (&operator.StoredRRset{RRset: *set, Attributes: record.Attributes{Claims: claims}}).Format().Claims
+// NewClaims formats the owners and leases of an RRset.
+func NewClaims(set *record.RRset, ownerships record.Claims) (out []Claim) {
+	return (&operator.StoredRRset{RRset: *set, Attributes: record.Attributes{Claims: ownerships}}).Format().Claims
 }
 
 // NewRRset formats an RRset without its comments.
