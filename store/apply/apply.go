@@ -3,7 +3,9 @@ package apply
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
 
+	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -271,6 +273,33 @@ func (b *batchState) changeResult() record.Result {
 			continue
 		}
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})
+	}
+	return res
+}
+
+// applyRecorded applies a change, and adds an event to the history for each setting that it alters.
+func (b *batchState) applyRecorded(c *record.Change) record.Result {
+	watched := b.watchSettings(c)
+	res := b.applyChange(c)
+	if len(watched) == 0 || res.Status != record.OK {
+		return res
+	}
+	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
+	})
+	for _, w := range watched {
+		isFounding := w.form == &membersForm && w.before == nil
+		if isFounding || isFromCatalog && w.form == &zoneForm {
+			continue
+		}
+		e := journal.Event{
+			Index: b.index, Time: b.time, Zone: w.op.Owner, Setting: w.op.Type,
+			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
+		}
+		w.form.setValues(&e, w.before, b.watchedValue(w.op))
+		if e.Before != e.After || e.NewSecret {
+			b.addEvent(w.form.class, &e)
+		}
 	}
 	return res
 }

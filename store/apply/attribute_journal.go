@@ -3,7 +3,6 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
@@ -17,19 +16,6 @@ import (
 
 // maxAttributeJournal is the size in bytes of the attribute journals of all zones.
 const maxAttributeJournal = MaxJournal / 4
-
-// addWrittenAttributes adds the attributes that the change has modified in a zone to d.
-func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
-	isAttribute := func(u undo) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
-	if b.level < record.Level7 || !slices.ContainsFunc(b.ch.undo, isAttribute) {
-		return
-	}
-	if id := b.attributesID(z); id != 0 {
-		for _, was := range b.writtenRRsets(z) {
-			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(b.tree.Root, id, was.name, was.t), b.ch.restoring)
-		}
-	}
-}
 
 // appendAttributeDiff stores the effect of a change on a zone that keeps its serial.
 func (b *batchState) appendAttributeDiff(z *zoneState) {

@@ -2,16 +2,11 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
-	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -82,69 +77,9 @@ func (b *batchState) settleAttributes(z *zoneState) error {
 	return b.checkPermanentRecords(z)
 }
 
-// writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
-// written, or the op if the ops are independent.
-func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
-	attributesID, sets := b.attributesID(z), map[string]*storedRRset{}
-	find := func(name []byte, t record.Type) *storedRRset {
-		key := string(record.AppendTypeKey(slices.Clip(name), t))
-		if sets[key] == nil {
-			sets[key] = storedIn(b.tree.Root, z.id, attributesID, name, t)
-			sets[key].detach()
-		}
-		return sets[key]
-	}
-	for _, u := range slices.Backward(b.ch.undo[b.ch.opStart:]) { // the first write has the previous value
-		id, name, t, ok := layout.SplitSet(u.key)
-		switch {
-		case !ok:
-		case u.key[0] == layout.Claim && id == attributesID:
-			find(name, t).Claims = u.old
-		case u.key[0] == layout.Note && id == attributesID:
-			find(name, t).Note = u.old
-		case u.key[0] == layout.Of(t) && id == z.id:
-			find(name, t).set = u.old
-			if t.IsAddressSource() { // it may generate the addresses that the name had
-				find(name, record.TypeA)
-				find(name, record.TypeAAAA)
-			}
-		}
-	}
-	list := make([]*storedRRset, 0, len(sets))
-	for _, key := range slices.Sorted(maps.Keys(sets)) {
-		list = append(list, sets[key])
-	}
-	return list
-}
-
 // detach copies the values, which later writes to the tree may move.
 func (s *storedRRset) detach() {
 	s.set, s.Claims, s.Note = bytes.Clone(s.set), bytes.Clone(s.Claims), bytes.Clone(s.Note)
-}
-
-// replacedRRsets is writtenRRsets for a zone with new content: it returns all RRsets that have or
-// had attributes.
-func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
-	var before journal.AttributeSource // nothing is protected in a zone that did not exist
-	var content uint32
-	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.attributesID(z)}
-	before.Root = current.Root
-	if z.replacesPrevious {
-		before, content = b.previousAttributes(z), z.previousContent
-	}
-	seen := map[string]bool{}
-	for _, source := range [...]journal.AttributeSource{before, current} {
-		for _, space := range [...]byte{layout.Claim, layout.Note} {
-			for key := range (scan.Reader{Root: source.Root}).Prefix(layout.AppendID(nil, space, source.ID)) {
-				if !seen[string(key[layout.IDLen:])] {
-					seen[string(key[layout.IDLen:])] = true
-					_, name, t, _ := layout.SplitSet(bytes.Clone(key))
-					list = append(list, storedIn(before.Root, content, before.ID, name, t))
-				}
-			}
-		}
-	}
-	return list
 }
 
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
@@ -228,63 +163,4 @@ func (b *batchState) otherOwnersAffected(was, is *decodedRRset) (owners []record
 		}
 	}
 	return slices.Compact(owners)
-}
-
-// stateBefore returns the state before the change. Nothing may be written to it.
-func (b *batchState) stateBefore() *tree.Node {
-	writes := b.ch.undo
-	b.tree.Freeze()
-	before := b.tree.Fork()
-	if i := slices.IndexFunc(writes, func(u undo) bool { return u.root != nil }); i >= 0 {
-		before.Back(writes[i].root, writes[i].entries)
-		writes = writes[:i]
-	}
-	for _, u := range slices.Backward(writes) {
-		if u.had {
-			before.Put(u.key, u.old)
-		} else {
-			before.Delete(u.key)
-		}
-	}
-	return before.Freeze()
-}
-
-// previousAttributes returns the attributes that belong to the previous content of a zone with new
-// content.
-func (b *batchState) previousAttributes(z *zoneState) journal.AttributeSource {
-	if !z.replacesPrevious {
-		return retainedAttributes(b.tree.Freeze(), z, z.previousContent)
-	}
-	return attributesOf(b.stateBefore(), z.apexKey)
-}
-
-// attributesOf returns the attributes of a zone in a state.
-func attributesOf(root *tree.Node, apexKey []byte) journal.AttributeSource {
-	value, _ := root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes))
-	return journal.AttributeSource{Root: root, ID: codec.NotesID(value)}
-}
-
-// retainedAttributes returns the attributes of a retained version of a zone in a state.
-func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.AttributeSource {
-	value, _ := root.Get(codec.AppendRetainedKey(nil, z.apexKey, content))
-	k, _ := codec.DecodeRetained(value)
-	return journal.AttributeSource{Root: root, ID: k.NotesID()}
-}
-
-// copyAttributes stores a copy of the attributes for a retained version, and returns its settings.
-// The copy has no index of leases, since it never becomes that of a zone.
-func (b *batchState) copyAttributes(from journal.AttributeSource) (settings []byte) {
-	var id uint32
-	for _, space := range [...]byte{layout.Note, layout.Claim} {
-		for key, val := range (scan.Reader{Root: from.Root}).Prefix(layout.AppendID(nil, space, from.ID)) {
-			if id == 0 {
-				var err error
-				if id, err = b.newContentID(); err != nil {
-					return nil // the attributes of the version are unknown
-				}
-			}
-			b.tree.Put(append(layout.AppendID(nil, space, id), key[layout.IDLen:]...), val)
-		}
-	}
-	return codec.AppendRetainedSetting(nil, record.ZoneNotes, binary.BigEndian.AppendUint32(nil, id))
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"hash"
 	"maps"
-	"math"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/file"
@@ -113,65 +112,4 @@ func (b *batchState) commit(batch []Entry, at *file.Meta) {
 		}
 	}
 	at.Chain, at.Format, at.Level = b.chain, b.format, b.level
-}
-
-// refusal is the error that refuses a change.
-type refusal struct {
-	cause  record.Cause
-	status record.Status // Refused, or Unchanged for OpIfAbsent
-	zone   record.Name   // with Unchanged: the existing zone
-	serial uint32
-	reason error // a record.Reason, or an error that only releases up to 0.3.0 store
-}
-
-func (r *refusal) Error() string { return r.reason.Error() }
-
-func (r *refusal) Unwrap() error { return r.reason }
-
-// refuse returns the error that refuses a change for a reason.
-func refuse(n record.ReasonNumber, args ...any) error {
-	return &refusal{cause: n.Cause(), status: record.Refused, reason: record.NewReason(n, args...)}
-}
-
-// refuseError is refuse for an error about a value of the change.
-func refuseError(cause record.Cause, err error) error {
-	return &refusal{cause: cause, status: record.Refused, reason: err}
-}
-
-// result returns the result of a change for the error of an op.
-func (b *batchState) result(err error) record.Result {
-	var r *refusal
-	if !errors.As(err, &r) {
-		r = &refusal{cause: record.CauseFormat, status: record.Refused, reason: err}
-	}
-	res := record.Result{Status: r.status, Cause: r.cause, Index: b.index}
-	res.Reason, res.Coded = b.reason(r.reason)
-	if len(res.Reason) > record.MaxReason {
-		res.Reason = res.Reason[:record.MaxReason]
-	}
-	if r.zone != "" {
-		res.Zones = []record.ZoneSerial{{Zone: r.zone, Serial: r.serial}}
-	}
-	return res
-}
-
-// reason returns a reason as results contain it: as text below level 6, else coded.
-func (b *batchState) reason(cause error) (text, coded string) {
-	switch {
-	case cause == nil:
-		return "", ""
-	case b.level < record.Level6:
-		return releasedText(b.level, cause), ""
-	}
-	return "", record.EncodeReason(cause)
-}
-
-// newContentID allocates the ID under which the records of a new zone, load or set of comments are
-// stored.
-func (b *batchState) newContentID() (uint32, error) {
-	if b.counters.NextZone == math.MaxUint32 {
-		return 0, refuse(record.ReasonNoZoneIDs)
-	}
-	b.counters.NextZone++
-	return b.counters.NextZone - 1, nil
 }

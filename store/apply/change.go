@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -48,9 +49,6 @@ type changeState struct {
 	contentLost   bool // some removed content was not stored and cannot be restored
 }
 
-// maxReusedArena is the largest arena in bytes that is reused.
-const maxReusedArena = 1 << 20
-
 func (ch *changeState) reset() {
 	if cap(ch.arena) > maxReusedArena {
 		ch.arena = nil
@@ -64,193 +62,6 @@ func (ch *changeState) reset() {
 	ch.writer, ch.limited, ch.conflicts, ch.replacedType = record.Writer{}, nil, conflicts{}, 0
 	ch.ops, ch.restoring, ch.diffs = nil, false, 0
 }
-
-// save returns a copy of b that stays valid until the next change.
-func (ch *changeState) save(b []byte) []byte {
-	if cap(ch.arena)-len(ch.arena) < len(b) { // allocate a new block: growing would copy data that existing slices keep alive anyway
-		ch.arena = make([]byte, 0, max(min(2*cap(ch.arena), maxReusedArena), len(b), 4096))
-	}
-	start := len(ch.arena)
-	ch.arena = append(ch.arena, b...)
-	return ch.arena[start:len(ch.arena):len(ch.arena)]
-}
-
-// maxLinearSearch is the number of writes up to which a linear search is used.
-const maxLinearSearch = 16
-
-// recordPrevious stores the value that a key had before the change. Only the first value is stored:
-// thousands of small ops on one RRset of 60 KB would otherwise take a gigabyte on every node. A key
-// that did not exist may be listed more than once.
-func (ch *changeState) recordPrevious(key, old []byte, had bool) {
-	if !had || !ch.isRecorded(key) {
-		ch.undo = append(ch.undo, undo{key: ch.save(key), old: ch.save(old), had: had})
-	}
-}
-
-// isRecorded reports whether undo has the key.
-func (ch *changeState) isRecorded(key []byte) bool {
-	if len(ch.undo)-ch.opStart <= maxLinearSearch {
-		return slices.ContainsFunc(ch.undo[ch.opStart:], func(u undo) bool { return bytes.Equal(u.key, key) })
-	}
-	if ch.keys == nil {
-		ch.keys = make(map[string]struct{}, len(ch.undo))
-	}
-	for ; ch.indexedWrites < len(ch.undo); ch.indexedWrites++ {
-		ch.keys[string(ch.undo[ch.indexedWrites].key)] = struct{}{}
-	}
-	_, is := ch.keys[string(key)]
-	return is
-}
-
-// valueBefore returns the value of a key before the change, or before the op if the ops are
-// independent. It searches all writes.
-func (b *batchState) valueBefore(key []byte) []byte {
-	for _, u := range b.ch.undo[b.ch.opStart:] {
-		if bytes.Equal(u.key, key) {
-			return u.old
-		}
-	}
-	val, _ := b.tree.Get(key)
-	return val
-}
-
-// undo reverts one write: key had the value old, or did not exist. With a root, it reverts all
-// writes since then at once.
-type undo struct {
-	key, old []byte
-	had      bool
-	root     *tree.Node
-	entries  int
-}
-
-// put sets a key and reports whether its value has changed. It can be rolled back.
-func (b *batchState) put(key, val []byte) bool {
-	old, had := b.tree.Get(key)
-	if had && bytes.Equal(old, val) {
-		return false
-	}
-	b.replace(key, old, had, val)
-	return true
-}
-
-// replace is put for a key whose value is known: old, if had, which differs from val.
-func (b *batchState) replace(key, old []byte, had bool, val []byte) {
-	b.ch.recordPrevious(key, old, had)
-	b.tree.Put(key, val)
-	b.countSettingWrite(key)
-}
-
-// countSettingWrite counts a write if it affects the settings of a zone.
-func (b *batchState) countSettingWrite(key []byte) {
-	if key[0] != layout.ZoneSetting {
-		return
-	}
-	_, n, ok := codec.SplitZoneSettingKey(key)
-	if ok && n == record.ZoneRemovals { // only checkRemovals reads it
-		return
-	}
-	b.m.settings.All++
-	b.ch.settingsWritten = true
-	if ok && n == record.ZoneCatalog {
-		b.m.settings.Catalogs++
-	}
-	if ok && n == record.ZoneValidation {
-		b.m.settings.Validations++
-	}
-	if ok && n == record.ZoneReverse {
-		b.m.settings.Reverses++
-	}
-}
-
-// delete removes a key. It can be rolled back.
-func (b *batchState) delete(key []byte) bool {
-	old, had := b.tree.Get(key)
-	if !had {
-		return false
-	}
-	b.ch.recordPrevious(key, old, true)
-	b.tree.Drop(key)
-	b.countSettingWrite(key)
-	return true
-}
-
-// savepoint makes rollback restore the current tree. Use it before writes that are too many to
-// record by key.
-func (b *batchState) savepoint() {
-	entries := b.tree.Entries
-	b.ch.undo = append(b.ch.undo, undo{root: b.tree.Freeze(), entries: entries})
-}
-
-// rollback reverts all writes of the change.
-func (b *batchState) rollback() {
-	if b.ch.settingsWritten {
-		b.m.settings.All++
-	}
-	b.revertWrites(b.ch.undo)
-}
-
-// revertWrites reverts writes, the last one first.
-func (b *batchState) revertWrites(undos []undo) {
-	b.noOwnership = false
-	if b.level >= record.Level7 { // the writes may have removed the last source
-		b.sources = sourcesUnknown
-	}
-	for i := len(undos) - 1; i >= 0; i-- {
-		switch u := &undos[i]; {
-		case u.root != nil:
-			b.tree.Back(u.root, u.entries)
-		case u.had:
-			b.tree.Put(u.key, u.old)
-		default:
-			b.tree.Delete(u.key)
-		}
-	}
-}
-
-// zoneState is the state of a zone or a load in the current change. Its content is the set of
-// records stored under id; replacing the whole zone creates content with a new id.
-type zoneState struct {
-	id               uint32
-	apex             record.Name
-	apexKey          []byte
-	serial           uint32
-	previousSerial   uint32 // with created: the last serial of the previous content, if there is one
-	previousContent  uint32 // with created: the id of the previous content, whose journal continues; 0: none
-	replacesPrevious bool   // the previous content was current until this change, and is not retained yet
-	restoredSerial   uint32 // with created: the serial of the restored version that this change started from; 0: none
-	isLoad           bool
-	loadInfo         codec.Load
-	loadID           record.LoadID
-	created          bool // this change created the content: it needs no diff, and its serial is set
-	loaded           bool // with created: by OpLoadCommit
-	changed          bool // it has another serial, or was deleted
-	deleted          bool // deleted, or only listed in the result
-	hidden           bool // replaced, and not listed in the result
-	checkNS          bool // an NS record was removed from the apex
-	transferred      bool // by ops with OpPulled
-	edited           bool // by other ops
-	annotated        bool // ops have written its attributes directly
-	hasAttributeDiff bool // only its attributes have changed, and the history has a diff for that
-	trimJournal      bool // the limits of its journal were set
-	needsSerial      bool // it gets a new serial even without changed records
-	signingEnded     bool // the cluster no longer signs it
-	signingStarted   bool // the cluster signs it from now on
-
-	// signedRoot is the state in which the restored content still has its signatures. It is nil if
-	// the signatures were not removed.
-	signedRoot *tree.Node
-
-	external externalVersion
-
-	guardSet      bool // its guard was set
-	digestChanged bool // the setting for its ZONEMD record was changed
-
-	// Results of checks by previous ops of this change.
-	noOrphans    bool   // there are no signatures without an RRset
-	withoutDNAME []byte // the key of a name that has no DNAME record at or above it
-}
-
-func (z *zoneState) isApex(ownerKey []byte) bool { return bytes.Equal(z.apexKey, ownerKey) }
 
 // zoneByID returns the state of a zone that this change has used, or nil.
 func (ch *changeState) zoneByID(id uint32) *zoneState {
@@ -382,10 +193,75 @@ func (ch *changeState) touchedIn(id uint32) (writes []undo) {
 	return writes
 }
 
-// sortUndo sorts writes by key, and the writes of a key by their order.
-func sortUndo(list []undo) {
-	byKey := func(a, b undo) int { return bytes.Compare(a.key, b.key) }
-	if !slices.IsSortedFunc(list, byKey) {
-		slices.SortStableFunc(list, byKey)
+// resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
+func (b *batchState) resolveSet(op *record.Op) (s rrsetRef, err error) {
+	s = rrsetRef{name: op.Owner.Key(), t: op.Type}
+	s.z, err = b.zoneFor(op.Zone, op.Owner, s.name, op.Type)
+	return s, err
+}
+
+// lastSerial returns the serial of the zone with that apex, or that of its tombstone.
+func (b *batchState) lastSerial(apexKey []byte) (serial uint32, exists, tombstone bool) {
+	if z := b.zoneAt(apexKey); z != nil {
+		return z.serial, true, false
 	}
+	val, ok := b.tree.Get(append(append(b.key[:0], layout.Tombstone), apexKey...))
+	if ok {
+		serial, _ = codec.DecodeTombstone(val)
+	}
+	return serial, false, ok
+}
+
+// setZone stores z as the zone at its apex and removes the tombstone.
+func (b *batchState) setZone(z zoneState) {
+	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
+	b.put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
+	b.delete(append(append(b.key[:0], layout.Tombstone), z.apexKey...))
+	for i := range b.ch.zones {
+		if old := &b.ch.zones[i]; old.deleted && old.isApex(z.apexKey) {
+			old.hidden = true // deleted and created again in the same change
+		}
+	}
+	b.ch.zones = append(b.ch.zones, z)
+	b.ch.changed = true
+}
+
+// setOrDelete sets a key for an op, or deletes it if value is nil. It reports whether the state has
+// changed.
+func (b *batchState) setOrDelete(key, value []byte) (changed bool) {
+	if value != nil {
+		changed = b.put(key, value)
+	} else {
+		changed = b.delete(key)
+		if changed {
+			b.ch.removed++
+		} else {
+			b.ch.absentTargets++
+		}
+	}
+	b.ch.changed = b.ch.changed || changed
+	return changed
+}
+
+// leaseStart returns the start of the leases of the change in Unix seconds.
+func (b *batchState) leaseStart() int64 {
+	if b.ch.writer.Start != 0 {
+		return b.ch.writer.Start
+	}
+	return max(b.time, 0)/1e9 + 1
+}
+
+// hasWarning reports whether the change has a warning other than the given one.
+func (b *batchState) hasWarning(except record.ReasonNumber) bool {
+	var reason *record.Reason
+	return b.ch.warning != nil && (!errors.As(b.ch.warning, &reason) || reason.Number != except)
+}
+
+// isMaintenance reports whether a change only updates the records that POOL and ALIAS records
+// generate, or ends leases. Guards protect against deletions and do not apply to such a change:
+// they would keep the addresses of failed servers and stale records in responses.
+func (b *batchState) isMaintenance(c *record.Change) bool {
+	return b.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
+	})
 }

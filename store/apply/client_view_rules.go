@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/addresses"
@@ -24,16 +23,6 @@ func (b *batchState) checkAndAdaptViews(z *zoneState, writes []undo) error {
 		return err
 	}
 	return b.adaptViews(z, writes)
-}
-
-// writesOf returns the writes of an op to RRsets of a zone.
-func writesOf(z *zoneState, undos []undo) (writes []undo) {
-	for _, u := range undos {
-		if u.root == nil && layout.HoldsSet(u.key[0]) && binary.BigEndian.Uint32(u.key[1:]) == z.id {
-			writes = append(writes, u)
-		}
-	}
-	return writes
 }
 
 // checkViews refuses a change that makes the content of a view invalid.

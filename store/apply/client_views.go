@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -161,12 +160,6 @@ func (b *batchState) checkViewRecords(tg *target) error {
 	return nil
 }
 
-// isExternallySigned reports whether a zone has signatures that the cluster cannot generate.
-func (b *batchState) isExternallySigned(z *zoneState) bool {
-	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	return soa != nil && b.externallySigned(z.apexKey, soa)
-}
-
 // hasView reports whether the cluster has a view of that name.
 func (b *batchState) hasView(name string) bool {
 	var c tree.Cursor
@@ -298,30 +291,6 @@ func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
 	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
 		b.signingScope.zone(z.apexKey).count(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}
-}
-
-// signViewRRset sets the signatures of an RRset in a view.
-func (b *batchState) signViewRRset(z *zoneState, op *record.Op) error {
-	rrset, sigs, ok := validator.SplitInView(op.Data)
-	if !ok {
-		return refuse(record.ReasonViewSignature, op.Owner)
-	}
-	sigs, err := b.checkRData(record.TypeRRSIG, sigs)
-	if err != nil {
-		return err
-	}
-	if len(sigs) > 0 && !allCover(sigs, rrset.Type) {
-		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
-	}
-	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, b.name, rrset.View), []byte{0}), rrset.Type)
-	set, had := b.tree.Get(key)
-	if !had {
-		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
-	}
-	signed := record.Set(set).RRset(record.Root, rrset.Type)
-	signed.Sigs = sigs
-	b.put(key, signed.Append(nil))
-	return nil
 }
 
 // cloneRData returns a copy of the records of a set.

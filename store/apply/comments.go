@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -16,23 +14,6 @@ import (
 // They are separate content, whose id is a setting of the zone. They therefore stay when the data
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
-
-// attributesID returns the content id of the attributes of a zone, or 0.
-func (b *batchState) attributesID(z *zoneState) uint32 {
-	return codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
-}
-
-// ensureAttributesID is like attributesID, but allocates an id for a zone without one.
-func (b *batchState) ensureAttributesID(z *zoneState) (id uint32, err error) {
-	id = b.attributesID(z)
-	if id != 0 {
-		return id, nil
-	}
-	if id, err = b.newContentID(); err == nil {
-		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
-	}
-	return id, err
-}
 
 // setCommentsAndDisabled applies OpNote.
 func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
@@ -89,28 +70,6 @@ func (b *batchState) ownDisabled(s rrsetRef, op *record.Op) error {
 	return b.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readOwnership(s))
 }
 
-// disabledRecords returns the disabled records of an RRset that can have owners or leases: none
-// below level 7.
-func (b *batchState) disabledRecords(s rrsetRef) [][]byte {
-	if b.level < record.Level7 {
-		return nil
-	}
-	return b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled
-}
-
-// ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
-func (b *batchState) ttlOfDisabled(tg *target) uint32 {
-	if b.level < record.Level7 || tg.z.isLoad || tg.transferred {
-		return tg.ttl
-	}
-	if id := b.attributesID(tg.z); id != 0 {
-		if stored := b.readCommentsAndDisabled(id, tg.name, tg.t); len(stored.Disabled) > 0 {
-			return stored.TTL
-		}
-	}
-	return tg.ttl
-}
-
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
 func (b *batchState) removesOnlyDisabled(op *record.Op) bool {
@@ -151,36 +110,6 @@ func (b *batchState) updateDisabled(op *record.Op) error {
 		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
 	}
 	return b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n)
-}
-
-// readCommentsAndDisabled returns the comments and disabled records of an RRset.
-func (b *batchState) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
-	b.key = layout.AppendSet(b.key[:0], layout.Note, id, name, t)
-	val, _ := b.tree.Get(b.key)
-	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
-	return n
-}
-
-// writeCommentsAndDisabled stores the comments and disabled records of an RRset, or deletes them if
-// n is empty.
-func (b *batchState) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
-	if len(n.Disabled) == 0 {
-		n.TTL = 0
-	}
-	key := layout.AppendSet(nil, layout.Note, id, name, t)
-	if n.Empty() {
-		b.ch.changed = b.delete(key) || b.ch.changed
-		return nil
-	}
-	val, err := n.Append(nil)
-	if err == nil && len(val) > record.MaxNote {
-		return refuse(record.ReasonNoteSize, owner, t, len(val), record.MaxNote)
-	}
-	if err != nil {
-		return refuse(record.ReasonBadDisabled, owner, t, err)
-	}
-	b.ch.changed = b.put(key, val) || b.ch.changed
-	return nil
 }
 
 // dropComments removes all comments and disabled records of a zone.

@@ -32,26 +32,6 @@ func (plan *limitedPlan) firstConflict() *record.Conflict {
 	return nil
 }
 
-// conflictDetail returns the detail of the conflict of an op with records of others.
-func (b *batchState) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
-	served, disabled := b.othersIn(s)
-	data := addedData(p.Op)
-	if p.Kind == record.OpRemove {
-		data = p.Data
-	}
-	shared := *p
-	shared.grant.Shared = true
-	switch {
-	case slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) }):
-		return record.DetailRecord
-	case hasUserComments(p.Op) && len(served)+len(disabled) > 0:
-		return record.DetailComment
-	case len(addedData(p.Op)) > 0 && b.obstacleTo(s, &shared) == nil:
-		return record.DetailShareable
-	}
-	return record.DetailExclusive
-}
-
 // checkApplied refuses a finished change that has a conflict and no effect.
 func (b *batchState) checkApplied() error {
 	hasEffect := func(z zoneState) bool { return z.changed || z.hasAttributeDiff } // ops may have reverted each other

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,12 +81,6 @@ func (b *batchState) warnAboutChildren(ops []record.Op) {
 			}
 		}
 	}
-}
-
-// hasWarning reports whether the change has a warning other than the given one.
-func (b *batchState) hasWarning(except record.ReasonNumber) bool {
-	var reason *record.Reason
-	return b.ch.warning != nil && (!errors.As(b.ch.warning, &reason) || reason.Number != except)
 }
 
 func (b *batchState) warnAboutDSOf(apex record.Name) {

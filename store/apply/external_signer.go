@@ -1,6 +1,10 @@
 package apply
 
 import (
+	"bytes"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -36,6 +40,35 @@ func (b *batchState) checkExternalSigner(z *zoneState) error {
 		return refuse(record.ReasonSignedSerial, z.apex, z.previousSerial)
 	case !z.created && len(b.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
 		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
+	}
+	return nil
+}
+
+// checkValidated refuses a new version of a zone that another server signs if record.ZoneValidation
+// is enforced, but the proposer has not validated it: the setting or the signed version may have
+// been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
+// zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
+func (b *batchState) checkValidated(z *zoneState) error {
+	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || z.deleted || z.isLoad || z.signingEnded {
+		return nil
+	}
+	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	if policy == nil || string(policy) == record.ValidationLog || b.clusterSigns(z.apexKey) {
+		return nil
+	}
+	writes := b.ch.touchedIn(z.id)
+	isModified := len(writes) > 0 || z.created || z.needsSerial || z.digestChanged
+	exempts := func(p record.Precondition) bool {
+		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
+	}
+	if !isModified || slices.ContainsFunc(b.ch.preconditions, exempts) {
+		return nil
+	}
+	hasKeys := func(id uint32) bool { return names.SetIn(b.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
+	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
+	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
+	if hasKeys(z.id) || z.replacesPrevious && hasKeys(z.previousContent) || slices.ContainsFunc(writes, writesKeys) {
+		return refuse(record.ReasonNotValidated, z.apex)
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A POOL or an ALIAS, the address source of its name, generates all A and AAAA records of the name
@@ -28,51 +27,6 @@ const (
 	noSources
 	hasSources
 )
-
-// excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
-func (b *batchState) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && b.level >= record.Level6
-}
-
-// sourceAt returns the POOL or ALIAS of a name; t is 0 if there is none. The set is valid until the
-// next write, and b.key is its key.
-func (b *batchState) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
-	var c tree.Cursor
-	if b.sources == sourcesUnknown {
-		space := [1]byte{layout.Maker}
-		b.sources = hasSources
-		if !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
-			b.sources = noSources
-		}
-	}
-	if b.sources == noSources {
-		return 0, nil
-	}
-	b.key = append(append(layout.AppendID(b.key[:0], layout.Maker, z.id), name...), 0)
-	if !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key) {
-		return 0, nil
-	}
-	b.key = c.AppendKey(b.key[:0])
-	_, _, kind, _ = layout.SplitSet(b.key)
-	if !kind.IsAddressSource() { // VIEW records sort after them
-		return 0, nil
-	}
-	return kind, c.Val()
-}
-
-func (b *batchState) hasSource(z *zoneState, name []byte) bool {
-	t, _ := b.sourceAt(z, name)
-	return t != 0
-}
-
-// hasSourceOf reports whether the name has the POOL or ALIAS that an op is about.
-func (b *batchState) hasSourceOf(tg *target) bool {
-	if !tg.t.IsAddressSource() {
-		return false
-	}
-	t, _ := b.sourceAt(tg.z, tg.name)
-	return t == tg.t
-}
 
 // checkGenerated refuses an op that changes generated records, or others that a POOL or an ALIAS
 // excludes.
@@ -385,4 +339,22 @@ func (b *batchState) acceptsNSSignatureFirst() bool {
 	level, _ := b.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
 	_, upgrading := b.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
 	return len(level) == 2 && binary.BigEndian.Uint16(level) < record.Level5 && !upgrading
+}
+
+// refreshSources generates the addresses of a retained version from the current observations. It
+// refuses a version with records of a view that was removed since.
+func (b *batchState) refreshSources(apex record.Name, content uint32) error {
+	for key, set := range scan.SetsIn(b.tree.Freeze(), layout.Maker, content) {
+		_, name, t, _ := layout.SplitSet(key)
+		for it := set.Data(); t == record.TypeView && it.Next(); {
+			if v, _ := record.SplitInView(it.RData()); !b.hasView(v.View) {
+				return refuse(record.ReasonNoView, v.View)
+			}
+		}
+		owner, _ := record.NameFromKey(name)
+		if err := b.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

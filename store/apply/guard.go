@@ -58,15 +58,6 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 	return value, nil
 }
 
-// isMaintenance reports whether a change only updates the records that POOL and ALIAS records
-// generate, or ends leases. Guards protect against deletions and do not apply to such a change:
-// they would keep the addresses of failed servers and stale records in responses.
-func (b *batchState) isMaintenance(c *record.Change) bool {
-	return b.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
-	})
-}
-
 // checkGuard refuses writes that break the guard of a zone. writes lists the writes of RRsets:
 // those of the change, or of one op if the ops are independent.
 func (b *batchState) checkGuard(z *zoneState, writes []undo) error {

@@ -161,3 +161,50 @@ func (l *zoneLeases) isCountedAsRemoved(key []byte, w *removalWindow) bool {
 	sum := rrsetHash(key)
 	return l.replaced[sum] || slices.ContainsFunc(w.recent, func(r recentRRset) bool { return r.hash == sum && !r.added })
 }
+
+// checkPermanentRecords refuses a change after which a guard relies on leased records only, unless
+// it did before: the end of the leases would break the guard.
+func (b *batchState) checkPermanentRecords(z *zoneState) error {
+	g := b.guardOf(z.apexKey)
+	if g == nil || !b.enforces(record.OverrideGuards) {
+		return nil
+	}
+	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
+	previous := z.id
+	if z.replacesPrevious {
+		previous = z.previousContent
+	}
+	for i := range g.Keeps {
+		k := &g.Keeps[i]
+		name := k.Under(z.apex)
+		if name == "" {
+			continue
+		}
+		key := name.Key()
+		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
+			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
+				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
+				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, t)))
+				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
+					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, source)))
+					return len(data) > 0 && ownerships.FirstExpiry() == 0
+				}
+				return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(t, d).Expires == 0 })
+			})
+		}
+		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
+			v := guardViolation(z, k.Text, name)
+			if err := b.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
+func (b *batchState) violateLeaseGuard(s rrsetRef, name record.Name) error {
+	v := guardViolation(s.z, b.guardOf(s.z.apexKey).String(), s.ownerName())
+	v.Type = s.t
+	return b.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
+}

@@ -193,3 +193,22 @@ func listZone(res *record.Result, z record.ZoneSerial) {
 		res.Zones = append(res.Zones, z)
 	}
 }
+
+// importZones applies a change whose ops are OpZoneImport.
+func (b *batchState) importZones(c *record.Change) record.Result {
+	res := record.Result{Status: record.Unchanged, Index: b.index}
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		b.at.op = i + 1
+		err := b.importZone(op)
+		b.at.op = 0
+		if err != nil {
+			refused := b.result(err)
+			res.AddOutcome(i, record.OpOutcome{Status: refused.Status, Cause: refused.Cause, Reason: refused.Reason, Coded: refused.Coded})
+			continue
+		}
+		res.Status = record.OK
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.importing.serial})
+	}
+	return res
+}

@@ -1,10 +1,12 @@
 package apply
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"math"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -130,15 +132,6 @@ func (b *batchState) trimJournal(z *zoneState) {
 	b.setJournalHead(z.id, h)
 }
 
-// appendStart adds the beginning of new content, with its author, to the journal below level 4. The
-// first release does so for changes with an author.
-func (b *batchState) appendStart(z *zoneState) {
-	if b.by.text == "" {
-		return
-	}
-	b.appendDiff(z, b.stamp(&journal.Writer{From: z.previousSerial, To: z.serial, Start: true}))
-}
-
 // dropOldest removes the oldest diff of a zone.
 func (b *batchState) dropOldest(zone uint32, h *journal.Head) {
 	b.key = layout.AppendJournal(b.key[:0], zone, 0)
@@ -164,4 +157,60 @@ func (b *batchState) dropJournal(zone uint32) {
 		b.dropOldest(zone, &h)
 	}
 	b.dropAttributeDiffsBefore(zone, math.MaxUint64)
+}
+
+// moveJournal moves the journals of one content to another without journals.
+func (b *batchState) moveJournal(from, to uint32) {
+	if h := b.journalHead(from); h.Count > 0 {
+		b.moveDiffs(layout.Journal, from, to)
+		b.setJournalHead(to, h)
+	}
+	if b.level < record.Level7 {
+		return
+	}
+	if h := b.attributeHead(from); h != (journal.AttributeHead{}) {
+		b.moveDiffs(layout.AttributeJournal, from, to)
+		b.setAttributeHead(to, h)
+	}
+}
+
+// moveDiffs moves the diffs in one key space to another content, and removes their head.
+func (b *batchState) moveDiffs(space byte, from, to uint32) {
+	prefix := layout.AppendID(nil, space, from)
+	type entry struct{ key, val []byte }
+	var entries []entry
+	var c tree.Cursor
+	for ok := c.Seek(b.tree.Root, layout.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
+		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
+	}
+	b.deleteSpace(space, from)
+	id := layout.AppendID(nil, space, to)
+	for _, e := range entries {
+		copy(e.key, id)
+		b.tree.Put(e.key, e.val)
+		order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
+		b.tree.Put(order, id[1:])
+	}
+}
+
+// unconfirmedJournal contains these higher limits.
+var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}
+
+// hasUnconfirmed reports whether any change is waiting for confirmation.
+func (b *batchState) hasUnconfirmed() bool {
+	if b.level < record.Level5 {
+		return false
+	}
+	var c tree.Cursor
+	var first, end [codec.SettingKeyLen]byte
+	return c.Seek(b.tree.Root, codec.AppendSettingKey(first[:0], record.SettingTrials)) &&
+		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingTrials+record.MaxTrials)) < 0
+}
+
+// extendIfUnconfirmed returns the current limits of a journal.
+func (b *batchState) extendIfUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
+	if b.ch.unconfirmed || b.hasUnconfirmed() {
+		return unconfirmedJournal
+	}
+	return bounds
 }

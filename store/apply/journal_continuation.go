@@ -7,7 +7,6 @@ import (
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // maxCompared is the maximum number of RRsets that a load compares to generate a diff. Each takes
@@ -96,40 +95,6 @@ func (b *batchState) diffSinceRollback(z *zoneState) {
 			d.Removed, d.Added, d.Attributes, d.Like = d.Removed[:0], d.Added[:0], nil, 0
 			return
 		}
-	}
-}
-
-// moveJournal moves the journals of one content to another without journals.
-func (b *batchState) moveJournal(from, to uint32) {
-	if h := b.journalHead(from); h.Count > 0 {
-		b.moveDiffs(layout.Journal, from, to)
-		b.setJournalHead(to, h)
-	}
-	if b.level < record.Level7 {
-		return
-	}
-	if h := b.attributeHead(from); h != (journal.AttributeHead{}) {
-		b.moveDiffs(layout.AttributeJournal, from, to)
-		b.setAttributeHead(to, h)
-	}
-}
-
-// moveDiffs moves the diffs in one key space to another content, and removes their head.
-func (b *batchState) moveDiffs(space byte, from, to uint32) {
-	prefix := layout.AppendID(nil, space, from)
-	type entry struct{ key, val []byte }
-	var entries []entry
-	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, layout.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
-		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
-	}
-	b.deleteSpace(space, from)
-	id := layout.AppendID(nil, space, to)
-	for _, e := range entries {
-		copy(e.key, id)
-		b.tree.Put(e.key, e.val)
-		order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
-		b.tree.Put(order, id[1:])
 	}
 }
 

@@ -109,17 +109,6 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	return k.b.writeOwnership(s, ownerships, list)
 }
 
-// ownedPTRs returns the PTR RRsets with owners or leases at and below a name.
-func (b *batchState) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
-	prefix := append(layout.AppendID(nil, layout.Claim, b.attributesID(z)), name...)
-	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
-		if _, name, t, _ := layout.SplitSet(key); t == record.TypePTR {
-			sets = append(sets, rrsetRef{z, bytes.Clone(name), t})
-		}
-	}
-	return sets
-}
-
 // replaceAutomaticPTRs removes the automatic PTR records that conflict with the records that an
 // op writes. Equal records stay; the op gives them to its writer.
 func (b *batchState) replaceAutomaticPTRs(op *record.Op) {

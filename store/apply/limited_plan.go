@@ -284,3 +284,40 @@ func hasUserComments(op *record.Op) bool {
 	comments, _ := record.DecodeComments(op.Data[0]) // setCommentsAndDisabled reports an error
 	return len((&record.Note{Comments: comments}).UserComments()) > 0
 }
+
+// ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
+// change, they include those that it has removed.
+func (b *batchState) ownRecords(s rrsetRef) [][]byte {
+	return b.readOwnership(s).OwnedBy(b.ch.writer.ID)
+}
+
+// othersIn returns the records of an RRset that the writer does not own and cannot take over.
+func (b *batchState) othersIn(s rrsetRef) (served, disabled [][]byte) {
+	ownerships := b.readOwnership(s)
+	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
+	disabled = slices.DeleteFunc(b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled, isAvailable)
+	if !b.isGenerated(s) { // otherwise their POOL or ALIAS decides
+		served, _ = b.recordsIn(s.z.id, s)
+	}
+	return slices.DeleteFunc(served, isAvailable), disabled
+}
+
+// conflictDetail returns the detail of the conflict of an op with records of others.
+func (b *batchState) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
+	served, disabled := b.othersIn(s)
+	data := addedData(p.Op)
+	if p.Kind == record.OpRemove {
+		data = p.Data
+	}
+	shared := *p
+	shared.grant.Shared = true
+	switch {
+	case slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) }):
+		return record.DetailRecord
+	case hasUserComments(p.Op) && len(served)+len(disabled) > 0:
+		return record.DetailComment
+	case len(addedData(p.Op)) > 0 && b.obstacleTo(s, &shared) == nil:
+		return record.DetailShareable
+	}
+	return record.DetailExclusive
+}

@@ -3,9 +3,7 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A limited writer (record.Writer) sees only its own records, so its ops are narrowed to them. If an
@@ -223,14 +221,6 @@ func (b *batchState) renewName(p *limitedOp) error {
 	return nil
 }
 
-// leaseStart returns the start of the leases of the change in Unix seconds.
-func (b *batchState) leaseStart() int64 {
-	if b.ch.writer.Start != 0 {
-		return b.ch.writer.Start
-	}
-	return max(b.time, 0)/1e9 + 1
-}
-
 // addedData returns the records that an op adds, served or disabled.
 func addedData(op *record.Op) [][]byte {
 	switch {
@@ -240,31 +230,4 @@ func addedData(op *record.Op) [][]byte {
 		return op.Data[1:]
 	}
 	return nil
-}
-
-// ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
-// change, they include those that it has removed.
-func (b *batchState) ownRecords(s rrsetRef) [][]byte {
-	return b.readOwnership(s).OwnedBy(b.ch.writer.ID)
-}
-
-// othersIn returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) othersIn(s rrsetRef) (served, disabled [][]byte) {
-	ownerships := b.readOwnership(s)
-	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
-	disabled = slices.DeleteFunc(b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled, isAvailable)
-	if !b.isGenerated(s) { // otherwise their POOL or ALIAS decides
-		served, _ = b.recordsIn(s.z.id, s)
-	}
-	return slices.DeleteFunc(served, isAvailable), disabled
-}
-
-// ownedSetsAt returns the RRsets with owners or leases at the name of s.
-func (b *batchState) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, b.attributesID(s.z)), s.name...), 0)
-	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
-		_, _, s.t, _ = layout.SplitSet(key)
-		sets = append(sets, s)
-	}
-	return sets
 }

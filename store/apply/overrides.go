@@ -63,13 +63,6 @@ func (b *batchState) violateOwner(s rrsetRef, name record.Name, owner record.Own
 	return b.violate(v, record.ReasonOtherOwner, name, s.t, owner)
 }
 
-// violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
-func (b *batchState) violateLeaseGuard(s rrsetRef, name record.Name) error {
-	v := guardViolation(s.z, b.guardOf(s.z.apexKey).String(), s.ownerName())
-	v.Type = s.t
-	return b.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
-}
-
 func guardViolation(z *zoneState, guard string, name record.Name) Violation {
 	return Violation{Kind: record.OverrideGuards, Zone: z.apex, Name: name, Guard: guard}
 }

@@ -6,113 +6,15 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Claims are the owners and leases of records (record.Writer). They are stored under the content id
 // of the zone's attributes. Ops write the ownerships of the records that they add. Ownerships of
 // removed records are checked and dropped at the end of the change, when its net effect is known.
-
-// anyOwnership reports whether any zone has owners or leases, so that other clusters need no
-// lookups. The result must not depend on the previous changes of the batch, which differs between
-// nodes. Only their absence is therefore cached, until a write or its reversal may add one.
-func (b *batchState) anyOwnership() bool {
-	if !b.noOwnership {
-		var c tree.Cursor
-		space := [1]byte{layout.Claim}
-		b.noOwnership = b.level < record.Level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
-	}
-	return !b.noOwnership
-}
-
-// mayHaveOwnership reports whether the zone of an op may have owners or leases. It does not allocate.
-func (b *batchState) mayHaveOwnership(op *record.Op) bool {
-	if !b.anyOwnership() {
-		return false
-	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
-	return err == nil && b.attributesID(z) != 0
-}
-
-// rrsetRef identifies an RRset in a zone.
-type rrsetRef struct {
-	z    *zoneState
-	name []byte // key
-	t    record.Type
-}
-
-func (s rrsetRef) ownerName() record.Name {
-	name, _ := record.NameFromKey(s.name)
-	return name
-}
-
-// readOwnership returns a copy of the ownerships of an RRset.
-func (b *batchState) readOwnership(s rrsetRef) record.Claims {
-	id := b.attributesID(s.z)
-	if id == 0 {
-		return nil
-	}
-	val, _ := b.tree.Get(layout.AppendSet(nil, layout.Claim, id, s.name, s.t))
-	list, _ := record.DecodeClaims(bytes.Clone(val))
-	return list
-}
-
-// writeOwnership replaces the ownerships old of an RRset, and updates the index of leases.
-func (b *batchState) writeOwnership(s rrsetRef, old, list record.Claims) error {
-	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
-	if len(old)+len(list) == 0 {
-		return nil
-	}
-	id, err := b.ensureAttributesID(s.z)
-	if err != nil {
-		return err
-	}
-	key := layout.AppendSet(nil, layout.Claim, id, s.name, s.t)
-	if len(list) == 0 {
-		b.ch.changed = b.delete(key) || b.ch.changed
-	} else {
-		b.noOwnership, b.format = false, max(b.format, file.FormatClaims) // older releases would report the key as damage
-		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
-	}
-	was, is := old.FirstExpiry(), list.FirstExpiry()
-	if was != is && was != 0 {
-		b.delete(layout.AppendLease(nil, id, was, s.name, s.t))
-	}
-	if was != is && is != 0 {
-		b.put(layout.AppendLease(nil, id, is, s.name, s.t), []byte(s.z.apex))
-	}
-	return nil
-}
-
-// recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
-// its TTL.
-func (b *batchState) recordsIn(id uint32, s rrsetRef) (data [][]byte, ttl uint32) {
-	return recordsOf(names.SetIn(b.tree.Root, id, s.name, s.t))
-}
-
-// recordsOf returns the sorted records and the TTL of a set, which may be empty.
-func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
-	if len(set) == 0 {
-		return nil, 0
-	}
-	for it := set.Data(); it.Next(); {
-		data = append(data, it.RData())
-	}
-	return data, set.TTL()
-}
-
-// resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
-func (b *batchState) resolveSet(op *record.Op) (s rrsetRef, err error) {
-	s = rrsetRef{name: op.Owner.Key(), t: op.Type}
-	s.z, err = b.zoneFor(op.Zone, op.Owner, s.name, op.Type)
-	return s, err
-}
 
 // writeWithOwnership applies OpAdd or OpReplaceRRset with write, and updates the ownerships of its
 // records.
@@ -179,64 +81,6 @@ func (b *batchState) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims
 		return b.violateLeaseGuard(s, op.Owner)
 	}
 	return nil
-}
-
-// checkPermanentRecords refuses a change after which a guard relies on leased records only, unless
-// it did before: the end of the leases would break the guard.
-func (b *batchState) checkPermanentRecords(z *zoneState) error {
-	g := b.guardOf(z.apexKey)
-	if g == nil || !b.enforces(record.OverrideGuards) {
-		return nil
-	}
-	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
-	previous := z.id
-	if z.replacesPrevious {
-		previous = z.previousContent
-	}
-	for i := range g.Keeps {
-		k := &g.Keeps[i]
-		name := k.Under(z.apex)
-		if name == "" {
-			continue
-		}
-		key := name.Key()
-		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
-			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
-				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
-				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, t)))
-				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
-					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, source)))
-					return len(data) > 0 && ownerships.FirstExpiry() == 0
-				}
-				return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(t, d).Expires == 0 })
-			})
-		}
-		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
-			v := guardViolation(z, k.Text, name)
-			if err := b.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
-// letter case of their names.
-func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
-	if b.level < record.Level7 || !b.anyOwnership() || tg.transferred || b.overrides(record.OverrideOwners) {
-		return tg.data
-	}
-	s := rrsetRef{tg.z, tg.name, tg.t}
-	ownerships := b.readOwnership(s)
-	served, _ := b.recordsIn(s.z.id, s)
-	others := slices.DeleteFunc(served, func(d []byte) bool {
-		return !ownerships.Of(s.t, d).Excludes(b.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
-	})
-	if len(others) == 0 {
-		return tg.data
-	}
-	return record.SortRData(s.t, slices.Concat(others, record.WithoutRDataFold(s.t, tg.data, others)))
 }
 
 // assignOwnership gives the records of an applied op the owner and the lease of the writer.
@@ -460,11 +304,6 @@ func (b *batchState) ownFormerlyGenerated(s rrsetRef) error {
 		}
 	}
 	return nil
-}
-
-// isGenerated reports whether a POOL or an ALIAS generates an RRset.
-func (b *batchState) isGenerated(s rrsetRef) bool {
-	return (s.t.Address() || s.t == record.TypeNoAddress) && b.hasSource(s.z, s.name)
 }
 
 // expireLeases applies OpExpire.

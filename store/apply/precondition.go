@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
@@ -202,4 +203,32 @@ func changesOnlySerial(d *journal.Diff) bool {
 	a, b := &d.Removed[0], &d.Added[0]
 	return a.Type == record.TypeSOA && b.Type == record.TypeSOA && a.TTL == b.TTL && len(a.Data) == 1 && len(b.Data) == 1 &&
 		string(record.WithSerial(a.Data[0], 0)) == string(record.WithSerial(b.Data[0], 0))
+}
+
+// checkSetting evaluates PreSettingIs.
+func (b *batchState) checkSetting(p *record.Precondition) error {
+	want, err := settingValue(p.Data)
+	if err != nil {
+		return err
+	}
+	b.key = codec.AppendSettingKey(b.key[:0], p.Type)
+	if value, _ := b.tree.Get(b.key); !bytes.Equal(value, want) { // values are never empty
+		return refuse(record.ReasonSettingChanged, uint16(p.Type))
+	}
+	return nil
+}
+
+// checkZoneSettingIs evaluates PreZoneSettingIs.
+func (b *batchState) checkZoneSettingIs(p *record.Precondition, z *zoneState) error {
+	want, err := settingValue(p.Data)
+	if err != nil {
+		return err
+	}
+	if z == nil {
+		return refuse(record.ReasonNoSuchZone, p.Owner)
+	}
+	if !bytes.Equal(b.zoneSettingValue(z.apexKey, p.Type), want) { // values are never empty
+		return refuse(record.ReasonZoneSettingChanged, uint16(p.Type), p.Owner)
+	}
+	return nil
 }

@@ -1,9 +1,6 @@
 package apply
 
 import (
-	"bytes"
-	"encoding/binary"
-	"math"
 	"slices"
 	"time"
 
@@ -11,8 +8,6 @@ import (
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // An undo or a rollback (record.OpRestoring) states the attributes of the records that it restores,
@@ -124,89 +119,4 @@ func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
 		}
 	}
 	return nil
-}
-
-// refreshSources generates the addresses of a retained version from the current observations. It
-// refuses a version with records of a view that was removed since.
-func (b *batchState) refreshSources(apex record.Name, content uint32) error {
-	for key, set := range scan.SetsIn(b.tree.Freeze(), layout.Maker, content) {
-		_, name, t, _ := layout.SplitSet(key)
-		for it := set.Data(); t == record.TypeView && it.Next(); {
-			if v, _ := record.SplitInView(it.RData()); !b.hasView(v.View) {
-				return refuse(record.ReasonNoView, v.View)
-			}
-		}
-		owner, _ := record.NameFromKey(name)
-		if err := b.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkNamesUnchanged evaluates PreNamesUnchanged.
-func (b *batchState) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
-	if z == nil {
-		return refuse(record.ReasonNoSuchZone, p.Owner)
-	}
-	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
-		return refuse(record.ReasonUnknownPre, p.Kind)
-	}
-	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(b.ch.ops, z.apex)
-	scope.ignoresSerial = b.level >= record.UndoLevel
-	serial, budget := z.serial, maxUnchangedDiffs
-	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
-		prefix := layout.AppendID(nil, space, z.id)
-		var c tree.Cursor
-		c.Seek(b.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
-		for c.Prev() && c.HasPrefix(prefix) && c.KeyLen() > len(prefix) && journal.Encoded(c.Val()).Index() > index {
-			d, ok := journal.Encoded(c.Val()).Decode()
-			budget--
-			if budget < 0 || !ok || scope.isAffectedBy(&d) {
-				return refuse(record.ReasonNamesChanged, p.Owner)
-			}
-			if space == layout.Journal {
-				serial = d.From
-			}
-		}
-	}
-	if serial != p.Serial { // the journal lacks later changes
-		return refuse(record.ReasonNamesChanged, p.Owner)
-	}
-	return nil
-}
-
-// changeScope is the part of a zone that a change affects.
-type changeScope struct {
-	names map[record.Name]bool // in lower case
-	soa   bool
-	all   bool
-
-	ignoresSerial bool // a new serial alone does not affect the SOA record
-}
-
-func scopeOf(ops []record.Op, apex record.Name) changeScope {
-	s := changeScope{names: map[record.Name]bool{}}
-	for i := range ops {
-		switch op := &ops[i]; {
-		case op.Kind == record.OpZoneReturn, op.Kind == record.OpZoneDelete:
-			s.all = s.all || op.Owner.Equal(apex)
-		case op.Zone.Equal(apex):
-			s.names[op.Owner.Lower()] = true
-			s.soa = s.soa || op.Type == record.TypeSOA
-		}
-	}
-	return s
-}
-
-func (s *changeScope) isAffectedBy(d *journal.Diff) bool {
-	d.DropSignatures()
-	isAffected := func(set record.RRset) bool {
-		if set.Type == record.TypeSOA || set.Type == record.TypeZONEMD { // they change with each serial
-			return s.soa && (!s.ignoresSerial || d.ChangesSOA())
-		}
-		return s.all || s.names[set.Owner.Lower()]
-	}
-	return d.Start || d.Deleted || slices.ContainsFunc(d.Removed, isAffected) || slices.ContainsFunc(d.Added, isAffected) ||
-		slices.ContainsFunc(d.Attributes, func(a journal.AttributeDiff) bool { return s.all || s.names[a.Owner] })
 }

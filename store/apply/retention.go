@@ -180,3 +180,13 @@ func (b *batchState) expireRetained() {
 		b.dropRetained(apexKey, &k)
 	}
 }
+
+// dropContent removes all keys with a content id from the tree at once. Fold removes them from the
+// file in limited steps. Call savepoint before.
+func (b *batchState) dropContent(id uint32) {
+	b.dropJournal(id)
+	b.tree.written.Drop(id)
+	for _, space := range layout.OfContent {
+		b.deleteSpace(space, id)
+	}
+}

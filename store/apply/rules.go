@@ -160,21 +160,6 @@ func (b *batchState) checkRData(t record.Type, data [][]byte) ([][]byte, error) 
 	return out, nil
 }
 
-// rrsetKeys returns the keys of all RRsets of a name, in all key spaces. They are valid until the
-// next change.
-func (b *batchState) rrsetKeys(z *zoneState, name []byte) (keys [][]byte) {
-	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan} {
-		prefix := append(append(layout.AppendID(nil, space, z.id), name...), 0)
-		var c tree.Cursor
-		for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-			start := len(b.ch.arena)
-			b.ch.arena = c.AppendKey(b.ch.arena)
-			keys = append(keys, b.ch.arena[start:len(b.ch.arena):len(b.ch.arena)])
-		}
-	}
-	return keys
-}
-
 // allCover reports whether there are signatures and all of them cover t.
 func allCover(sigs [][]byte, t record.Type) bool {
 	for _, d := range sigs {

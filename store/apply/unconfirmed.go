@@ -15,28 +15,6 @@ import (
 // effects in a setting. The leader undoes it with regular changes, based on the journals of its
 // zones. The limits of journals are therefore higher until then.
 
-// unconfirmedJournal contains these higher limits.
-var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}
-
-// hasUnconfirmed reports whether any change is waiting for confirmation.
-func (b *batchState) hasUnconfirmed() bool {
-	if b.level < record.Level5 {
-		return false
-	}
-	var c tree.Cursor
-	var first, end [codec.SettingKeyLen]byte
-	return c.Seek(b.tree.Root, codec.AppendSettingKey(first[:0], record.SettingTrials)) &&
-		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingTrials+record.MaxTrials)) < 0
-}
-
-// extendIfUnconfirmed returns the current limits of a journal.
-func (b *batchState) extendIfUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
-	if b.ch.unconfirmed || b.hasUnconfirmed() {
-		return unconfirmedJournal
-	}
-	return bounds
-}
-
 // notUndoable contains the settings of zones that cannot be undone automatically, with the reasons.
 var notUndoable = map[record.ZoneSetting]record.ReasonNumber{
 	record.ZoneDNSSEC:    record.ReasonTrialSigning,

@@ -10,7 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -70,18 +69,6 @@ func (b *batchState) restoreContent(id uint32) {
 	for i := range b.ch.zones {
 		if z := &b.ch.zones[i]; z.id == id && z.signedRoot != nil {
 			b.restoreSignatures(z)
-		}
-	}
-}
-
-// restoreSignatures reverts removeSignatures.
-func (b *batchState) restoreSignatures(z *zoneState) {
-	for _, space := range layout.OfContent {
-		if !layout.HoldsSet(space) {
-			continue
-		}
-		for key, set := range scan.SetsIn(z.signedRoot, space, z.id) {
-			b.tree.Put(key, set)
 		}
 	}
 }

@@ -112,18 +112,6 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 	return nil
 }
 
-// lastSerial returns the serial of the zone with that apex, or that of its tombstone.
-func (b *batchState) lastSerial(apexKey []byte) (serial uint32, exists, tombstone bool) {
-	if z := b.zoneAt(apexKey); z != nil {
-		return z.serial, true, false
-	}
-	val, ok := b.tree.Get(append(append(b.key[:0], layout.Tombstone), apexKey...))
-	if ok {
-		serial, _ = codec.DecodeTombstone(val)
-	}
-	return serial, false, ok
-}
-
 // zoneNotAbsent returns the error that ends a change with OpIfAbsent if the zone exists or was
 // deleted.
 func zoneNotAbsent(apex record.Name, serial uint32, exists bool) error {
@@ -134,76 +122,19 @@ func zoneNotAbsent(apex record.Name, serial uint32, exists bool) error {
 	return &refusal{status: record.Unchanged, zone: apex, serial: serial, reason: record.NewReason(reason)}
 }
 
-// setZone stores z as the zone at its apex and removes the tombstone.
-func (b *batchState) setZone(z zoneState) {
-	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
-	b.put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
-	b.delete(append(append(b.key[:0], layout.Tombstone), z.apexKey...))
-	for i := range b.ch.zones {
-		if old := &b.ch.zones[i]; old.deleted && old.isApex(z.apexKey) {
-			old.hidden = true // deleted and created again in the same change
-		}
+// touch applies OpTouch.
+func (b *batchState) touch(op *record.Op) error {
+	if op.Zone != "" || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) > 0 {
+		return refuse(record.ReasonBadTouch, op.Kind)
 	}
-	b.ch.zones = append(b.ch.zones, z)
-	b.ch.changed = true
-}
-
-// dropContent removes all keys with a content id from the tree at once. Fold removes them from the
-// file in limited steps. Call savepoint before.
-func (b *batchState) dropContent(id uint32) {
-	b.dropJournal(id)
-	b.tree.written.Drop(id)
-	for _, space := range layout.OfContent {
-		b.deleteSpace(space, id)
+	b.name = op.Owner.AppendKey(b.name[:0])
+	z := b.zoneAt(b.name)
+	if z == nil {
+		return refuse(record.ReasonNoSuchZone, op.Owner)
 	}
-}
-
-// deleteSpace removes the keys with a content id from one key space.
-func (b *batchState) deleteSpace(space byte, id uint32) {
-	var from, end [layout.IDLen]byte
-	b.tree.DeleteRange(layout.AppendID(from[:0], space, id), layout.AppendID(end[:0], space, id+1))
-}
-
-// writeSerial sets the serial in the SOA of z.
-func (b *batchState) writeSerial(z *zoneState, serial uint32) {
-	key := layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA)
-	val, _ := b.tree.Get(key)
-	b.val = append(b.val[:0], val...)
-	record.Set(b.val).SetSerial(serial)
-	b.tree.Put(key, b.val)
-	b.key = key
-}
-
-// writeZone writes the zone value. It is called after the checks of finish.
-func (b *batchState) writeZone(z *zoneState) {
-	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
-	b.tree.Put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
-}
-
-// needsSerialJump reports whether the next serial of a zone must jump ahead, past serials that lost
-// changes may have used (record.ZoneLeap).
-func (b *batchState) needsSerialJump(apexKey []byte) bool {
-	return b.level >= record.Level3 && b.zoneSettingValue(apexKey, record.ZoneLeap) != nil && b.assignsSerials(apexKey)
-}
-
-// nextSerial returns the given serial if it is later than last, else the next one according to the
-// policy of the zone. It applies a pending serial jump, unless the given serial is signed:
-// validators would reject another one.
-func (b *batchState) nextSerial(apexKey []byte, last, given uint32, signed bool) uint32 {
-	jump, later := b.needsSerialJump(apexKey), record.SerialLess(last, given)
-	if !jump && later {
-		return given
+	if !b.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone
+		z.recordOrigin(op.Flags)
 	}
-	policy := record.SerialPolicy(b.zoneSettingValue(apexKey, record.ZoneSerialPolicy))
-	if !jump {
-		return policy.Next(last, b.time)
-	}
-	b.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
-	if b.level >= record.Level5 {
-		last = policy.Next(last, b.time) // lost changes may have used serials of the current day
-	}
-	if jump := policy.Leap(last, b.time); !record.SerialLess(jump, given) && !(signed && later) {
-		return jump
-	}
-	return given
+	z.needsSerial = true
+	return nil
 }

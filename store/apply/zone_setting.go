@@ -2,84 +2,17 @@ package apply
 
 import (
 	"bytes"
+	"encoding/binary"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // Settings of a zone are stored by apex and not with its content. They stay when the content is
 // replaced and are deleted with the zone. The state machine only interprets those that it uses.
-
-// zoneSettingValue returns the value of a setting in the current state.
-func (b *batchState) zoneSettingValue(apexKey []byte, n record.ZoneSetting) []byte {
-	if s := &b.zoneSettings; !s.valid || s.version != b.m.settings.All || !bytes.Equal(s.apexKey, apexKey) {
-		b.loadSettings(apexKey)
-	}
-	for i := range b.zoneSettings.list {
-		if b.zoneSettings.list[i].n == n {
-			return b.zoneSettings.list[i].value
-		}
-	}
-	return nil
-}
-
-// cachedSettings contains the settings of the zone that was read last. Each change of a zone reads
-// about six of them.
-type cachedSettings struct {
-	valid   bool
-	version uint64 // value of SettingsVersion.All at that time
-	apexKey []byte
-	list    []zoneSettingEntry
-}
-
-type zoneSettingEntry struct {
-	n     record.ZoneSetting
-	value []byte
-}
-
-func (b *batchState) loadSettings(apexKey []byte) {
-	s := &b.zoneSettings
-	clear(s.list)
-	s.valid, s.version, s.apexKey = true, b.m.settings.All, append(s.apexKey[:0], apexKey...)
-	b.key = append(append(append(b.key[:0], layout.ZoneSetting), apexKey...), 0)
-	s.list = appendSettings(s.list[:0], b.tree.Root, b.key)
-}
-
-// settingsOf returns a copy of the settings of a zone, ordered by number.
-func settingsOf(root *tree.Node, apexKey []byte) []zoneSettingEntry {
-	return appendSettings(nil, root, append(append([]byte{layout.ZoneSetting}, apexKey...), 0))
-}
-
-func appendSettings(list []zoneSettingEntry, root *tree.Node, prefix []byte) []zoneSettingEntry {
-	var c tree.Cursor
-	for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		suffix, value := c.Entry()
-		list = append(list, zoneSettingEntry{record.Type(c.Tail(suffix, len(prefix))), bytes.Clone(value)})
-	}
-	return list
-}
-
-// dropZoneSettings removes all settings of a zone. Call savepoint before.
-func (b *batchState) dropZoneSettings(apexKey []byte) {
-	catalog := b.zoneSettingValue(apexKey, record.ZoneCatalog) != nil
-	if b.zoneSettingValue(apexKey, record.ZoneReverse) != nil {
-		b.m.settings.Reverses++
-	}
-	if b.clusterSigns(apexKey) {
-		b.counters.Signed--
-	}
-	prefix := append([]byte{layout.ZoneSetting}, apexKey...)
-	// A 0 separates a name from its settings. No label of a name below begins with 0.
-	b.tree.DeleteRange(append(bytes.Clone(prefix), 0), append(prefix, 1))
-	b.m.settings.All++
-	b.ch.settingsWritten = true
-	if catalog {
-		b.m.settings.Catalogs++
-	}
-}
 
 // settingValue returns the value in the Data of an op or a precondition, or nil.
 func settingValue(data [][]byte) ([]byte, error) {
@@ -175,17 +108,46 @@ func checkZoneSetting(n record.ZoneSetting, value []byte) (err error) {
 	return nil
 }
 
-// checkZoneSettingIs evaluates PreZoneSettingIs.
-func (b *batchState) checkZoneSettingIs(p *record.Precondition, z *zoneState) error {
-	want, err := settingValue(p.Data)
-	if err != nil {
-		return err
+// setSigning applies the zone setting ZoneDNSSEC. Any new value gives the zone a new serial and new
+// signatures.
+func (b *batchState) setSigning(z *zoneState, value []byte) {
+	old := b.zoneSettingValue(z.apexKey, record.ZoneDNSSEC)
+	if string(old) != string(value) {
+		z.needsSerial = true
 	}
-	if z == nil {
-		return refuse(record.ReasonNoSuchZone, p.Owner)
+	if old == nil && value != nil {
+		b.startOwnSerials(z)
+		b.counters.Signed++
+		z.signingStarted = true
+	} else if old != nil && value == nil {
+		b.counters.Signed--
+		z.signingEnded = true
 	}
-	if !bytes.Equal(b.zoneSettingValue(z.apexKey, p.Type), want) { // values are never empty
-		return refuse(record.ReasonZoneSettingChanged, uint16(p.Type), p.Owner)
+}
+
+// setSecondary applies the zone setting ZoneSecondary and resets the state of transfers. A zone
+// that becomes a primary zone also leaves the external catalog that listed it, so that this does
+// not delete it.
+//
+// It refuses to convert catalogs that the cluster produces: the records of the primary would
+// replace their members, and consumers would delete these. It also refuses zones with records that
+// no primary sends.
+func (b *batchState) setSecondary(z *zoneState, value []byte) error {
+	if value != nil && b.producedCatalog(z.apex) != nil {
+		return refuse(record.ReasonZoneIsProducer, z.apex)
+	}
+	was := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
+	if value != nil && !was && b.level >= record.Level5 && scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+		return refuse(record.ReasonSecondaryLocal, z.apex)
+	}
+	if value == nil || !was {
+		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
+	}
+	if value == nil {
+		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneOrigin))
+		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial))
+	} else if b.clusterSigns(z.apexKey) && !b.hasOwnSerials(z.apexKey) {
+		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial), binary.BigEndian.AppendUint32(nil, z.serial))
 	}
 	return nil
 }
