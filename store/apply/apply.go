@@ -269,7 +269,7 @@ func (b *batchState) changeResult() record.Result {
 	}
 	for i := range ch.zones {
 		z := &ch.zones[i]
-		if z.isLoad || z.hidden || ch.changed && !z.changed || len(res.Zones) == record.MaxResultZones {
+		if z.isLoad() || z.fate == zoneSuperseded || ch.changed && !z.effect.newVersion || len(res.Zones) == record.MaxResultZones {
 			continue
 		}
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})

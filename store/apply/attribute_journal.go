@@ -25,7 +25,7 @@ func (b *batchState) appendAttributeDiff(z *zoneState) {
 	if len(d.Attributes) == 0 {
 		return
 	}
-	d.From, d.To, z.hasAttributeDiff = z.serial, z.serial, true
+	d.From, d.To, z.effect.attributeDiff = z.serial, z.serial, true
 	seq := b.counters.NextDiff
 	b.counters.NextDiff++
 	val := b.numberPart(b.stamp(d), z.id, seq).Append(nil)

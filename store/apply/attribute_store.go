@@ -154,7 +154,7 @@ func (b *batchState) disabledRecords(s rrsetRef) [][]byte {
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
 func (b *batchState) ttlOfDisabled(tg *target) uint32 {
-	if b.level < record.Level7 || tg.z.isLoad || tg.transferred {
+	if b.level < record.Level7 || tg.z.isLoad() || tg.transferred {
 		return tg.ttl
 	}
 	if id := b.attributesID(tg.z); id != 0 {
@@ -207,8 +207,8 @@ func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 	var content uint32
 	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.attributesID(z)}
 	before.Root = current.Root
-	if z.replacesPrevious {
-		before, content = b.previousAttributes(z), z.previousContent
+	if z.previous.wasCurrent {
+		before, content = b.previousAttributes(z), z.previous.id
 	}
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {
@@ -228,8 +228,8 @@ func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 // previousAttributes returns the attributes that belong to the previous content of a zone with new
 // content.
 func (b *batchState) previousAttributes(z *zoneState) journal.AttributeSource {
-	if !z.replacesPrevious {
-		return retainedAttributes(b.tree.Freeze(), z, z.previousContent)
+	if !z.previous.wasCurrent {
+		return retainedAttributes(b.tree.Freeze(), z, z.previous.id)
 	}
 	return attributesOf(b.stateBefore(), z.apexKey)
 }

@@ -63,7 +63,7 @@ func (b *batchState) settleAttributes(z *zoneState) error {
 		return nil
 	}
 	previous := b.writtenRRsets
-	if z.created {
+	if z.isNew() {
 		previous = b.replacedRRsets
 	}
 	for _, was := range previous(z) {
@@ -103,12 +103,12 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		is.Note.Comments = nil
 	}
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
-	if len(is.Note.Disabled) > 0 && is.servesWritten() && (z.edited || z.annotated || z.created) { // not for the signer
+	if len(is.Note.Disabled) > 0 && is.servesWritten() && (z.writes.has(clientRecords|clientAttributes) || z.isNew()) { // not for the signer
 		is.Note.TTL = is.ttl // an RRset has one TTL
 	}
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
 	isExempt := b.isMaintainedDS(s) || b.ch.limited.hasReplacedPTRs(s)
-	if (z.edited || z.annotated) && b.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
+	if z.writes.has(clientRecords|clientAttributes) && b.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
 		for _, owner := range b.otherOwnersAffected(&was, &is) {
 			if err := b.violateOwner(s, s.ownerName(), owner); err != nil {
 				return err

@@ -76,7 +76,7 @@ var catalogNames = [2][]byte{record.Name("\x05zones\x00").Key(), record.Name("\x
 func (b *batchState) checkCatalog(z *zoneState, name []byte) error {
 	below := bytes.TrimPrefix(name, z.apexKey)
 	isCatalogName := bytes.HasPrefix(below, catalogNames[0]) || bytes.HasPrefix(below, catalogNames[1])
-	if !isCatalogName || z.isLoad || b.producedCatalog(z.apex) == nil {
+	if !isCatalogName || z.isLoad() || b.producedCatalog(z.apex) == nil {
 		return nil
 	}
 	return refuse(record.ReasonCatalogRecords, z.apex)
@@ -151,7 +151,7 @@ func (b *batchState) addProperty(catalog record.Name, t record.Type, data []byte
 	if z == nil {
 		return refuseNoProducer(catalog)
 	}
-	z.edited = true
+	z.writes |= clientRecords
 	name := catalog.Below(labels...)
 	return b.addTo(target{z: z, owner: name, name: name.Key(), t: t, data: [][]byte{data}, ttl: catalogTTL})
 }

@@ -66,7 +66,7 @@ func (ch *changeState) reset() {
 // zoneByID returns the state of a zone that this change has used, or nil.
 func (ch *changeState) zoneByID(id uint32) *zoneState {
 	for i := range ch.zones {
-		if z := &ch.zones[i]; z.id == id && !z.deleted {
+		if z := &ch.zones[i]; z.id == id && !z.isGone() {
 			return z
 		}
 	}
@@ -95,7 +95,7 @@ func (b *batchState) zoneAt(apexKey []byte) *zoneState {
 func (b *batchState) zoneFor(zone, owner record.Name, ownerKey []byte, t record.Type) (*zoneState, error) {
 	if zone != "" {
 		if n := len(b.ch.zones); n > 0 { // usually that of the previous op
-			if z := &b.ch.zones[n-1]; z.apex == zone && !z.deleted && !z.isLoad && bytes.HasPrefix(ownerKey, z.apexKey) {
+			if z := &b.ch.zones[n-1]; z.apex == zone && z.isLive() && bytes.HasPrefix(ownerKey, z.apexKey) {
 				return z, nil
 			}
 		}
@@ -175,7 +175,7 @@ func (ch *changeState) collectTouched(t *trackedTree) {
 // do not matter.
 func (ch *changeState) isNewContent(id uint32) bool {
 	z := ch.zoneByID(id)
-	return z != nil && (z.isLoad || z.created && z.restoredSerial == 0)
+	return z != nil && (z.isLoad() || z.isNew() && z.restoredSerial == 0)
 }
 
 // touchedIn returns the modified RRsets of a zone's content. The result may share memory with
@@ -218,10 +218,11 @@ func (b *batchState) setZone(z zoneState) {
 	b.put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
 	b.delete(append(append(b.key[:0], layout.Tombstone), z.apexKey...))
 	for i := range b.ch.zones {
-		if old := &b.ch.zones[i]; old.deleted && old.isApex(z.apexKey) {
-			old.hidden = true // deleted and created again in the same change
+		if old := &b.ch.zones[i]; old.isGone() && old.isApex(z.apexKey) {
+			old.fate = zoneSuperseded // deleted and created again in the same change
 		}
 	}
+	z.effect.newVersion = true
 	b.ch.zones = append(b.ch.zones, z)
 	b.ch.changed = true
 }

@@ -27,10 +27,10 @@ func (b *batchState) checkAndAdaptViews(z *zoneState, writes []undo) error {
 
 // checkViews refuses a change that makes the content of a view invalid.
 func (b *batchState) checkViews(z *zoneState, writes []undo) error {
-	if b.level < record.Level6 || z.deleted || z.isLoad || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	if b.level < record.Level6 || !z.isLive() || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
-	if z.created {
+	if z.isNew() {
 		if z.restoredSerial != 0 { // the content was checked before
 			return nil
 		}
@@ -151,10 +151,10 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 	if b.level >= record.Level6 {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
-	if z.deleted || z.isLoad || b.signing || !b.clusterSigns(z.apexKey) || !scan.HasSets(b.tree.Root, space, z.id) {
+	if !z.isLive() || b.signing || !b.clusterSigns(z.apexKey) || !scan.HasSets(b.tree.Root, space, z.id) {
 		return nil
 	}
-	if z.created || z.signingStarted {
+	if z.isNew() || z.signing.started {
 		var names [][]byte
 		for key := range scan.SetsIn(b.tree.Freeze(), layout.Maker, z.id) {
 			if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
@@ -162,7 +162,7 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 			}
 		}
 		for _, name := range names {
-			if err := b.adaptName(z, name, z.signingStarted); err != nil {
+			if err := b.adaptName(z, name, z.signing.started); err != nil {
 				return err
 			}
 		}

@@ -143,7 +143,7 @@ func (b *batchState) checkViewRecords(tg *target) error {
 		return refuse(record.ReasonLocalType, tg.t)
 	case b.level < record.Level5:
 		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
-	case !tg.z.isLoad && b.isExternallySigned(tg.z):
+	case !tg.z.isLoad() && b.isExternallySigned(tg.z):
 		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
 	}
 	checked := map[string]bool{}
@@ -222,7 +222,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // also applies to addresses written by users if the addresses outside of views are generated.
 func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
 	prefix := layout.AppendInView(nil, z.id, name, "")
-	generated, sameTypes := map[string]record.Set{}, !z.isLoad && b.clusterSigns(z.apexKey)
+	generated, sameTypes := map[string]record.Set{}, !z.isLoad() && b.clusterSigns(z.apexKey)
 	put := func(v *record.InView, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
@@ -284,10 +284,10 @@ func (b *batchState) replaceViewRRsets(prefix []byte, accepts func(key []byte) b
 // markViewsChanged gives the zone a new serial. The journal does not contain the changed RRsets, but
 // each serial identifies one version of the zone, including its views.
 func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
-	if z.isLoad {
+	if z.isLoad() {
 		return
 	}
-	z.needsSerial = true
+	z.pending |= raiseSerial
 	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
 		b.signingScope.zone(z.apexKey).count(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}

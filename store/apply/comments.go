@@ -53,7 +53,7 @@ func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
 	if len(disabled) > 0 {
 		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
 	}
-	z.annotated = true
+	z.writes |= clientAttributes
 	if err := b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n); err != nil || len(disabled) == 0 {
 		return err
 	}
@@ -99,7 +99,7 @@ func (b *batchState) updateDisabled(op *record.Op) error {
 	if val, ok := b.tree.Get(b.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
 		return nil // most RRsets have none, or only comments
 	}
-	z.annotated = true
+	z.writes |= clientAttributes
 	n := b.readCommentsAndDisabled(id, b.name, op.Type)
 	switch op.Kind {
 	case record.OpRemoveRRset:
@@ -125,7 +125,8 @@ func (b *batchState) dropComments(apex record.Name) error {
 	}
 	if b.level >= record.Level7 { // one by one, so that the history has them
 		for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
-			z.annotated, b.ch.changed = true, b.delete(key)
+			z.writes |= clientAttributes
+			b.ch.changed = b.delete(key)
 			b.ch.removed++
 		}
 		return nil

@@ -34,7 +34,7 @@ func (plan *limitedPlan) firstConflict() *record.Conflict {
 
 // checkApplied refuses a finished change that has a conflict and no effect.
 func (b *batchState) checkApplied() error {
-	hasEffect := func(z zoneState) bool { return z.changed || z.hasAttributeDiff } // ops may have reverted each other
+	hasEffect := func(z zoneState) bool { return z.effect.newVersion || z.effect.attributeDiff } // ops may have reverted each other
 	switch c := b.ch.limited.firstConflict(); {
 	case c == nil, slices.ContainsFunc(b.ch.zones, hasEffect), b.ch.limited.renewed:
 		return nil

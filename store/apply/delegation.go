@@ -48,7 +48,7 @@ func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
 		b.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(others, " "), apex)
 	}
 	if len(obsolete) > 0 {
-		z.edited = true
+		z.writes |= clientRecords
 		b.removeFromRRset(target{z: z, owner: apex, name: apexKey, t: record.TypeDS}, record.TypeDS, obsolete, nil)
 	}
 }
@@ -70,7 +70,7 @@ func (b *batchState) warnAboutChildren(ops []record.Op) {
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if b.level < record.Level7 || !z.created && !undeletes || z.deleted || z.isLoad || z.transferred {
+		if b.level < record.Level7 || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
 			continue
 		}
 		for key := range (scan.Reader{Root: b.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {

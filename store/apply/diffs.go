@@ -15,7 +15,7 @@ import (
 func (b *batchState) finishZone(z *zoneState) bool {
 	ch := &b.ch
 	writes := ch.touchedIn(z.id)
-	if len(writes) == 0 && !z.digestChanged && !z.needsSerial {
+	if len(writes) == 0 && !z.pending.has(raiseSerial|updateDigest) {
 		return false
 	}
 	algorithm, digested := b.digestAlgorithm(z)
@@ -24,10 +24,10 @@ func (b *batchState) finishZone(z *zoneState) bool {
 	}
 	if digested {
 		writes = b.includeDigest(z, writes, algorithm)
-		if len(writes) == 0 && !z.needsSerial {
+		if len(writes) == 0 && !z.pending.has(raiseSerial) {
 			return false
 		}
-	} else if len(writes) == 0 && !z.needsSerial {
+	} else if len(writes) == 0 && !z.pending.has(raiseSerial) {
 		return false
 	}
 	soaKey := ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
@@ -49,19 +49,19 @@ func (b *batchState) finishZone(z *zoneState) bool {
 	if digested {
 		b.writeDigest(z, serial, algorithm)
 	}
-	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= record.Level5 && b.changedSignedZone(z.apexKey) != nil
+	signed := z.signing.ended || b.clusterSigns(z.apexKey) || b.level >= record.Level5 && b.changedSignedZone(z.apexKey) != nil
 	d := &b.diff
 	d.Reset()
 	d.From, d.To, d.Signed = z.serial, serial, signed
 	b.stamp(d)
-	if z.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
+	if z.signing.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
 		d.Start, d.Like = true, z.serial
 	}
 	newSOA, _ := b.tree.Get(soaKey)
 	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
 	b.fillDiff(d, z, writes, soaKey)
 	b.addWrittenAttributes(d, z)
-	z.serial, z.changed, ch.changed = serial, true, true
+	z.serial, z.effect.newVersion, ch.changed = serial, true, true
 	b.writeZone(z)
 	b.appendDiff(z, b.numberPart(d, z.id, b.counters.NextDiff))
 	if d.Signed && b.signingScope != nil {
@@ -126,14 +126,14 @@ func (b *batchState) appendStart(z *zoneState) {
 	if b.by.text == "" {
 		return
 	}
-	b.appendDiff(z, b.stamp(&journal.Writer{From: z.previousSerial, To: z.serial, Start: true}))
+	b.appendDiff(z, b.stamp(&journal.Writer{From: z.previous.serial, To: z.serial, Start: true}))
 }
 
 // finishSigning finishes a signing change. Its writes belong to the serial of the previous changes.
 func (b *batchState) finishSigning(m *signedZoneChange) error {
 	ch := &b.ch
 	for i := range ch.zones {
-		if z := &ch.zones[i]; string(z.apexKey) != m.apexKey || z.isLoad {
+		if z := &ch.zones[i]; string(z.apexKey) != m.apexKey || z.isLoad() {
 			return refuse(record.ReasonSigningOtherZone, z.apex)
 		}
 	}

@@ -22,11 +22,11 @@ type externalVersion struct {
 // records. Restores and rollbacks are lenient, so they remain possible.
 func (b *batchState) checkExternalSigner(z *zoneState) error {
 	v := z.external
-	if b.level < record.Level7 || z.deleted || z.isLoad || !v.arrived && !v.reverseSet {
+	if b.level < record.Level7 || !z.isLive() || !v.arrived && !v.reverseSet {
 		return nil
 	}
 	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	if !b.externallySigned(z.apexKey, soa) || z.signingEnded || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
+	if !b.externallySigned(z.apexKey, soa) || z.signing.ended || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
 		return nil
 	}
 	numbers, _ := record.ParseSOA(soa.First())
@@ -37,8 +37,8 @@ func (b *batchState) checkExternalSigner(z *zoneState) error {
 	case !v.arrived:
 	case policy != nil && string(policy) != record.ValidationLog: // the validation refuses it, and raises an alert
 	case v.serialReplaced:
-		return refuse(record.ReasonSignedSerial, z.apex, z.previousSerial)
-	case !z.created && len(b.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
+		return refuse(record.ReasonSignedSerial, z.apex, z.previous.serial)
+	case !z.isNew() && len(b.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
 		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
 	}
 	return nil
@@ -49,7 +49,7 @@ func (b *batchState) checkExternalSigner(z *zoneState) error {
 // been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
 // zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
 func (b *batchState) checkValidated(z *zoneState) error {
-	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || z.deleted || z.isLoad || z.signingEnded {
+	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || !z.isLive() || z.signing.ended {
 		return nil
 	}
 	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
@@ -57,7 +57,7 @@ func (b *batchState) checkValidated(z *zoneState) error {
 		return nil
 	}
 	writes := b.ch.touchedIn(z.id)
-	isModified := len(writes) > 0 || z.created || z.needsSerial || z.digestChanged
+	isModified := len(writes) > 0 || z.isNew() || z.pending.has(raiseSerial|updateDigest)
 	exempts := func(p record.Precondition) bool {
 		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
 	}
@@ -67,7 +67,7 @@ func (b *batchState) checkValidated(z *zoneState) error {
 	hasKeys := func(id uint32) bool { return names.SetIn(b.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
 	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
 	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
-	if hasKeys(z.id) || z.replacesPrevious && hasKeys(z.previousContent) || slices.ContainsFunc(writes, writesKeys) {
+	if hasKeys(z.id) || z.previous.wasCurrent && hasKeys(z.previous.id) || slices.ContainsFunc(writes, writesKeys) {
 		return refuse(record.ReasonNotValidated, z.apex)
 	}
 	return nil

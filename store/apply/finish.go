@@ -47,10 +47,10 @@ func (b *batchState) finish() error {
 	for i := range ch.zones {
 		z := &ch.zones[i]
 		switch {
-		case z.deleted:
-		case z.isLoad:
+		case z.isGone():
+		case z.isLoad():
 			b.tree.Put(codec.AppendLoadKey(b.key[:0], z.loadID), z.loadInfo.Append(b.val[:0]))
-		case z.created:
+		case z.isNew():
 			b.finishCreated(z)
 			if a, digested := b.digestAlgorithm(z); digested || b.hasOutdatedDigest(z, z.serial) {
 				b.writeDigest(z, z.serial, a)
@@ -60,7 +60,7 @@ func (b *batchState) finish() error {
 			if !b.finishZone(z) {
 				b.appendAttributeDiff(z)
 			}
-			if z.trimJournal {
+			if z.pending.has(trimJournal) {
 				b.trimJournal(z)
 			}
 		}
@@ -70,7 +70,7 @@ func (b *batchState) finish() error {
 
 // checkApex refuses a zone without a name server (RFC 1034 section 4.2.1).
 func (b *batchState) checkApex(z *zoneState) error {
-	if !z.checkNS || z.deleted || z.isLoad {
+	if !z.pending.has(checkApexNS) || !z.isLive() {
 		return nil
 	}
 	if names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeNS) == nil {

@@ -100,7 +100,7 @@ func (b *batchState) setSource(tg target) error {
 		_, set := b.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
-	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad && b.ch.warning == nil {
+	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad() && b.ch.warning == nil {
 		b.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
 	return b.generateAddresses(tg.z, tg.owner, tg.name)
@@ -135,7 +135,7 @@ func (b *batchState) checkSource(tg *target) error {
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
 	isRestored := b.ch.restoring && tg.lenient && b.level >= record.UndoLevel
-	allowOccluded := z.isLoad && b.level >= record.Level6 || isRestored
+	allowOccluded := z.isLoad() && b.level >= record.Level6 || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(b.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
@@ -149,7 +149,7 @@ func (b *batchState) checkSource(tg *target) error {
 			}
 		}
 	}
-	if z.isLoad {
+	if z.isLoad() {
 		return nil
 	}
 	return b.checkSourcesSigned(z, names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA))
@@ -158,7 +158,7 @@ func (b *batchState) checkSource(tg *target) error {
 // checkSourcesSigned refuses a POOL or an ALIAS in an externally signed zone, since generated
 // addresses would have no signatures. If z is a load, it is only refused if it contains one.
 func (b *batchState) checkSourcesSigned(z *zoneState, soa record.Set) error {
-	if soa == nil || !b.externallySigned(z.apexKey, soa) || z.isLoad && !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	if soa == nil || !b.externallySigned(z.apexKey, soa) || z.isLoad() && !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	return refuse(record.ReasonMakerUnsigned, z.apex)
@@ -284,7 +284,7 @@ func (b *batchState) regenerate(op *record.Op) error {
 		b.ch.absentTargets++
 		return nil
 	}
-	z.recordOrigin(op.Flags)
+	z.recordWrite(op.Flags)
 	if inView {
 		if b.generateInViews(z, op.Owner, b.name) {
 			b.markViewsChanged(z, b.name)

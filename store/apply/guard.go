@@ -52,7 +52,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		if len(value) > record.MaxSetting {
 			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
 		}
-		z.guardSet = true
+		z.pending |= checkNewGuard
 	}
 	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals))
 	return value, nil
@@ -61,7 +61,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 // checkGuard refuses writes that break the guard of a zone. writes lists the writes of RRsets:
 // those of the change, or of one op if the ops are independent.
 func (b *batchState) checkGuard(z *zoneState, writes []undo) error {
-	if z.deleted || z.isLoad {
+	if !z.isLive() {
 		return nil
 	}
 	g := b.guardOf(z.apexKey)
@@ -78,7 +78,7 @@ func (b *batchState) checkGuard(z *zoneState, writes []undo) error {
 // checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
 // has overridden the guard, it does not refuse other changes.
 func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
-	if !b.enforces(record.OverrideGuards) || !m.anyRemoved && !z.guardSet {
+	if !b.enforces(record.OverrideGuards) || !m.anyRemoved && !z.pending.has(checkNewGuard) {
 		return nil
 	}
 	for i := range g.Keeps {
@@ -90,7 +90,7 @@ func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []u
 		case name == "":
 			err = b.violate(v, record.ReasonGuardName, k.Text, z.apex)
 		case b.hasAny(z.id, name.Key(), k.Types):
-		case z.guardSet:
+		case z.pending.has(checkNewGuard):
 			err = b.violate(v, record.ReasonGuardUnmet, k.Text, name)
 		case b.hadAny(z, name.Key(), k.Types, writes):
 			err = b.violate(v, record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
@@ -104,7 +104,7 @@ func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []u
 
 // hadAny reports whether the writes or new content have replaced an RRset of one of the types.
 func (b *batchState) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
-	return z.replacesPrevious && b.hasAny(z.previousContent, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
+	return z.previous.wasCurrent && b.hasAny(z.previous.id, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
 		_, of, t, ok := layout.SplitSet(u.key)
 		return ok && u.had && bytes.Equal(of, name) && slices.Contains(types, t)
 	})
@@ -185,7 +185,7 @@ func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *r
 // checkDeletion refuses to delete a zone with a guard.
 func (b *batchState) checkDeletion(z *zoneState) error {
 	g := b.guardOf(z.apexKey)
-	if g == nil || z.created {
+	if g == nil || z.isNew() {
 		return nil
 	}
 	return b.violate(guardViolation(z, g.String(), ""), record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
@@ -196,7 +196,7 @@ func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges)
 	if leases := b.leasesOf(z); leases != nil {
 		return leases.changedRRsets(writes)
 	}
-	if z.replacesPrevious {
+	if z.previous.wasCurrent {
 		b.compareOwners(z, &m)
 		return m
 	}
@@ -214,7 +214,7 @@ func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges)
 // compareOwners is changedRRsets for a zone with new content.
 func (b *batchState) compareOwners(z *zoneState, m *rrsetChanges) {
 	m.newContent = true
-	for p := range scan.Pairs(b.tree.Root, z.previousContent, b.tree.Root, z.id, layout.RRset) {
+	for p := range scan.Pairs(b.tree.Root, z.previous.id, b.tree.Root, z.id, layout.RRset) {
 		if p.Had != p.Has {
 			m.add(z, p.Key, p.Had)
 		}

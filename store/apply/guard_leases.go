@@ -87,9 +87,9 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 
 // changedRRsets is batchState.changedRRsets for a zone that may have leases.
 func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
-	z, m := l.z, rrsetChanges{leases: l, newContent: l.z.replacesPrevious}
+	z, m := l.z, rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
 	if m.newContent {
-		for p := range scan.Pairs(l.b.tree.Root, z.previousContent, l.b.tree.Root, z.id, layout.RRset) {
+		for p := range scan.Pairs(l.b.tree.Root, z.previous.id, l.b.tree.Root, z.id, layout.RRset) {
 			if l.compare(&m, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
 				m.remaining++
 			}
@@ -108,7 +108,7 @@ func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 			compareOnce(u.key, u.old)
 		}
 	}
-	if z.created {
+	if z.isNew() {
 		return m
 	}
 	for _, ownershipKey := range l.written { // the records may be the same as before
@@ -171,8 +171,8 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 	}
 	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
 	previous := z.id
-	if z.replacesPrevious {
-		previous = z.previousContent
+	if z.previous.wasCurrent {
+		previous = z.previous.id
 	}
 	for i := range g.Keeps {
 		k := &g.Keeps[i]

@@ -70,18 +70,18 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		if err = b.checkApex(z); err == nil {
 			err = b.checkSecondary(z)
 		}
-		if err == nil && z.edited {
+		if err == nil && z.writes.has(clientRecords) {
 			err = b.checkOwners(z, ch.undo[ch.opStart:])
 		}
-		if err == nil && z.edited {
+		if err == nil && z.writes.has(clientRecords) {
 			err = b.checkGuard(z, ch.undo[ch.opStart:])
 		}
-		if err == nil && z.edited && b.level >= record.Level6 && b.sources != noSources {
+		if err == nil && z.writes.has(clientRecords) && b.level >= record.Level6 && b.sources != noSources {
 			// In finish, one invalid op would refuse all others.
 			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.opStart:]))
 		}
 		if err == nil {
-			z.checkNS, z.edited = false, false // until the next op for this zone
+			z.endOp()
 		}
 	}
 	if err != nil {
@@ -90,7 +90,8 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		ch.undo = ch.undo[:ch.opStart]
 		for i := range ch.zones { // results of checks may depend on reverted writes
 			z := &ch.zones[i]
-			z.checkNS, z.edited, z.noOrphans, z.withoutDNAME = false, false, false, nil
+			z.endOp()
+			z.known = knownFacts{}
 		}
 		res := b.result(err)
 		return record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}

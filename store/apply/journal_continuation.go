@@ -21,16 +21,16 @@ func (b *batchState) continueJournal(z *zoneState) {
 		b.appendStart(z)
 		return
 	}
-	if z.previousContent != 0 {
-		b.moveJournal(z.previousContent, z.id)
+	if z.previous.id != 0 {
+		b.moveJournal(z.previous.id, z.id)
 	}
 	signed := b.clusterSigns(z.apexKey)
-	if signed && z.replacesPrevious && !z.signingStarted {
+	if signed && z.previous.wasCurrent && !z.signing.started {
 		b.reuseSignatures(z)
 	}
-	comparable := z.previousContent != 0 && record.SerialLess(z.previousSerial, z.serial) && b.compareContents(z)
+	comparable := z.previous.id != 0 && record.SerialLess(z.previous.serial, z.serial) && b.compareContents(z)
 	var previous journal.AttributeSource
-	if b.level >= record.Level7 && z.previousContent != 0 {
+	if b.level >= record.Level7 && z.previous.id != 0 {
 		previous = b.previousAttributes(z)
 		comparable = comparable && b.compareAttributes(previous, z)
 	}
@@ -41,14 +41,14 @@ func (b *batchState) continueJournal(z *zoneState) {
 		}
 	}
 	d := &b.diff
-	d.From, d.To, d.Signed = z.previousSerial, z.serial, signed
+	d.From, d.To, d.Signed = z.previous.serial, z.serial, signed
 	b.appendDiff(z, b.numberPart(b.stamp(d), z.id, b.counters.NextDiff))
 	switch {
-	case !z.replacesPrevious:
-	case comparable, z.transferred: // the journal or the primary has the previous content
-		b.dropContent(z.previousContent)
+	case !z.previous.wasCurrent:
+	case comparable, z.writes.has(primaryRecords): // the journal or the primary has the previous content
+		b.dropContent(z.previous.id)
 	default:
-		k := codec.Retained{ID: z.previousContent, Serial: z.previousSerial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex}
+		k := codec.Retained{ID: z.previous.id, Serial: z.previous.serial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex}
 		if b.level >= record.Level7 {
 			k.Settings = b.copyAttributes(previous)
 		}
@@ -104,7 +104,7 @@ func (b *batchState) compareContents(z *zoneState) bool {
 	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0]}
 	c := journal.Comparison{
 		Root:       b.tree.Root,
-		PreviousID: z.previousContent,
+		PreviousID: z.previous.id,
 		CurrentID:  z.id,
 		MaxBytes:   int(b.journalBounds(z.apexKey).Bytes),
 		MaxRRsets:  maxCompared,

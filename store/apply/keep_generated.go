@@ -26,7 +26,7 @@ const (
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
 func (b *batchState) keepGenerated(z *zoneState) error {
-	if b.level < record.Level7 || !z.loaded || !z.replacesPrevious || z.deleted || z.transferred {
+	if b.level < record.Level7 || z.origin != contentLoaded || !z.previous.wasCurrent || z.isGone() || z.writes.has(primaryRecords) {
 		return nil
 	}
 	k := generatedKeeper{b: b, z: z, classifier: b.classifier(z), room: math.MaxInt}
@@ -71,7 +71,7 @@ type generatedKeeper struct {
 
 // keep copies the generated records of an RRset if they survive the load.
 func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
-	previous := names.SetIn(k.root, k.z.previousContent, s.name, s.t)
+	previous := names.SetIn(k.root, k.z.previous.id, s.name, s.t)
 	if previous == nil || k.room == 0 {
 		return
 	}

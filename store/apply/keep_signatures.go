@@ -20,7 +20,7 @@ func (b *batchState) keepSignatures() {
 			return false
 		}
 		z := b.ch.zoneByID(binary.BigEndian.Uint32(u.key[1:]))
-		if z == nil || z.created || z.isLoad || z.signingStarted || !b.clusterSigns(z.apexKey) {
+		if z == nil || z.isNew() || z.isLoad() || z.signing.started || !b.clusterSigns(z.apexKey) {
 			return false
 		}
 		_, name, t, _ := layout.SplitSet(u.key)

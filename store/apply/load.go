@@ -75,8 +75,8 @@ func (b *batchState) closeLoad(id record.LoadID, zone uint32) {
 	}
 	b.delete(codec.AppendLoadKey(b.key[:0], id))
 	for i := range b.ch.zones {
-		if z := &b.ch.zones[i]; z.isLoad && z.loadID == id {
-			z.deleted = true
+		if z := &b.ch.zones[i]; z.isLoad() && z.loadID == id {
+			z.fate = zoneRemoved
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (b *batchState) closeLoad(id record.LoadID, zone uint32) {
 func (b *batchState) findLoad(id record.LoadID) (*zoneState, error) {
 	ch := &b.ch
 	for i := range ch.zones {
-		if z := &ch.zones[i]; z.isLoad && z.loadID == id && !z.deleted {
+		if z := &ch.zones[i]; z.isLoad() && z.loadID == id && !z.isGone() {
 			return z, nil
 		}
 	}
@@ -96,7 +96,7 @@ func (b *batchState) findLoad(id record.LoadID) (*zoneState, error) {
 	l, _ := codec.DecodeLoad(val)
 	b.tree.written.Loading(l.ID)
 	ch.zones = append(ch.zones, zoneState{
-		id: l.ID, apex: l.Apex, apexKey: ch.save(l.Apex.Key()), isLoad: true, loadInfo: l, loadID: id,
+		id: l.ID, apex: l.Apex, apexKey: ch.save(l.Apex.Key()), origin: contentLoading, loadInfo: l, loadID: id,
 	})
 	return &ch.zones[len(ch.zones)-1], nil
 }
@@ -187,7 +187,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if (exists || tombstone) && load.loadInfo.Flags&record.OpIfAbsent != 0 {
 		b.closeLoad(op.Load, load.id)
 		if !exists {
-			b.ch.zones = append(b.ch.zones, zoneState{apex: load.apex, serial: last, deleted: true})
+			b.ch.zones = append(b.ch.zones, zoneState{apex: load.apex, serial: last, fate: zoneRemoved})
 		}
 		b.ch.warning = record.NewReason(record.ReasonNoteZoneExisted)
 		return nil
@@ -239,25 +239,23 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		b.savepoint()
 	}
 	next := zoneState{
-		id:             load.id,
-		apex:           load.apex,
-		apexKey:        load.apexKey,
-		previousSerial: last,
-		serial:         serial,
-		created:        true,
-		loaded:         true,
-		changed:        true,
+		id:       load.id,
+		apex:     load.apex,
+		apexKey:  load.apexKey,
+		previous: previousContent{serial: last},
+		serial:   serial,
+		origin:   contentLoaded,
 	}
 	switch old := b.zoneAt(load.apexKey); {
 	case old != nil && b.level >= record.Level4:
 		b.replaceContent(&next, old)
 	case old != nil:
 		b.dropContent(old.id)
-		old.deleted, old.hidden = true, true
+		old.fate = zoneSuperseded
 	case b.level >= record.Level4 && tombstone:
 		b.continueDeleted(&next)
 	}
-	next.recordOrigin(op.Flags)
+	next.recordWrite(op.Flags)
 	next.external.arrived = arrived
 	next.external.serialReplaced = serial != numbers.Serial
 	if serial != numbers.Serial {

@@ -73,7 +73,7 @@ func (b *batchState) appendToLoad(z *zoneState, op *record.Op) bool {
 	b.tree.PutRun(items)
 	b.ch.changed = true
 	z.loadInfo.Count += uint64(records)
-	z.withoutDNAME = nil // there may be a DNAME record
+	z.known.withoutDNAME = nil // there may be a DNAME record
 	return true
 }
 

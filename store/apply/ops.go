@@ -46,7 +46,7 @@ func (b *batchState) addTo(tg target) error {
 		return err
 	}
 	switch {
-	case tg.t == record.TypeSOA && !tg.z.isLoad:
+	case tg.t == record.TypeSOA && !tg.z.isLoad():
 		return b.setSOA(tg)
 	case tg.t == record.TypeView:
 		return b.setViewRecords(tg)
@@ -273,7 +273,7 @@ func (b *batchState) resolveTarget(op *record.Op) (target, error) {
 	if op.Flags&record.OpSigner != 0 {
 		return tg, nil
 	}
-	tg.z.recordOrigin(op.Flags)
+	tg.z.recordWrite(op.Flags)
 	if err := b.checkGenerated(&tg, op); err != nil {
 		return tg, err
 	}

@@ -137,7 +137,7 @@ func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claim
 // checkOwners refuses writes that remove or modify records of other owners, and drops the ownerships of
 // removed records. writes are those of the change, or of one op if the ops are independent.
 func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
-	if z.deleted || z.isLoad {
+	if !z.isLive() {
 		return nil
 	}
 	if b.level >= record.Level7 {
@@ -146,7 +146,7 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 		}
 	} else if !b.noOwnership && b.attributesID(z) != 0 && b.anyOwnership() {
 		check := b.checkWrittenOwnership
-		if z.created {
+		if z.isNew() {
 			check = b.checkAllOwnership
 		}
 		if err := check(z, writes); err != nil {
@@ -156,7 +156,7 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 			return err
 		}
 	}
-	if z.loaded && !z.transferred && !b.ch.restoring {
+	if z.origin == contentLoaded && !z.writes.has(primaryRecords) && !b.ch.restoring {
 		return b.ownLoaded(z)
 	}
 	return nil
@@ -196,8 +196,8 @@ func (b *batchState) checkAllOwnership(z *zoneState, _ []undo) error {
 	for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, b.attributesID(z))) {
 		_, name, t, _ := layout.SplitSet(key)
 		var previous record.Set
-		if z.replacesPrevious {
-			previous = names.SetIn(b.tree.Root, z.previousContent, name, t)
+		if z.previous.wasCurrent {
+			previous = names.SetIn(b.tree.Root, z.previous.id, name, t)
 		}
 		if err := b.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
 			return err
@@ -217,7 +217,7 @@ func (b *batchState) checkOwnership(s rrsetRef, previous record.Set) error {
 		data = nil // they belong to their POOL or ALIAS
 	}
 	modified := len(previous) > 0 && previous.TTL() != ttl
-	protected := s.z.edited && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) // not against the signer and the primary
+	protected := s.z.writes.has(clientRecords) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) // not against the signer and the primary
 	var list record.Claims
 	for _, c := range old {
 		exists := record.HasRData(s.t, data, c.RData)
@@ -256,8 +256,8 @@ func (b *batchState) ownLoaded(z *zoneState) error {
 		return nil
 	}
 	root, previous, count := b.tree.Freeze(), uint32(0), 0 // id 0 has no content
-	if z.replacesPrevious {
-		previous = z.previousContent
+	if z.previous.wasCurrent {
+		previous = z.previous.id
 	}
 	for _, space := range [...]byte{layout.RRset, layout.Maker} {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {

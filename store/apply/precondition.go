@@ -169,7 +169,7 @@ const maxUnchangedDiffs = 1000
 // serial, because all later changes only renewed signatures. A user who edits a zone on condition
 // of its serial is not affected by these.
 func (b *batchState) unchangedSince(z *zoneState, serial uint32) bool {
-	if !b.clusterSigns(z.apexKey) || z.created || z.isLoad {
+	if !b.clusterSigns(z.apexKey) || z.isNew() || z.isLoad() {
 		return false
 	}
 	prefix := layout.AppendID(nil, layout.Journal, z.id)

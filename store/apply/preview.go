@@ -86,7 +86,7 @@ func (r *Preview) applyEncoded(encoded []byte) record.Result {
 	r.m.tree.written.Reset()
 	ch := &r.m.scratch.ch
 	for i := range ch.zones {
-		if z := &ch.zones[i]; !z.isLoad {
+		if z := &ch.zones[i]; !z.isLoad() {
 			r.zones = append(r.zones, string(z.apexKey))
 		}
 	}

@@ -23,7 +23,7 @@ func (b *batchState) setAttributes(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	s.z.annotated = true
+	s.z.writes |= clientAttributes
 	if op.Type == 0 {
 		return b.returnAttributes(s.z, op.Serial())
 	}
@@ -76,7 +76,7 @@ func (b *batchState) setOwnership(s rrsetRef, ownerships record.Claims) error {
 
 // wasPermanent reports whether a record was served without a lease before the change.
 func (b *batchState) wasPermanent(s rrsetRef, rdata []byte) bool {
-	if s.z.created {
+	if s.z.isNew() {
 		return true
 	}
 	served, _ := recordsOf(b.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))

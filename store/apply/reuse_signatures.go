@@ -31,7 +31,7 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 	before := b.tree.Freeze()
 	for _, t := range [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM} {
 		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
-		if set := names.SetIn(before, z.previousContent, z.apexKey, t); set != nil {
+		if set := names.SetIn(before, z.previous.id, z.apexKey, t); set != nil {
 			b.tree.Put(key, set)
 		} else {
 			b.tree.Delete(key)
@@ -40,16 +40,16 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 	if hasChain(before, z.id) {
 		return // it was signed when it was retained, or while the load was open
 	}
-	if hasMoreThan(before, z.previousContent, maxReusedSets) || hasMoreThan(before, z.id, maxReusedSets) {
+	if hasMoreThan(before, z.previous.id, maxReusedSets) || hasMoreThan(before, z.id, maxReusedSets) {
 		return
 	}
 	for _, space := range chainSpaces {
 		b.deleteSpace(space, z.id)
-		for key, set := range scan.SetsIn(before, space, z.previousContent) {
+		for key, set := range scan.SetsIn(before, space, z.previous.id) {
 			b.tree.Put(keyInContent(key, z.id), set)
 		}
 	}
-	for key, set := range scan.SetsIn(before, layout.RRset, z.previousContent) {
+	for key, set := range scan.SetsIn(before, layout.RRset, z.previous.id) {
 		if set.SigCount() == 0 {
 			continue
 		}

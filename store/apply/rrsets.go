@@ -40,12 +40,12 @@ func (b *batchState) findForWrite(tg *target) (set record.Set, had, orphan bool)
 
 // hasOrphanSignatures reports whether z has signatures without the RRset that they cover.
 func (b *batchState) hasOrphanSignatures(z *zoneState) bool {
-	if !z.noOrphans {
+	if !z.known.noOrphans {
 		b.key = layout.AppendID(b.key[:0], layout.Orphan, z.id)
 		var c tree.Cursor
-		z.noOrphans = !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key)
+		z.known.noOrphans = !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key)
 	}
-	return !z.noOrphans
+	return !z.known.noOrphans
 }
 
 // unpack copies a set to setData and setSigs.
@@ -188,7 +188,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 		return err
 	}
 	set.Data, set.Sigs = b.setData, b.setSigs
-	if b.counters.Signed > 0 && !tg.z.isLoad && !b.signing && b.clusterSigns(tg.z.apexKey) {
+	if b.counters.Signed > 0 && !tg.z.isLoad() && !b.signing && b.clusterSigns(tg.z.apexKey) {
 		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {
 			return err
 		}
@@ -196,7 +196,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 	b.val = set.Append(b.val[:0]) // before the tree changes, which backs old
 	switch {
 	case len(set.Data) == 0:
-		tg.z.noOrphans = false
+		tg.z.known.noOrphans = false
 		b.put(layout.AppendSet(b.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t), b.val)
 		return nil
 	case orphan:
@@ -206,7 +206,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 		return nil
 	}
 	if tg.t == record.TypeDNAME {
-		tg.z.withoutDNAME = nil
+		tg.z.known.withoutDNAME = nil
 	}
 	b.replace(layout.AppendSet(b.key[:0], layout.Of(tg.t), tg.z.id, tg.name, tg.t), old, had, b.val)
 	return nil
@@ -215,7 +215,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) erro
 // setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
 // it. Otherwise, removing the last record and adding another one would reset the TTL.
 func (b *batchState) setBeforeChange(tg *target) record.Set {
-	if b.level < record.Level7 || b.ch.removed == 0 || tg.z.isLoad || tg.transferred {
+	if b.level < record.Level7 || b.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
 		return nil
 	}
 	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)
@@ -300,7 +300,7 @@ func countMissing(t record.Type, list, existing [][]byte) (n int) {
 // deleteRRset deletes an RRset by its key.
 func (b *batchState) deleteRRset(z *zoneState, name, key []byte) {
 	if _, _, t, _ := layout.SplitSet(key); t == record.TypeNS && key[0] == layout.RRset && z.isApex(name) {
-		z.checkNS = true
+		z.pending |= checkApexNS
 	}
 	b.delete(key)
 }

@@ -118,7 +118,7 @@ func (b *batchState) checkNeighbors(tg *target) error {
 		return nil
 	}
 	parent := record.ParentKey(name)
-	if z.withoutDNAME != nil && bytes.Equal(parent, z.withoutDNAME) {
+	if z.known.withoutDNAME != nil && bytes.Equal(parent, z.known.withoutDNAME) {
 		return nil
 	}
 	for key := name; len(key) > len(z.apexKey); {
@@ -129,7 +129,7 @@ func (b *batchState) checkNeighbors(tg *target) error {
 			return refuse(record.ReasonBelowDNAME, owner, above)
 		}
 	}
-	z.withoutDNAME = b.ch.save(parent)
+	z.known.withoutDNAME = b.ch.save(parent)
 	return nil
 }
 

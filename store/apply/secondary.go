@@ -11,16 +11,16 @@ import (
 // checkSecondary refuses changes of secondary zones that do not come from a primary, and the
 // reverse. It runs at the end of a change, so that a change may convert a zone and fill it.
 func (b *batchState) checkSecondary(z *zoneState) error {
-	if z.deleted || z.isLoad || !z.transferred && !z.edited {
+	if !z.isLive() || !z.writes.has(clientRecords|primaryRecords) {
 		return nil
 	}
 	secondary := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
 	switch {
-	case secondary && z.edited:
+	case secondary && z.writes.has(clientRecords):
 		return refuse(record.ReasonSecondary, z.apex)
-	case !secondary && z.transferred:
+	case !secondary && z.writes.has(primaryRecords):
 		return refuse(record.ReasonNoSecondary, z.apex)
-	case !z.transferred || z.created:
+	case !z.writes.has(primaryRecords) || z.isNew():
 		return nil
 	case b.ch.absentTargets > 0:
 		return refuse(record.ReasonTransferMissing, z.apex)

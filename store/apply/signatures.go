@@ -111,7 +111,7 @@ func (b *batchState) restoreSignatures(z *zoneState) {
 		if !layout.HoldsSet(space) {
 			continue
 		}
-		for key, set := range scan.SetsIn(z.signedRoot, space, z.id) {
+		for key, set := range scan.SetsIn(z.signing.signedRoot, space, z.id) {
 			b.tree.Put(key, set)
 		}
 	}

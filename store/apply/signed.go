@@ -17,7 +17,7 @@ import (
 // change restored the zone and restoreContent restores its signatures.
 func (b *batchState) hasClusterSignatures(apexKey []byte) bool {
 	return b.clusterSigns(apexKey) || b.changedSignedZone(apexKey) != nil ||
-		slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signingEnded || z.signedRoot != nil) && z.isApex(apexKey) })
+		slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signing.ended || z.signing.signedRoot != nil) && z.isApex(apexKey) })
 }
 
 // isSignerSetting reports whether only the signer writes a setting.
@@ -66,22 +66,22 @@ func (b *batchState) changedSignedZone(apexKey []byte) *signedZoneChange {
 func (b *batchState) recordSignedZones() error {
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if cause, is := b.unsignable[string(z.apexKey)]; is && z.changed && !z.isLoad {
+		if cause, is := b.unsignable[string(z.apexKey)]; is && z.effect.newVersion && !z.isLoad() {
 			return refuseError(record.CauseSigning, cause)
 		}
 	}
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if !z.changed || z.isLoad {
+		if !z.effect.newVersion || z.isLoad() {
 			continue
 		}
 		m := b.changedSignedZone(z.apexKey)
-		isSigned := m != nil || z.signingEnded || b.clusterSigns(z.apexKey)
+		isSigned := m != nil || z.signing.ended || b.clusterSigns(z.apexKey)
 		if isSigned && b.signingScope != nil {
 			b.signingScope.recordChange(z)
 		}
 		switch {
-		case z.deleted:
+		case z.isGone():
 			b.signedChanged = slices.DeleteFunc(b.signedChanged, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
 		case m != nil:
 			*m = signedZoneChange{apexKey: m.apexKey}

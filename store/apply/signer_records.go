@@ -13,7 +13,7 @@ func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
 			return refuse(record.ReasonSignerOp, op.Kind, op.Owner, op.Type)
 		}
 		return nil
-	case op.Kind == record.OpRemoveName || tg.z.isLoad || !b.clusterSigns(tg.z.apexKey):
+	case op.Kind == record.OpRemoveName || tg.z.isLoad() || !b.clusterSigns(tg.z.apexKey):
 		return nil
 	case tg.t.IsSignerOutput():
 		return refuse(record.ReasonSignerType, tg.z.apex, tg.t)
@@ -44,5 +44,5 @@ func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
 
 // keptByRemoveName reports whether OpRemoveName keeps an RRset because it belongs to the signer.
 func (b *batchState) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
-	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad && b.clusterSigns(z.apexKey)
+	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad() && b.clusterSigns(z.apexKey)
 }

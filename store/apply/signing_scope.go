@@ -66,8 +66,8 @@ func (p *signingScope) zone(apexKey []byte) *touchedZone {
 // compareWithBase would take them for valid.
 func (p *signingScope) recordChange(z *zoneState) {
 	touched := p.zone(z.apexKey)
-	touched.signingStarted = touched.signingStarted || z.signingStarted
-	touched.replaced = touched.replaced || z.created || z.deleted || z.signingStarted
+	touched.signingStarted = touched.signingStarted || z.signing.started
+	touched.replaced = touched.replaced || z.isNew() || z.isGone() || z.signing.started
 	if current := p.changeCount - 1; touched.replaced && touched.first < current && p.split == 0 {
 		p.split = current
 	}

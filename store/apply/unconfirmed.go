@@ -53,7 +53,7 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	var done [][]byte
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if z.isLoad || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
+		if z.isLoad() || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
 			continue
 		}
 		done = append(done, z.apexKey)
@@ -108,7 +108,7 @@ func (b *batchState) unconfirmedZone(z *zoneState, before *tree.Node) (out recor
 	if had && has && b.level == record.Level6 {
 		out.Notes = b.commentsSince(z, before)
 	}
-	out.Attributes = z.hasAttributeDiff
+	out.Attributes = z.effect.attributeDiff
 	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || out.Attributes, nil
 }
 

@@ -26,13 +26,13 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 	}
 	bounds := b.journalBounds(z.apexKey)
 	b.dropZoneSettings(z.apexKey)
-	if z.created { // by this change, so it was never visible
-		if !z.replacesPrevious {
+	if z.isNew() { // by this change, so it was never visible
+		if !z.previous.wasCurrent {
 			b.dropContents(&k)
 			return
 		}
 		b.dropContent(z.id)
-		k.ID, k.Serial = z.previousContent, z.previousSerial
+		k.ID, k.Serial = z.previous.id, z.previous.serial
 	}
 	b.restoreContent(k.ID)
 	deletion := b.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true})
@@ -67,7 +67,7 @@ func (b *batchState) restoreContent(id uint32) {
 		}
 	}
 	for i := range b.ch.zones {
-		if z := &b.ch.zones[i]; z.id == id && z.signedRoot != nil {
+		if z := &b.ch.zones[i]; z.id == id && z.signing.signedRoot != nil {
 			b.restoreSignatures(z)
 		}
 	}
@@ -114,9 +114,11 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	if ownSerials && (last != serial || !b.externallySigned(apexKey, soa)) {
 		serial = b.nextSerial(apexKey, last, serial, b.externallySigned(apexKey, soa))
 	}
-	z := zoneState{id: k.ID, apex: k.Apex, apexKey: apexKey, serial: k.Serial, changed: true, signedRoot: signedRoot}
+	z := zoneState{id: k.ID, apex: k.Apex, apexKey: apexKey, serial: k.Serial, signing: signingTransition{signedRoot: signedRoot}}
 	if k.ID != newest.ID {
-		z.created, z.serial, z.previousContent, z.previousSerial, z.restoredSerial = true, serial, newest.ID, newest.Serial, k.Serial
+		// The journal is with the newest version, so an older one counts as new content.
+		z.origin, z.serial, z.restoredSerial = contentRestored, serial, k.Serial
+		z.previous = previousContent{id: newest.ID, serial: newest.Serial}
 	}
 	b.setZone(z)
 	if serial != k.Serial {
@@ -172,7 +174,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	if old == nil {
 		return refuse(record.ReasonRollbackNoZone, op.Owner)
 	}
-	if old.created {
+	if old.isNew() {
 		return refuse(record.ReasonRollbackNew, op.Owner)
 	}
 	if b.producedCatalog(old.apex) != nil {
@@ -192,7 +194,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 		b.removeSignatures(k.ID, apexKey)
 	}
 	soa := names.SetIn(b.tree.Root, k.ID, apexKey, record.TypeSOA)
-	next := zoneState{id: k.ID, apex: old.apex, apexKey: apexKey, created: true, changed: true, edited: true, restoredSerial: k.Serial}
+	next := zoneState{id: k.ID, apex: old.apex, apexKey: apexKey, origin: contentRestored, writes: clientRecords, restoredSerial: k.Serial}
 	next.serial = b.nextSerial(apexKey, old.serial, k.Serial, b.externallySigned(apexKey, soa))
 	b.replaceContent(&next, old)
 	b.writeSerial(&next, next.serial)
@@ -219,14 +221,14 @@ func (b *batchState) restoreAttributesID(apexKey []byte, k *codec.Retained) {
 // replaceContent replaces the content of the zone old with next. continueJournal later decides
 // whether the old content is retained.
 func (b *batchState) replaceContent(next, old *zoneState) {
-	if old.created { // by this change, so it was never visible
-		next.previousContent, next.previousSerial, next.replacesPrevious = old.previousContent, old.previousSerial, old.replacesPrevious
+	if old.isNew() { // by this change, so it was never visible
+		next.previous = old.previous
 		b.dropContent(old.id)
 	} else {
-		next.previousContent, next.previousSerial, next.replacesPrevious = old.id, old.serial, true
+		next.previous = previousContent{id: old.id, serial: old.serial, wasCurrent: true}
 		b.restoreContent(old.id)
 	}
-	old.deleted, old.hidden = true, true
+	old.fate = zoneSuperseded
 }
 
 // continueDeleted makes a new zone continue the journal of the last deleted zone of that name, if
@@ -235,6 +237,6 @@ func (b *batchState) continueDeleted(next *zoneState) {
 	list := slices.DeleteFunc(b.retainedOf(next.apexKey), func(k codec.Retained) bool { return !k.Deleted })
 	if len(list) > 0 {
 		k := &list[len(list)-1]
-		next.previousContent, next.previousSerial = k.ID, k.Serial
+		next.previous = previousContent{id: k.ID, serial: k.Serial}
 	}
 }

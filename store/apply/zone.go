@@ -65,7 +65,7 @@ func (b *batchState) createZone(op *record.Op, apex record.Name) error {
 		b.val = set.Append(b.val[:0])
 		b.put(layout.AppendSet(b.key[:0], layout.RRset, id, apexKey, set.Type), b.val)
 	}
-	next := zoneState{id: id, apex: apex, apexKey: apexKey, previousSerial: last, serial: serial, created: true, changed: true}
+	next := zoneState{id: id, apex: apex, apexKey: apexKey, serial: serial, origin: contentCreated, previous: previousContent{serial: last}}
 	if b.level >= record.Level4 && tombstone {
 		b.continueDeleted(&next)
 	}
@@ -106,7 +106,7 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 	}
 	b.tree.Delete(append(append(b.key[:0], layout.Zone), z.apexKey...))
 	b.tree.Put(append(append(b.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(b.val[:0], z.serial, z.apex))
-	z.deleted, z.changed = true, true
+	z.fate, z.effect.newVersion = zoneRemoved, true
 	b.ch.changed = true
 	b.ch.removed++
 	return nil
@@ -133,8 +133,8 @@ func (b *batchState) touch(op *record.Op) error {
 		return refuse(record.ReasonNoSuchZone, op.Owner)
 	}
 	if !b.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone
-		z.recordOrigin(op.Flags)
+		z.recordWrite(op.Flags)
 	}
-	z.needsSerial = true
+	z.pending |= raiseSerial
 	return nil
 }

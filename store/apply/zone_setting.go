@@ -75,9 +75,15 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	z.trimJournal = z.trimJournal || op.Type == record.ZoneJournal
-	z.digestChanged = z.digestChanged || op.Type == record.ZoneZONEMD && !bytes.Equal(value, b.zoneSettingValue(z.apexKey, op.Type))
-	z.needsSerial = z.needsSerial || z.digestChanged && b.clusterSigns(z.apexKey) // the signer generates the ZONEMD record
+	if op.Type == record.ZoneJournal {
+		z.pending |= trimJournal
+	}
+	if op.Type == record.ZoneZONEMD && !bytes.Equal(value, b.zoneSettingValue(z.apexKey, op.Type)) {
+		z.pending |= updateDigest
+	}
+	if z.pending.has(updateDigest) && b.clusterSigns(z.apexKey) {
+		z.pending |= raiseSerial // the signer generates the ZONEMD record
+	}
 	b.key = codec.AppendZoneSettingKey(b.key[:0], z.apexKey, op.Type)
 	b.setOrDelete(b.key, value)
 	return nil
@@ -113,15 +119,15 @@ func checkZoneSetting(n record.ZoneSetting, value []byte) (err error) {
 func (b *batchState) setSigning(z *zoneState, value []byte) {
 	old := b.zoneSettingValue(z.apexKey, record.ZoneDNSSEC)
 	if string(old) != string(value) {
-		z.needsSerial = true
+		z.pending |= raiseSerial
 	}
 	if old == nil && value != nil {
 		b.startOwnSerials(z)
 		b.counters.Signed++
-		z.signingStarted = true
+		z.signing.started = true
 	} else if old != nil && value == nil {
 		b.counters.Signed--
-		z.signingEnded = true
+		z.signing.ended = true
 	}
 }
 

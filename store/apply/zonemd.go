@@ -26,14 +26,14 @@ const MaxZONEMDOctets = 1 << 20
 // secondary zone.
 func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
 	setting := b.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
-	if setting == nil && !z.digestChanged {
+	if setting == nil && !z.pending.has(updateDigest) {
 		return 0, false // the most common case
 	}
 	if b.clusterSigns(z.apexKey) {
 		return 0, false // the signer generates it
 	}
 	a, err := zonemd.ParseAlgorithm(string(setting))
-	if err != nil && !z.digestChanged || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+	if err != nil && !z.pending.has(updateDigest) || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
 		return 0, false
 	}
 	if names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
