@@ -3,9 +3,7 @@ package apply
 import (
 	"fmt"
 	"runtime/debug"
-	"slices"
 
-	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,11 +15,11 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 				at:         b.at,
 				panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r),
 				stack:      debug.Stack(),
-				expected:   b.reproducesOldBug,
+				expected:   b.generator.reproducesOldBug,
 			}
 		}
 	}()
-	b.reproducesOldBug = false
+	b.generator.reproducesOldBug = false
 	out = make([][]record.Result, len(batch))
 	for i := range batch {
 		e := &batch[i]
@@ -30,16 +28,16 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		}
 		applied = e.Index
 		b.index, b.time = e.Index, e.Time
-		b.setCluster(e.Cluster)
+		b.settings.bindCluster(e.Cluster)
 		b.level = max(b.level, e.Level)
 		if b.level >= record.Level4 {
 			b.format = max(b.format, formatAt(b.level))
-			b.expireRetained()
+			b.retained.expire()
 		}
-		b.signedChanged, b.unsignable = b.signedChanged[:0], b.excluded.unsignable[i]
+		b.signed.startEntry(b.excluded.unsignable[i])
 		out[i] = make([]record.Result, len(e.Changes))
 		for j, encoded := range e.Changes {
-			if b.signingScope != nil && !b.signingScope.startChange() {
+			if b.signed.scope != nil && !b.signed.scope.startChange() {
 				break
 			}
 			b.at = position{entry: i, change: j}
@@ -47,10 +45,10 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 			b.changeCount++
 			b.format = max(b.format, formatOf(encoded))
 		}
-		if unsigned := b.unsignedZones(); unsigned != nil {
+		if unsigned := b.signed.unsignedZones(); unsigned != nil {
 			return out, &failedRun{at: b.at, unsignable: unsigned}
 		}
-		b.extendChain(e, out[i])
+		b.chain.extend(e, out[i], b.level)
 	}
 	return out, nil
 }
@@ -62,8 +60,8 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 	if err != nil {
 		return b.result(refuseError(record.CauseFormat, err))
 	}
-	b.hasEquivalentIDs = c.By != ""
-	if res, ok := b.storedResult(c.ID); ok {
+	b.results.hasEquivalentIDs = c.By != ""
+	if res, ok := b.results.find(c.ID); ok {
 		return res
 	}
 	var res record.Result
@@ -71,11 +69,15 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 		res = b.result(refuse(record.ReasonInternal, panicked))
 	} else {
 		firstDiff := b.counters.NextDiff
-		res = b.applyRecorded(&c)
-		res.Change = b.changeNumber(firstDiff)
+		watched := b.events.watchSettings(&c)
+		res = b.applyChange(&c)
+		if len(watched) > 0 && res.Status == record.OK {
+			b.events.record(&c, watched)
+		}
+		res.Change = b.journals.changeNumber(firstDiff)
 	}
 	if res.Cause != record.CauseSigning {
-		b.storeResult(c.ID, &res)
+		b.results.store(c.ID, &res)
 	}
 	return res
 }
@@ -85,74 +87,60 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	b.by, b.independent = attributionOf(c), c.Each
+	b.ch.by, b.ch.independent = attributionOf(c), c.Each
 	if c.Each {
 		return b.applyIndependent(c)
 	}
-	if len(b.signedChanged) > 0 && signsRRsets(c) {
+	if len(b.signed.changed) > 0 && signsRRsets(c) {
 		return b.signingChange(c)
 	}
-	var err error
-	if ch.writer, err = c.Writer(); err != nil {
-		return b.result(refuseError(record.CauseRule, err))
+	err := ch.readOptions(c)
+	if err != nil {
+		return b.result(err)
 	}
-	if ch.writer.ID != "" {
-		b.by.setOwner(ch.writer.ID)
-	}
-	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
-	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
-	ch.overridden = c.Overrides()
-	if ch.maintenance || ch.overridden != 0 && b.level < record.Level7 {
-		ch.overridden = record.OverrideAll
-	}
-	within := c.ConfirmWithin()
-	ch.unconfirmed = within > 0
-	if ch.unconfirmed {
-		b.by.setUnconfirmed(record.TrialID(c.ID))
-	}
-	if len(b.unsignable) > 0 || within > 0 {
+	if len(b.signed.unsignable) > 0 || ch.unconfirmed {
 		b.savepoint() // otherwise rollback could not revert the writes of finish
 	}
-	if err = b.checkPreconditions(c.Pre); err == nil {
+	if err = b.preconditions.check(c.Pre); err == nil {
 		err = b.applyOps(c.Ops)
 	}
 	if err == nil {
 		err = b.finish()
 	}
 	if err == nil {
-		err = b.checkApplied()
+		err = b.limited.checkApplied()
 	}
-	if err == nil && within > 0 && ch.changed {
-		err = b.requireConfirmation(c, ch.undo[0].root, within)
+	if err == nil && ch.unconfirmed && ch.changed {
+		err = b.confirmations.require(c, b.undo.writes[0].root, c.ConfirmWithin())
 	}
-	if err == nil && (before.Signed|b.counters.Signed > 0 || len(b.signedChanged)+len(b.unsignable) > 0) {
-		err = b.recordSignedZones()
+	if err == nil && (before.Signed > 0 || b.signed.isActive()) {
+		err = b.signed.recordChange()
 	}
 	if err != nil {
 		b.rollback()
 		b.counters = before
-		b.storeConflicts(err)
+		b.limited.storeConflicts(err)
 		return b.result(err)
 	}
-	b.storeConflicts(nil)
+	b.limited.storeConflicts(nil)
 	for i := range c.Ops {
-		b.warnAboutDS(&c.Ops[i])
+		b.delegations.warnAboutDS(&c.Ops[i])
 	}
-	b.warnAboutChildren(c.Ops)
+	b.delegations.warnAboutChildren(c.Ops)
 	return b.changeResult()
 }
 
 // applyOps applies the ops of a change in order, until one is refused.
 func (b *batchState) applyOps(ops []record.Op) (err error) {
 	if b.ch.writer.Limited && b.level >= record.Level7 {
-		return b.applyLimitedOps(ops)
+		return b.limited.applyOps(ops)
 	}
 	for i := 0; i < len(ops) && err == nil; i++ {
 		switch {
 		case ops[i].Kind == record.OpWriter && i+1 < len(ops) && !ops[i+1].Kind.Marker(): // it would be ignored
 			err = refuse(record.ReasonBadMarker, record.OpWriter)
 		case b.ch.writer.Limited:
-			err = b.applyLimited(&ops[i])
+			err = b.releasedLimited.applyLimited(&ops[i])
 		default:
 			err = b.applyOp(&ops[i])
 		}
@@ -160,20 +148,20 @@ func (b *batchState) applyOps(ops []record.Op) (err error) {
 	if err != nil {
 		return err
 	}
-	return b.checkConflicts()
+	return b.releasedLimited.checkConflicts()
 }
 
 // applyOp applies one op.
 func (b *batchState) applyOp(op *record.Op) error {
-	if b.m.BeforeOp != nil {
-		b.m.BeforeOp(op)
+	if b.beforeOp != nil {
+		b.beforeOp(op)
 	}
 	if !op.Owner.Valid() && op.Kind.NeedsOwner() {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
 	if op.Flags&record.OpNoted != 0 && op.Kind.ChangesRecords() {
-		if b.removesOnlyDisabled(op) {
-			return b.updateDisabled(op)
+		if b.owners.removesOnlyDisabled(op) {
+			return b.owners.updateDisabled(op)
 		}
 		plain := *op
 		plain.Flags &^= record.OpNoted
@@ -183,60 +171,60 @@ func (b *batchState) applyOp(op *record.Op) error {
 		if err != nil {
 			return err
 		}
-		return b.updateDisabled(op)
+		return b.owners.updateDisabled(op)
 	}
-	b.replaceAutomaticPTRs(op)
+	b.automatic.replaceAutomaticPTRs(op)
 	switch op.Kind {
 	case record.OpAdd:
-		return b.writeWithOwnership(op, b.addRecords)
+		return b.owners.writeWithOwnership(op, b.records.addRecords)
 	case record.OpRemove:
-		return b.remove(op)
+		return b.records.remove(op)
 	case record.OpRemoveRRset:
-		return b.removeRRset(op)
+		return b.records.removeRRset(op)
 	case record.OpRemoveName:
-		return b.removeName(op)
+		return b.records.removeName(op)
 	case record.OpReplaceRRset:
-		return b.writeWithOwnership(op, b.replaceRRset)
+		return b.owners.writeWithOwnership(op, b.records.replaceRRset)
 	case record.OpZoneCreate:
-		return b.zoneCreate(op)
+		return b.zones.create(op)
 	case record.OpZoneEnsure:
-		return b.zoneEnsure(op)
+		return b.zones.ensure(op)
 	case record.OpZoneDelete:
-		return b.zoneDelete(op)
+		return b.zones.deleteZone(op)
 	case record.OpLoadBegin:
-		return b.loadBegin(op)
+		return b.loads.start(op)
 	case record.OpLoadAdd:
-		return b.loadAdd(op)
+		return b.loads.add(op)
 	case record.OpLoadSets:
-		return b.loadSets(op)
+		return b.loads.addSets(op)
 	case record.OpLoadCommit:
-		return b.loadCommit(op)
+		return b.loads.commit(op)
 	case record.OpLoadAbort:
-		return b.loadAbort(op)
+		return b.loads.abort(op)
 	case record.OpSetting:
-		return b.setting(op)
+		return b.settings.setForCluster(op)
 	case record.OpZoneSetting:
-		return b.zoneSetting(op)
+		return b.settings.setForZone(op)
 	case record.OpZoneUndelete:
-		return b.zoneUndelete(op)
+		return b.zones.undelete(op)
 	case record.OpZoneReturn:
-		return b.zoneRollback(op)
+		return b.zones.returnToVersion(op)
 	case record.OpNote:
-		return b.setCommentsAndDisabled(op)
+		return b.owners.setCommentsAndDisabled(op)
 	case record.OpSign:
-		return b.sign(op)
+		return b.signatures.sign(op)
 	case record.OpTouch:
-		return b.touch(op)
+		return b.zones.touch(op)
 	case record.OpObserve:
-		return b.observe(op)
+		return b.observations.observe(op)
 	case record.OpRemake:
-		return b.regenerate(op)
+		return b.generator.regenerate(op)
 	case record.OpExpire:
-		return b.expireLeases(op)
+		return b.owners.expireLeases(op)
 	case record.OpAttributes:
-		return b.setAttributes(op)
+		return b.owners.setAttributes(op)
 	case record.OpContext:
-		return b.storeContext(op)
+		return b.contexts.store(op)
 	case record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpRestoring:
 		return b.checkMarker(op)
 	}
@@ -259,8 +247,8 @@ func (b *batchState) changeResult() record.Result {
 	ch := &b.ch
 	res := record.Result{Status: record.OK, Index: b.index}
 	res.Reason, res.Coded = b.reason(ch.warning)
-	b.reportConflicts(&res)
-	b.reportSkipped(&res)
+	b.releasedLimited.reportConflicts(&res)
+	b.limited.reportSkipped(&res)
 	if !ch.changed {
 		res.Status = record.Unchanged
 		if ch.absentTargets > 0 && ch.removed == 0 {
@@ -273,33 +261,6 @@ func (b *batchState) changeResult() record.Result {
 			continue
 		}
 		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})
-	}
-	return res
-}
-
-// applyRecorded applies a change, and adds an event to the history for each setting that it alters.
-func (b *batchState) applyRecorded(c *record.Change) record.Result {
-	watched := b.watchSettings(c)
-	res := b.applyChange(c)
-	if len(watched) == 0 || res.Status != record.OK {
-		return res
-	}
-	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
-	})
-	for _, w := range watched {
-		isFounding := w.form == &membersForm && w.before == nil
-		if isFounding || isFromCatalog && w.form == &zoneForm {
-			continue
-		}
-		e := journal.Event{
-			Index: b.index, Time: b.time, Zone: w.op.Owner, Setting: w.op.Type,
-			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
-		}
-		w.form.setValues(&e, w.before, b.watchedValue(w.op))
-		if e.Before != e.After || e.NewSecret {
-			b.addEvent(w.form.class, &e)
-		}
 	}
 	return res
 }

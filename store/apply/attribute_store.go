@@ -15,19 +15,26 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// attributesID returns the content id of the attributes of a zone, or 0.
-func (b *batchState) attributesID(z *zoneState) uint32 {
-	return codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+// attributeStore reads and writes owners, leases, comments and disabled records, and keeps the
+// index of leases in step. It checks no permissions; attributeRules does.
+type attributeStore struct {
+	*transaction
+	ch *changeState
 }
 
-// ensureAttributesID is like attributesID, but allocates an id for a zone without one.
-func (b *batchState) ensureAttributesID(z *zoneState) (id uint32, err error) {
-	id = b.attributesID(z)
+// idOf returns the content id of the attributes of a zone, or 0.
+func (as *attributeStore) idOf(z *zoneState) uint32 {
+	return codec.NotesID(as.zoneSettingValue(z.apexKey, record.ZoneNotes))
+}
+
+// ensureID is like idOf, but allocates an id for a zone without one.
+func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
+	id = as.idOf(z)
 	if id != 0 {
 		return id, nil
 	}
-	if id, err = b.newContentID(); err == nil {
-		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+	if id, err = as.newContentID(); err == nil {
+		as.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
 	}
 	return id, err
 }
@@ -35,67 +42,67 @@ func (b *batchState) ensureAttributesID(z *zoneState) (id uint32, err error) {
 // anyOwnership reports whether any zone has owners or leases, so that other clusters need no
 // lookups. The result must not depend on the previous changes of the batch, which differs between
 // nodes. Only their absence is therefore cached, until a write or its reversal may add one.
-func (b *batchState) anyOwnership() bool {
-	if !b.noOwnership {
+func (as *attributeStore) anyOwnership() bool {
+	if !as.noOwnership {
 		var c tree.Cursor
 		space := [1]byte{layout.Claim}
-		b.noOwnership = b.level < record.Level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
+		as.noOwnership = as.level < record.Level6 || !c.Seek(as.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
-	return !b.noOwnership
+	return !as.noOwnership
 }
 
 // mayHaveOwnership reports whether the zone of an op may have owners or leases. It does not allocate.
-func (b *batchState) mayHaveOwnership(op *record.Op) bool {
-	if !b.anyOwnership() {
+func (as *attributeStore) mayHaveOwnership(op *record.Op) bool {
+	if !as.anyOwnership() {
 		return false
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
-	return err == nil && b.attributesID(z) != 0
+	as.name = op.Owner.AppendKey(as.name[:0])
+	z, err := as.ch.zoneFor(op.Zone, op.Owner, as.name, op.Type)
+	return err == nil && as.idOf(z) != 0
 }
 
 // readOwnership returns a copy of the ownerships of an RRset.
-func (b *batchState) readOwnership(s rrsetRef) record.Claims {
-	id := b.attributesID(s.z)
+func (as *attributeStore) readOwnership(s rrsetRef) record.Claims {
+	id := as.idOf(s.z)
 	if id == 0 {
 		return nil
 	}
-	val, _ := b.tree.Get(layout.AppendSet(nil, layout.Claim, id, s.name, s.t))
+	val, _ := as.tree.Get(layout.AppendSet(nil, layout.Claim, id, s.name, s.t))
 	list, _ := record.DecodeClaims(bytes.Clone(val))
 	return list
 }
 
 // writeOwnership replaces the ownerships old of an RRset, and updates the index of leases.
-func (b *batchState) writeOwnership(s rrsetRef, old, list record.Claims) error {
+func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) error {
 	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
 	if len(old)+len(list) == 0 {
 		return nil
 	}
-	id, err := b.ensureAttributesID(s.z)
+	id, err := as.ensureID(s.z)
 	if err != nil {
 		return err
 	}
 	key := layout.AppendSet(nil, layout.Claim, id, s.name, s.t)
 	if len(list) == 0 {
-		b.ch.changed = b.delete(key) || b.ch.changed
+		as.ch.changed = as.delete(key) || as.ch.changed
 	} else {
-		b.noOwnership, b.format = false, max(b.format, file.FormatClaims) // older releases would report the key as damage
-		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
+		as.noOwnership, as.format = false, max(as.format, file.FormatClaims) // older releases would report the key as damage
+		as.ch.changed = as.put(key, list.Append(nil)) || as.ch.changed
 	}
 	was, is := old.FirstExpiry(), list.FirstExpiry()
 	if was != is && was != 0 {
-		b.delete(layout.AppendLease(nil, id, was, s.name, s.t))
+		as.delete(layout.AppendLease(nil, id, was, s.name, s.t))
 	}
 	if was != is && is != 0 {
-		b.put(layout.AppendLease(nil, id, is, s.name, s.t), []byte(s.z.apex))
+		as.put(layout.AppendLease(nil, id, is, s.name, s.t), []byte(s.z.apex))
 	}
 	return nil
 }
 
 // ownedSetsAt returns the RRsets with owners or leases at the name of s.
-func (b *batchState) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, b.attributesID(s.z)), s.name...), 0)
-	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+func (as *attributeStore) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, as.idOf(s.z)), s.name...), 0)
+	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
 		sets = append(sets, s)
 	}
@@ -103,9 +110,9 @@ func (b *batchState) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
 }
 
 // ownedPTRs returns the PTR RRsets with owners or leases at and below a name.
-func (b *batchState) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
-	prefix := append(layout.AppendID(nil, layout.Claim, b.attributesID(z)), name...)
-	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+func (as *attributeStore) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
+	prefix := append(layout.AppendID(nil, layout.Claim, as.idOf(z)), name...)
+	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
 		if _, name, t, _ := layout.SplitSet(key); t == record.TypePTR {
 			sets = append(sets, rrsetRef{z, bytes.Clone(name), t})
 		}
@@ -114,22 +121,22 @@ func (b *batchState) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
 }
 
 // readCommentsAndDisabled returns the comments and disabled records of an RRset.
-func (b *batchState) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
-	b.key = layout.AppendSet(b.key[:0], layout.Note, id, name, t)
-	val, _ := b.tree.Get(b.key)
+func (as *attributeStore) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
+	as.key = layout.AppendSet(as.key[:0], layout.Note, id, name, t)
+	val, _ := as.tree.Get(as.key)
 	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
 	return n
 }
 
 // writeCommentsAndDisabled stores the comments and disabled records of an RRset, or deletes them if
 // n is empty.
-func (b *batchState) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
+func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
 	if len(n.Disabled) == 0 {
 		n.TTL = 0
 	}
 	key := layout.AppendSet(nil, layout.Note, id, name, t)
 	if n.Empty() {
-		b.ch.changed = b.delete(key) || b.ch.changed
+		as.ch.changed = as.delete(key) || as.ch.changed
 		return nil
 	}
 	val, err := n.Append(nil)
@@ -139,26 +146,26 @@ func (b *batchState) writeCommentsAndDisabled(id uint32, owner record.Name, name
 	if err != nil {
 		return refuse(record.ReasonBadDisabled, owner, t, err)
 	}
-	b.ch.changed = b.put(key, val) || b.ch.changed
+	as.ch.changed = as.put(key, val) || as.ch.changed
 	return nil
 }
 
 // disabledRecords returns the disabled records of an RRset that can have owners or leases: none
 // below level 7.
-func (b *batchState) disabledRecords(s rrsetRef) [][]byte {
-	if b.level < record.Level7 {
+func (as *attributeStore) disabledRecords(s rrsetRef) [][]byte {
+	if as.level < record.Level7 {
 		return nil
 	}
-	return b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled
+	return as.readCommentsAndDisabled(as.idOf(s.z), s.name, s.t).Disabled
 }
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
-func (b *batchState) ttlOfDisabled(tg *target) uint32 {
-	if b.level < record.Level7 || tg.z.isLoad() || tg.transferred {
+func (as *attributeStore) ttlOfDisabled(tg *target) uint32 {
+	if as.level < record.Level7 || tg.z.isLoad() || tg.transferred {
 		return tg.ttl
 	}
-	if id := b.attributesID(tg.z); id != 0 {
-		if stored := b.readCommentsAndDisabled(id, tg.name, tg.t); len(stored.Disabled) > 0 {
+	if id := as.idOf(tg.z); id != 0 {
+		if stored := as.readCommentsAndDisabled(id, tg.name, tg.t); len(stored.Disabled) > 0 {
 			return stored.TTL
 		}
 	}
@@ -167,17 +174,17 @@ func (b *batchState) ttlOfDisabled(tg *target) uint32 {
 
 // writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
 // written, or the op if the ops are independent.
-func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
-	attributesID, sets := b.attributesID(z), map[string]*storedRRset{}
+func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
+	attributesID, sets := as.idOf(z), map[string]*storedRRset{}
 	find := func(name []byte, t record.Type) *storedRRset {
 		key := string(record.AppendTypeKey(slices.Clip(name), t))
 		if sets[key] == nil {
-			sets[key] = storedIn(b.tree.Root, z.id, attributesID, name, t)
+			sets[key] = storedIn(as.tree.Root, z.id, attributesID, name, t)
 			sets[key].detach()
 		}
 		return sets[key]
 	}
-	for _, u := range slices.Backward(b.ch.undo[b.ch.opStart:]) { // the first write has the previous value
+	for _, u := range slices.Backward(as.undo.current()) { // the first write has the previous value
 		id, name, t, ok := layout.SplitSet(u.key)
 		switch {
 		case !ok:
@@ -202,13 +209,13 @@ func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
 
 // replacedRRsets is writtenRRsets for a zone with new content: it returns all RRsets that have or
 // had attributes.
-func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
+func (as *attributeStore) replacedRRsets(z *zoneState) (list []*storedRRset) {
 	var before journal.AttributeSource // nothing is protected in a zone that did not exist
 	var content uint32
-	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.attributesID(z)}
+	current := journal.AttributeSource{Root: as.tree.Freeze(), ID: as.idOf(z)}
 	before.Root = current.Root
 	if z.previous.wasCurrent {
-		before, content = b.previousAttributes(z), z.previous.id
+		before, content = as.previousAttributes(z), z.previous.id
 	}
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {
@@ -227,11 +234,11 @@ func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
 
 // previousAttributes returns the attributes that belong to the previous content of a zone with new
 // content.
-func (b *batchState) previousAttributes(z *zoneState) journal.AttributeSource {
+func (as *attributeStore) previousAttributes(z *zoneState) journal.AttributeSource {
 	if !z.previous.wasCurrent {
-		return retainedAttributes(b.tree.Freeze(), z, z.previous.id)
+		return retainedAttributes(as.tree.Freeze(), z, z.previous.id)
 	}
-	return attributesOf(b.stateBefore(), z.apexKey)
+	return attributesOf(as.stateBefore(), z.apexKey)
 }
 
 // attributesOf returns the attributes of a zone in a state.
@@ -249,17 +256,17 @@ func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.A
 
 // copyAttributes stores a copy of the attributes for a retained version, and returns its settings.
 // The copy has no index of leases, since it never becomes that of a zone.
-func (b *batchState) copyAttributes(from journal.AttributeSource) (settings []byte) {
+func (as *attributeStore) copyAttributes(from journal.AttributeSource) (settings []byte) {
 	var id uint32
 	for _, space := range [...]byte{layout.Note, layout.Claim} {
 		for key, val := range (scan.Reader{Root: from.Root}).Prefix(layout.AppendID(nil, space, from.ID)) {
 			if id == 0 {
 				var err error
-				if id, err = b.newContentID(); err != nil {
+				if id, err = as.newContentID(); err != nil {
 					return nil // the attributes of the version are unknown
 				}
 			}
-			b.tree.Put(append(layout.AppendID(nil, space, id), key[layout.IDLen:]...), val)
+			as.tree.Put(append(layout.AppendID(nil, space, id), key[layout.IDLen:]...), val)
 		}
 	}
 	return codec.AppendRetainedSetting(nil, record.ZoneNotes, binary.BigEndian.AppendUint32(nil, id))

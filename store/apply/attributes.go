@@ -58,23 +58,23 @@ func storedIn(root *tree.Node, content, attributesID uint32, name []byte, t reco
 }
 
 // settleAttributes is checkOwners from level 7 on.
-func (b *batchState) settleAttributes(z *zoneState) error {
-	if b.attributesID(z) == 0 {
+func (ar *attributeRules) settleAttributes(z *zoneState) error {
+	if ar.attributes.idOf(z) == 0 {
 		return nil
 	}
-	previous := b.writtenRRsets
+	previous := ar.attributes.writtenRRsets
 	if z.isNew() {
-		previous = b.replacedRRsets
+		previous = ar.attributes.replacedRRsets
 	}
 	for _, was := range previous(z) {
-		if err := b.settleRRset(z, was); err != nil {
+		if err := ar.settleRRset(z, was); err != nil {
 			return err
 		}
 	}
-	if !b.anyOwnership() {
+	if !ar.attributes.anyOwnership() {
 		return nil
 	}
-	return b.checkPermanentRecords(z)
+	return ar.guards.checkPermanentRecords(z)
 }
 
 // detach copies the values, which later writes to the tree may move.
@@ -84,51 +84,52 @@ func (s *storedRRset) detach() {
 
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
 // other owners.
-func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
-	s, id := rrsetRef{z, previous.name, previous.t}, b.attributesID(z)
-	current := storedIn(b.tree.Root, z.id, id, s.name, s.t)
+func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error {
+	s, id := rrsetRef{z, previous.name, previous.t}, ar.attributes.idOf(z)
+	current := storedIn(ar.tree.Root, z.id, id, s.name, s.t)
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
 		return nil
 	}
 	was, is := previous.decode(), current.decode()
-	isAutomatic := b.ch.writer.ID == record.OwnerReverse
+	isAutomatic := ar.ch.writer.ID == record.OwnerReverse
 	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(s.t, is.served, was.served)) > 0 {
 		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t) // a user has disabled a record since the leader planned the change
 	}
 	stored := is.Attributes
-	if b.isGenerated(s) {
+	if ar.rrsets.isGenerated(s) {
 		is.served = nil // they belong to their POOL or ALIAS
 		was.generated = bytes.Equal(previous.set, current.set)
 	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
 		is.Note.Comments = nil
 	}
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
-	if len(is.Note.Disabled) > 0 && is.servesWritten() && (z.writes.has(clientRecords|clientAttributes) || z.isNew()) { // not for the signer
+	byClient := z.writes.has(clientRecords | clientAttributes)
+	if len(is.Note.Disabled) > 0 && is.servesWritten() && (byClient || z.isNew()) {
 		is.Note.TTL = is.ttl // an RRset has one TTL
 	}
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
-	isExempt := b.isMaintainedDS(s) || b.ch.limited.hasReplacedPTRs(s)
-	if z.writes.has(clientRecords|clientAttributes) && b.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
-		for _, owner := range b.otherOwnersAffected(&was, &is) {
-			if err := b.violateOwner(s, s.ownerName(), owner); err != nil {
+	isExempt := ar.isMaintainedDS(s) || ar.ch.limited.hasReplacedPTRs(s)
+	if byClient && ar.ch.enforces(record.OverrideOwners) && !isExempt { // not against the signer and the primary
+		for _, owner := range ar.otherOwnersAffected(&was, &is) {
+			if err := ar.ch.violateOwner(s, s.ownerName(), owner); err != nil {
 				return err
 			}
 		}
 	}
-	if b.ch.writer.LeaseOf(s.t) != 0 && b.guardOf(z.apexKey) != nil && leasesDisabledRecord(&was, &is) {
-		if err := b.violateLeaseGuard(s, s.ownerName()); err != nil {
+	if ar.ch.writer.LeaseOf(s.t) != 0 && ar.guards.guardOf(z.apexKey) != nil && leasesDisabledRecord(&was, &is) {
+		if err := ar.guards.violateLeaseGuard(s, s.ownerName()); err != nil {
 			return err
 		}
 	}
 	if len(is.Claims) != len(stored.Claims) {
-		if err := b.writeOwnership(s, stored.Claims, is.Claims); err != nil {
+		if err := ar.attributes.writeOwnership(s, stored.Claims, is.Claims); err != nil {
 			return err
 		}
 	}
 	if is.Note.Equal(&stored.Note) {
 		return nil
 	}
-	return b.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &is.Note)
+	return ar.attributes.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &is.Note)
 }
 
 // leasesDisabledRecord reports whether a permanent record that is or was disabled has got a lease.
@@ -143,8 +144,8 @@ func leasesDisabledRecord(was, is *decodedRRset) bool {
 
 // otherOwnersAffected returns the owners other than the writer whose records were removed or changed,
 // or restored by an undo or a rollback.
-func (b *batchState) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
-	writer := b.ch.writer.ID
+func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []record.OwnerID) {
+	writer := ar.ch.writer.ID
 	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesWritten() && !is.servesWritten() // otherwise it follows the served ones
 	for _, c := range was.Claims {
 		if !c.Excludes(writer) || !was.has(c.RData) {
@@ -158,7 +159,7 @@ func (b *batchState) otherOwnersAffected(was, is *decodedRRset) (owners []record
 		}
 	}
 	for _, c := range is.Claims {
-		if b.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
+		if ar.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
 			owners = append(owners, c.Owner)
 		}
 	}

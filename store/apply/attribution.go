@@ -52,9 +52,3 @@ func (a *attribution) completeImport(d *journal.Writer, op *record.Op) {
 		d.By = op.ImportedBy(a.text)
 	}
 }
-
-// stamp sets the index, time and attribution of the current change in d, and returns d.
-func (b *batchState) stamp(d *journal.Writer) *journal.Writer {
-	d.Index, d.Time, d.By, d.Attribution = b.index, b.time, b.by.text, b.by.fields
-	return d
-}

@@ -2,12 +2,9 @@ package apply
 
 import (
 	"errors"
-	"hash"
 	"maps"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -51,65 +48,37 @@ type position struct {
 	op            int // from 1; 0: the whole change
 }
 
-// batchState is the state while a batch is applied.
+// batchState applies a batch of entries. It decides on the order of the steps, and on what is
+// reverted if one fails. The steps themselves belong to its components.
 type batchState struct {
-	m        *Machine
-	tree     *trackedTree
-	counters codec.Counters
-	excluded exclusions
-	index    uint64
-	time     int64
+	components
+	chain chainHasher
 
-	reproducesOldBug bool        // the current op reproduces a bug of a released version: its panic is not reported
-	by               attribution // of the current change
-	hasEquivalentIDs bool        // request IDs may have equivalent ones (record.RequestID.Equivalents); true for changes with an author
-	independent      bool        // the ops of the current change are independent (record.Change.Each)
-	changeCount      int
-	at               position // the current change
-
-	format byte // required version of the store's file
-	level  uint16
-	chain  record.Chain
-	hash   hash.Hash // scratch of extendChain
-	hashed []byte
-
-	signedChanged []signedZoneChange // signed zones that the current entry has changed
-	unsignable    unsignableZones    // signed zones that it must not change
-	signing       bool               // the current change is a signing change
-	isPreview     bool               // no signing changes follow
-	signingScope  *signingScope      // records the effects on signed zones; nil: not needed
-	violations    *violationList     // collects the overridden owners and guards; nil except in previews
-
-	ch                      changeState    // of the current change; its buffers are reused
-	diff                    journal.Writer // scratch of finishZone
-	key                     []byte         // scratch
-	val                     []byte         // scratch
-	name                    []byte         // key of the owner of the current op
-	neighbors               neighbors      // scratch of findNeighbors
-	zoneSettings            cachedSettings
-	guard                   cachedGuard
-	sources                 sourcePresence
-	noOwnership             bool // see anyOwnership
-	importing               importState
-	rdata, setData, setSigs [][]byte // scratch
+	excluded    exclusions
+	at          position // the current change, which is excluded if it panics
+	changeCount int
+	beforeOp    func(*record.Op) // Machine.BeforeOp
 }
 
 // reset prepares b for a new batch after the position at, and keeps its buffers.
-func (b *batchState) reset(m *Machine, at *file.Meta, excluded exclusions) *batchState {
-	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters,
-		excluded, 0, false, sourcesUnknown
-	b.chain, b.format, b.level, b.noOwnership = at.Chain, at.Format, at.Level, false
+func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusions) *batchState {
+	if b.ch.transaction != &b.transaction {
+		b.connect()
+	}
+	b.open(state, at)
+	b.results.requests, b.chain.value = &state.requests, at.Chain
+	b.excluded, b.changeCount = excluded, 0
 	return b
 }
 
 // commit ends a successful run and advances at.
-func (b *batchState) commit(batch []Entry, at *file.Meta) {
-	b.m.counters = b.counters
-	b.m.requests.commit()
+func (b *batchState) commit(state *machineState, batch []Entry, at *file.Meta) {
+	state.counters = b.counters
+	state.requests.commit()
 	for i := range batch {
 		if batch[i].Index > at.Index {
 			at.Index, at.Term = batch[i].Index, batch[i].Term
 		}
 	}
-	at.Chain, at.Format, at.Level = b.chain, b.format, b.level
+	at.Chain, at.Format, at.Level = b.chain.value, b.format, b.level
 }

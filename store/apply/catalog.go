@@ -22,23 +22,31 @@ const catalogTTL = 0
 // many characters.
 const memberLabelBytes = 8
 
-// producedCatalog returns the catalog of that name if this cluster produces it, else nil.
-func (b *batchState) producedCatalog(catalog record.Name) *zoneState {
+// catalogProducer keeps the records of catalogs in step with the settings of their members. Its
+// methods look up zones, which invalidates pointers to a zoneState.
+type catalogProducer struct {
+	*transaction
+	ch     *changeState
+	rrsets *rrsetStore
+}
+
+// produced returns the catalog of that name if this cluster produces it, else nil.
+func (cp *catalogProducer) produced(catalog record.Name) *zoneState {
 	key := catalog.Key()
-	z := b.zoneAt(key)
-	if z == nil || string(b.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer ||
-		b.zoneSettingValue(key, record.ZoneSecondary) != nil {
+	z := cp.ch.zoneAt(key)
+	if z == nil || string(cp.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer ||
+		cp.zoneSettingValue(key, record.ZoneSecondary) != nil {
 		return nil
 	}
 	return z
 }
 
 // setCatalog applies the zone setting ZoneCatalog. It adds and removes the version record.
-func (b *batchState) setCatalog(apexKey []byte, value []byte) error {
-	z := b.zoneAt(apexKey)
+func (cp *catalogProducer) setCatalog(apexKey []byte, value []byte) error {
+	z := cp.ch.zoneAt(apexKey)
 	version := z.apex.Lower().Below("version")
-	produces := string(b.zoneSettingValue(apexKey, record.ZoneCatalog)) == record.CatalogProducer
-	if value != nil && b.clusterSigns(apexKey) {
+	produces := string(cp.zoneSettingValue(apexKey, record.ZoneCatalog)) == record.CatalogProducer
+	if value != nil && cp.clusterSigns(apexKey) {
 		return refuse(record.ReasonCatalogSigned, z.apex)
 	}
 	if value != nil && string(value) == record.CatalogConsumer {
@@ -52,19 +60,19 @@ func (b *batchState) setCatalog(apexKey []byte, value []byte) error {
 		return refuse(record.ReasonCatalogRole, string(value), record.CatalogProducer, record.CatalogConsumer)
 	case value == nil && !produces:
 		return nil
-	case value != nil && b.zoneSettingValue(apexKey, record.ZoneSecondary) != nil:
+	case value != nil && cp.zoneSettingValue(apexKey, record.ZoneSecondary) != nil:
 		return refuse(record.ReasonCatalogSecondary, z.apex)
 	case version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabelBytes)), "zones") == "":
 		return refuse(record.ReasonCatalogName, z.apex)
-	case value == nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()):
+	case value == nil && cp.hasMembers(z):
 		return refuse(record.ReasonCatalogMembers, z.apex)
 	case value == nil:
-		b.dropName(z, version.Key())
+		cp.dropName(z, version.Key())
 		return nil
-	case !produces && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()):
+	case !produces && cp.hasMembers(z):
 		return refuse(record.ReasonCatalogInUse, z.apex)
 	}
-	return b.addTo(target{z: z, owner: version, name: version.Key(), t: record.TypeTXT, data: [][]byte{{1, '2'}}, ttl: catalogTTL})
+	return cp.addRecord(z, version, record.TypeTXT, []byte{1, '2'})
 }
 
 // catalogNames are the keys of the names in a catalog that only the cluster writes, relative to the
@@ -73,35 +81,35 @@ var catalogNames = [2][]byte{record.Name("\x05zones\x00").Key(), record.Name("\x
 
 // checkCatalog refuses direct changes to the members of a catalog. Consumers delete a zone that the
 // catalog no longer lists.
-func (b *batchState) checkCatalog(z *zoneState, name []byte) error {
+func (cp *catalogProducer) checkCatalog(z *zoneState, name []byte) error {
 	below := bytes.TrimPrefix(name, z.apexKey)
 	isCatalogName := bytes.HasPrefix(below, catalogNames[0]) || bytes.HasPrefix(below, catalogNames[1])
-	if !isCatalogName || z.isLoad() || b.producedCatalog(z.apex) == nil {
+	if !isCatalogName || z.isLoad() || cp.produced(z.apex) == nil {
 		return nil
 	}
 	return refuse(record.ReasonCatalogRecords, z.apex)
 }
 
 // hasRecordsAtOrBelow reports whether a name or a name below it has records.
-func (b *batchState) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
+func (cp *catalogProducer) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
 	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
 	var c tree.Cursor
-	return c.Seek(b.tree.Root, prefix) && c.HasPrefix(prefix)
+	return c.Seek(cp.tree.Root, prefix) && c.HasPrefix(prefix)
 }
 
-func (b *batchState) dropName(z *zoneState, name []byte) {
-	for _, key := range b.rrsetKeys(z, name) {
-		b.delete(key)
+func (cp *catalogProducer) dropName(z *zoneState, name []byte) {
+	for _, key := range cp.rrsets.keysAt(z, name) {
+		cp.delete(key)
 	}
 }
 
-// joinCatalog applies the zone setting ZoneMember; nil removes the zone from its catalog. It
+// join applies the zone setting ZoneMember; nil removes the zone from its catalog. It
 // returns the value to store. The label stays the same while the zone stays in its catalog. A zone
 // that was deleted and created again gets another label.
-func (b *batchState) joinCatalog(apex record.Name, apexKey, value []byte) ([]byte, error) {
-	old, errOld := record.DecodeMember(b.zoneSettingValue(apexKey, record.ZoneMember))
+func (cp *catalogProducer) join(apex record.Name, apexKey, value []byte) ([]byte, error) {
+	old, errOld := record.DecodeMember(cp.zoneSettingValue(apexKey, record.ZoneMember))
 	if value == nil {
-		b.leaveCatalog(apexKey)
+		cp.leave(apexKey)
 		return nil, nil
 	}
 	next, err := record.DecodeMember(value)
@@ -111,34 +119,34 @@ func (b *batchState) joinCatalog(apex record.Name, apexKey, value []byte) ([]byt
 	if next.Catalog.Equal(apex) {
 		return nil, refuse(record.ReasonCatalogOfItself, apex)
 	}
-	if b.level >= record.Level6 {
-		return b.joinOrMove(apex, apexKey, old, next)
+	if cp.level >= record.Level6 {
+		return cp.joinOrMove(apex, apexKey, old, next)
 	}
 	next.ID, next.From, next.Step = "", "", 0
 	if errOld == nil && old.Catalog == next.Catalog {
 		next.ID = old.ID
 	}
 	if next != old { // otherwise the catalog may have been created again: list the zone again
-		b.leaveCatalog(apexKey)
+		cp.leave(apexKey)
 	}
 	if next.ID == "" {
-		next.ID = b.newLabel(apex)
+		next.ID = cp.newLabel(apex)
 	}
-	return next.Encode(), b.addMember(apex, next)
+	return next.Encode(), cp.addMember(apex, next)
 }
 
 // newLabel returns the label of a zone that joins a catalog in this log entry.
-func (b *batchState) newLabel(apex record.Name) string {
-	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(apex.Lower()), b.index))
+func (cp *catalogProducer) newLabel(apex record.Name) string {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(apex.Lower()), cp.index))
 	return hex.EncodeToString(sum[:memberLabelBytes])
 }
 
 // addMember adds a zone to its catalog.
-func (b *batchState) addMember(apex record.Name, m record.Member) error {
-	if err := b.addProperty(m.Catalog, record.TypePTR, []byte(apex.Lower()), m.ID, "zones"); err != nil || m.Group == "" {
+func (cp *catalogProducer) addMember(apex record.Name, m record.Member) error {
+	if err := cp.addProperty(m.Catalog, record.TypePTR, []byte(apex.Lower()), m.ID, "zones"); err != nil || m.Group == "" {
 		return err
 	}
-	return b.addProperty(m.Catalog, record.TypeTXT, append([]byte{byte(len(m.Group))}, m.Group...), "group", m.ID, "zones")
+	return cp.addProperty(m.Catalog, record.TypeTXT, append([]byte{byte(len(m.Group))}, m.Group...), "group", m.ID, "zones")
 }
 
 func refuseNoProducer(catalog record.Name) error {
@@ -146,34 +154,37 @@ func refuseNoProducer(catalog record.Name) error {
 }
 
 // addProperty adds a record to a catalog. Its owner has the given labels below the apex.
-func (b *batchState) addProperty(catalog record.Name, t record.Type, data []byte, labels ...string) error {
-	z := b.producedCatalog(catalog)
+func (cp *catalogProducer) addProperty(catalog record.Name, t record.Type, data []byte, labels ...string) error {
+	z := cp.produced(catalog)
 	if z == nil {
 		return refuseNoProducer(catalog)
 	}
 	z.writes |= clientRecords
-	name := catalog.Below(labels...)
-	return b.addTo(target{z: z, owner: name, name: name.Key(), t: t, data: [][]byte{data}, ttl: catalogTTL})
+	return cp.addRecord(z, catalog.Below(labels...), t, data)
 }
 
-// leaveCatalog removes a zone from the catalogs that list it, if they still exist.
-func (b *batchState) leaveCatalog(apexKey []byte) {
-	m, err := record.DecodeMember(bytes.Clone(b.zoneSettingValue(apexKey, record.ZoneMember)))
+func (cp *catalogProducer) addRecord(z *zoneState, name record.Name, t record.Type, data []byte) error {
+	return cp.rrsets.write(target{z: z, owner: name, name: name.Key(), t: t, ttl: catalogTTL}, [][]byte{data}, nil, true)
+}
+
+// leave removes a zone from the catalogs that list it, if they still exist.
+func (cp *catalogProducer) leave(apexKey []byte) {
+	m, err := record.DecodeMember(bytes.Clone(cp.zoneSettingValue(apexKey, record.ZoneMember)))
 	if err != nil || m.ID == "" {
 		return
 	}
-	b.removeMember(m.Catalog, m.ID)
+	cp.removeMember(m.Catalog, m.ID)
 	if m.From != "" {
-		b.removeMember(m.From, m.ID)
+		cp.removeMember(m.From, m.ID)
 	}
 }
 
 // removeMember removes the member with the given label, and its properties, from a catalog.
-func (b *batchState) removeMember(catalog record.Name, label string) {
-	if z := b.producedCatalog(catalog); z != nil {
-		b.dropName(z, catalog.Below("group", label, "zones").Key())
-		b.dropName(z, catalog.Below("coo", label, "zones").Key())
-		b.dropName(z, catalog.Below(label, "zones").Key())
+func (cp *catalogProducer) removeMember(catalog record.Name, label string) {
+	if z := cp.produced(catalog); z != nil {
+		cp.dropName(z, catalog.Below("group", label, "zones").Key())
+		cp.dropName(z, catalog.Below("coo", label, "zones").Key())
+		cp.dropName(z, catalog.Below(label, "zones").Key())
 	}
 }
 
@@ -183,16 +194,16 @@ func (b *batchState) removeMember(catalog record.Name, label string) {
 
 // joinOrMove adds a zone to the catalog of next, or moves it there, and returns the new value of
 // ZoneMember. old is the previous value; its ID is empty if there is none.
-func (b *batchState) joinOrMove(apex record.Name, apexKey []byte, old, next record.Member) ([]byte, error) {
+func (cp *catalogProducer) joinOrMove(apex record.Name, apexKey []byte, old, next record.Member) ([]byte, error) {
 	owner := old.Catalog
 	if old.Step == record.MoveAnnounced || old.Step == record.MoveListed {
 		owner = old.From
 	}
 	switch {
-	case old.ID == "" || !b.hasMember(owner, old.ID): // the catalog may have been deleted and created again
-		return b.addToCatalog(apex, apexKey, next)
+	case old.ID == "" || !cp.hasMember(owner, old.ID): // the catalog may have been deleted and created again
+		return cp.addToCatalog(apex, apexKey, next)
 	case next.Step != 0 && next.ID == old.ID && next.Catalog == old.Catalog && next.From == old.From:
-		return b.continueMove(apex, old, next.Step)
+		return cp.continueMove(apex, old, next.Step)
 	}
 	next.ID, next.From, next.Step = old.ID, old.From, old.Step
 	switch {
@@ -200,35 +211,35 @@ func (b *batchState) joinOrMove(apex record.Name, apexKey []byte, old, next reco
 		if next.Group == old.Group || next.Step == record.MoveAnnounced {
 			return next.Encode(), nil
 		}
-		b.removeMember(next.Catalog, next.ID)
-		return next.Encode(), b.addMember(apex, next)
+		cp.removeMember(next.Catalog, next.ID)
+		return next.Encode(), cp.addMember(apex, next)
 	case old.Step > record.MoveAnnounced:
 		return nil, refuse(record.ReasonCatalogMove, apex, old.From, old.Catalog)
 	case next.Catalog == old.From: // no consumer has followed yet
 		next.From, next.Step = "", 0
-		b.removeMember(next.Catalog, next.ID)
-		return next.Encode(), b.addMember(apex, next)
-	case b.producedCatalog(next.Catalog) == nil:
+		cp.removeMember(next.Catalog, next.ID)
+		return next.Encode(), cp.addMember(apex, next)
+	case cp.produced(next.Catalog) == nil:
 		return nil, refuseNoProducer(next.Catalog)
 	}
 	next.From, next.Step = owner, record.MoveAnnounced
-	b.dropName(b.producedCatalog(owner), owner.Below("coo", next.ID, "zones").Key())
-	return next.Encode(), b.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
+	cp.dropName(cp.produced(owner), owner.Below("coo", next.ID, "zones").Key())
+	return next.Encode(), cp.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
 }
 
 // continueMove applies the next step of a move. Any other step changes nothing.
-func (b *batchState) continueMove(apex record.Name, m record.Member, step record.Move) (value []byte, err error) {
+func (cp *catalogProducer) continueMove(apex record.Name, m record.Member, step record.Move) (value []byte, err error) {
 	switch {
 	case m.Step == record.MoveAnnounced && step == record.MoveListed:
-		err = b.addMember(apex, m)
+		err = cp.addMember(apex, m)
 	case m.Step == record.MoveListed && step == record.MoveDropped:
-		b.removeMember(m.From, m.ID)
+		cp.removeMember(m.From, m.ID)
 	case m.Step == record.MoveDropped && step == record.MoveDone:
 		m.From, step = "", 0
 	case m.Step == record.MoveDropped && step == record.MoveRelisted:
-		b.removeMember(m.Catalog, m.ID)
-		m.From, step, m.ID = "", 0, b.newLabel(apex)
-		err = b.addMember(apex, m)
+		cp.removeMember(m.Catalog, m.ID)
+		m.From, step, m.ID = "", 0, cp.newLabel(apex)
+		err = cp.addMember(apex, m)
 	default:
 		step = m.Step
 	}
@@ -239,17 +250,21 @@ func (b *batchState) continueMove(apex record.Name, m record.Member, step record
 // addToCatalog adds a zone that no catalog lists. It keeps the label of next, for example from a
 // backup, unless another member has it: consumers keep their copy of a zone while its label is the
 // same.
-func (b *batchState) addToCatalog(apex record.Name, apexKey []byte, next record.Member) ([]byte, error) {
-	b.leaveCatalog(apexKey)
+func (cp *catalogProducer) addToCatalog(apex record.Name, apexKey []byte, next record.Member) ([]byte, error) {
+	cp.leave(apexKey)
 	next.From, next.Step = "", 0
-	if len(next.ID) != 2*memberLabelBytes || b.hasMember(next.Catalog, next.ID) {
-		next.ID = b.newLabel(apex)
+	if len(next.ID) != 2*memberLabelBytes || cp.hasMember(next.Catalog, next.ID) {
+		next.ID = cp.newLabel(apex)
 	}
-	return next.Encode(), b.addMember(apex, next)
+	return next.Encode(), cp.addMember(apex, next)
+}
+
+func (cp *catalogProducer) hasMembers(z *zoneState) bool {
+	return cp.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key())
 }
 
 // hasMember reports whether a catalog has a member with the given label.
-func (b *batchState) hasMember(catalog record.Name, label string) bool {
-	z := b.producedCatalog(catalog)
-	return z != nil && b.hasRecordsAtOrBelow(z, catalog.Below(label, "zones").Key())
+func (cp *catalogProducer) hasMember(catalog record.Name, label string) bool {
+	z := cp.produced(catalog)
+	return z != nil && cp.hasRecordsAtOrBelow(z, catalog.Below(label, "zones").Key())
 }

@@ -3,22 +3,30 @@ package apply
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"hash"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
-// extendChain adds an entry and its results to the hash chain. The text of reasons is not part of
+// chainHasher maintains the hash chain, by which nodes notice that their results differ.
+type chainHasher struct {
+	value  record.Chain
+	hash   hash.Hash // scratch
+	hashed []byte    // scratch
+}
+
+// extend adds an entry and its results to the hash chain. The text of reasons is not part of
 // it, since releases may word them differently.
-func (b *batchState) extendChain(e *Entry, results []record.Result) {
-	open, ok := b.chain.Begin(e.Index)
+func (h *chainHasher) extend(e *Entry, results []record.Result, level uint16) {
+	open, ok := h.value.Begin(e.Index)
 	if !ok {
 		return
 	}
-	if b.hash == nil {
-		b.hash = sha256.New()
+	if h.hash == nil {
+		h.hash = sha256.New()
 	}
-	b.hash.Reset()
-	buf := b.hashed[:0]
+	h.hash.Reset()
+	buf := h.hashed[:0]
 	for _, v := range [...]uint64{open, e.Index, e.Term, uint64(e.Time), uint64(len(e.Changes))} {
 		buf = binary.BigEndian.AppendUint64(buf, v)
 	}
@@ -34,22 +42,22 @@ func (b *batchState) extendChain(e *Entry, results []record.Result) {
 		for _, each := range r.Each {
 			buf = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(buf, uint16(each.First)), uint16(each.Count))
 			buf = append(buf, byte(each.Status), byte(each.Cause))
-			buf = b.appendCoded(buf, each.Coded)
+			buf = appendCoded(buf, each.Coded, level)
 		}
-		buf = b.appendCoded(buf, r.Coded)
+		buf = appendCoded(buf, r.Coded, level)
 		buf = binary.BigEndian.AppendUint32(buf, uint32(len(e.Changes[i])))
 	}
-	b.hash.Write(buf)
+	h.hash.Write(buf)
 	for _, c := range e.Changes {
-		b.hash.Write(c)
+		h.hash.Write(c)
 	}
-	b.hashed = b.hash.Sum(buf[:0])
-	b.chain.Add(e.Index, binary.BigEndian.Uint64(b.hashed))
+	h.hashed = h.hash.Sum(buf[:0])
+	h.value.Add(e.Index, binary.BigEndian.Uint64(h.hashed))
 }
 
 // appendCoded appends a coded reason. Below level 6, there are none.
-func (b *batchState) appendCoded(dst []byte, coded string) []byte {
-	if b.level < record.Level6 {
+func appendCoded(dst []byte, coded string, level uint16) []byte {
+	if level < record.Level6 {
 		return dst
 	}
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(coded))), coded...)

@@ -23,12 +23,12 @@ func BenchmarkChain(b *testing.B) {
 				}
 				size += len(e.Changes[i])
 			}
-			var state batchState
+			var chain chainHasher
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			for b.Loop() {
 				e.Index++
-				state.extendChain(&e, results)
+				chain.extend(&e, results, e.Level)
 			}
 		})
 	}

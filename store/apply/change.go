@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -15,52 +16,84 @@ import (
 
 // changeState is the state of the change that is being applied. Its slices are reused.
 type changeState struct {
-	undo            []undo
-	opStart         int                 // index in undo where the current op starts, if it can be reverted alone
-	keys            map[string]struct{} // of the first entries in undo, once there are many
-	indexedWrites   int
-	arena           []byte // backs data that must outlive writes to the tree: undo keys and values, rdata
-	zones           []zoneState
-	touched         []undo // scratch of finish
-	changed         bool   // the state has changed
-	settingsWritten bool   // settings of zones were written
-	removed         int    // number of removed records, RRsets and zones
-	absentTargets   int    // number of removing ops that found nothing
-	warning         error  // a record.Reason for the result of a change that is not refused
+	*transaction
+	changeOptions
+	changeProgress
 
-	diffs        uint64 // number of diffs of the change so far
-	lastDiffZone uint32 // content ID of the last one
+	// zones has the zones and loads that the change has used, in that order. Looking up a zone may
+	// append to it, which invalidates all pointers to its elements.
+	zones []zoneState
+	// touched is the net effect on RRsets. It is valid only after collectTouched.
+	touched []undo
 
-	ops             []record.Op
-	preconditions   []record.Precondition
-	writer          record.Writer
-	limited         *limitedPlan // of a limited writer
-	conflicts       conflicts    // the same below level 7
-	replacedName    record.Name  // of the last OpReplaceRRset
-	replacedType    record.Type
-	enablesDisabled bool // the current op has record.OpNoted, so it enables the disabled records that it adds
-
-	overridden record.Override // protections that do not apply (record.OpOverrule)
-
-	maintenance   bool // it only updates generated records or ends leases (isMaintenance)
-	guardsChecked bool // guards and owners were checked for each op
-	unconfirmed   bool // it will be undone unless a user confirms it (record.OpConfirm)
-	restoring     bool // it is an undo or a rollback (record.OpRestoring)
-	contentLost   bool // some removed content was not stored and cannot be restored
+	// reset keeps the following fields, since it also runs between the diffs of independent ops.
+	by              attribution
+	independent     bool           // record.Change.Each
+	signing         bool           // it is a signing change
+	enablesDisabled bool           // the current op has record.OpNoted, so it enables the disabled records that it adds
+	violations      *violationList // collects the overridden owners and guards; nil except in previews
 }
 
+// changeOptions is the request of the proposer. It is zero for signing changes and independent ops.
+type changeOptions struct {
+	ops           []record.Op
+	preconditions []record.Precondition
+	writer        record.Writer
+	overridden    record.Override // protections that do not apply (record.OpOverrule)
+
+	maintenance bool // it only updates generated records or ends leases, and overrides all protections
+	unconfirmed bool // it will be undone unless a user confirms it (record.OpConfirm)
+	restoring   bool // it is an undo or a rollback (record.OpRestoring)
+}
+
+// changeProgress is the effect of the change so far.
+type changeProgress struct {
+	// changed decides between record.OK and record.Unchanged. Writes of RRsets do not set it, since
+	// later ops may revert them; finish does.
+	changed       bool
+	removed       int   // number of removed records, RRsets and zones
+	absentTargets int   // number of removing ops that found nothing
+	warning       error // a record.Reason for the result of a change that is not refused
+
+	guardsChecked bool // guards and owners were checked for each op
+	contentLost   bool // some removed content was not stored and cannot be restored
+
+	diffs        uint64 // number of diffs
+	lastDiffZone uint32 // content ID of the last one
+
+	limited      *limitedPlan // of a limited writer
+	conflicts    conflicts    // the same below level 7
+	replacedName record.Name  // of the last OpReplaceRRset
+	replacedType record.Type
+}
+
+// reset starts a change. Earlier writes can no longer be rolled back.
 func (ch *changeState) reset() {
-	if cap(ch.arena) > maxReusedArena {
-		ch.arena = nil
-	}
+	ch.begin()
 	clear(ch.zones)
-	clear(ch.undo)
-	ch.keys, ch.indexedWrites, ch.opStart, ch.preconditions = nil, 0, 0, nil
-	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
-	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
-	ch.overridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = 0, false, false, false, false
-	ch.writer, ch.limited, ch.conflicts, ch.replacedType = record.Writer{}, nil, conflicts{}, 0
-	ch.ops, ch.restoring, ch.diffs = nil, false, 0
+	ch.zones, ch.changeOptions, ch.changeProgress = ch.zones[:0], changeOptions{}, changeProgress{}
+}
+
+// readOptions sets the changeOptions of an ordinary change.
+func (ch *changeState) readOptions(c *record.Change) error {
+	var err error
+	if ch.writer, err = c.Writer(); err != nil {
+		return refuseError(record.CauseRule, err)
+	}
+	if ch.writer.ID != "" {
+		ch.by.setOwner(ch.writer.ID)
+	}
+	ch.maintenance, ch.preconditions = ch.isMaintenance(c), c.Pre
+	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
+	ch.overridden = c.Overrides()
+	if ch.maintenance || ch.overridden != 0 && ch.level < record.Level7 {
+		ch.overridden = record.OverrideAll
+	}
+	ch.unconfirmed = c.ConfirmWithin() > 0
+	if ch.unconfirmed {
+		ch.by.setUnconfirmed(record.TrialID(c.ID))
+	}
+	return nil
 }
 
 // zoneByID returns the state of a zone that this change has used, or nil.
@@ -75,32 +108,31 @@ func (ch *changeState) zoneByID(id uint32) *zoneState {
 
 // zoneAt returns the zone with that apex, or nil. The pointer is valid until the next zone is
 // looked up.
-func (b *batchState) zoneAt(apexKey []byte) *zoneState {
-	b.key = append(append(b.key[:0], layout.Zone), apexKey...)
-	val, ok := b.tree.Get(b.key)
+func (ch *changeState) zoneAt(apexKey []byte) *zoneState {
+	ch.key = append(append(ch.key[:0], layout.Zone), apexKey...)
+	val, ok := ch.tree.Get(ch.key)
 	if !ok {
 		return nil
 	}
-	ch := &b.ch
 	if z := ch.zoneByID(layout.ZoneID(val)); z != nil {
 		return z
 	}
 	v, _ := codec.DecodeZone(val)
-	ch.zones = append(ch.zones, zoneState{id: v.ID, apex: v.Apex, apexKey: ch.save(apexKey), serial: v.Serial})
+	ch.zones = append(ch.zones, zoneState{id: v.ID, apex: v.Apex, apexKey: ch.undo.save(apexKey), serial: v.Serial})
 	return &ch.zones[len(ch.zones)-1]
 }
 
 // zoneFor returns the zone of an op or a precondition: the named one, or the one that an RRset of
 // type t at owner belongs to (record.ZoneFor).
-func (b *batchState) zoneFor(zone, owner record.Name, ownerKey []byte, t record.Type) (*zoneState, error) {
+func (ch *changeState) zoneFor(zone, owner record.Name, ownerKey []byte, t record.Type) (*zoneState, error) {
 	if zone != "" {
-		if n := len(b.ch.zones); n > 0 { // usually that of the previous op
-			if z := &b.ch.zones[n-1]; z.apex == zone && z.isLive() && bytes.HasPrefix(ownerKey, z.apexKey) {
+		if n := len(ch.zones); n > 0 { // usually that of the previous op
+			if z := &ch.zones[n-1]; z.apex == zone && z.isLive() && bytes.HasPrefix(ownerKey, z.apexKey) {
 				return z, nil
 			}
 		}
 		apexKey := zone.AppendKey(make([]byte, 0, 64))
-		z := b.zoneAt(apexKey)
+		z := ch.zoneAt(apexKey)
 		if z == nil {
 			return nil, refuse(record.ReasonNoZone, zone)
 		}
@@ -109,14 +141,14 @@ func (b *batchState) zoneFor(zone, owner record.Name, ownerKey []byte, t record.
 		}
 		return z, nil
 	}
-	ref, ok := record.ZoneForKey(zonesIn{b.tree.Root}, ownerKey, t)
+	ref, ok := record.ZoneForKey(zonesIn{ch.tree.Root}, ownerKey, t)
 	if !ok {
 		return nil, refuse(record.ReasonNoZoneOf, owner, guessApex(owner))
 	}
-	if z := b.ch.zoneByID(ref.ID); z != nil {
+	if z := ch.zoneByID(ref.ID); z != nil {
 		return z, nil
 	}
-	return b.zoneAt(ownerKey[:ref.KeyLen]), nil
+	return ch.zoneAt(ownerKey[:ref.KeyLen]), nil
 }
 
 // zonesIn finds zones in a tree.
@@ -135,10 +167,10 @@ func guessApex(owner record.Name) record.Name {
 // collectTouched lists the RRsets that the change has modified, in key order, with their previous
 // values. If an RRset was removed and added again with another case of its owner name, it gets the
 // previous case again, since that is no change (RFC 4343, section 3).
-func (ch *changeState) collectTouched(t *trackedTree) {
+func (ch *changeState) collectTouched() {
 	ch.touched = ch.touched[:0]
 	id, isNew := uint32(0), false
-	for _, u := range ch.undo {
+	for _, u := range ch.undo.writes {
 		if u.root != nil || !layout.HoldsSet(u.key[0]) {
 			continue
 		}
@@ -160,12 +192,12 @@ func (ch *changeState) collectTouched(t *trackedTree) {
 	ch.touched = kept
 	kept = kept[:0]
 	for _, u := range ch.touched {
-		val, has := t.Get(u.key)
+		val, has := ch.tree.Get(u.key)
 		switch {
 		case has != u.had || has && !record.Set(val).EqualFold(u.old):
 			kept = append(kept, u)
 		case has && !bytes.Equal(val, u.old):
-			t.Put(u.key, u.old)
+			ch.tree.Put(u.key, u.old)
 		}
 	}
 	ch.touched = kept
@@ -194,18 +226,18 @@ func (ch *changeState) touchedIn(id uint32) (writes []undo) {
 }
 
 // resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
-func (b *batchState) resolveSet(op *record.Op) (s rrsetRef, err error) {
+func (ch *changeState) resolveSet(op *record.Op) (s rrsetRef, err error) {
 	s = rrsetRef{name: op.Owner.Key(), t: op.Type}
-	s.z, err = b.zoneFor(op.Zone, op.Owner, s.name, op.Type)
+	s.z, err = ch.zoneFor(op.Zone, op.Owner, s.name, op.Type)
 	return s, err
 }
 
 // lastSerial returns the serial of the zone with that apex, or that of its tombstone.
-func (b *batchState) lastSerial(apexKey []byte) (serial uint32, exists, tombstone bool) {
-	if z := b.zoneAt(apexKey); z != nil {
+func (ch *changeState) lastSerial(apexKey []byte) (serial uint32, exists, tombstone bool) {
+	if z := ch.zoneAt(apexKey); z != nil {
 		return z.serial, true, false
 	}
-	val, ok := b.tree.Get(append(append(b.key[:0], layout.Tombstone), apexKey...))
+	val, ok := ch.tree.Get(append(append(ch.key[:0], layout.Tombstone), apexKey...))
 	if ok {
 		serial, _ = codec.DecodeTombstone(val)
 	}
@@ -213,56 +245,62 @@ func (b *batchState) lastSerial(apexKey []byte) (serial uint32, exists, tombston
 }
 
 // setZone stores z as the zone at its apex and removes the tombstone.
-func (b *batchState) setZone(z zoneState) {
+func (ch *changeState) setZone(z zoneState) {
 	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
-	b.put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
-	b.delete(append(append(b.key[:0], layout.Tombstone), z.apexKey...))
-	for i := range b.ch.zones {
-		if old := &b.ch.zones[i]; old.isGone() && old.isApex(z.apexKey) {
+	ch.put(append(append(ch.key[:0], layout.Zone), z.apexKey...), v.Append(ch.val[:0]))
+	ch.delete(append(append(ch.key[:0], layout.Tombstone), z.apexKey...))
+	for i := range ch.zones {
+		if old := &ch.zones[i]; old.isGone() && old.isApex(z.apexKey) {
 			old.fate = zoneSuperseded // deleted and created again in the same change
 		}
 	}
 	z.effect.newVersion = true
-	b.ch.zones = append(b.ch.zones, z)
-	b.ch.changed = true
+	ch.zones = append(ch.zones, z)
+	ch.changed = true
 }
 
 // setOrDelete sets a key for an op, or deletes it if value is nil. It reports whether the state has
 // changed.
-func (b *batchState) setOrDelete(key, value []byte) (changed bool) {
+func (ch *changeState) setOrDelete(key, value []byte) (changed bool) {
 	if value != nil {
-		changed = b.put(key, value)
+		changed = ch.put(key, value)
 	} else {
-		changed = b.delete(key)
+		changed = ch.delete(key)
 		if changed {
-			b.ch.removed++
+			ch.removed++
 		} else {
-			b.ch.absentTargets++
+			ch.absentTargets++
 		}
 	}
-	b.ch.changed = b.ch.changed || changed
+	ch.changed = ch.changed || changed
 	return changed
 }
 
 // leaseStart returns the start of the leases of the change in Unix seconds.
-func (b *batchState) leaseStart() int64 {
-	if b.ch.writer.Start != 0 {
-		return b.ch.writer.Start
+func (ch *changeState) leaseStart() int64 {
+	if ch.writer.Start != 0 {
+		return ch.writer.Start
 	}
-	return max(b.time, 0)/1e9 + 1
+	return max(ch.time, 0)/1e9 + 1
 }
 
 // hasWarning reports whether the change has a warning other than the given one.
-func (b *batchState) hasWarning(except record.ReasonNumber) bool {
+func (ch *changeState) hasWarning(except record.ReasonNumber) bool {
 	var reason *record.Reason
-	return b.ch.warning != nil && (!errors.As(b.ch.warning, &reason) || reason.Number != except)
+	return ch.warning != nil && (!errors.As(ch.warning, &reason) || reason.Number != except)
 }
 
 // isMaintenance reports whether a change only updates the records that POOL and ALIAS records
 // generate, or ends leases. Guards protect against deletions and do not apply to such a change:
 // they would keep the addresses of failed servers and stale records in responses.
-func (b *batchState) isMaintenance(c *record.Change) bool {
-	return b.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+func (ch *changeState) isMaintenance(c *record.Change) bool {
+	return ch.level >= record.Level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
 	})
+}
+
+// stamp sets the index, time and attribution of the current change in d, and returns d.
+func (ch *changeState) stamp(d *journal.Writer) *journal.Writer {
+	d.Index, d.Time, d.By, d.Attribution = ch.index, ch.time, ch.by.text, ch.by.fields
+	return d
 }

@@ -14,23 +14,23 @@ import (
 // The previous value of a key is stored once, regardless of the number of writes and keys.
 func TestPreviousValuesAreStoredOnce(t *testing.T) {
 	for _, keys := range []int{1, maxLinearSearch, maxLinearSearch + 1, 10 * maxLinearSearch} {
-		var ch changeState
+		var log undoLog
 		for round := range 3 {
 			for i := range keys {
-				ch.recordPrevious(fmt.Appendf(nil, "key %d", i), fmt.Appendf(nil, "value %d", round), true)
+				log.recordPrevious(fmt.Appendf(nil, "key %d", i), fmt.Appendf(nil, "value %d", round), true)
 			}
 		}
-		if len(ch.undo) != keys {
-			t.Errorf("%d keys: %d values are stored", keys, len(ch.undo))
+		if len(log.writes) != keys {
+			t.Errorf("%d keys: %d values are stored", keys, len(log.writes))
 		}
-		for _, u := range ch.undo {
+		for _, u := range log.writes {
 			if string(u.old) != "value 0" {
 				t.Errorf("%s: %s is kept", u.key, u.old)
 			}
 		}
-		ch.reset()
-		ch.recordPrevious([]byte("key 0"), nil, false)
-		if len(ch.undo) != 1 {
+		log.reset()
+		log.recordPrevious([]byte("key 0"), nil, false)
+		if len(log.writes) != 1 {
 			t.Error("the next change stores nothing")
 		}
 	}

@@ -7,23 +7,23 @@ import (
 
 // classifier returns the classifier for the records of a zone. Its results must only have an effect
 // from level 7 on.
-func (b *batchState) classifier(z *zoneState) record.Classifier {
-	c := record.NewClassifier(currentZones{b}, z.apex)
+func (ar *automaticRecords) classifier(z *zoneState) record.Classifier {
+	c := record.NewClassifier(currentZones{ar.transaction}, z.apex)
 	content := &zoneState{id: z.id} // looking up a zone may move z
-	c.HasAddressSource = func(name record.Name) bool { return b.hasSource(content, name.Key()) }
+	c.HasAddressSource = func(name record.Name) bool { return ar.rrsets.hasSource(content, name.Key()) }
 	return c
 }
 
 // currentZones implements record.ZoneSettings for the state within a change.
-type currentZones struct{ b *batchState }
+type currentZones struct{ tx *transaction }
 
 func (s currentZones) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
-	return s.b.zoneSettingValue(apex.Key(), n)
+	return s.tx.zoneSettingValue(apex.Key(), n)
 }
 
 func (s currentZones) ZoneOf(name record.Name) (record.Zone, bool) {
 	key := name.Key()
-	ref, ok := names.ZoneIn(s.b.tree.Root, key)
+	ref, ok := names.ZoneIn(s.tx.tree.Root, key)
 	if !ok {
 		return record.Zone{}, false
 	}

@@ -16,38 +16,46 @@ import (
 // a zone. They therefore must not have a CNAME at the apex or names below a DNAME, as outside of
 // views (checkNeighbors).
 
-// checkAndAdaptViews refuses invalid records in views of a zone, and adapts the others to the
+// viewRules checks the records of views against the rest of their zone after the last op.
+type viewRules struct {
+	*transaction
+	ch        *changeState
+	rrsets    *rrsetStore
+	generator *rrsetGenerator
+}
+
+// checkAndAdapt refuses invalid records in views of a zone, and adapts the others to the
 // records outside of views. writes lists the writes to its RRsets to check.
-func (b *batchState) checkAndAdaptViews(z *zoneState, writes []undo) error {
-	if err := b.checkViews(z, writes); err != nil {
+func (vr *viewRules) checkAndAdapt(z *zoneState, writes []undo) error {
+	if err := vr.checkViews(z, writes); err != nil {
 		return err
 	}
-	return b.adaptViews(z, writes)
+	return vr.adaptViews(z, writes)
 }
 
 // checkViews refuses a change that makes the content of a view invalid.
-func (b *batchState) checkViews(z *zoneState, writes []undo) error {
-	if b.level < record.Level6 || !z.isLive() || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+func (vr *viewRules) checkViews(z *zoneState, writes []undo) error {
+	if vr.level < record.Level6 || !z.isLive() || vr.ch.signing || vr.ch.maintenance || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	if z.isNew() {
 		if z.restoredSerial != 0 { // the content was checked before
 			return nil
 		}
-		return b.checkViewsBelow(z, z.apexKey)
+		return vr.checkViewsBelow(z, z.apexKey)
 	}
 	for _, u := range writes {
 		_, name, t, _ := layout.SplitSet(u.key)
-		if _, has := b.tree.Get(u.key); !has && t != record.TypeView {
+		if _, has := vr.tree.Get(u.key); !has && t != record.TypeView {
 			continue
 		}
 		if t == record.TypeDNAME {
-			if err := b.checkViewsBelow(z, name); err != nil {
+			if err := vr.checkViewsBelow(z, name); err != nil {
 				return err
 			}
 		}
 		for at := name; len(at) >= len(z.apexKey); at = record.ParentKey(at) { // a view may have a DNAME there
-			if err := b.checkViewsAt(z, at); err != nil {
+			if err := vr.checkViewsAt(z, at); err != nil {
 				return err
 			}
 			if len(at) == 0 {
@@ -59,17 +67,17 @@ func (b *batchState) checkViews(z *zoneState, writes []undo) error {
 }
 
 // checkViewsBelow calls checkViewsAt for a name and all names below it.
-func (b *batchState) checkViewsBelow(z *zoneState, name []byte) error {
+func (vr *viewRules) checkViewsBelow(z *zoneState, name []byte) error {
 	var list [][]byte
 	prefix := append(layout.AppendID(nil, layout.Maker, z.id), name...)
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); t == record.TypeView {
 			list = append(list, at)
 		}
 	}
 	for _, at := range list {
-		if err := b.checkViewsAt(z, at); err != nil {
+		if err := vr.checkViewsAt(z, at); err != nil {
 			return err
 		}
 	}
@@ -77,8 +85,8 @@ func (b *batchState) checkViewsBelow(z *zoneState, name []byte) error {
 }
 
 // checkViewsAt checks the records that views have at a name against the names above and below it.
-func (b *batchState) checkViewsAt(z *zoneState, name []byte) error {
-	set, had, _ := b.findRRset(z, name, record.TypeView)
+func (vr *viewRules) checkViewsAt(z *zoneState, name []byte) error {
+	set, had, _ := vr.rrsets.find(z, name, record.TypeView)
 	if !had {
 		return nil
 	}
@@ -90,12 +98,12 @@ func (b *batchState) checkViewsAt(z *zoneState, name []byte) error {
 			continue
 		case v.Type == record.TypeCNAME && z.isApex(name):
 			return refuse(record.ReasonViewApexCNAME, owner, v.View)
-		case v.Type == record.TypeDNAME && b.anyBelowInView(z, name, v.View):
+		case v.Type == record.TypeDNAME && vr.anyBelowInView(z, name, v.View):
 			return refuse(record.ReasonViewBelowNewDNAME, owner, v.View)
 		}
 		for at := name; len(at) > len(z.apexKey); {
 			at = record.ParentKey(at)
-			if b.typeInView(z, at, v.View, record.TypeDNAME) {
+			if vr.typeInView(z, at, v.View, record.TypeDNAME) {
 				above, _ := record.NameFromKey(at)
 				return refuse(record.ReasonViewBelowDNAME, owner, above, v.View)
 			}
@@ -105,10 +113,10 @@ func (b *batchState) checkViewsAt(z *zoneState, name []byte) error {
 }
 
 // setsInView returns the RRsets at a name that are specific to a view.
-func (b *batchState) setsInView(z *zoneState, name []byte, view string) (sets []record.TypeSet) {
+func (vr *viewRules) setsInView(z *zoneState, name []byte, view string) (sets []record.TypeSet) {
 	prefix := layout.AppendInView(nil, z.id, name, view)
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		_, _, _, t, _ := layout.SplitInView(c.AppendKey(nil))
 		sets = append(sets, record.TypeSet{Type: t, Set: c.Val()})
 	}
@@ -116,28 +124,28 @@ func (b *batchState) setsInView(z *zoneState, name []byte, view string) (sets []
 }
 
 // typeInView reports whether clients of a view get records of a type at a name.
-func (b *batchState) typeInView(z *zoneState, name []byte, view string, t record.Type) bool {
-	sets := b.setsInView(z, name, view)
+func (vr *viewRules) typeInView(z *zoneState, name []byte, view string, t record.Type) bool {
+	sets := vr.setsInView(z, name, view)
 	for _, s := range sets {
 		if s.Type == t {
 			return s.Set.Count() > 0
 		}
 	}
-	return names.SetIn(b.tree.Root, z.id, name, t) != nil && !record.HiddenInView(sets, t)
+	return names.SetIn(vr.tree.Root, z.id, name, t) != nil && !record.HiddenInView(sets, t)
 }
 
 // anyBelowInView reports whether clients of a view get records at any name below the given one.
-func (b *batchState) anyBelowInView(z *zoneState, name []byte, view string) bool {
+func (vr *viewRules) anyBelowInView(z *zoneState, name []byte, view string) bool {
 	var c tree.Cursor
 	prefix := append(layout.AppendID(nil, layout.InView, z.id), name...)
-	for ok := c.Seek(b.tree.Root, append(bytes.Clone(prefix), 1)); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(vr.tree.Root, append(bytes.Clone(prefix), 1)); ok && c.HasPrefix(prefix); ok = c.Next() {
 		if _, _, of, t, _ := layout.SplitInView(c.AppendKey(nil)); of == view && t != record.Nothing && record.Set(c.Val()).Count() > 0 {
 			return true
 		}
 	}
 	common := append(layout.AppendID(nil, layout.RRset, z.id), name...)
-	for ok := c.Seek(b.tree.Root, append(bytes.Clone(common), 1)); ok && c.HasPrefix(common); ok = c.Next() {
-		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); !record.HiddenInView(b.setsInView(z, at, view), t) {
+	for ok := c.Seek(vr.tree.Root, append(bytes.Clone(common), 1)); ok && c.HasPrefix(common); ok = c.Next() {
+		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); !record.HiddenInView(vr.setsInView(z, at, view), t) {
 			return true
 		}
 	}
@@ -146,23 +154,23 @@ func (b *batchState) anyBelowInView(z *zoneState, name []byte, view string) bool
 
 // adaptViews adapts the records of views in a signed zone to the records outside of views. A name
 // must have the same types for all clients, since they share one NSEC or NSEC3 chain.
-func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
+func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 	space := byte(layout.InView)
-	if b.level >= record.Level6 {
+	if vr.level >= record.Level6 {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
-	if !z.isLive() || b.signing || !b.clusterSigns(z.apexKey) || !scan.HasSets(b.tree.Root, space, z.id) {
+	if !z.isLive() || vr.ch.signing || !vr.clusterSigns(z.apexKey) || !scan.HasSets(vr.tree.Root, space, z.id) {
 		return nil
 	}
 	if z.isNew() || z.signing.started {
 		var names [][]byte
-		for key := range scan.SetsIn(b.tree.Freeze(), layout.Maker, z.id) {
+		for key := range scan.SetsIn(vr.tree.Freeze(), layout.Maker, z.id) {
 			if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
 				names = append(names, bytes.Clone(name))
 			}
 		}
 		for _, name := range names {
-			if err := b.adaptName(z, name, z.signing.started); err != nil {
+			if err := vr.adaptName(z, name, z.signing.started); err != nil {
 				return err
 			}
 		}
@@ -178,7 +186,7 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 			}
 			sources, writes = sources || t.Local() || t.Address(), writes[1:]
 		}
-		if err := b.adaptName(z, name, sources && !b.ch.maintenance); err != nil {
+		if err := vr.adaptName(z, name, sources && !vr.ch.maintenance); err != nil {
 			return err
 		}
 	}
@@ -187,24 +195,24 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 
 // adaptName is like adaptViews for a single name. sources reports whether the change affects the
 // sources of its addresses.
-func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
-	set, had, _ := b.findRRset(z, name, record.TypeView)
+func (vr *viewRules) adaptName(z *zoneState, name []byte, sources bool) error {
+	set, had, _ := vr.rrsets.find(z, name, record.TypeView)
 	if !had {
 		return nil
 	}
 	owner, _ := record.NameFromKey(name)
-	if sources && b.level >= record.Level6 {
-		if err := b.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
+	if sources && vr.level >= record.Level6 {
+		if err := vr.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
 	}
-	b.generateInViews(z, owner, name)
+	vr.generator.generateInViews(z, owner, name)
 	prefix := layout.AppendInView(nil, z.id, name, "")
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		_, _, view, t, _ := layout.SplitInView(c.AppendKey(nil))
 		switch {
-		case t != record.Nothing && names.SetIn(b.tree.Root, z.id, name, t) != nil:
+		case t != record.Nothing && names.SetIn(vr.tree.Root, z.id, name, t) != nil:
 		case t == record.Nothing:
 			return refuse(record.ReasonSignedViewNone, z.apex, view, owner)
 		default:
@@ -216,31 +224,15 @@ func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
 
 // checkViewSourceServed refuses a POOL or an ALIAS in a view if its addresses would never be
 // served, because the name has no address of the same type outside of views.
-func (b *batchState) checkViewSourceServed(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
+func (vr *viewRules) checkViewSourceServed(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
 	for _, d := range views {
 		v, _ := record.SplitInView(d)
 		if !v.Type.IsAddressSource() || slices.ContainsFunc(addresses.Types[:], func(t record.Type) bool {
-			return addresses.MayGenerate(v.Type, v.RData, t) && b.mayHaveAddress(z, name, t)
+			return addresses.MayGenerate(v.Type, v.RData, t) && vr.generator.mayHaveAddress(z, name, t)
 		}) {
 			continue
 		}
 		return refuse(record.ReasonSignedViewAddress, z.apex, v.Type, owner, v.View)
 	}
 	return nil
-}
-
-// awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
-// POOL or ALIAS may generate one.
-func (b *batchState) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
-	return b.level >= record.Level6 && t.Address() && names.SetIn(b.tree.Root, z.id, name, t) == nil && b.mayHaveAddress(z, name, t)
-}
-
-// mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or
-// ALIAS may generate one.
-func (b *batchState) mayHaveAddress(z *zoneState, name []byte, t record.Type) bool {
-	if names.SetIn(b.tree.Root, z.id, name, t) != nil {
-		return true
-	}
-	source, set := b.sourceAt(z, name)
-	return source != 0 && addresses.MayGenerate(source, set.First(), t)
 }

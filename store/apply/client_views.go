@@ -19,25 +19,25 @@ import (
 // queries, they are converted to RRsets (layout.InView) whenever they change.
 
 // setViewRecords adds or replaces VIEW records.
-func (b *batchState) setViewRecords(tg target) error {
-	if err := b.checkViewRecords(&tg); err != nil {
+func (rg *rrsetGenerator) setViewRecords(tg target) error {
+	if err := rg.checkViewRecords(&tg); err != nil {
 		return err
 	}
 	var existing [][]byte
 	if !tg.replaceAll {
-		existing = b.viewRecords(&tg)
+		existing = rg.viewRecords(&tg)
 	}
 	if tg.keepTTL {
-		tg.data = withViewTTLs(tg.data, b.setBeforeChange(&tg))
+		tg.data = withViewTTLs(tg.data, rg.rrsets.setBeforeChange(&tg))
 	}
 	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
-	if len(next) == 0 && len(existing) == 0 || b.level >= record.Level7 && !tg.replace && lacksAll(next, tg.data) {
+	if len(next) == 0 && len(existing) == 0 || rg.level >= record.Level7 && !tg.replace && lacksAll(next, tg.data) {
 		// a TTL for absent records
-		b.ch.absentTargets++
+		rg.ch.absentTargets++
 		return nil
 	}
 	if len(next) == 0 {
-		return b.removeAllViewRecords(&tg)
+		return rg.removeAllViewRecords(&tg)
 	}
 	if err := checkViewConflicts(tg.owner, next); err != nil {
 		return err
@@ -45,12 +45,12 @@ func (b *batchState) setViewRecords(tg target) error {
 	if err := checkSize(tg.owner, tg.t, next, nil, false); err != nil {
 		return err
 	}
-	b.sources = hasSources                                            // VIEW records count as sources of generated records
+	rg.sources = hasSources                                           // VIEW records count as sources of generated records
 	tg.lenient, tg.replace, tg.ttl, tg.keepTTL = true, true, 0, false // each has its own TTL
-	if err := b.writeRRset(tg, next, nil, false); err != nil {
+	if err := rg.rrsets.write(tg, next, nil, false); err != nil {
 		return err
 	}
-	b.generateInViews(tg.z, tg.owner, tg.name)
+	rg.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
 }
 
@@ -92,8 +92,8 @@ func lacksAll(list, given [][]byte) bool {
 }
 
 // viewRecords returns a copy of the VIEW records of a name.
-func (b *batchState) viewRecords(tg *target) [][]byte {
-	set, had, _ := b.findRRset(tg.z, tg.name, record.TypeView)
+func (rg *rrsetGenerator) viewRecords(tg *target) [][]byte {
+	set, had, _ := rg.rrsets.find(tg.z, tg.name, record.TypeView)
 	if !had {
 		return nil
 	}
@@ -101,49 +101,49 @@ func (b *batchState) viewRecords(tg *target) [][]byte {
 }
 
 // removeViewRecords removes VIEW records regardless of their TTL (record.WithoutInViews).
-func (b *batchState) removeViewRecords(tg target) error {
-	existing := b.viewRecords(&tg)
+func (rg *rrsetGenerator) removeViewRecords(tg target) error {
+	existing := rg.viewRecords(&tg)
 	next := record.WithoutInViews(existing, tg.data)
 	if len(next) == len(existing) {
-		b.ch.absentTargets++
+		rg.ch.absentTargets++
 		return nil
 	}
-	b.ch.removed += len(existing) - len(next)
+	rg.ch.removed += len(existing) - len(next)
 	if len(next) == 0 {
-		return b.removeAllViewRecords(&tg)
+		return rg.removeAllViewRecords(&tg)
 	}
 	tg.lenient, tg.replace, tg.ttl = true, true, 0
-	if err := b.writeRRset(tg, next, nil, false); err != nil {
+	if err := rg.rrsets.write(tg, next, nil, false); err != nil {
 		return err
 	}
-	b.generateInViews(tg.z, tg.owner, tg.name)
+	rg.generateInViews(tg.z, tg.owner, tg.name)
 	return nil
 }
 
-func (b *batchState) removeAllViewRecords(tg *target) error {
-	if !b.deleteViewRecords(*tg) {
-		b.ch.absentTargets++
+func (rg *rrsetGenerator) removeAllViewRecords(tg *target) error {
+	if !rg.deleteViewRecords(*tg) {
+		rg.ch.absentTargets++
 	}
 	return nil
 }
 
 // deleteViewRecords removes all VIEW records of a name and reports whether there were any.
-func (b *batchState) deleteViewRecords(tg target) bool {
-	if !b.delete(layout.AppendSet(nil, layout.Maker, tg.z.id, tg.name, record.TypeView)) {
+func (rg *rrsetGenerator) deleteViewRecords(tg target) bool {
+	if !rg.delete(layout.AppendSet(nil, layout.Maker, tg.z.id, tg.name, record.TypeView)) {
 		return false
 	}
-	b.generateInViews(tg.z, tg.owner, tg.name)
+	rg.generateInViews(tg.z, tg.owner, tg.name)
 	return true
 }
 
 // checkViewRecords refuses VIEW records in zones that cannot have them, and for unknown views.
-func (b *batchState) checkViewRecords(tg *target) error {
+func (rg *rrsetGenerator) checkViewRecords(tg *target) error {
 	switch {
 	case tg.update || tg.transferred:
 		return refuse(record.ReasonLocalType, tg.t)
-	case b.level < record.Level5:
+	case rg.level < record.Level5:
 		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
-	case !tg.z.isLoad() && b.isExternallySigned(tg.z):
+	case !tg.z.isLoad() && rg.isExternallySigned(tg.z):
 		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
 	}
 	checked := map[string]bool{}
@@ -152,7 +152,7 @@ func (b *batchState) checkViewRecords(tg *target) error {
 		if checked[v.View] {
 			continue
 		}
-		if !b.hasView(v.View) {
+		if !rg.hasView(v.View) {
 			return refuse(record.ReasonNoView, v.View)
 		}
 		checked[v.View] = true
@@ -161,13 +161,13 @@ func (b *batchState) checkViewRecords(tg *target) error {
 }
 
 // hasView reports whether the cluster has a view of that name.
-func (b *batchState) hasView(name string) bool {
+func (rg *rrsetGenerator) hasView(name string) bool {
 	var c tree.Cursor
 	quoted := []byte(`"` + name + `"`)
 	from, end := codec.AppendSettingKey(nil, record.SettingView), codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
-	for ok := c.Seek(b.tree.Root, from); ok; ok = c.Next() {
-		b.key = c.AppendKey(b.key[:0])
-		if bytes.Compare(b.key, end) >= 0 {
+	for ok := c.Seek(rg.tree.Root, from); ok; ok = c.Next() {
+		rg.key = c.AppendKey(rg.key[:0])
+		if bytes.Compare(rg.key, end) >= 0 {
 			return false
 		}
 		if !bytes.Contains(c.Val(), quoted) {
@@ -220,14 +220,14 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // In a signed zone, a name has the same types for all clients. A POOL or an ALIAS in a view
 // therefore only generates addresses of types that exist outside of views. From level 6 on, this
 // also applies to addresses written by users if the addresses outside of views are generated.
-func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
+func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
 	prefix := layout.AppendInView(nil, z.id, name, "")
-	generated, sameTypes := map[string]record.Set{}, !z.isLoad() && b.clusterSigns(z.apexKey)
+	generated, sameTypes := map[string]record.Set{}, !z.isLoad() && rg.clusterSigns(z.apexKey)
 	put := func(v *record.InView, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
 	}
-	set, _, _ := b.findRRset(z, name, record.TypeView)
+	set, _, _ := rg.rrsets.find(z, name, record.TypeView)
 	if set != nil {
 		for list := cloneRData(set); len(list) > 0; { // records of the same view and type are adjacent
 			v, _ := record.SplitInView(list[0])
@@ -241,55 +241,55 @@ func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byt
 			}
 			switch {
 			case v.Type.IsAddressSource():
-				b.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
-					if !sameTypes || len(data) > 0 && names.SetIn(b.tree.Root, z.id, name, t) != nil {
+				rg.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
+					if !sameTypes || len(data) > 0 && names.SetIn(rg.tree.Root, z.id, name, t) != nil {
 						put(v, t, data)
 					}
 				})
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
-			case sameTypes && b.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
+			case sameTypes && rg.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
 			default:
 				put(&v, v.Type, data)
 			}
 		}
 	}
 	common := layout.AppendShares(nil, z.id, name, "")
-	return b.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
+	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
 }
 
 // replaceViewRRsets replaces the RRsets whose keys have the prefix and that accepts selects. It
 // reports whether any has changed. Unchanged ones keep their signatures.
-func (b *batchState) replaceViewRRsets(prefix []byte, accepts func(key []byte) bool, generated map[string]record.Set) (changed bool) {
+func (rg *rrsetGenerator) replaceViewRRsets(prefix []byte, accepts func(key []byte) bool, generated map[string]record.Set) (changed bool) {
 	var obsolete [][]byte
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(rg.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		if key := c.AppendKey(nil); generated[string(key)] == nil && accepts(key) {
 			obsolete = append(obsolete, key)
 		}
 	}
 	for _, key := range obsolete {
-		changed = b.delete(key) || changed
+		changed = rg.delete(key) || changed
 	}
 	for _, key := range slices.Sorted(maps.Keys(generated)) {
-		old, had := b.tree.Get([]byte(key))
+		old, had := rg.tree.Get([]byte(key))
 		if had && bytes.Equal(appendUnsigned(nil, old, record.Root, record.TypeView), generated[key]) {
 			continue
 		}
-		changed = b.put([]byte(key), generated[key]) || changed
+		changed = rg.put([]byte(key), generated[key]) || changed
 	}
 	return changed
 }
 
 // markViewsChanged gives the zone a new serial. The journal does not contain the changed RRsets, but
 // each serial identifies one version of the zone, including its views.
-func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
+func (rg *rrsetGenerator) markViewsChanged(z *zoneState, name []byte) {
 	if z.isLoad() {
 		return
 	}
 	z.pending |= raiseSerial
-	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
-		b.signingScope.zone(z.apexKey).count(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
+	if rg.signed.scope != nil && rg.clusterSigns(z.apexKey) {
+		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}
 }
 
@@ -303,16 +303,16 @@ func cloneRData(set record.Set) (list [][]byte) {
 
 // generateForView generates the addresses of a POOL or an ALIAS in a view. If there are none of an
 // address family, the view gets an empty RRset, which hides the common one.
-func (b *batchState) generateForView(
+func (rg *rrsetGenerator) generateForView(
 	z *zoneState, name []byte, v *record.InView, put func(v *record.InView, t record.Type, data [][]byte),
 ) {
-	m, known := addresses.Generate(b.source(z, v.View, v.Type, v.RData), b.observed)
+	m, known := addresses.Generate(rg.source(z, v.View, v.Type, v.RData), rg.observations.observed)
 	switch {
 	case known:
-	case b.level < record.Level6:
+	case rg.level < record.Level6:
 		return
 	default: // the target of the ALIAS has not been resolved for this view yet
-		m.Common = b.addressesInView(z, name, v.View)
+		m.Common = rg.addressesInView(z, name, v.View)
 	}
 	addresses.ShareSets(m.Shares, v.View, func(view string, t record.Type, data [][]byte) {
 		put(&record.InView{View: view, TTL: v.TTL}, t, data)
@@ -320,16 +320,16 @@ func (b *batchState) generateForView(
 	data := m.RData()
 	put(v, record.TypeA, data[0])
 	put(v, record.TypeAAAA, data[1])
-	if len(m.Common) == 0 && b.level >= record.Level6 {
+	if len(m.Common) == 0 && rg.level >= record.Level6 {
 		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
 	}
 }
 
 // addressesInView returns the addresses at a name that are specific to a view.
-func (b *batchState) addressesInView(z *zoneState, name []byte, view string) (list []netip.Addr) {
+func (rg *rrsetGenerator) addressesInView(z *zoneState, name []byte, view string) (list []netip.Addr) {
 	prefix := bytes.TrimSuffix(layout.AppendInView(nil, z.id, name, view), []byte{0})
 	for _, t := range addresses.Types {
-		set, _ := b.tree.Get(record.AppendTypeKey(bytes.Clone(prefix), t))
+		set, _ := rg.tree.Get(record.AppendTypeKey(bytes.Clone(prefix), t))
 		if set == nil {
 			continue
 		}
@@ -342,8 +342,8 @@ func (b *batchState) addressesInView(z *zoneState, name []byte, view string) (li
 }
 
 // hasSourceInView reports whether a name has a POOL or an ALIAS in any view.
-func (b *batchState) hasSourceInView(z *zoneState, name []byte) bool {
-	set, had, _ := b.findRRset(z, name, record.TypeView)
+func (rg *rrsetGenerator) hasSourceInView(z *zoneState, name []byte) bool {
+	set, had, _ := rg.rrsets.find(z, name, record.TypeView)
 	if !had {
 		return false
 	}
@@ -353,4 +353,20 @@ func (b *batchState) hasSourceInView(z *zoneState, name []byte) bool {
 		}
 	}
 	return false
+}
+
+// awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
+// POOL or ALIAS may generate one.
+func (rg *rrsetGenerator) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
+	return rg.level >= record.Level6 && t.Address() && names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
+}
+
+// mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or
+// ALIAS may generate one.
+func (rg *rrsetGenerator) mayHaveAddress(z *zoneState, name []byte, t record.Type) bool {
+	if names.SetIn(rg.tree.Root, z.id, name, t) != nil {
+		return true
+	}
+	source, set := rg.rrsets.sourceAt(z, name)
+	return source != 0 && addresses.MayGenerate(source, set.First(), t)
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Notes are comments and disabled records that users store with RRsets. Queries never return them.
+// Users store comments and disabled records with RRsets. Queries never return them.
 // They are separate content, whose id is a setting of the zone. They therefore stay when the data
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
 
 // setCommentsAndDisabled applies OpNote.
-func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
+func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
-		return b.dropComments(op.Owner)
+		return ar.dropComments(op.Owner)
 	}
 	if op.Type.Meta() && !op.Type.Local() || len(op.Data) == 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
@@ -26,27 +26,27 @@ func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
 	if err := checkTTL(op.TTL); err != nil {
 		return err
 	}
-	disabled, err := b.checkRData(op.Type, op.Data[1:])
+	disabled, err := ar.rrsets.checkRData(op.Type, op.Data[1:])
 	if err != nil {
 		return err
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+	ar.name = op.Owner.AppendKey(ar.name[:0])
+	z, err := ar.ch.zoneFor(op.Zone, op.Owner, ar.name, op.Type)
 	if err != nil {
 		return err
 	}
-	id, err := b.ensureAttributesID(z)
+	id, err := ar.attributes.ensureID(z)
 	if err != nil {
 		return err
 	}
-	n := b.readCommentsAndDisabled(id, b.name, op.Type)
+	n := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
 	if len(op.Data[0]) > 0 {
 		if n.Comments, err = record.DecodeComments(op.Data[0]); err != nil {
 			return refuse(record.ReasonBadComments, op.Owner, op.Type, err)
 		}
 		for i := range n.Comments {
 			if c := &n.Comments[i]; c.Time == 0 {
-				c.Time = uint64(max(b.time, 0)) / 1e9
+				c.Time = uint64(max(ar.time, 0)) / 1e9
 			}
 		}
 	}
@@ -54,53 +54,53 @@ func (b *batchState) setCommentsAndDisabled(op *record.Op) error {
 		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
 	}
 	z.writes |= clientAttributes
-	if err := b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n); err != nil || len(disabled) == 0 {
+	if err := ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &n); err != nil || len(disabled) == 0 {
 		return err
 	}
-	return b.ownDisabled(rrsetRef{z, op.Owner.Key(), op.Type}, op)
+	return ar.ownDisabled(rrsetRef{z, op.Owner.Key(), op.Type}, op)
 }
 
 // ownDisabled gives the records that an OpNote disables the owner and the lease of the writer,
 // like records that it adds.
-func (b *batchState) ownDisabled(s rrsetRef, op *record.Op) error {
-	w := &b.ch.writer
-	if b.level < record.Level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
+func (ar *attributeRules) ownDisabled(s rrsetRef, op *record.Op) error {
+	w := &ar.ch.writer
+	if ar.level < record.Level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil
 	}
-	return b.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readOwnership(s))
+	return ar.assignOwnership(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, ar.attributes.readOwnership(s))
 }
 
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
 // which would refuse any op on served ones.
-func (b *batchState) removesOnlyDisabled(op *record.Op) bool {
-	if b.level < record.Level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !b.excludedBySource(op.Type) {
+func (ar *attributeRules) removesOnlyDisabled(op *record.Op) bool {
+	if ar.level < record.Level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !ar.rrsets.excludedBySource(op.Type) {
 		return false
 	}
-	s, err := b.resolveSet(op)
-	if err != nil || !b.hasSource(s.z, s.name) {
+	s, err := ar.ch.resolveSet(op)
+	if err != nil || !ar.rrsets.hasSource(s.z, s.name) {
 		return false
 	}
-	_, err = b.checkRData(op.Type, op.Data)
-	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, b.disabledRecords(s))) == 0
+	_, err = ar.rrsets.checkRData(op.Type, op.Data)
+	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, ar.attributes.disabledRecords(s))) == 0
 }
 
 // updateDisabled applies the flag OpNoted after an op.
-func (b *batchState) updateDisabled(op *record.Op) error {
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+func (ar *attributeRules) updateDisabled(op *record.Op) error {
+	ar.name = op.Owner.AppendKey(ar.name[:0])
+	z, err := ar.ch.zoneFor(op.Zone, op.Owner, ar.name, op.Type)
 	if err != nil {
 		return err
 	}
-	id := b.attributesID(z)
+	id := ar.attributes.idOf(z)
 	if id == 0 {
 		return nil
 	}
-	b.key = layout.AppendSet(b.key[:0], layout.Note, id, b.name, op.Type)
-	if val, ok := b.tree.Get(b.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
+	ar.key = layout.AppendSet(ar.key[:0], layout.Note, id, ar.name, op.Type)
+	if val, ok := ar.tree.Get(ar.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
 		return nil // most RRsets have none, or only comments
 	}
 	z.writes |= clientAttributes
-	n := b.readCommentsAndDisabled(id, b.name, op.Type)
+	n := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
 	switch op.Kind {
 	case record.OpRemoveRRset:
 		n = record.Note{}
@@ -109,37 +109,37 @@ func (b *batchState) updateDisabled(op *record.Op) error {
 	case record.OpAdd, record.OpRemove:
 		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
 	}
-	return b.writeCommentsAndDisabled(id, op.Owner, b.name, op.Type, &n)
+	return ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &n)
 }
 
 // dropComments removes all comments and disabled records of a zone.
-func (b *batchState) dropComments(apex record.Name) error {
-	z := b.zoneAt(apex.AppendKey(b.name[:0]))
+func (ar *attributeRules) dropComments(apex record.Name) error {
+	z := ar.ch.zoneAt(apex.AppendKey(ar.name[:0]))
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, apex)
 	}
-	id := b.attributesID(z)
+	id := ar.attributes.idOf(z)
 	if id == 0 {
-		b.ch.absentTargets++
+		ar.ch.absentTargets++
 		return nil
 	}
-	if b.level >= record.Level7 { // one by one, so that the history has them
-		for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
+	if ar.level >= record.Level7 { // one by one, so that the history has them
+		for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
 			z.writes |= clientAttributes
-			b.ch.changed = b.delete(key)
-			b.ch.removed++
+			ar.ch.changed = ar.delete(key)
+			ar.ch.removed++
 		}
 		return nil
 	}
-	b.savepoint()
+	ar.savepoint()
 	var c tree.Cursor
-	if ownerships := layout.AppendID(nil, layout.Claim, id); c.Seek(b.tree.Root, ownerships) && c.HasPrefix(ownerships) {
-		b.deleteSpace(layout.Note, id) // the ownerships keep the id
+	if ownerships := layout.AppendID(nil, layout.Claim, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
+		ar.deleteSpace(layout.Note, id) // the ownerships keep the id
 	} else {
-		b.dropContent(id)
-		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+		ar.retained.dropContent(id)
+		ar.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
 	}
-	b.ch.changed = true
-	b.ch.removed++
+	ar.ch.changed = true
+	ar.ch.removed++
 	return nil
 }

@@ -33,10 +33,10 @@ func (plan *limitedPlan) firstConflict() *record.Conflict {
 }
 
 // checkApplied refuses a finished change that has a conflict and no effect.
-func (b *batchState) checkApplied() error {
+func (lw *limitedWriter) checkApplied() error {
 	hasEffect := func(z zoneState) bool { return z.effect.newVersion || z.effect.attributeDiff } // ops may have reverted each other
-	switch c := b.ch.limited.firstConflict(); {
-	case c == nil, slices.ContainsFunc(b.ch.zones, hasEffect), b.ch.limited.renewed:
+	switch c := lw.ch.limited.firstConflict(); {
+	case c == nil, slices.ContainsFunc(lw.ch.zones, hasEffect), lw.ch.limited.renewed:
 		return nil
 	case c.Kind == record.ConflictDenied:
 		return refuse(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
@@ -50,23 +50,23 @@ func (b *batchState) checkApplied() error {
 }
 
 // reportSkipped adds the first conflict to the result of a change that was applied.
-func (b *batchState) reportSkipped(res *record.Result) {
-	c := b.ch.limited.firstConflict()
+func (lw *limitedWriter) reportSkipped(res *record.Result) {
+	c := lw.ch.limited.firstConflict()
 	if c == nil {
 		return
 	}
-	reason := record.NewReason(record.ReasonNoteConflict, c.Name, c.Writer, b.ch.limited.skipped)
+	reason := record.NewReason(record.ReasonNoteConflict, c.Name, c.Writer, lw.ch.limited.skipped)
 	if c.Kind == record.ConflictDenied {
 		reason = record.NewReason(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
 	}
 	res.Cause = record.CauseOwner
-	res.Reason, res.Coded = b.reason(reason)
+	res.Reason, res.Coded = lw.reason(reason)
 }
 
 // storeConflicts stores the conflicts of a change, and drops those of the RRsets that it has
 // written. err is its outcome. These writes are final and do not count as an effect of the change.
-func (b *batchState) storeConflicts(err error) {
-	plan := b.ch.limited
+func (lw *limitedWriter) storeConflicts(err error) {
+	plan := lw.ch.limited
 	if plan == nil {
 		return
 	}
@@ -74,48 +74,48 @@ func (b *batchState) storeConflicts(err error) {
 	if errors.As(err, &refused) && refused.cause != record.CauseOwner {
 		return
 	}
-	hash := sha256.Sum256([]byte(b.ch.writer.ID)) // an ID is too long for a key
+	hash := sha256.Sum256([]byte(lw.ch.writer.ID)) // an ID is too long for a key
 	prefix := append([]byte{layout.Conflict}, hash[:8]...)
 	keyOf := func(name record.Name, t record.Type) []byte {
-		return record.AppendTypeKey(name.AppendKey(append(b.key[:0], prefix...)), t)
+		return record.AppendTypeKey(name.AppendKey(append(lw.key[:0], prefix...)), t)
 	}
 	for i := range plan.ops {
 		if p := &plan.ops[i]; err == nil && p.name != nil && !p.name.isSkipped() && len(addedData(p.Op)) > 0 {
-			b.tree.Delete(keyOf(p.Owner, p.Type))
+			lw.tree.Delete(keyOf(p.Owner, p.Type))
 		}
 	}
 	if plan.firstConflict() == nil {
 		return
 	}
-	count := b.dropOldConflicts(prefix)
+	count := lw.dropOldConflicts(prefix)
 	for _, n := range plan.names {
 		if n.conflict == nil {
 			continue
 		}
 		key := keyOf(n.conflict.Name, n.conflict.Type)
-		if _, known := b.tree.Get(key); !known {
+		if _, known := lw.tree.Get(key); !known {
 			if count == maxWriterConflicts {
 				continue
 			}
 			count++
 		}
-		b.tree.Put(key, n.conflict.Append(nil))
+		lw.tree.Put(key, n.conflict.Append(nil))
 	}
 }
 
 // dropOldConflicts drops the conflicts with a key prefix that are no longer reported. It returns the
 // number of the others.
-func (b *batchState) dropOldConflicts(prefix []byte) (count int) {
+func (lw *limitedWriter) dropOldConflicts(prefix []byte) (count int) {
 	var old [][]byte
-	for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
-		if c, _ := record.DecodeConflict(val); c.IsRecent(b.time / 1e9) {
+	for key, val := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
+		if c, _ := record.DecodeConflict(val); c.IsRecent(lw.time / 1e9) {
 			count++
 		} else {
 			old = append(old, bytes.Clone(key))
 		}
 	}
 	for _, key := range old {
-		b.tree.Delete(key)
+		lw.tree.Delete(key)
 	}
 	return count
 }

@@ -13,26 +13,34 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
+// delegationKeeper compares the DS records in a parent zone with the keys of its children in this
+// cluster.
+type delegationKeeper struct {
+	*transaction
+	ch     *changeState
+	rrsets *rrsetStore
+}
+
 // removeParentDS removes the DS records of a zone that will be deleted from its parent zone, if
 // that is in this cluster. Otherwise validating resolvers would reject any later answers for the
 // zone. It only removes records for keys of the cluster, and only if the signer manages them
 // (record.ZoneParent). It adds a warning about others.
-func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
-	if b.level < record.Level4 || len(apexKey) == 0 {
+func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
+	if dk.level < record.Level4 || len(apexKey) == 0 {
 		return
 	}
-	ref, found := names.ZoneIn(b.tree.Root, record.ParentKey(apexKey))
+	ref, found := names.ZoneIn(dk.tree.Root, record.ParentKey(apexKey))
 	if !found {
 		return
 	}
 	parentKey := apexKey[:ref.KeyLen]
-	set := names.SetIn(b.tree.Root, ref.ID, apexKey, record.TypeDS)
-	if set == nil || b.zoneSettingValue(parentKey, record.ZoneSecondary) != nil {
+	set := names.SetIn(dk.tree.Root, ref.ID, apexKey, record.TypeDS)
+	if set == nil || dk.zoneSettingValue(parentKey, record.ZoneSecondary) != nil {
 		return
 	}
 	var keys ownKeys
-	if by := b.zoneSettingValue(apexKey, record.ZoneParent); b.clusterSigns(apexKey) && (by == nil || string(by) == "auto") {
-		keys = b.ownKeys(apexKey)
+	if by := dk.zoneSettingValue(apexKey, record.ZoneParent); dk.clusterSigns(apexKey) && (by == nil || string(by) == "auto") {
+		keys = dk.ownKeys(apexKey)
 	}
 	var obsolete [][]byte
 	var others []string
@@ -43,55 +51,55 @@ func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
 			others = append(others, fmt.Sprint(uint16(ds[0])<<8|uint16(ds[1])))
 		}
 	}
-	z := b.zoneAt(parentKey)
+	z := dk.ch.zoneAt(parentKey)
 	if len(others) > 0 {
-		b.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(others, " "), apex)
+		dk.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(others, " "), apex)
 	}
 	if len(obsolete) > 0 {
 		z.writes |= clientRecords
-		b.removeFromRRset(target{z: z, owner: apex, name: apexKey, t: record.TypeDS}, record.TypeDS, obsolete, nil)
+		dk.rrsets.removeFrom(target{z: z, owner: apex, name: apexKey, t: record.TypeDS}, record.TypeDS, obsolete, nil)
 	}
 }
 
 // warnAboutDS adds a warning if none of the DS records of a zone in this cluster matches a key of
 // that zone. The change is applied, since the keys may be added next, or the zone may move to
 // another server. Additional DS records for future keys are fine.
-func (b *batchState) warnAboutDS(op *record.Op) {
+func (dk *delegationKeeper) warnAboutDS(op *record.Op) {
 	addsRecords := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if op.Type != record.TypeDS || !addsRecords || b.level < record.Level5 || b.ch.warning != nil {
+	if op.Type != record.TypeDS || !addsRecords || dk.level < record.Level5 || dk.ch.warning != nil {
 		return
 	}
-	b.warnAboutDSOf(op.Owner)
+	dk.warnAboutDSOf(op.Owner)
 }
 
 // warnAboutChildren is warnAboutDS for zones with new content: a backup, a file or a deleted zone may
 // have the DS record of a key that a child zone has removed since.
-func (b *batchState) warnAboutChildren(ops []record.Op) {
+func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 	undeletes := slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpZoneUndelete })
-	for i := range b.ch.zones {
-		z := &b.ch.zones[i]
-		if b.level < record.Level7 || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
+	for i := range dk.ch.zones {
+		z := &dk.ch.zones[i]
+		if dk.level < record.Level7 || !z.isNew() && !undeletes || !z.isLive() || z.writes.has(primaryRecords) {
 			continue
 		}
-		for key := range (scan.Reader{Root: b.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
-			hasDS := !z.isApex(key[1:]) && names.SetIn(b.tree.Root, z.id, key[1:], record.TypeDS) != nil
-			if hasDS && !b.hasWarning(record.ReasonNoteDNSSECRecords) { // that one matters less
+		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
+			hasDS := !z.isApex(key[1:]) && names.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
+			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // that one matters less
 				child, _ := record.NameFromKey(key[1:])
-				b.warnAboutDSOf(child)
+				dk.warnAboutDSOf(child)
 			}
 		}
 	}
 }
 
-func (b *batchState) warnAboutDSOf(apex record.Name) {
+func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	key := apex.AppendKey(nil)
-	child, found := names.ZoneIn(b.tree.Root, key)
-	parent, delegated := names.ZoneIn(b.tree.Root, record.ParentKey(key))
+	child, found := names.ZoneIn(dk.tree.Root, key)
+	parent, delegated := names.ZoneIn(dk.tree.Root, record.ParentKey(key))
 	if !found || !delegated || child.KeyLen != len(key) {
 		return
 	}
 	rdata := func(zone uint32, t record.Type) (list [][]byte) {
-		if set := names.SetIn(b.tree.Root, zone, key, t); set != nil {
+		if set := names.SetIn(dk.tree.Root, zone, key, t); set != nil {
 			for it := set.Data(); it.Next(); {
 				list = append(list, it.RData())
 			}
@@ -100,7 +108,7 @@ func (b *batchState) warnAboutDSOf(apex record.Name) {
 	}
 	dsRecords, keys := dnssec.UsableDS(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
 	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(apex, ds) }) {
-		b.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
+		dk.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
 	}
 }
 

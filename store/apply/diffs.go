@@ -10,144 +10,188 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// diffBuilder turns the net effect of a change on a zone into a serial and a diff.
+type diffBuilder struct {
+	*transaction
+	ch         *changeState
+	serials    *serialAssigner
+	journals   *journalStore
+	retained   *retainedVersions
+	attributes *attributeStore
+	signed     *signedZones
+	signatures *signatureStore
+	digests    *digestWriter
+
+	diff journal.Writer // its buffers are reused
+}
+
 // finishZone increments the serial of a zone if the change has modified it, and adds the diff to
 // the journal. It reports whether it did so.
-func (b *batchState) finishZone(z *zoneState) bool {
-	ch := &b.ch
+func (db *diffBuilder) finishZone(z *zoneState) bool {
+	ch := db.ch
 	writes := ch.touchedIn(z.id)
 	if len(writes) == 0 && !z.pending.has(raiseSerial|updateDigest) {
 		return false
 	}
-	algorithm, digested := b.digestAlgorithm(z)
-	if !digested && b.becomesSigned(z, writes) {
+	algorithm, digested := db.digests.algorithm(z)
+	if !digested && db.digests.becomesSigned(z, writes) {
 		digested = true // the digest of the previous serial is removed
 	}
 	if digested {
-		writes = b.includeDigest(z, writes, algorithm)
+		writes = db.digests.includeDigest(z, writes, algorithm)
 		if len(writes) == 0 && !z.pending.has(raiseSerial) {
 			return false
 		}
 	} else if len(writes) == 0 && !z.pending.has(raiseSerial) {
 		return false
 	}
-	soaKey := ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
-	val, _ := b.tree.Get(soaKey)
-	oldSOA := ch.save(val)
+	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
+	val, _ := db.tree.Get(soaKey)
+	oldSOA := db.undo.save(val)
 	for i := range writes {
 		if string(writes[i].key) == string(soaKey) {
 			oldSOA = writes[i].old
 		}
 	}
 	now, _ := record.ParseSOA(record.Set(val).First())
-	serial := b.nextSerial(z.apexKey, z.serial, now.Serial, b.externallySigned(z.apexKey, val))
-	if !digested && b.hasOutdatedDigest(z, serial) {
-		digested, writes = true, b.includeDigest(z, writes, 0)
+	serial := db.serials.next(z.apexKey, z.serial, now.Serial, db.externallySigned(z.apexKey, val))
+	if !digested && db.digests.hasOutdatedDigest(z, serial) {
+		digested, writes = true, db.digests.includeDigest(z, writes, 0)
 	}
 	if serial != now.Serial {
-		b.writeSerial(z, serial)
+		db.serials.writeSerial(z, serial)
 	}
 	if digested {
-		b.writeDigest(z, serial, algorithm)
+		db.digests.write(z, serial, algorithm)
 	}
-	signed := z.signing.ended || b.clusterSigns(z.apexKey) || b.level >= record.Level5 && b.changedSignedZone(z.apexKey) != nil
-	d := &b.diff
+	signed := z.signing.ended || db.clusterSigns(z.apexKey) || db.level >= record.Level5 && db.signed.find(z.apexKey) != nil
+	d := &db.diff
 	d.Reset()
 	d.From, d.To, d.Signed = z.serial, serial, signed
-	b.stamp(d)
+	db.ch.stamp(d)
 	if z.signing.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
 		d.Start, d.Like = true, z.serial
 	}
-	newSOA, _ := b.tree.Get(soaKey)
+	newSOA, _ := db.tree.Get(soaKey)
 	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
-	b.fillDiff(d, z, writes, soaKey)
-	b.addWrittenAttributes(d, z)
+	db.fillDiff(d, z, writes, soaKey)
+	db.addWrittenAttributes(d, z)
 	z.serial, z.effect.newVersion, ch.changed = serial, true, true
-	b.writeZone(z)
-	b.appendDiff(z, b.numberPart(d, z.id, b.counters.NextDiff))
-	if d.Signed && b.signingScope != nil {
-		touched := b.signingScope.zone(z.apexKey)
+	db.serials.writeZone(z)
+	db.journals.appendDiff(z, db.journals.numberPart(d, z.id, db.counters.NextDiff))
+	if d.Signed && db.signed.scope != nil {
+		touched := db.signed.scope.zone(z.apexKey)
 		for i := range writes {
-			touched.count(b.signingScope, writes[i].key)
+			touched.count(db.signed.scope, writes[i].key)
 		}
 	}
 	return true
 }
 
-// finishCreated aligns the serial of a new zone with its SOA, which later ops of the change may
+// alignSerial aligns the serial of a new zone with its SOA, which later ops of the change may
 // have replaced.
-func (b *batchState) finishCreated(z *zoneState) {
-	soa, _ := record.ParseSOA(names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+func (db *diffBuilder) alignSerial(z *zoneState) {
+	soa, _ := record.ParseSOA(names.SetIn(db.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 	if soa.Serial == z.serial {
 		return
 	}
 	if record.SerialLess(z.serial, soa.Serial) {
 		z.serial = soa.Serial
 	} else {
-		b.writeSerial(z, z.serial)
+		db.serials.writeSerial(z, z.serial)
 	}
-	b.writeZone(z)
+	db.serials.writeZone(z)
 }
 
 // fillDiff adds the modified RRsets of z to a diff, except for the key skip. It stops once the diff
 // is too large for the journal.
-func (b *batchState) fillDiff(d *journal.Writer, z *zoneState, writes []undo, skip []byte) {
+func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undo, skip []byte) {
 	maxBytes := math.MaxInt
 	if len(writes) > maxLinearSearch {
 		// The same limit as in appendDiff, so that no partial diff is stored.
-		maxBytes = int(b.extendIfUnconfirmed(b.journalBounds(z.apexKey)).Bytes)
+		maxBytes = int(db.journals.extendIfUnconfirmed(db.journals.bounds(z.apexKey)).Bytes)
 	}
 	for i := range writes {
 		if len(d.Removed)+len(d.Added) > maxBytes {
 			return
 		}
 		if u := &writes[i]; string(u.key) != string(skip) {
-			val, has := b.tree.Get(u.key)
+			val, has := db.tree.Get(u.key)
 			d.AddRRset(u.key, u.old, val, u.had, has)
 		}
 	}
 }
 
 // addWrittenAttributes adds the attributes that the change has modified in a zone to d.
-func (b *batchState) addWrittenAttributes(d *journal.Writer, z *zoneState) {
+func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 	isAttribute := func(u undo) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
-	if b.level < record.Level7 || !slices.ContainsFunc(b.ch.undo, isAttribute) {
+	if db.level < record.Level7 || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
 	}
-	if id := b.attributesID(z); id != 0 {
-		for _, was := range b.writtenRRsets(z) {
-			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(b.tree.Root, id, was.name, was.t), b.ch.restoring)
+	if id := db.attributes.idOf(z); id != 0 {
+		for _, was := range db.attributes.writtenRRsets(z) {
+			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(db.tree.Root, id, was.name, was.t), db.ch.restoring)
 		}
 	}
 }
 
 // appendStart adds the beginning of new content, with its author, to the journal below level 4. The
 // first release does so for changes with an author.
-func (b *batchState) appendStart(z *zoneState) {
-	if b.by.text == "" {
+func (db *diffBuilder) appendStart(z *zoneState) {
+	if db.ch.by.text == "" {
 		return
 	}
-	b.appendDiff(z, b.stamp(&journal.Writer{From: z.previous.serial, To: z.serial, Start: true}))
+	db.journals.appendDiff(z, db.ch.stamp(&journal.Writer{From: z.previous.serial, To: z.serial, Start: true}))
 }
 
 // finishSigning finishes a signing change. Its writes belong to the serial of the previous changes.
-func (b *batchState) finishSigning(m *signedZoneChange) error {
-	ch := &b.ch
+func (db *diffBuilder) finishSigning(m *signedZoneChange) error {
+	ch := db.ch
 	for i := range ch.zones {
 		if z := &ch.zones[i]; string(z.apexKey) != m.apexKey || z.isLoad() {
 			return refuse(record.ReasonSigningOtherZone, z.apex)
 		}
 	}
 	z := &ch.zones[0] // the zone of the precondition
-	ch.collectTouched(b.tree)
+	ch.collectTouched()
 	writes := ch.touchedIn(z.id)
 	if len(writes) == 0 {
 		return nil
 	}
-	d := &b.diff
+	d := &db.diff
 	*d = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
-	b.stamp(d)
-	b.fillDiff(d, z, writes, nil)
-	b.appendDiff(z, d)
+	db.ch.stamp(d)
+	db.fillDiff(d, z, writes, nil)
+	db.journals.appendDiff(z, d)
 	ch.changed = true
 	return nil
+}
+
+// appendImport starts the journal of an imported zone.
+func (db *diffBuilder) appendImport(z *zoneState, op *record.Op) {
+	db.diff = journal.Writer{Removed: db.diff.Removed[:0], Added: db.diff.Added[:0], Start: true, To: z.serial}
+	db.ch.stamp(&db.diff)
+	db.ch.by.completeImport(&db.diff, op)
+	db.journals.appendDiff(z, &db.diff)
+}
+
+// finishAttributes stores the effect of a change on a zone that keeps its serial.
+func (db *diffBuilder) finishAttributes(z *zoneState) {
+	d := &db.diff
+	d.Reset()
+	db.addWrittenAttributes(d, z)
+	if len(d.Attributes) == 0 {
+		return
+	}
+	d.From, d.To, z.effect.attributeDiff = z.serial, z.serial, true
+	db.journals.appendAttributeDiff(z, d)
+}
+
+// finishNewContent is finishZone for a zone with new content.
+func (db *diffBuilder) finishNewContent(z *zoneState) {
+	db.alignSerial(z)
+	if a, digested := db.digests.algorithm(z); digested || db.digests.hasOutdatedDigest(z, z.serial) {
+		db.digests.write(z, z.serial, a)
+	}
+	db.continueJournal(z)
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
@@ -21,10 +22,37 @@ type watchedSetting struct {
 	before []byte
 }
 
+// eventLog records the history of settings. Its writes cannot be rolled back, so they follow the
+// change.
+type eventLog struct {
+	*transaction
+}
+
+// record adds an event to the history for each watched setting that an applied change has altered.
+func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
+	isFromCatalog := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneOrigin && len(op.Data) > 0
+	})
+	for _, w := range watched {
+		isFounding := w.form == &membersForm && w.before == nil
+		if isFounding || isFromCatalog && w.form == &zoneForm {
+			continue
+		}
+		e := journal.Event{
+			Index: el.index, Time: el.time, Zone: w.op.Owner, Setting: w.op.Type,
+			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
+		}
+		w.form.setValues(&e, w.before, el.watchedValue(w.op))
+		if e.Before != e.After || e.NewSecret {
+			el.addEvent(w.form.class, &e)
+		}
+	}
+}
+
 // watchSettings returns the recorded settings that c writes, each once. It allocates nothing for a
 // change of records.
-func (b *batchState) watchSettings(c *record.Change) (watched []watchedSetting) {
-	if b.level < record.EventLevel {
+func (el *eventLog) watchSettings(c *record.Change) (watched []watchedSetting) {
+	if el.level < record.EventLevel {
 		return nil
 	}
 	var seen map[string]bool
@@ -39,7 +67,7 @@ func (b *batchState) watchSettings(c *record.Change) (watched []watchedSetting) 
 		}
 		if key := string(watchedKey(op)); !seen[key] {
 			seen[key] = true
-			watched = append(watched, watchedSetting{op, form, b.watchedValue(op)})
+			watched = append(watched, watchedSetting{op, form, el.watchedValue(op)})
 		}
 	}
 	return watched
@@ -54,8 +82,8 @@ func watchedKey(op *record.Op) []byte {
 
 // watchedValue returns a copy of the current value of the setting of op. For the table of members,
 // it returns the JSON in all parts.
-func (b *batchState) watchedValue(op *record.Op) []byte {
-	value, ok := b.tree.Get(watchedKey(op))
+func (el *eventLog) watchedValue(op *record.Op) []byte {
+	value, ok := el.tree.Get(watchedKey(op))
 	if !ok {
 		return nil
 	}
@@ -64,7 +92,7 @@ func (b *batchState) watchedValue(op *record.Op) []byte {
 		return value
 	}
 	for i := record.Setting(1); i < record.MaxMemberParts; i++ {
-		part, _ := b.tree.Get(codec.AppendSettingKey(nil, record.SettingMembers+i))
+		part, _ := el.tree.Get(codec.AppendSettingKey(nil, record.SettingMembers+i))
 		value = append(value, part...)
 	}
 	const headerSize = 10 // see cluster/member_table.go
@@ -72,26 +100,26 @@ func (b *batchState) watchedValue(op *record.Op) []byte {
 }
 
 // addEvent stores an event, and removes the oldest ones of its class beyond maxEventBytes.
-func (b *batchState) addEvent(class byte, e *journal.Event) {
+func (el *eventLog) addEvent(class byte, e *journal.Event) {
 	val, prefix := e.Append(nil), []byte{layout.Event, class}
-	b.tree.Put(layout.EventKey(class, b.addToNumber([]byte{layout.Event}, 1)), val)
-	for size := b.addToNumber(prefix, len(val)); size > maxEventBytes; {
+	el.tree.Put(layout.EventKey(class, el.addToNumber([]byte{layout.Event}, 1)), val)
+	for size := el.addToNumber(prefix, len(val)); size > maxEventBytes; {
 		var oldest tree.Cursor
-		if !oldest.Seek(b.tree.Root, layout.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
+		if !oldest.Seek(el.tree.Root, layout.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
 			return
 		}
 		freed := len(oldest.Val())
-		b.tree.Delete(oldest.AppendKey(nil))
-		size = b.addToNumber(prefix, -freed)
+		el.tree.Delete(oldest.AppendKey(nil))
+		size = el.addToNumber(prefix, -freed)
 	}
 }
 
 // addToNumber adds delta to the number under a key, and returns the sum.
-func (b *batchState) addToNumber(key []byte, delta int) uint64 {
+func (el *eventLog) addToNumber(key []byte, delta int) uint64 {
 	sum := uint64(delta)
-	if val, ok := b.tree.Get(key); ok {
+	if val, ok := el.tree.Get(key); ok {
 		sum += binary.BigEndian.Uint64(val)
 	}
-	b.tree.Put(key, binary.BigEndian.AppendUint64(nil, sum))
+	el.tree.Put(key, binary.BigEndian.AppendUint64(nil, sum))
 	return sum
 }

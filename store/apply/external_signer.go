@@ -20,25 +20,25 @@ type externalVersion struct {
 // checkExternalSigner refuses changes after which the cluster itself would invalidate the
 // signatures of another server: by replacing the serial that they cover, or by maintaining PTR
 // records. Restores and rollbacks are lenient, so they remain possible.
-func (b *batchState) checkExternalSigner(z *zoneState) error {
+func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	v := z.external
-	if b.level < record.Level7 || !z.isLive() || !v.arrived && !v.reverseSet {
+	if zr.level < record.Level7 || !z.isLive() || !v.arrived && !v.reverseSet {
 		return nil
 	}
-	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	if !b.externallySigned(z.apexKey, soa) || z.signing.ended || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
+	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	if !zr.externallySigned(z.apexKey, soa) || z.signing.ended || names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
 		return nil
 	}
 	numbers, _ := record.ParseSOA(soa.First())
-	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
 	switch {
-	case string(b.zoneSettingValue(z.apexKey, record.ZoneReverse)) == record.ReverseAuto:
+	case string(zr.zoneSettingValue(z.apexKey, record.ZoneReverse)) == record.ReverseAuto:
 		return refuse(record.ReasonSignedReverse, z.apex)
 	case !v.arrived:
 	case policy != nil && string(policy) != record.ValidationLog: // the validation refuses it, and raises an alert
 	case v.serialReplaced:
 		return refuse(record.ReasonSignedSerial, z.apex, z.previous.serial)
-	case !z.isNew() && len(b.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
+	case !z.isNew() && len(zr.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
 		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
 	}
 	return nil
@@ -48,23 +48,23 @@ func (b *batchState) checkExternalSigner(z *zoneState) error {
 // is enforced, but the proposer has not validated it: the setting or the signed version may have
 // been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
 // zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
-func (b *batchState) checkValidated(z *zoneState) error {
-	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || !z.isLive() || z.signing.ended {
+func (zr *zoneRules) checkValidated(z *zoneState) error {
+	if zr.level < record.ValidationLevel || zr.signed.isPreview && zr.signed.scope == nil || !z.isLive() || z.signing.ended {
 		return nil
 	}
-	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
-	if policy == nil || string(policy) == record.ValidationLog || b.clusterSigns(z.apexKey) {
+	policy := zr.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	if policy == nil || string(policy) == record.ValidationLog || zr.clusterSigns(z.apexKey) {
 		return nil
 	}
-	writes := b.ch.touchedIn(z.id)
+	writes := zr.ch.touchedIn(z.id)
 	isModified := len(writes) > 0 || z.isNew() || z.pending.has(raiseSerial|updateDigest)
 	exempts := func(p record.Precondition) bool {
 		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
 	}
-	if !isModified || slices.ContainsFunc(b.ch.preconditions, exempts) {
+	if !isModified || slices.ContainsFunc(zr.ch.preconditions, exempts) {
 		return nil
 	}
-	hasKeys := func(id uint32) bool { return names.SetIn(b.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
+	hasKeys := func(id uint32) bool { return names.SetIn(zr.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
 	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
 	writesKeys := func(u undo) bool { return bytes.Equal(u.key, keys) }
 	if hasKeys(z.id) || z.previous.wasCurrent && hasKeys(z.previous.id) || slices.ContainsFunc(writes, writesKeys) {

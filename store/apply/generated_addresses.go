@@ -28,12 +28,24 @@ const (
 	hasSources
 )
 
+// rrsetGenerator writes POOL, ALIAS and VIEW records together with the RRsets that follow from
+// them.
+type rrsetGenerator struct {
+	*transaction
+	ch           *changeState
+	observations *observationTable
+	rrsets       *rrsetStore
+	signed       *signedZones
+
+	reproducesOldBug bool // the current op reproduces a bug of a released version: its panic is not reported
+}
+
 // checkGenerated refuses an op that changes generated records, or others that a POOL or an ALIAS
 // excludes.
-func (b *batchState) checkGenerated(tg *target, op *record.Op) error {
+func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 	t := tg.t
 	if t == record.TypeRRSIG && len(tg.data) > 0 {
-		t = b.coveredType(tg.data)
+		t = rg.coveredType(tg.data)
 		if t == 0 {
 			return nil
 		}
@@ -44,14 +56,14 @@ func (b *batchState) checkGenerated(tg *target, op *record.Op) error {
 			return nil // it is removed, too
 		}
 	case t == record.TypeNS && len(tg.data) > 0:
-		b.reproducesOldBug = tg.t == record.TypeRRSIG // 0.3.0 reads signatures as servers, too, and may panic
-		err := b.checkNameServers(tg)
-		b.reproducesOldBug = false
+		rg.reproducesOldBug = tg.t == record.TypeRRSIG // 0.3.0 reads signatures as servers, too, and may panic
+		err := rg.checkNameServers(tg)
+		rg.reproducesOldBug = false
 		return err
-	case !b.excludedBySource(t) || t == record.TypeCNAME && len(tg.data) == 0:
+	case !rg.rrsets.excludedBySource(t) || t == record.TypeCNAME && len(tg.data) == 0:
 		return nil
 	}
-	source, set := b.sourceAt(tg.z, tg.name)
+	source, set := rg.rrsets.sourceAt(tg.z, tg.name)
 	if source == 0 {
 		return nil
 	}
@@ -68,13 +80,13 @@ func sourceText(t record.Type, rdata []byte) string {
 
 // checkNameServers refuses name servers with generated addresses: resolvers cache addresses of name
 // servers for a long time, and the parent zone may have copies.
-func (b *batchState) checkNameServers(tg *target) error {
+func (rg *rrsetGenerator) checkNameServers(tg *target) error {
 	for _, d := range tg.data {
 		server := record.Name(d)
 		if !server.In(tg.z.apex) {
 			continue
 		}
-		if source, _ := b.sourceAt(tg.z, server.Key()); source != 0 {
+		if source, _ := rg.rrsets.sourceAt(tg.z, server.Key()); source != 0 {
 			return refuse(record.ReasonGeneratedNS, server, source)
 		}
 	}
@@ -82,40 +94,40 @@ func (b *batchState) checkNameServers(tg *target) error {
 }
 
 // setSource stores a POOL or an ALIAS and generates its addresses.
-func (b *batchState) setSource(tg target) error {
+func (rg *rrsetGenerator) setSource(tg target) error {
 	if tg.update || tg.transferred {
 		return refuse(record.ReasonLocalType, tg.t)
 	}
-	if b.level < record.Level5 {
+	if rg.level < record.Level5 {
 		return refuse(record.ReasonNeedsLevel, tg.t, record.Level5)
 	}
-	if err := b.checkSource(&tg); err != nil {
+	if err := rg.checkSource(&tg); err != nil {
 		return err
 	}
-	b.sources, tg.lenient = hasSources, true
-	if err := b.writeRRset(tg, tg.data, nil, !tg.replace); err != nil {
+	rg.sources, tg.lenient = hasSources, true
+	if err := rg.rrsets.write(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
-	if tg.keepTTL && b.level >= record.Level7 {
-		_, set := b.sourceAt(tg.z, tg.name)
+	if tg.keepTTL && rg.level >= record.Level7 {
+		_, set := rg.rrsets.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
-	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad() && b.ch.warning == nil {
-		b.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
+	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad() && rg.ch.warning == nil {
+		rg.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
-	return b.generateAddresses(tg.z, tg.owner, tg.name)
+	return rg.generateAddresses(tg.z, tg.owner, tg.name)
 }
 
 // poolWarningTTL is the longest TTL of a POOL without a warning, in seconds.
 const poolWarningTTL = 300
 
 // checkSource refuses a POOL or an ALIAS where generated addresses are invalid.
-func (b *batchState) checkSource(tg *target) error {
+func (rg *rrsetGenerator) checkSource(tg *target) error {
 	z := tg.z
 	if len(tg.data) != 1 {
 		return refuse(record.ReasonOneMaker, tg.owner, len(tg.data), tg.t)
 	}
-	existing, set := b.sourceAt(z, tg.name)
+	existing, set := rg.rrsets.sourceAt(z, tg.name)
 	switch {
 	case existing != 0 && existing != tg.t:
 		return refuse(record.ReasonOtherMaker, tg.owner, existing)
@@ -123,26 +135,26 @@ func (b *batchState) checkSource(tg *target) error {
 		return refuse(record.ReasonSecondMaker, tg.owner, existing, sourceText(existing, tg.data[0]))
 	}
 	candidate := *tg
-	candidate.neighbors = b.findNeighbors(z, tg.name, tg.t)
+	candidate.neighbors = rg.rrsets.findNeighbors(z, tg.name, tg.t)
 	if candidate.neighbors.cname { // even in lenient mode
 		return refuse(record.ReasonBesideCNAME, tg.owner)
 	}
 	if !tg.lenient {
-		if err := b.checkNeighbors(&candidate); err != nil {
+		if err := rg.rrsets.checkNeighbors(&candidate); err != nil {
 			return err
 		}
 	}
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
-	isRestored := b.ch.restoring && tg.lenient && b.level >= record.UndoLevel
-	allowOccluded := z.isLoad() && b.level >= record.Level6 || isRestored
+	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
+	allowOccluded := z.isLoad() && rg.level >= record.Level6 || isRestored
 	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
-		if names.SetIn(b.tree.Root, z.id, cut, record.TypeNS) != nil {
+		if names.SetIn(rg.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
 			return refuse(record.ReasonMakerDelegated, cutName, tg.owner, tg.t)
 		}
 	}
-	if ns := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeNS); ns != nil {
+	if ns := names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeNS); ns != nil {
 		for it := ns.Data(); it.Next(); {
 			if record.Name(it.RData()).Equal(tg.owner) {
 				return refuse(record.ReasonMakerOfNS, tg.owner, z.apex)
@@ -152,13 +164,13 @@ func (b *batchState) checkSource(tg *target) error {
 	if z.isLoad() {
 		return nil
 	}
-	return b.checkSourcesSigned(z, names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA))
+	return rg.checkSourcesSigned(z, names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
 // checkSourcesSigned refuses a POOL or an ALIAS in an externally signed zone, since generated
 // addresses would have no signatures. If z is a load, it is only refused if it contains one.
-func (b *batchState) checkSourcesSigned(z *zoneState, soa record.Set) error {
-	if soa == nil || !b.externallySigned(z.apexKey, soa) || z.isLoad() && !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+func (rg *rrsetGenerator) checkSourcesSigned(z *zoneState, soa record.Set) error {
+	if soa == nil || !rg.externallySigned(z.apexKey, soa) || z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	return refuse(record.ReasonMakerUnsigned, z.apex)
@@ -166,11 +178,11 @@ func (b *batchState) checkSourcesSigned(z *zoneState, soa record.Set) error {
 
 // isGeneratedInLoad reports whether a load adds addresses to a name whose POOL or ALIAS has already
 // generated them. They are skipped: a zone file written by Eider contains both.
-func (b *batchState) isGeneratedInLoad(z *zoneState, op *record.Op) (skip bool, err error) {
-	if !b.excludedBySource(op.Type) {
+func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op) (skip bool, err error) {
+	if !rg.rrsets.excludedBySource(op.Type) {
 		return false, nil
 	}
-	source, set := b.sourceAt(z, b.name)
+	source, set := rg.rrsets.sourceAt(z, rg.name)
 	if source == 0 {
 		return false, nil
 	}
@@ -180,149 +192,149 @@ func (b *batchState) isGeneratedInLoad(z *zoneState, op *record.Op) (skip bool, 
 	if op.Type == record.TypeNoAddress {
 		return true, nil
 	}
-	_, known := addresses.Generate(b.source(z, "", source, set.First()), b.observed)
+	_, known := addresses.Generate(rg.source(z, "", source, set.First()), rg.observations.observed)
 	if !known {
-		b.deleteGenerated(z, b.name, record.TypeNoAddress)
+		rg.deleteGenerated(z, rg.name, record.TypeNoAddress)
 	}
 	return known, nil
 }
 
 // source returns a POOL or an ALIAS of a zone with its audience: the clients of a view, or all
 // clients if view is empty.
-func (b *batchState) source(z *zoneState, view string, t record.Type, rdata []byte) addresses.Source {
-	return addresses.Source{Audience: record.Audience{View: view, Zone: z.apex}, Type: t, RData: rdata, Level: b.level}
+func (rg *rrsetGenerator) source(z *zoneState, view string, t record.Type, rdata []byte) addresses.Source {
+	return addresses.Source{Audience: record.Audience{View: view, Zone: z.apex}, Type: t, RData: rdata, Level: rg.level}
 }
 
 // generateAddresses generates the addresses of a name with a POOL or an ALIAS from the current
 // observations.
-func (b *batchState) generateAddresses(z *zoneState, owner record.Name, name []byte) error {
-	source, set := b.sourceAt(z, name)
+func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, name []byte) error {
+	source, set := rg.rrsets.sourceAt(z, name)
 	if source == 0 {
 		return nil
 	}
 	ttl := set.TTL()
-	m, known := addresses.Generate(b.source(z, "", source, set.First()), b.observed)
+	m, known := addresses.Generate(rg.source(z, "", source, set.First()), rg.observations.observed)
 	if !known {
-		b.restoreAddresses(z, name)
-		return b.ensureNameExists(z, owner, name, ttl)
+		rg.restoreAddresses(z, name)
+		return rg.ensureNameExists(z, owner, name, ttl)
 	}
-	b.generateShares(z, owner, name, ttl, m.Shares)
+	rg.generateShares(z, owner, name, ttl, m.Shares)
 	data := m.RData()
 	for i, t := range addresses.Types {
 		if len(data[i]) == 0 {
-			b.deleteGenerated(z, name, t)
+			rg.deleteGenerated(z, name, t)
 			continue
 		}
-		if err := b.writeRRset(target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}, data[i], nil, false); err != nil {
+		if err := rg.rrsets.write(target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}, data[i], nil, false); err != nil {
 			return err
 		}
 	}
-	return b.ensureNameExists(z, owner, name, ttl)
+	return rg.ensureNameExists(z, owner, name, ttl)
 }
 
 // ensureNameExists makes a name with a POOL or an ALIAS exist while it has no address
 // (record.TypeNoAddress).
-func (b *batchState) ensureNameExists(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
-	if b.level < record.Level6 {
+func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
+	if rg.level < record.Level6 {
 		return nil
 	}
 	for _, family := range addresses.Types {
-		if names.SetIn(b.tree.Root, z.id, name, family) != nil {
-			b.deleteGenerated(z, name, record.TypeNoAddress)
+		if names.SetIn(rg.tree.Root, z.id, name, family) != nil {
+			rg.deleteGenerated(z, name, record.TypeNoAddress)
 			return nil
 		}
 	}
-	return b.writeRRset(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true},
+	return rg.rrsets.write(target{z: z, owner: owner, name: name, t: record.TypeNoAddress, ttl: ttl, lenient: true},
 		[][]byte{record.NoAddressData}, nil, false)
 }
 
 // restoreAddresses restores the addresses that a name had before this change, if it has none.
 // Clients remove them in the change that adds an ALIAS, whose target has not been resolved yet.
-func (b *batchState) restoreAddresses(z *zoneState, name []byte) {
+func (rg *rrsetGenerator) restoreAddresses(z *zoneState, name []byte) {
 	var keys [2][]byte
 	for i, t := range addresses.Types {
 		keys[i] = layout.AppendSet(nil, layout.RRset, z.id, name, t)
-		if _, has := b.tree.Get(keys[i]); has {
+		if _, has := rg.tree.Get(keys[i]); has {
 			return
 		}
 	}
-	writes := b.ch.undo[b.ch.opStart:]
+	writes := rg.undo.current()
 	for _, key := range keys {
 		if i := slices.IndexFunc(writes, func(u undo) bool { return u.had && bytes.Equal(u.key, key) }); i >= 0 {
-			b.put(key, writes[i].old)
+			rg.put(key, writes[i].old)
 		}
 	}
 }
 
-func (b *batchState) deleteGenerated(z *zoneState, name []byte, t record.Type) {
-	b.delete(layout.AppendSet(nil, layout.RRset, z.id, name, t))
+func (rg *rrsetGenerator) deleteGenerated(z *zoneState, name []byte, t record.Type) {
+	rg.delete(layout.AppendSet(nil, layout.RRset, z.id, name, t))
 }
 
 // removeGenerated removes the addresses of a POOL or an ALIAS that an op has removed.
-func (b *batchState) removeGenerated(tg *target) {
+func (rg *rrsetGenerator) removeGenerated(tg *target) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA, record.TypeNoAddress} {
-		if t.Address() || b.level >= record.Level6 {
-			b.deleteGenerated(tg.z, tg.name, t)
+		if t.Address() || rg.level >= record.Level6 {
+			rg.deleteGenerated(tg.z, tg.name, t)
 		}
 	}
-	b.generateShares(tg.z, tg.owner, tg.name, 0, nil)
+	rg.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 }
 
 // regenerate applies OpRemake.
-func (b *batchState) regenerate(op *record.Op) error {
+func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 	if op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) > 0 {
 		return refuse(record.ReasonBadRemake, op.Kind)
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, record.TypeA)
+	rg.name = op.Owner.AppendKey(rg.name[:0])
+	z, err := rg.ch.zoneFor(op.Zone, op.Owner, rg.name, record.TypeA)
 	if err != nil {
 		return err
 	}
-	inView := b.hasSourceInView(z, b.name)
-	source, set := b.sourceAt(z, b.name)
+	inView := rg.hasSourceInView(z, rg.name)
+	source, set := rg.rrsets.sourceAt(z, rg.name)
 	if source == 0 && !inView {
-		b.ch.absentTargets++
+		rg.ch.absentTargets++
 		return nil
 	}
 	z.recordWrite(op.Flags)
 	if inView {
-		if b.generateInViews(z, op.Owner, b.name) {
-			b.markViewsChanged(z, b.name)
+		if rg.generateInViews(z, op.Owner, rg.name) {
+			rg.markViewsChanged(z, rg.name)
 		}
-		source, set = b.sourceAt(z, b.name)
+		source, set = rg.rrsets.sourceAt(z, rg.name)
 		if source == 0 {
 			return nil
 		}
 	}
-	return b.generateAddresses(z, set.Owner(op.Owner.Lower()), b.name)
+	return rg.generateAddresses(z, set.Owner(op.Owner.Lower()), rg.name)
 }
 
 // generateShares generates the per-address RRsets of a weighted pool, for clients that are in no
 // view or whose view has no records of its own at the name.
-func (b *batchState) generateShares(z *zoneState, owner record.Name, name []byte, ttl uint32, shares []addresses.Share) {
+func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name []byte, ttl uint32, shares []addresses.Share) {
 	prefix := layout.AppendShares(nil, z.id, name, "")
 	generated := map[string]record.Set{}
 	addresses.ShareSets(shares, "", func(view string, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: ttl, Data: data}
 		generated[string(record.AppendTypeKey(append(layout.AppendInView(nil, z.id, name, ""), view...), t))] = set.Append(nil)
 	})
-	if b.replaceViewRRsets(prefix, func([]byte) bool { return true }, generated) {
-		b.markViewsChanged(z, name)
+	if rg.replaceViewRRsets(prefix, func([]byte) bool { return true }, generated) {
+		rg.markViewsChanged(z, name)
 	}
 }
 
 // coveredType returns the covered type that decides whether signatures may exist next to a POOL or
 // an ALIAS. It returns 0 if they need no check.
-func (b *batchState) coveredType(signatures [][]byte) record.Type {
-	if b.level < record.Level6 {
+func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
+	if rg.level < record.Level6 {
 		covered := record.Covered(signatures[0])
-		if covered == record.TypeNS && b.acceptsNSSignatureFirst() {
+		if covered == record.TypeNS && rg.acceptsNSSignatureFirst() {
 			return 0
 		}
 		return covered
 	}
 	for _, s := range signatures {
-		if covered := record.Covered(s); b.excludedBySource(covered) {
+		if covered := record.Covered(s); rg.rrsets.excludedBySource(covered) {
 			return covered
 		}
 	}
@@ -335,24 +347,24 @@ func (b *batchState) coveredType(signatures [][]byte) record.Type {
 // the upgrade to level 5, and from then on the op is refused until level 6.
 //
 // No rule suits both while nodes of 0.3.0 and of an earlier release are in one cluster.
-func (b *batchState) acceptsNSSignatureFirst() bool {
-	level, _ := b.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
-	_, upgrading := b.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
+func (rg *rrsetGenerator) acceptsNSSignatureFirst() bool {
+	level, _ := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
+	_, upgrading := rg.tree.Get(codec.AppendSettingKey(nil, record.SettingUpgrade))
 	return len(level) == 2 && binary.BigEndian.Uint16(level) < record.Level5 && !upgrading
 }
 
 // refreshSources generates the addresses of a retained version from the current observations. It
 // refuses a version with records of a view that was removed since.
-func (b *batchState) refreshSources(apex record.Name, content uint32) error {
-	for key, set := range scan.SetsIn(b.tree.Freeze(), layout.Maker, content) {
+func (rg *rrsetGenerator) refreshSources(apex record.Name, content uint32) error {
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Maker, content) {
 		_, name, t, _ := layout.SplitSet(key)
 		for it := set.Data(); t == record.TypeView && it.Next(); {
-			if v, _ := record.SplitInView(it.RData()); !b.hasView(v.View) {
+			if v, _ := record.SplitInView(it.RData()); !rg.hasView(v.View) {
 				return refuse(record.ReasonNoView, v.View)
 			}
 		}
 		owner, _ := record.NameFromKey(name)
-		if err := b.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
+		if err := rg.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
 			return err
 		}
 	}

@@ -22,63 +22,73 @@ type cachedGuard struct {
 	guard record.Guard
 }
 
+// guardRules enforces guards and counts the recent removals for them.
+type guardRules struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+
+	guard cachedGuard
+}
+
 // guardOf returns the guard of a zone, or nil.
-func (b *batchState) guardOf(apexKey []byte) *record.Guard {
-	value := b.zoneSettingValue(apexKey, record.ZoneGuard)
+func (gr *guardRules) guardOf(apexKey []byte) *record.Guard {
+	value := gr.zoneSettingValue(apexKey, record.ZoneGuard)
 	if value == nil {
 		return nil
 	}
-	if b.guard.value != string(value) {
+	if gr.guard.value != string(value) {
 		guard, _ := record.DecodeGuard(value) // it was checked when it was set
-		b.guard = cachedGuard{string(value), guard}
+		gr.guard = cachedGuard{string(value), guard}
 	}
-	return &b.guard.guard
+	return &gr.guard.guard
 }
 
 // setGuard returns the value to store for a new guard. It contains the author, who is named when
 // the guard refuses a change. Setting a guard resets the count of removals.
-func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
-	old := b.guardOf(z.apexKey)
+func (gr *guardRules) setGuard(z *zoneState, value []byte) ([]byte, error) {
+	old := gr.guardOf(z.apexKey)
 	if value != nil {
 		next, err := record.DecodeGuard(value)
 		if err != nil {
 			return nil, refuseError(record.CauseRule, err)
 		}
 		if old != nil && old.String() == next.String() {
-			return bytes.Clone(b.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
+			return bytes.Clone(gr.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
 		}
-		next.By = b.by.asciiText()
+		next.By = gr.ch.by.asciiText()
 		value = next.Encode()
 		if len(value) > record.MaxSetting {
 			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
 		}
 		z.pending |= checkNewGuard
 	}
-	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals))
+	gr.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals))
 	return value, nil
 }
 
-// checkGuard refuses writes that break the guard of a zone. writes lists the writes of RRsets:
+// check refuses writes that break the guard of a zone. writes lists the writes of RRsets:
 // those of the change, or of one op if the ops are independent.
-func (b *batchState) checkGuard(z *zoneState, writes []undo) error {
+func (gr *guardRules) check(z *zoneState, writes []undo) error {
 	if !z.isLive() {
 		return nil
 	}
-	g := b.guardOf(z.apexKey)
+	g := gr.guardOf(z.apexKey)
 	if g == nil {
 		return nil
 	}
-	m := b.changedRRsets(z, writes)
-	if err := b.checkRequiredSets(z, g, writes, &m); err != nil || g.Removals == 0 {
+	m := gr.changedRRsets(z, writes)
+	if err := gr.checkRequiredSets(z, g, writes, &m); err != nil || g.Removals == 0 {
 		return err
 	}
-	return b.checkRemovals(z, g, &m)
+	return gr.checkRemovals(z, g, &m)
 }
 
 // checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
 // has overridden the guard, it does not refuse other changes.
-func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
-	if !b.enforces(record.OverrideGuards) || !m.anyRemoved && !z.pending.has(checkNewGuard) {
+func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
+	if !gr.ch.enforces(record.OverrideGuards) || !m.anyRemoved && !z.pending.has(checkNewGuard) {
 		return nil
 	}
 	for i := range g.Keeps {
@@ -88,12 +98,12 @@ func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []u
 		var err error
 		switch {
 		case name == "":
-			err = b.violate(v, record.ReasonGuardName, k.Text, z.apex)
-		case b.hasAny(z.id, name.Key(), k.Types):
+			err = gr.ch.violate(v, record.ReasonGuardName, k.Text, z.apex)
+		case gr.hasAny(z.id, name.Key(), k.Types):
 		case z.pending.has(checkNewGuard):
-			err = b.violate(v, record.ReasonGuardUnmet, k.Text, name)
-		case b.hadAny(z, name.Key(), k.Types, writes):
-			err = b.violate(v, record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+			err = gr.ch.violate(v, record.ReasonGuardUnmet, k.Text, name)
+		case gr.hadAny(z, name.Key(), k.Types, writes):
+			err = gr.ch.violate(v, record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
 		}
 		if err != nil {
 			return err
@@ -103,75 +113,75 @@ func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []u
 }
 
 // hadAny reports whether the writes or new content have replaced an RRset of one of the types.
-func (b *batchState) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
-	return z.previous.wasCurrent && b.hasAny(z.previous.id, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
+func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, writes []undo) bool {
+	return z.previous.wasCurrent && gr.hasAny(z.previous.id, name, types) || slices.ContainsFunc(writes, func(u undo) bool {
 		_, of, t, ok := layout.SplitSet(u.key)
 		return ok && u.had && bytes.Equal(of, name) && slices.Contains(types, t)
 	})
 }
 
 // hasAny reports whether a name has an RRset of one of the types.
-func (b *batchState) hasAny(id uint32, name []byte, types []record.Type) bool {
-	return slices.ContainsFunc(types, func(t record.Type) bool { return names.SetIn(b.tree.Root, id, name, t) != nil })
+func (gr *guardRules) hasAny(id uint32, name []byte, types []record.Type) bool {
+	return slices.ContainsFunc(types, func(t record.Type) bool { return names.SetIn(gr.tree.Root, id, name, t) != nil })
 }
 
 // checkRemovals refuses a change if too many RRsets of the zone were removed recently.
-func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChanges) error {
+func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChanges) error {
 	if m.removed+len(m.addedHashes)+len(m.returnedHashes) == 0 && !m.newContent {
 		return nil
 	}
 	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
-	old, _ := b.tree.Get(key)
+	old, _ := gr.tree.Get(key)
 	currentWindow := func() removalWindow {
 		window := decodeRemovalWindow(old)
-		window.expire(minuteOf(b.time))
+		window.expire(minuteOf(gr.time))
 		return window
 	}
-	if b.ch.maintenance {
+	if gr.ch.maintenance {
 		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
 	window := currentWindow()
-	if b.enforces(record.OverrideGuards) {
-		if err := b.countRemovals(z, g, m, &window); err != nil {
+	if gr.ch.enforces(record.OverrideGuards) {
+		if err := gr.countRemovals(z, g, m, &window); err != nil {
 			return err
 		}
 	}
-	if b.overrides(record.OverrideGuards) { // the removals are not counted
+	if gr.ch.overrides(record.OverrideGuards) { // the removals are not counted
 		window = currentWindow()
-		window.update(m, minuteOf(b.time), true)
+		window.update(m, minuteOf(gr.time), true)
 	}
 	if value := window.append(nil); len(value) > 0 {
-		b.put(key, value)
+		gr.put(key, value)
 	} else {
-		b.delete(key)
+		gr.delete(key)
 	}
 	return nil
 }
 
 // countRemovals adds the changes of RRsets to a window, and checks the limit of the guard.
-func (b *batchState) countRemovals(z *zoneState, g *record.Guard, m *rrsetChanges, window *removalWindow) error {
+func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, m *rrsetChanges, window *removalWindow) error {
 	before := window.count()
-	window.update(m, minuteOf(b.time), false)
+	window.update(m, minuteOf(gr.time), false)
 	removed := window.count()
 	if removed <= before || removed <= 1 { // a single removal is always allowed, for tiny zones
 		return nil
 	}
-	total := removed + b.countRRsetsUpTo(z, m.leases, window, removed*(100-g.Removals)/g.Removals+1)
+	total := removed + gr.countRRsetsUpTo(z, m.leases, window, removed*(100-g.Removals)/g.Removals+1)
 	if removed*100 < g.Removals*total {
 		return nil
 	}
 	text := g.RemovalsText()
-	return b.violate(guardViolation(z, text, ""), record.ReasonGuardRemovals, z.apex, text, guardAuthor(g.By), removed, total)
+	return gr.ch.violate(guardViolation(z, text, ""), record.ReasonGuardRemovals, z.apex, text, guardAuthor(g.By), removed, total)
 }
 
 // countRRsetsUpTo counts the RRsets of a zone that do not count as removed. It may stop after
 // enough.
-func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *removalWindow, enough int) int {
+func (gr *guardRules) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *removalWindow, enough int) int {
 	if window.minRRsets >= enough {
 		return window.minRRsets
 	}
 	window.minRRsets = 0
-	for key := range scan.SetsIn(b.tree.Root, layout.RRset, z.id) {
+	for key := range scan.SetsIn(gr.tree.Root, layout.RRset, z.id) {
 		if countsAsRemoval(z, key) && !leases.isCountedAsRemoved(key, window) {
 			window.minRRsets++
 			if window.minRRsets >= 2*enough { // so that the next change need not count
@@ -183,28 +193,28 @@ func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *r
 }
 
 // checkDeletion refuses to delete a zone with a guard.
-func (b *batchState) checkDeletion(z *zoneState) error {
-	g := b.guardOf(z.apexKey)
+func (gr *guardRules) checkDeletion(z *zoneState) error {
+	g := gr.guardOf(z.apexKey)
 	if g == nil || z.isNew() {
 		return nil
 	}
-	return b.violate(guardViolation(z, g.String(), ""), record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
+	return gr.ch.violate(guardViolation(z, g.String(), ""), record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
 }
 
 // changedRRsets returns the RRsets of a zone that were removed and added.
-func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges) {
-	if leases := b.leasesOf(z); leases != nil {
+func (gr *guardRules) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges) {
+	if leases := gr.leasesOf(z); leases != nil {
 		return leases.changedRRsets(writes)
 	}
 	if z.previous.wasCurrent {
-		b.compareOwners(z, &m)
+		gr.compareOwners(z, &m)
 		return m
 	}
 	for _, u := range writes {
 		if !layout.HoldsSet(u.key[0]) || binary.BigEndian.Uint32(u.key[1:]) != z.id {
 			continue
 		}
-		if _, has := b.tree.Get(u.key); has != u.had {
+		if _, has := gr.tree.Get(u.key); has != u.had {
 			m.add(z, u.key, u.had)
 		}
 	}
@@ -212,9 +222,9 @@ func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges)
 }
 
 // compareOwners is changedRRsets for a zone with new content.
-func (b *batchState) compareOwners(z *zoneState, m *rrsetChanges) {
+func (gr *guardRules) compareOwners(z *zoneState, m *rrsetChanges) {
 	m.newContent = true
-	for p := range scan.Pairs(b.tree.Root, z.previous.id, b.tree.Root, z.id, layout.RRset) {
+	for p := range scan.Pairs(gr.tree.Root, z.previous.id, gr.tree.Root, z.id, layout.RRset) {
 		if p.Had != p.Has {
 			m.add(z, p.Key, p.Had)
 		}

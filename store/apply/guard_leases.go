@@ -28,7 +28,7 @@ func leasedHash(sum uint64) uint64 { return ^sum }
 
 // zoneLeases reads the leases of a zone before and after a change.
 type zoneLeases struct {
-	b            *batchState
+	tree         *trackedTree
 	z            *zoneState
 	attributesID uint32
 	written      [][]byte          // keys of the ownerships that the change has written, in that order
@@ -37,13 +37,13 @@ type zoneLeases struct {
 }
 
 // leasesOf returns the leases of a zone, or nil if they do not affect the count of removals.
-func (b *batchState) leasesOf(z *zoneState) *zoneLeases {
-	if b.level < record.Level7 || b.attributesID(z) == 0 {
+func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
+	if gr.level < record.Level7 || gr.attributes.idOf(z) == 0 {
 		return nil
 	}
-	l := &zoneLeases{b: b, z: z, attributesID: b.attributesID(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
+	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
 	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
-	for _, u := range b.ch.undo[b.ch.opStart:] {
+	for _, u := range gr.undo.current() {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
 			l.previous[string(u.key)], l.written = u.old, append(l.written, u.key)
 		}
@@ -52,7 +52,7 @@ func (b *batchState) leasesOf(z *zoneState) *zoneLeases {
 }
 
 func (l *zoneLeases) valueNow(key []byte) []byte {
-	value, _ := l.b.tree.Get(key)
+	value, _ := l.tree.Get(key)
 	return value
 }
 
@@ -85,11 +85,11 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	return rrsetLeased
 }
 
-// changedRRsets is batchState.changedRRsets for a zone that may have leases.
+// changedRRsets is guardRules.changedRRsets for a zone that may have leases.
 func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
 	z, m := l.z, rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
 	if m.newContent {
-		for p := range scan.Pairs(l.b.tree.Root, z.previous.id, l.b.tree.Root, z.id, layout.RRset) {
+		for p := range scan.Pairs(l.tree.Root, z.previous.id, l.tree.Root, z.id, layout.RRset) {
 			if l.compare(&m, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
 				m.remaining++
 			}
@@ -164,12 +164,12 @@ func (l *zoneLeases) isCountedAsRemoved(key []byte, w *removalWindow) bool {
 
 // checkPermanentRecords refuses a change after which a guard relies on leased records only, unless
 // it did before: the end of the leases would break the guard.
-func (b *batchState) checkPermanentRecords(z *zoneState) error {
-	g := b.guardOf(z.apexKey)
-	if g == nil || !b.enforces(record.OverrideGuards) {
+func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
+	g := gr.guardOf(z.apexKey)
+	if g == nil || !gr.ch.enforces(record.OverrideGuards) {
 		return nil
 	}
-	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
+	current := func(key []byte) []byte { val, _ := gr.tree.Get(key); return val }
 	previous := z.id
 	if z.previous.wasCurrent {
 		previous = z.previous.id
@@ -184,17 +184,17 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
 			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
 				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
-				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, t)))
-				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
-					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.attributesID(z), key, source)))
+				ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(z), key, t)))
+				if source, _ := gr.rrsets.sourceAt(z, key); source != 0 && t.Address() && len(ownerships) == 0 {
+					ownerships, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(z), key, source)))
 					return len(data) > 0 && ownerships.FirstExpiry() == 0
 				}
 				return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(t, d).Expires == 0 })
 			})
 		}
-		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
+		if gr.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, gr.valueBefore) {
 			v := guardViolation(z, k.Text, name)
-			if err := b.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
+			if err := gr.ch.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
 				return err
 			}
 		}
@@ -203,8 +203,8 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 }
 
 // violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
-func (b *batchState) violateLeaseGuard(s rrsetRef, name record.Name) error {
-	v := guardViolation(s.z, b.guardOf(s.z.apexKey).String(), s.ownerName())
+func (gr *guardRules) violateLeaseGuard(s rrsetRef, name record.Name) error {
+	v := guardViolation(s.z, gr.guardOf(s.z.apexKey).String(), s.ownerName())
 	v.Type = s.t
-	return b.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
+	return gr.ch.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
 }

@@ -3,7 +3,6 @@ package apply
 import (
 	"bytes"
 
-	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -29,19 +28,13 @@ type importState struct {
 }
 
 // importZone creates one zone, or does nothing.
-func (b *batchState) importZone(op *record.Op) error {
-	if panicked, bad := b.excluded.panicked[b.at]; bad {
-		return refuse(record.ReasonInternal, panicked)
-	}
-	if b.m.BeforeOp != nil {
-		b.m.BeforeOp(op)
-	}
+func (lo *loadOps) importZone(op *record.Op) error {
 	if op.Kind != record.OpZoneImport || !op.Owner.Valid() || len(op.Data) == 0 {
 		return refuse(record.ReasonNotImport, op.Kind, op.Owner)
 	}
-	z := &b.importing
+	z := &lo.importing
 	z.apexKey = op.Owner.AppendKey(z.apexKey[:0])
-	if last, exists, tombstone := b.lastSerial(z.apexKey); exists || tombstone {
+	if last, exists, tombstone := lo.ch.lastSerial(z.apexKey); exists || tombstone {
 		if op.Flags&record.OpIfAbsent != 0 {
 			return zoneNotAbsent(op.Owner, last, exists)
 		}
@@ -50,22 +43,19 @@ func (b *batchState) importZone(op *record.Op) error {
 	if err := z.check(op); err != nil {
 		return err
 	}
-	id, err := b.newContentID()
+	id, err := lo.newContentID()
 	if err != nil {
 		return err
 	}
 	start := 0
 	for i, end := range z.ends {
-		b.key = append(layout.AppendID(b.key[:0], layout.RRset, id), z.keys[start:end]...)
-		b.tree.Put(b.key, z.sets[i])
+		lo.key = append(layout.AppendID(lo.key[:0], layout.RRset, id), z.keys[start:end]...)
+		lo.tree.Put(lo.key, z.sets[i])
 		start = end
 	}
 	created := zoneState{id: id, apex: op.Owner, apexKey: z.apexKey, serial: z.serial}
-	b.writeZone(&created)
-	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial}
-	b.stamp(&b.diff)
-	b.by.completeImport(&b.diff, op)
-	b.appendDiff(&created, &b.diff)
+	lo.serials.writeZone(&created)
+	lo.diffs.appendImport(&created, op)
 	return nil
 }
 

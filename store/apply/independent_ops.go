@@ -22,14 +22,14 @@ type independentOps struct {
 // applyIndependent applies the ops of a change independently of each other. They share a serial and
 // a diff, or a few of them if they write much.
 func (b *batchState) applyIndependent(c *record.Change) record.Result {
-	if err := b.checkPreconditions(c.Pre); err != nil {
+	if err := b.preconditions.check(c.Pre); err != nil {
 		return b.result(err)
 	}
 	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
 		return b.importZones(c)
 	}
 	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
-	counters, moved := b.counters, slices.Clone(b.signedChanged)
+	counters, moved := b.counters, slices.Clone(b.signed.changed)
 	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
 	var err error
 	if len(c.Ops) > record.MaxEach {
@@ -48,8 +48,8 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	}
 	if err != nil {
 		b.revertWrites([]undo{start})
-		b.m.settings.All++ // cached settings may be those of reverted writes
-		b.counters, b.signedChanged = counters, append(b.signedChanged[:0], moved...)
+		b.settingsVersion.All++ // cached settings may be those of reverted writes
+		b.counters, b.signed.changed = counters, append(b.signed.changed[:0], moved...)
 		return b.result(err)
 	}
 	return e.res
@@ -59,7 +59,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 // only this op.
 func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch := &b.ch
-	ch.opStart, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
+	b.undo.startOp()
 	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked, ch.replacedType = 0, 0, nil, true, 0
 	err := b.checkIndependentOp(op)
 	if err == nil {
@@ -67,27 +67,25 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	}
 	for i := 0; i < len(ch.zones) && err == nil; i++ {
 		z := &ch.zones[i]
-		if err = b.checkApex(z); err == nil {
-			err = b.checkSecondary(z)
+		if err = b.zoneRules.checkApex(z); err == nil {
+			err = b.zoneRules.checkSecondary(z)
 		}
 		if err == nil && z.writes.has(clientRecords) {
-			err = b.checkOwners(z, ch.undo[ch.opStart:])
+			err = b.owners.checkOwners(z, b.undo.current())
 		}
 		if err == nil && z.writes.has(clientRecords) {
-			err = b.checkGuard(z, ch.undo[ch.opStart:])
+			err = b.guards.check(z, b.undo.current())
 		}
 		if err == nil && z.writes.has(clientRecords) && b.level >= record.Level6 && b.sources != noSources {
 			// In finish, one invalid op would refuse all others.
-			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.opStart:]))
+			err = b.views.checkAndAdapt(z, writesOf(z, b.undo.current()))
 		}
 		if err == nil {
 			z.endOp()
 		}
 	}
 	if err != nil {
-		b.revertWrites(ch.undo[ch.opStart:])
-		clear(ch.undo[ch.opStart:])
-		ch.undo = ch.undo[:ch.opStart]
+		b.revertOp()
 		for i := range ch.zones { // results of checks may depend on reverted writes
 			z := &ch.zones[i]
 			z.endOp()
@@ -96,10 +94,10 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 		res := b.result(err)
 		return record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
 	}
-	b.warnAboutDS(op)
+	b.delegations.warnAboutDS(op)
 	end := record.OpOutcome{Status: record.OK}
 	end.Reason, end.Coded = b.reason(ch.warning)
-	if !b.changesRRsets(ch.undo[ch.opStart:]) {
+	if !b.changesRRsets(b.undo.current()) {
 		end.Status = record.Unchanged
 		if ch.absentTargets > 0 && ch.removed == 0 {
 			end.Status = record.NotFound
@@ -146,9 +144,9 @@ func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
 		e.maxDiffBytes = MaxZoneJournal / independentDiffDivisor
 	}
 	for ; e.zones < len(ch.zones); e.zones++ {
-		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journalBounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffDivisor)
+		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journals.bounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffDivisor)
 	}
-	for _, u := range ch.undo[ch.opStart:] {
+	for _, u := range b.undo.current() {
 		e.writtenBytes += len(u.key) + 2*len(u.old)
 	}
 	for _, d := range op.Data {
@@ -160,12 +158,12 @@ func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
 // finishPart gives the changed zones new serials and diffs, and adds them to the result.
 func (b *batchState) finishPart(res *record.Result) error {
 	ch := &b.ch
-	ch.opStart, ch.warning = 0, nil
+	b.undo.opStart, ch.warning = 0, nil
 	if err := b.finish(); err != nil {
 		return err
 	}
-	if b.counters.Signed > 0 || len(b.signedChanged)+len(b.unsignable) > 0 {
-		if err := b.recordSignedZones(); err != nil {
+	if b.signed.isActive() {
+		if err := b.signed.recordChange(); err != nil {
 			return err
 		}
 	}
@@ -201,7 +199,7 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		b.at.op = i + 1
-		err := b.importZone(op)
+		err := b.applyImport(op)
 		b.at.op = 0
 		if err != nil {
 			refused := b.result(err)
@@ -209,7 +207,18 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 			continue
 		}
 		res.Status = record.OK
-		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.importing.serial})
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.loads.importing.serial})
 	}
 	return res
+}
+
+// applyImport is applyOp for an op of importZones.
+func (b *batchState) applyImport(op *record.Op) error {
+	if panicked, bad := b.excluded.panicked[b.at]; bad {
+		return refuse(record.ReasonInternal, panicked)
+	}
+	if b.beforeOp != nil {
+		b.beforeOp(op)
+	}
+	return b.loads.importZone(op)
 }

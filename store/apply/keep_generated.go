@@ -23,21 +23,30 @@ const (
 	maxKeptWithNSEC3 = 100
 )
 
+// automaticRecords decides which automatic PTR records and maintained DS records survive the writes
+// of clients.
+type automaticRecords struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+}
+
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
-func (b *batchState) keepGenerated(z *zoneState) error {
-	if b.level < record.Level7 || z.origin != contentLoaded || !z.previous.wasCurrent || z.isGone() || z.writes.has(primaryRecords) {
+func (ar *automaticRecords) keepGenerated(z *zoneState) error {
+	if ar.level < record.Level7 || z.origin != contentLoaded || !z.previous.wasCurrent || z.isGone() || z.writes.has(primaryRecords) {
 		return nil
 	}
-	k := generatedKeeper{b: b, z: z, classifier: b.classifier(z), room: math.MaxInt}
-	if !k.classifier.Reverse && b.counters.Signed == 0 {
+	k := generatedKeeper{from: ar, z: z, classifier: ar.classifier(z), room: math.MaxInt}
+	if !k.classifier.Reverse && ar.counters.Signed == 0 {
 		return nil
 	}
-	k.root = b.tree.Freeze()
+	k.root = ar.tree.Freeze()
 	hasOwnDigest := !k.classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
 		names.SetIn(k.root, z.id, z.apexKey, record.TypeZONEMD) != nil
 	switch {
-	case hasOwnDigest || b.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
+	case hasOwnDigest || ar.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
 		k.room = 0 // any further record would invalidate the zone
 	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
 		k.room = maxKeptWithNSEC3
@@ -50,8 +59,8 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 	if !k.classifier.Reverse {
 		return nil
 	}
-	for _, s := range b.ownedPTRs(z, z.apexKey) {
-		ownerships := b.readOwnership(s)
+	for _, s := range ar.attributes.ownedPTRs(z, z.apexKey) {
+		ownerships := ar.attributes.readOwnership(s)
 		k.keep(s, ownerships)
 		if err := k.takeOver(s, ownerships); err != nil {
 			return err
@@ -62,7 +71,7 @@ func (b *batchState) keepGenerated(z *zoneState) error {
 
 // generatedKeeper is the state of keepGenerated.
 type generatedKeeper struct {
-	b          *batchState
+	from       *automaticRecords
 	z          *zoneState
 	root       *tree.Node // has the previous content, and the new one as it was loaded
 	classifier record.Classifier
@@ -85,7 +94,7 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return
 	}
-	if k.b.writeRRset(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, true) != nil {
+	if k.from.rrsets.write(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, true) != nil {
 		return // the load excludes it, for example by a DNAME record
 	}
 	k.room--
@@ -94,58 +103,58 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 // takeOver gives the generated records of an RRset that the load contains to its writer.
 func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
-	if len(loaded) == 0 || k.b.ch.restoring { // an undo states the owners
+	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil
 	}
 	list, changed := slices.Clone(ownerships), false
 	for i, c := range ownerships {
 		if record.HasRData(s.t, loaded, c.RData) && k.classifier.ClassOf(s.ownerName(), s.t, c) == record.ClassGenerated {
-			list[i].Owner, changed = k.b.ch.writer.ID, true
+			list[i].Owner, changed = k.from.ch.writer.ID, true
 		}
 	}
 	if !changed {
 		return nil
 	}
-	return k.b.writeOwnership(s, ownerships, list)
+	return k.from.attributes.writeOwnership(s, ownerships, list)
 }
 
 // replaceAutomaticPTRs removes the automatic PTR records that conflict with the records that an
 // op writes. Equal records stay; the op gives them to its writer.
-func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
+func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
-	if b.level < record.Level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
+	if ar.level < record.Level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
 		return
 	}
-	if b.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !b.mayHaveOwnership(op) {
+	if ar.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !ar.attributes.mayHaveOwnership(op) {
 		return
 	}
-	s, err := b.resolveSet(op)
+	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return // the op reports it
 	}
-	classifier := b.classifier(s.z)
+	classifier := ar.classifier(s.z)
 	if !classifier.Reverse {
 		return
 	}
 	sets := []rrsetRef{{s.z, s.name, record.TypePTR}}
 	switch {
 	case op.Type == record.TypeDNAME:
-		sets = slices.DeleteFunc(b.ownedPTRs(s.z, s.name), func(below rrsetRef) bool { return len(below.name) == len(s.name) })
-	case op.Type == record.TypeCNAME && b.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
+		sets = slices.DeleteFunc(ar.attributes.ownedPTRs(s.z, s.name), func(below rrsetRef) bool { return len(below.name) == len(s.name) })
+	case op.Type == record.TypeCNAME && ar.rrsets.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
 		return // the op has no effect next to other types, or replaces a CNAME
 	}
 	for _, s := range sets {
 		name := s.ownerName()
 		var replaced [][]byte
-		for _, c := range b.readOwnership(s) {
+		for _, c := range ar.attributes.readOwnership(s) {
 			isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
 			if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
 				replaced = append(replaced, c.RData)
 			}
 		}
-		existing, _ := b.recordsIn(s.z.id, s)
+		existing, _ := ar.rrsets.recordsIn(s.z.id, s)
 		if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(s.t, existing, d) }) {
-			b.removeFromRRset(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
+			ar.rrsets.removeFrom(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
 		}
 	}
 }

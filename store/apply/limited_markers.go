@@ -8,7 +8,7 @@ import (
 
 // linkMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
 // external-dns needs both or neither (record.MarkedRRset).
-func (b *batchState) linkMarkers(plan *limitedPlan) {
+func (lw *limitedWriter) linkMarkers(plan *limitedPlan) {
 	hasOtherTypes := map[*limitedName]bool{} // a host may have such a name, and its marker at the same name
 	for i := range plan.ops {
 		if p := &plan.ops[i]; p.Type != record.TypeTXT {
@@ -25,9 +25,9 @@ func (b *batchState) linkMarkers(plan *limitedPlan) {
 		if name == "" || !name.In(p.name.apex) {
 			continue
 		}
-		s, _ := b.resolveSet(p.Op) // planOp has checked it
+		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
 		adds := slices.ContainsFunc(addedData(p.Op), record.IsMarkerText)
-		if !adds && !slices.ContainsFunc(b.ownRecords(s), record.IsMarkerText) {
+		if !adds && !slices.ContainsFunc(lw.ownRecords(s), record.IsMarkerText) {
 			continue
 		}
 		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
@@ -38,9 +38,9 @@ func (b *batchState) linkMarkers(plan *limitedPlan) {
 			continue
 		}
 		// The record was in an earlier request, since external-dns splits large ones.
-		marked := b.inspectName(rrsetRef{z: s.z, name: name.Key()})
+		marked := lw.inspectName(rrsetRef{z: s.z, name: name.Key()})
 		if other := marked.find(func(f foreignSet) bool { return !f.isZoneData }); other != nil && !marked.hasOwn {
-			marked.conflict = b.newConflict(record.ConflictTaken, &limitedOp{Op: p.Op, name: marked}, other)
+			marked.conflict = lw.newConflict(record.ConflictTaken, &limitedOp{Op: p.Op, name: marked}, other)
 			p.name.partner = marked
 		}
 	}

@@ -70,14 +70,14 @@ func (n *limitedName) find(match func(foreignSet) bool) *foreignSet {
 }
 
 // planLimited finds the conflicts of ops. It changes nothing, except through replacePTRs.
-func (b *batchState) planLimited(ops []record.Op) (*limitedPlan, error) {
+func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 	count := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
-	grants, ok := b.ch.writer.Grants.Decode()
+	grants, ok := lw.ch.writer.Grants.Decode()
 	isLate := func(op record.Op) bool { return !op.Kind.Marker() }
 	if !ok || grants != nil && len(grants) != count || slices.ContainsFunc(ops[count:], isLate) {
 		return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 	}
-	replaced, err := b.replacePTRs(ops, grants)
+	replaced, err := lw.replacePTRs(ops, grants)
 	if err != nil {
 		return nil, err
 	}
@@ -88,16 +88,16 @@ func (b *batchState) planLimited(ops []record.Op) (*limitedPlan, error) {
 		if i < len(grants) {
 			p.grant = grants[i]
 		}
-		if err := b.planOp(plan, p); err != nil {
+		if err := lw.planOp(plan, p); err != nil {
 			return nil, err
 		}
 	}
-	b.linkMarkers(plan)
+	lw.linkMarkers(plan)
 	return plan, nil
 }
 
 // planOp adds an op to the plan of its name.
-func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
+func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 	data := p.Data
 	switch p.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
@@ -119,36 +119,36 @@ func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
 	if !p.Owner.Valid() {
 		return refuse(record.ReasonOpWithoutOwner, p.Kind)
 	}
-	s, err := b.resolveSet(p.Op)
+	s, err := lw.ch.resolveSet(p.Op)
 	if err != nil {
 		return err
 	}
-	if _, err := b.checkRData(p.Type, data); err != nil {
+	if _, err := lw.rrsets.checkRData(p.Type, data); err != nil {
 		return err
 	}
 	id := zonedName{s.z.id, p.Owner.Lower()}
 	if plan.byName[id] == nil {
-		n := b.inspectName(s)
+		n := lw.inspectName(s)
 		n.first, plan.byName[id], plan.names = p, n, append(plan.names, n)
 	}
 	p.name = plan.byName[id]
 	switch n := p.name; {
 	case n.conflict != nil:
 	case p.grant.Denied:
-		n.conflict = b.newConflict(record.ConflictDenied, p, nil)
+		n.conflict = lw.newConflict(record.ConflictDenied, p, nil)
 	case p.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)):
-		n.conflict = b.newConflict(record.ConflictZoneData, p, nil)
+		n.conflict = lw.newConflict(record.ConflictZoneData, p, nil)
 	default:
-		if other := b.obstacleTo(s, p); other != nil {
-			n.conflict = b.newConflict(record.ConflictTaken, p, other)
-			n.conflict.Detail = b.conflictDetail(s, p)
+		if other := lw.obstacleTo(s, p); other != nil {
+			n.conflict = lw.newConflict(record.ConflictTaken, p, other)
+			n.conflict.Detail = lw.conflictDetail(s, p)
 		}
 	}
 	return nil
 }
 
-func (b *batchState) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
-	c := &record.Conflict{Kind: kind, Writer: b.ch.writer.ID, Zone: p.name.apex, Name: p.name.name, Type: p.Type, Time: b.time / 1e9}
+func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
+	c := &record.Conflict{Kind: kind, Writer: lw.ch.writer.ID, Zone: p.name.apex, Name: p.name.name, Type: p.Type, Time: lw.time / 1e9}
 	if other != nil {
 		c.OtherName, c.OtherType = other.name, other.t
 	}
@@ -156,27 +156,27 @@ func (b *batchState) newConflict(kind record.ConflictKind, p *limitedOp, other *
 }
 
 // inspectName returns the state of the name of s.
-func (b *batchState) inspectName(s rrsetRef) *limitedName {
-	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(b.foreignSets(s, false))}
-	for _, set := range b.ownedSetsAt(s) {
-		n.hasOwn = n.hasOwn || len(b.ownRecords(set)) > 0
-		n.isHeld = n.isHeld || b.holdsRRset(set)
+func (lw *limitedWriter) inspectName(s rrsetRef) *limitedName {
+	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(lw.foreignSets(s, false))}
+	for _, set := range lw.attributes.ownedSetsAt(s) {
+		n.hasOwn = n.hasOwn || len(lw.ownRecords(set)) > 0
+		n.isHeld = n.isHeld || lw.holdsRRset(set)
 	}
 	return n
 }
 
 // holdsRRset reports whether the writer has a record in an RRset that gives it a right to the name.
-func (b *batchState) holdsRRset(s rrsetRef) bool {
-	return slices.ContainsFunc(b.readOwnership(s), func(c record.Claim) bool { return c.Owner == b.ch.writer.ID && !c.Shared })
+func (lw *limitedWriter) holdsRRset(s rrsetRef) bool {
+	return slices.ContainsFunc(lw.attributes.readOwnership(s), func(c record.Claim) bool { return c.Owner == lw.ch.writer.ID && !c.Shared })
 }
 
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
-func (b *batchState) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
+func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 	return func(yield func(foreignSet) bool) {
 		for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
 			id := at.z.id
 			if space == layout.Note {
-				id = b.attributesID(at.z)
+				id = lw.attributes.idOf(at.z)
 			}
 			prefix := append(layout.AppendID(nil, space, id), at.name...)
 			start := append(slices.Clone(prefix), 1) // a 0 separates the name from its types
@@ -184,10 +184,10 @@ func (b *batchState) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 				prefix = append(prefix, 0)
 				start = prefix
 			}
-			for key := range (scan.Reader{Root: b.tree.Root}).From(start, prefix) {
+			for key := range (scan.Reader{Root: lw.tree.Root}).From(start, prefix) {
 				_, name, t, _ := layout.SplitSet(key)
 				s := rrsetRef{at.z, name, t}
-				served, disabled := b.othersIn(s)
+				served, disabled := lw.othersIn(s)
 				isZoneData := at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
 				if len(served)+len(disabled) > 0 && !yield(foreignSet{s.ownerName(), t, len(served) > 0, isZoneData}) {
 					return
@@ -198,10 +198,10 @@ func (b *batchState) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 }
 
 // obstacleTo returns an RRset whose records of others conflict with an op, or nil.
-func (b *batchState) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
+func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 	n := p.name
 	same := n.find(func(f foreignSet) bool { return f.t == s.t })
-	served, disabled := b.othersIn(s)
+	served, disabled := lw.othersIn(s)
 	addresses := func(list [][]byte, of [][]byte) bool {
 		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, of, d) })
 	}
@@ -213,7 +213,7 @@ func (b *batchState) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 		if comments && same != nil || addresses(added, served) || addresses(added, disabled) {
 			return same
 		}
-		return b.obstacleToAdding(s, p, same)
+		return lw.obstacleToAdding(s, p, same)
 	case p.Kind == record.OpRemove && addresses(p.Data, served):
 		return same
 	case p.Kind == record.OpRemove, p.Kind == record.OpNote, n.hasOwn, p.grant.Shared: // it only removes own records, if any
@@ -224,20 +224,20 @@ func (b *batchState) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
 
 // obstacleToAdding is obstacleTo for an op that adds records or comments. same is its RRset if that
 // has records of others. It sets p.joins.
-func (b *batchState) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreignSet) *foreignSet {
+func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreignSet) *foreignSet {
 	n := p.name
 	isIgnored := s.t == record.TypeCNAME && p.Flags&record.OpUpdate != 0 // at the apex; otherwise it is refused
 	if f := n.find(func(f foreignSet) bool { return f.isServed && (!f.isZoneData || isIgnored) && excludes(s.t, f.t) }); f != nil {
 		return f
 	}
-	own := b.ownRecords(s)
-	if b.holdsRRset(s) || len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0 {
+	own := lw.ownRecords(s)
+	if lw.holdsRRset(s) || len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0 {
 		return nil
 	}
 	if s.t == record.TypeNS || s.t == record.TypeDNAME { // they hide the names below
 		if !n.scannedBelow {
 			n.scannedBelow = true
-			for f := range b.foreignSets(s, true) {
+			for f := range lw.foreignSets(s, true) {
 				n.foreignBelow = &f
 				break
 			}
@@ -287,24 +287,24 @@ func hasUserComments(op *record.Op) bool {
 
 // ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
 // change, they include those that it has removed.
-func (b *batchState) ownRecords(s rrsetRef) [][]byte {
-	return b.readOwnership(s).OwnedBy(b.ch.writer.ID)
+func (lw *limitedWriter) ownRecords(s rrsetRef) [][]byte {
+	return lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)
 }
 
 // othersIn returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) othersIn(s rrsetRef) (served, disabled [][]byte) {
-	ownerships := b.readOwnership(s)
-	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
-	disabled = slices.DeleteFunc(b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).Disabled, isAvailable)
-	if !b.isGenerated(s) { // otherwise their POOL or ALIAS decides
-		served, _ = b.recordsIn(s.z.id, s)
+func (lw *limitedWriter) othersIn(s rrsetRef) (served, disabled [][]byte) {
+	ownerships := lw.attributes.readOwnership(s)
+	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(lw.ch.writer.ID) }
+	disabled = slices.DeleteFunc(lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).Disabled, isAvailable)
+	if !lw.rrsets.isGenerated(s) { // otherwise their POOL or ALIAS decides
+		served, _ = lw.rrsets.recordsIn(s.z.id, s)
 	}
 	return slices.DeleteFunc(served, isAvailable), disabled
 }
 
 // conflictDetail returns the detail of the conflict of an op with records of others.
-func (b *batchState) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
-	served, disabled := b.othersIn(s)
+func (lw *limitedWriter) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
+	served, disabled := lw.othersIn(s)
 	data := addedData(p.Op)
 	if p.Kind == record.OpRemove {
 		data = p.Data
@@ -316,7 +316,7 @@ func (b *batchState) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDet
 		return record.DetailRecord
 	case hasUserComments(p.Op) && len(served)+len(disabled) > 0:
 		return record.DetailComment
-	case len(addedData(p.Op)) > 0 && b.obstacleTo(s, &shared) == nil:
+	case len(addedData(p.Op)) > 0 && lw.obstacleTo(s, &shared) == nil:
 		return record.DetailShareable
 	}
 	return record.DetailExclusive

@@ -11,30 +11,41 @@ import (
 // change: a client that sends all its names in one request would otherwise be blocked by a single
 // conflict. Conflicts are determined before the first op is applied (limited_plan.go).
 
-// applyLimitedOps applies the ops of a limited writer.
-func (b *batchState) applyLimitedOps(ops []record.Op) error {
-	plan, err := b.planLimited(ops)
+// limitedWriter narrows the ops of a limited writer to its own records, from level 7 on.
+type limitedWriter struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+	guards     *guardRules
+
+	next opApplier
+}
+
+// applyOps applies the ops of a limited writer.
+func (lw *limitedWriter) applyOps(ops []record.Op) error {
+	plan, err := lw.planLimited(ops)
 	if err != nil {
 		return err
 	}
-	b.ch.limited = plan
-	requested := b.ch.writer
+	lw.ch.limited = plan
+	requested := lw.ch.writer
 	for i := range plan.ops {
 		switch p := &plan.ops[i]; {
 		case p.name == nil:
-			err = b.applyOp(p.Op)
-		case p.name.isSkipped() && b.ch.restoring: // the history would call the change undone
+			err = lw.next.applyOp(p.Op)
+		case p.name.isSkipped() && lw.ch.restoring: // the history would call the change undone
 			err = refuse(record.ReasonConflict, p.Owner, requested.ID)
 		case p.name.isSkipped():
 			plan.skipped++
 		case p.Kind == record.OpAttributes:
-			err = b.applyOp(p.Op)
+			err = lw.next.applyOp(p.Op)
 		default:
 			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
-			b.ch.writer.Lease, b.ch.writer.KeyLease = lease, 0
+			lw.ch.writer.Lease, lw.ch.writer.KeyLease = lease, 0
 			plan.renewed = plan.renewed || lease != 0 && len(addedData(p.Op)) > 0
-			err = b.applyNarrowed(p)
-			b.ch.writer = requested
+			err = lw.applyNarrowed(p)
+			lw.ch.writer = requested
 		}
 		if err != nil {
 			return err
@@ -44,7 +55,7 @@ func (b *batchState) applyLimitedOps(ops []record.Op) error {
 		if len(n.first.grant.Leases) == 0 || n.isSkipped() {
 			continue
 		}
-		if err := b.renewName(n.first); err != nil {
+		if err := lw.renewName(n.first); err != nil {
 			return err
 		}
 	}
@@ -52,56 +63,56 @@ func (b *batchState) applyLimitedOps(ops []record.Op) error {
 }
 
 // applyNarrowed applies an op to the writer's own records.
-func (b *batchState) applyNarrowed(p *limitedOp) error {
-	s, err := b.resolveSet(p.Op)
+func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
+	s, err := lw.ch.resolveSet(p.Op)
 	if err != nil {
 		return err
 	}
-	known := b.ownRecords(s)
-	ops := append(b.narrowToOwn(s, p, known), b.disabledRemovals(s, p.Op)...)
+	known := lw.ownRecords(s)
+	ops := append(lw.narrowToOwn(s, p, known), lw.disabledRemovals(s, p.Op)...)
 	if len(ops) == 0 {
-		b.ch.absentTargets++
+		lw.ch.absentTargets++
 	}
 	if p.Kind == record.OpReplaceRRset { // the records that stay keep their leases
-		b.ch.replacedName, b.ch.replacedType = p.Owner, p.Type
+		lw.ch.replacedName, lw.ch.replacedType = p.Owner, p.Type
 	}
 	for i := range ops {
-		if err := b.applyOp(&ops[i]); err != nil {
+		if err := lw.next.applyOp(&ops[i]); err != nil {
 			return err
 		}
 	}
 	if !p.joins {
 		return nil
 	}
-	if s, err = b.resolveSet(p.Op); err != nil {
+	if s, err = lw.ch.resolveSet(p.Op); err != nil {
 		return err
 	}
-	old := b.readOwnership(s)
+	old := lw.attributes.readOwnership(s)
 	list := slices.Clone(old)
 	for _, d := range record.WithoutRDataFold(s.t, addedData(p.Op), known) {
 		if at, found := list.Search(s.t, d); found {
 			list[at].Shared = true
 		}
 	}
-	return b.writeOwnership(s, old, list)
+	return lw.attributes.writeOwnership(s, old, list)
 }
 
 // narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
 // those of its RRset.
-func (b *batchState) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []record.Op) {
+func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []record.Op) {
 	op, isFree := *p.Op, len(p.name.foreign) == 0
 	if op.Kind == record.OpRemoveName && !isFree {
-		for _, set := range b.ownedSetsAt(s) {
-			if data := b.ownRecords(set); len(data) > 0 && !b.isGenerated(set) {
+		for _, set := range lw.attributes.ownedSetsAt(s) {
+			if data := lw.ownRecords(set); len(data) > 0 && !lw.rrsets.isGenerated(set) {
 				op.Kind, op.Flags, op.Zone, op.Type, op.Data = record.OpRemove, op.Flags&^record.OpNoted, s.z.apex, set.t, data
 				ops = append(ops, op)
 			}
 		}
 		return ops
 	}
-	served, disabled := b.othersIn(s)
+	served, disabled := lw.othersIn(s)
 	adds := len(addedData(&op)) > 0
-	if len(served)+len(disabled) == 0 && (isFree || adds || b.servesOwn(s, own)) {
+	if len(served)+len(disabled) == 0 && (isFree || adds || lw.servesOwn(s, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}
@@ -112,15 +123,15 @@ func (b *batchState) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []
 			return nil
 		}
 		if len(disabled) > 0 {
-			op.TTL = b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).TTL
+			op.TTL = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
 		}
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
 	}
-	if len(served) > 0 || len(disabled) > 0 && !b.ch.restoring {
-		b.keepSharedTTL(s, &op)
+	if len(served) > 0 || len(disabled) > 0 && !lw.ch.restoring {
+		lw.keepSharedTTL(s, &op)
 	}
-	if op.Flags&record.OpNoted == 0 && b.isGenerated(s) {
+	if op.Flags&record.OpNoted == 0 && lw.rrsets.isGenerated(s) {
 		own = nil // they are disabled, and removing served addresses would be refused
 	}
 	part := func(kind record.OpKind, data [][]byte) {
@@ -145,23 +156,23 @@ func (b *batchState) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) (ops []
 }
 
 // keepSharedTTL makes an op keep the TTL of an RRset with records of others, and warns if it has another.
-func (b *batchState) keepSharedTTL(s rrsetRef, op *record.Op) {
-	served, ttl := b.recordsIn(s.z.id, s)
+func (lw *limitedWriter) keepSharedTTL(s rrsetRef, op *record.Op) {
+	served, ttl := lw.rrsets.recordsIn(s.z.id, s)
 	if len(served) == 0 {
-		ttl = b.readCommentsAndDisabled(b.attributesID(s.z), s.name, s.t).TTL
+		ttl = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
 	}
 	if op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && len(addedData(op)) > 0 {
-		b.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
 	}
 	op.Flags |= record.OpKeepTTL
 }
 
 // servesOwn reports whether an RRset has the records own, or is generated from a POOL or an ALIAS of
 // the writer.
-func (b *batchState) servesOwn(s rrsetRef, own [][]byte) bool {
-	if b.isGenerated(s) {
-		s.t, _ = b.sourceAt(s.z, s.name)
-		own = b.ownRecords(s)
+func (lw *limitedWriter) servesOwn(s rrsetRef, own [][]byte) bool {
+	if lw.rrsets.isGenerated(s) {
+		s.t, _ = lw.rrsets.sourceAt(s.z, s.name)
+		own = lw.ownRecords(s)
 	}
 	return len(own) > 0
 }
@@ -169,19 +180,19 @@ func (b *batchState) servesOwn(s rrsetRef, own [][]byte) bool {
 // disabledRemovals returns the ops that extend a removal by DNS UPDATE to the writer's disabled
 // records, which it cannot address otherwise. Enabled later, an address whose DHCID is gone would
 // lock a DHCP server out of the name.
-func (b *batchState) disabledRemovals(at rrsetRef, op *record.Op) (ops []record.Op) {
+func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []record.Op) {
 	isRemoval := op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset || op.Kind == record.OpRemoveName
 	if !isRemoval || op.Flags&record.OpUpdate == 0 {
 		return nil
 	}
 	sets := []rrsetRef{at}
 	if op.Kind == record.OpRemoveName {
-		sets = b.ownedSetsAt(at)
+		sets = lw.attributes.ownedSetsAt(at)
 	}
 	for _, s := range sets {
-		ownerships := b.readOwnership(s)
-		data := slices.DeleteFunc(b.disabledRecords(s), func(d []byte) bool {
-			return ownerships.Of(s.t, d).Owner != b.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
+		ownerships := lw.attributes.readOwnership(s)
+		data := slices.DeleteFunc(lw.attributes.disabledRecords(s), func(d []byte) bool {
+			return ownerships.Of(s.t, d).Owner != lw.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
 		})
 		if len(data) > 0 {
 			ops = append(ops,
@@ -193,28 +204,28 @@ func (b *batchState) disabledRemovals(at rrsetRef, op *record.Op) (ops []record.
 
 // renewName renews the writer's records at the name of an op whose types have an imposed lease, so
 // that none of them expires before the others. It shortens no lease that is within its limit.
-func (b *batchState) renewName(p *limitedOp) error {
-	at, err := b.resolveSet(p.Op)
+func (lw *limitedWriter) renewName(p *limitedOp) error {
+	at, err := lw.ch.resolveSet(p.Op)
 	if err != nil {
 		return err
 	}
-	w := &b.ch.writer
-	start := b.leaseStart()
-	mayLeasePermanent := b.guardOf(at.z.apexKey) == nil // see checkNewLeases
-	for _, s := range b.ownedSetsAt(at) {
+	w := &lw.ch.writer
+	start := lw.ch.leaseStart()
+	mayLeasePermanent := lw.guards.guardOf(at.z.apexKey) == nil // see checkNewLeases
+	for _, s := range lw.attributes.ownedSetsAt(at) {
 		limit := p.grant.MaxLease(s.t)
 		if limit == 0 {
 			continue
 		}
 		end := start + int64(record.ShorterLease(w.LeaseOf(s.t), limit))
-		old := b.readOwnership(s)
+		old := lw.attributes.readOwnership(s)
 		list := slices.Clone(old)
 		for i := range list {
 			if c := &list[i]; c.Owner == w.ID && (c.Expires != 0 || mayLeasePermanent) {
-				c.Expires, b.ch.limited.renewed = min(max(c.Expires, end), start+int64(limit)), true
+				c.Expires, lw.ch.limited.renewed = min(max(c.Expires, end), start+int64(limit)), true
 			}
 		}
-		if err := b.writeOwnership(s, old, list); err != nil {
+		if err := lw.attributes.writeOwnership(s, old, list); err != nil {
 			return err
 		}
 	}

@@ -13,16 +13,16 @@ import (
 // the load need no comparison with these. They are checked together, as for a zone import, and
 // stored as whole pages.
 
-// loadSets applies OpLoadSets.
-func (b *batchState) loadSets(op *record.Op) error {
-	z, err := b.findLoad(op.Load)
+// addSets applies OpLoadSets.
+func (lo *loadOps) addSets(op *record.Op) error {
+	z, err := lo.findLoad(op.Load)
 	if err != nil {
 		return err
 	}
 	if !op.Owner.Equal(z.apex) {
 		return refuse(record.ReasonOtherLoad, op.Owner, z.apex)
 	}
-	if b.appendToLoad(z, op) {
+	if lo.appendToLoad(z, op) {
 		return nil
 	}
 	for _, d := range op.Data {
@@ -35,7 +35,7 @@ func (b *batchState) loadSets(op *record.Op) error {
 		for it := set.Data(); it.Next(); {
 			add.Data = append(add.Data, it.RData())
 		}
-		if err := b.loadAdd(&add); err != nil {
+		if err := lo.add(&add); err != nil {
 			return err
 		}
 	}
@@ -44,34 +44,34 @@ func (b *batchState) loadSets(op *record.Op) error {
 
 // appendToLoad applies an OpLoadSets if its RRsets are valid, sorted and after all others of the
 // load. Otherwise it does nothing and returns false.
-func (b *batchState) appendToLoad(z *zoneState, op *record.Op) bool {
-	if len(op.Data) == 0 || b.level < record.Level4 || z.loadInfo.Flags&record.OpSigner != 0 || b.hasOrphanSignatures(z) {
+func (lo *loadOps) appendToLoad(z *zoneState, op *record.Op) bool {
+	if len(op.Data) == 0 || lo.level < record.Level4 || z.loadInfo.Flags&record.OpSigner != 0 || lo.rrsets.hasOrphanSignatures(z) {
 		return false
 	}
-	in, records, hasSources := &b.importing, 0, scan.HasSets(b.tree.Root, layout.Maker, z.id)
+	in, records, hasSources := &lo.importing, 0, scan.HasSets(lo.tree.Root, layout.Maker, z.id)
 	in.reset()
 	for i, d := range op.Data {
 		relative, t, set, err := record.ImportedSet(d).Split()
 		if err != nil || in.appendRRset(z.apex, relative, t, set) != nil {
 			return false
 		}
-		if i == 0 && !b.isAfterLoad(z, in.keys[:len(in.keys)-3]) {
+		if i == 0 && !lo.isAfterLoad(z, in.keys[:len(in.keys)-3]) {
 			return false
 		}
-		if hasSources && b.excludedBySource(t) && b.hasSource(z, in.lastOwner()) {
+		if hasSources && lo.rrsets.excludedBySource(t) && lo.rrsets.hasSource(z, in.lastOwner()) {
 			return false
 		}
 		records += set.Count()
 	}
-	b.savepoint()
+	lo.savepoint()
 	prefix := layout.AppendID(nil, layout.RRset, z.id)
 	items, start := make([]tree.Item, len(in.ends)), 0
 	for i, end := range in.ends {
 		items[i] = tree.Item{Prefix: prefix, Suffix: in.keys[start:end], Val: in.sets[i]}
 		start = end
 	}
-	b.tree.PutRun(items)
-	b.ch.changed = true
+	lo.tree.PutRun(items)
+	lo.ch.changed = true
 	z.loadInfo.Count += uint64(records)
 	z.known.withoutDNAME = nil // there may be a DNAME record
 	return true
@@ -79,19 +79,19 @@ func (b *batchState) appendToLoad(z *zoneState, op *record.Op) bool {
 
 // isAfterLoad reports whether a name sorts after all names of a load and is not below a DNAME
 // record.
-func (b *batchState) isAfterLoad(z *zoneState, name []byte) bool {
+func (lo *loadOps) isAfterLoad(z *zoneState, name []byte) bool {
 	var c tree.Cursor
-	c.Seek(b.tree.Root, binary.BigEndian.AppendUint32([]byte{layout.RRset}, z.id+1))
-	if c.Prev() && c.HasPrefix(layout.AppendID(b.key[:0], layout.RRset, z.id)) {
-		b.key = c.AppendKey(b.key[:0])
-		if last := b.key[layout.IDLen : len(b.key)-3]; string(last) >= string(name) {
+	c.Seek(lo.tree.Root, binary.BigEndian.AppendUint32([]byte{layout.RRset}, z.id+1))
+	if c.Prev() && c.HasPrefix(layout.AppendID(lo.key[:0], layout.RRset, z.id)) {
+		lo.key = c.AppendKey(lo.key[:0])
+		if last := lo.key[layout.IDLen : len(lo.key)-3]; string(last) >= string(name) {
 			return false
 		}
 	}
 	for len(name) > len(z.apexKey) {
 		name = record.ParentKey(name)
-		b.key = layout.AppendSet(b.key[:0], layout.RRset, z.id, name, record.TypeDNAME)
-		if _, hidden := b.tree.Get(b.key); hidden {
+		lo.key = layout.AppendSet(lo.key[:0], layout.RRset, z.id, name, record.TypeDNAME)
+		if _, hidden := lo.tree.Get(lo.key); hidden {
 			return false
 		}
 	}

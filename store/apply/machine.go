@@ -25,13 +25,18 @@ type Machine struct {
 	// BeforeOp is called with every op. Only tests set it, to inject panics.
 	BeforeOp func(*record.Op)
 
+	machineState
+
+	scratch    batchState
+	previewing batchState // scratch of PreviewEntry
+}
+
+// machineState is the state between batches. All of it follows from the tree, except for settings.
+type machineState struct {
 	tree     trackedTree
 	counters codec.Counters
 	requests requestIndex
 	settings SettingsVersion
-
-	scratch    batchState
-	previewing batchState // scratch of PreviewEntry
 }
 
 // Restore replaces the state.
@@ -77,10 +82,11 @@ func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 	root, entries := m.tree.Freeze(), m.tree.Entries
 	var excluded exclusions
 	for {
-		b := m.scratch.reset(m, at, excluded)
+		b := m.scratch.reset(&m.machineState, at, excluded)
+		b.beforeOp = m.BeforeOp
 		results, err := b.run(batch, at.Index)
 		if err == nil {
-			b.commit(batch, at)
+			b.commit(&m.machineState, batch, at)
 			return results
 		}
 		m.tree.Back(root, entries)

@@ -13,20 +13,20 @@ import (
 )
 
 // checkNamesUnchanged evaluates PreNamesUnchanged.
-func (b *batchState) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
+func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, p.Owner)
 	}
 	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
 		return refuse(record.ReasonUnknownPre, p.Kind)
 	}
-	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(b.ch.ops, z.apex)
-	scope.ignoresSerial = b.level >= record.UndoLevel
+	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(pr.ch.ops, z.apex)
+	scope.ignoresSerial = pr.level >= record.UndoLevel
 	serial, budget := z.serial, maxUnchangedDiffs
 	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 		prefix := layout.AppendID(nil, space, z.id)
 		var c tree.Cursor
-		c.Seek(b.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
+		c.Seek(pr.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
 		for c.Prev() && c.HasPrefix(prefix) && c.KeyLen() > len(prefix) && journal.Encoded(c.Val()).Index() > index {
 			d, ok := journal.Encoded(c.Val()).Decode()
 			budget--

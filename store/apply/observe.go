@@ -15,14 +15,20 @@ import (
 // MaxObservations is the maximum number of observations: three for each of 10,000 health checks.
 const MaxObservations = 30_000
 
+// observationTable stores the observations, by subject.
+type observationTable struct {
+	*transaction
+	ch *changeState
+}
+
 // observe applies OpObserve.
-func (b *batchState) observe(op *record.Op) error {
+func (ot *observationTable) observe(op *record.Op) error {
 	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) != 3 {
 		return refuse(record.ReasonBadObserve, op.Kind)
 	}
 	subject, was, is := record.Subject(op.Data[0]), op.Data[1], op.Data[2]
 	_, _, target, err := subject.Split()
-	if b.level >= record.Level6 {
+	if ot.level >= record.Level6 {
 		if alias, _, ok := subject.Alias(); ok {
 			target, err = alias, nil
 		}
@@ -32,29 +38,29 @@ func (b *batchState) observe(op *record.Op) error {
 	}
 	if len(is) > 0 {
 		o, err := record.DecodeObservation(is)
-		denied := b.level >= record.Level6 && o.State == record.Down // the audience may not query the target
+		denied := ot.level >= record.Level6 && o.State == record.Down // the audience may not query the target
 		if err != nil || (o.State == 0) != (target != "") && !(denied && target != "") {
 			return refuse(record.ReasonBadObservation, subject, err)
 		}
 	}
 	key := codec.AppendObservationKey(nil, subject)
-	old, had := b.tree.Get(key)
+	old, had := ot.tree.Get(key)
 	switch {
 	case !bytes.Equal(old, was):
 		return refuse(record.ReasonObservationChanged, subject)
 	case len(is) == 0:
-		b.setOrDelete(key, nil)
-	case !had && b.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
+		ot.ch.setOrDelete(key, nil)
+	case !had && ot.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
 		return refuse(record.ReasonObservations, MaxObservations)
 	default:
-		b.setOrDelete(key, is)
+		ot.ch.setOrDelete(key, is)
 	}
 	return nil
 }
 
 // observed returns the observation of a subject in the current state.
-func (b *batchState) observed(s record.Subject) (record.Observation, bool) {
-	val, _ := b.tree.Get(codec.AppendObservationKey(b.key[:0], s))
+func (ot *observationTable) observed(s record.Subject) (record.Observation, bool) {
+	val, _ := ot.tree.Get(codec.AppendObservationKey(ot.key[:0], s))
 	o, err := record.DecodeObservation(val)
 	return o, err == nil
 }

@@ -11,23 +11,34 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// recordOps applies the ops that add and remove records. It leaves their attributes to
+// attributeRules.
+type recordOps struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+	generator  *rrsetGenerator
+	catalogs   *catalogProducer
+}
+
 // addRecords applies OpAdd.
-func (b *batchState) addRecords(op *record.Op) error {
+func (ro *recordOps) addRecords(op *record.Op) error {
 	if len(op.Data) == 0 {
 		return refuse(record.ReasonAddWithoutData, op.Owner, op.Type)
 	}
-	tg, err := b.resolveTarget(op)
+	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
 	if tg.update {
-		return b.addByUpdate(tg)
+		return ro.addByUpdate(tg)
 	}
-	return b.addTo(tg)
+	return ro.addTo(tg)
 }
 
 // addTo adds the records of tg to its RRset. Signatures are added to the RRsets that they cover.
-func (b *batchState) addTo(tg target) error {
+func (ro *recordOps) addTo(tg target) error {
 	if err := checkTTL(tg.ttl); err != nil {
 		return err
 	}
@@ -36,7 +47,7 @@ func (b *batchState) addTo(tg target) error {
 		for t, sigs := range byCovered(tg.data) {
 			sig := tg
 			sig.t, sig.data = t, nil
-			if err := b.writeRRset(sig, nil, sigs, true); err != nil {
+			if err := ro.rrsets.write(sig, nil, sigs, true); err != nil {
 				return err
 			}
 		}
@@ -47,13 +58,13 @@ func (b *batchState) addTo(tg target) error {
 	}
 	switch {
 	case tg.t == record.TypeSOA && !tg.z.isLoad():
-		return b.setSOA(tg)
+		return ro.setSOA(tg)
 	case tg.t == record.TypeView:
-		return b.setViewRecords(tg)
+		return ro.generator.setViewRecords(tg)
 	case tg.t.IsAddressSource():
-		return b.setSource(tg)
+		return ro.generator.setSource(tg)
 	}
-	return b.writeRRset(tg, tg.data, nil, true)
+	return ro.rrsets.write(tg, tg.data, nil, true)
 }
 
 // byCovered groups consecutive signatures that cover the same type.
@@ -73,11 +84,11 @@ func byCovered(sigs [][]byte) iter.Seq2[record.Type, [][]byte] {
 // setSOA replaces the SOA record of a zone. Its serial is used if it is later than that of the zone
 // (RFC 1982); otherwise finish increments the serial. An SOA that only differs in an earlier serial
 // changes nothing (RFC 2136, section 3.4.2.2).
-func (b *batchState) setSOA(tg target) error {
+func (ro *recordOps) setSOA(tg target) error {
 	if len(tg.data) != 1 {
 		return refuse(record.ReasonSecondSOA, tg.owner, len(tg.data))
 	}
-	old, had, _ := b.findRRset(tg.z, tg.name, record.TypeSOA)
+	old, had, _ := ro.rrsets.find(tg.z, tg.name, record.TypeSOA)
 	if !had {
 		return refuse(record.ReasonNoSOA, tg.z.apex)
 	}
@@ -92,181 +103,181 @@ func (b *batchState) setSOA(tg target) error {
 		if ttl == old.TTL() && (bytes.Equal(next, old.First()) || !tg.replace && record.EqualRData(record.TypeSOA, next, old.First())) {
 			return nil
 		}
-		b.ch.warning = record.NewReason(record.ReasonNoteSerial)
+		ro.ch.warning = record.NewReason(record.ReasonNoteSerial)
 	}
 	set := record.RRset{Owner: old.Owner(tg.owner.Lower()), Type: record.TypeSOA, TTL: ttl, Data: tg.data}
-	b.val = set.Append(b.val[:0])
-	b.put(layout.AppendSet(b.key[:0], layout.RRset, tg.z.id, tg.name, record.TypeSOA), b.val)
+	ro.val = set.Append(ro.val[:0])
+	ro.put(layout.AppendSet(ro.key[:0], layout.RRset, tg.z.id, tg.name, record.TypeSOA), ro.val)
 	return nil
 }
 
 // remove applies OpRemove.
-func (b *batchState) remove(op *record.Op) error {
+func (ro *recordOps) remove(op *record.Op) error {
 	if len(op.Data) == 0 {
 		return refuse(record.ReasonRemoveWithoutData, op.Owner, op.Type)
 	}
-	tg, err := b.resolveTarget(op)
+	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
 	if op.Type == record.TypeRRSIG {
 		for t, sigs := range byCovered(tg.data) {
-			b.removeFromRRset(tg, t, nil, sigs)
-			b.ch.absentTargets += len(sigs) - len(record.SortRData(record.TypeRRSIG, sigs)) // the second of two equal ones finds nothing
+			ro.rrsets.removeFrom(tg, t, nil, sigs)
+			ro.ch.absentTargets += len(sigs) - len(record.SortRData(record.TypeRRSIG, sigs)) // the second of two equal ones finds nothing
 		}
 		return nil
 	}
-	if tg.update && b.ignoredByUpdate(tg) {
+	if tg.update && ro.ignoredByUpdate(tg) {
 		return nil
 	}
 	if tg.t == record.TypeView {
-		return b.removeViewRecords(tg)
+		return ro.generator.removeViewRecords(tg)
 	}
 	if op.Type == record.TypeSOA && tg.z.isApex(tg.name) {
-		if set := names.SetIn(b.tree.Root, tg.z.id, tg.name, record.TypeSOA); set != nil && contains(tg.t, tg.data, set.First()) {
+		if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA); set != nil && contains(tg.t, tg.data, set.First()) {
 			return refuse(record.ReasonRemoveSOA, tg.z.apex)
 		}
 	}
-	hadSource := b.hasSourceOf(&tg)
-	b.removeFromRRset(tg, tg.t, tg.data, nil)
-	if hadSource && !b.hasSourceOf(&tg) {
-		b.removeGenerated(&tg)
+	hadSource := ro.rrsets.hasSourceOf(&tg)
+	ro.rrsets.removeFrom(tg, tg.t, tg.data, nil)
+	if hadSource && !ro.rrsets.hasSourceOf(&tg) {
+		ro.generator.removeGenerated(&tg)
 	}
 	return nil
 }
 
 // removeRRset applies OpRemoveRRset.
-func (b *batchState) removeRRset(op *record.Op) error {
-	tg, err := b.resolveTarget(op)
+func (ro *recordOps) removeRRset(op *record.Op) error {
+	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
 	if tg.update && tg.z.isApex(tg.name) && (tg.t == record.TypeSOA || tg.t == record.TypeNS) {
-		b.ch.absentTargets++ // ignored (RFC 2136, section 3.4.2.3)
+		ro.ch.absentTargets++ // ignored (RFC 2136, section 3.4.2.3)
 		return nil
 	}
 	if tg.t == record.TypeRRSIG {
-		if b.stripSigs(tg) == 0 {
-			b.ch.absentTargets++
+		if ro.stripSigs(tg) == 0 {
+			ro.ch.absentTargets++
 		}
 		return nil
 	}
-	_, had, orphan := b.findRRset(tg.z, tg.name, tg.t)
+	_, had, orphan := ro.rrsets.find(tg.z, tg.name, tg.t)
 	switch {
 	case !had && !orphan:
-		b.ch.absentTargets++
+		ro.ch.absentTargets++
 		return nil
 	case had && tg.t == record.TypeSOA:
 		return refuse(record.ReasonRemoveSOA, tg.z.apex)
 	}
-	b.ch.removed++
-	b.deleteRRset(tg.z, tg.name, bytes.Clone(b.key))
+	ro.ch.removed++
+	ro.rrsets.deleteRRset(tg.z, tg.name, bytes.Clone(ro.key))
 	switch {
 	case tg.t.IsAddressSource():
-		b.removeGenerated(&tg)
+		ro.generator.removeGenerated(&tg)
 	case tg.t == record.TypeView:
-		b.generateInViews(tg.z, tg.owner, tg.name)
+		ro.generator.generateInViews(tg.z, tg.owner, tg.name)
 	}
 	return nil
 }
 
 // stripSigs removes all signatures of a name and returns the number of signed RRsets.
-func (b *batchState) stripSigs(tg target) (stripped int) {
-	for _, key := range b.rrsetKeys(tg.z, tg.name) {
-		val, _ := b.tree.Get(key)
+func (ro *recordOps) stripSigs(tg target) (stripped int) {
+	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
+		val, _ := ro.tree.Get(key)
 		set := record.Set(val)
 		if set.SigCount() == 0 {
 			continue
 		}
 		stripped++
-		b.ch.removed++
+		ro.ch.removed++
 		if key[0] == layout.Orphan {
-			b.delete(key)
+			ro.delete(key)
 			continue
 		}
 		_, _, t, _ := layout.SplitSet(key)
-		b.val = appendUnsigned(b.val[:0], set, tg.owner.Lower(), t)
-		b.put(key, b.val)
+		ro.val = appendUnsigned(ro.val[:0], set, tg.owner.Lower(), t)
+		ro.put(key, ro.val)
 	}
 	return stripped
 }
 
 // removeName applies OpRemoveName.
-func (b *batchState) removeName(op *record.Op) error {
-	tg, err := b.resolveTarget(op)
+func (ro *recordOps) removeName(op *record.Op) error {
+	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
 	found := false
-	for _, key := range b.rrsetKeys(tg.z, tg.name) {
+	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
 		_, _, t, _ := layout.SplitSet(key)
-		if tg.z.isApex(tg.name) && (t == record.TypeSOA || t == record.TypeNS) || b.keptByRemoveName(tg.z, tg.name, t) {
+		if tg.z.isApex(tg.name) && (t == record.TypeSOA || t == record.TypeNS) || ro.keptByRemoveName(tg.z, tg.name, t) {
 			continue
 		}
 		found = true
-		b.ch.removed++
-		b.delete(key)
+		ro.ch.removed++
+		ro.delete(key)
 	}
-	if t, _ := b.sourceAt(tg.z, tg.name); t != 0 {
+	if t, _ := ro.rrsets.sourceAt(tg.z, tg.name); t != 0 {
 		found = true
-		b.ch.removed++
-		b.delete(bytes.Clone(b.key))
-		b.generateShares(tg.z, tg.owner, tg.name, 0, nil)
+		ro.ch.removed++
+		ro.delete(bytes.Clone(ro.key))
+		ro.generator.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 	}
-	if !tg.update && b.deleteViewRecords(tg) {
+	if !tg.update && ro.generator.deleteViewRecords(tg) {
 		found = true
-		b.ch.removed++
+		ro.ch.removed++
 	}
 	if !found {
-		b.ch.absentTargets++
+		ro.ch.absentTargets++
 	}
 	return nil
 }
 
 // replaceRRset applies OpReplaceRRset. Without data, it removes the RRset.
-func (b *batchState) replaceRRset(op *record.Op) error {
+func (ro *recordOps) replaceRRset(op *record.Op) error {
 	if len(op.Data) == 0 {
-		return b.removeRRset(op)
+		return ro.removeRRset(op)
 	}
-	tg, err := b.resolveTarget(op)
+	tg, err := ro.resolveTarget(op)
 	if err != nil {
 		return err
 	}
 	if tg.t == record.TypeRRSIG {
-		b.stripSigs(tg)
-		return b.addTo(tg)
+		ro.stripSigs(tg)
+		return ro.addTo(tg)
 	}
 	tg.replace = true
 	if tg.t == record.TypeSOA || tg.t.Local() {
-		return b.addTo(tg)
+		return ro.addTo(tg)
 	}
 	if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 		return err
 	}
-	return b.writeRRset(tg, b.spelledAsByOwners(&tg), nil, false)
+	return ro.rrsets.write(tg, ro.spelledAsByOwners(&tg), nil, false)
 }
 
 // resolveTarget finds the zone of an op on an RRset and checks the fields of the op.
-func (b *batchState) resolveTarget(op *record.Op) (target, error) {
-	b.name = op.Owner.AppendKey(b.name[:0])
+func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
+	ro.name = op.Owner.AppendKey(ro.name[:0])
 	tg := target{
-		owner: op.Owner, name: b.name, t: op.Type, ttl: op.TTL,
+		owner: op.Owner, name: ro.name, t: op.Type, ttl: op.TTL,
 		keepTTL: op.Flags&record.OpKeepTTL != 0, lenient: op.Flags&record.OpLenient != 0,
 		update: op.Flags&record.OpUpdate != 0, transferred: op.Flags&record.OpPulled != 0, replaceAll: op.Flags&record.OpWhole != 0,
 	}
 	var err error
-	if tg.data, err = b.checkRData(op.Type, op.Data); err != nil {
+	if tg.data, err = ro.rrsets.checkRData(op.Type, op.Data); err != nil {
 		return tg, err
 	}
 	of := op.Type
 	if of == record.TypeRRSIG && allCover(tg.data, record.TypeDS) {
 		of = record.TypeDS // signatures are in the zone of the records that they cover
 	}
-	if tg.z, err = b.zoneFor(op.Zone, op.Owner, tg.name, of); err != nil {
+	if tg.z, err = ro.ch.zoneFor(op.Zone, op.Owner, tg.name, of); err != nil {
 		return tg, err
 	}
-	if b.counters.Signed > 0 || op.Flags&record.OpSigner != 0 {
-		if err := b.checkSignerRecords(&tg, op); err != nil {
+	if ro.counters.Signed > 0 || op.Flags&record.OpSigner != 0 {
+		if err := ro.checkSignerRecords(&tg, op); err != nil {
 			return tg, err
 		}
 	}
@@ -274,23 +285,23 @@ func (b *batchState) resolveTarget(op *record.Op) (target, error) {
 		return tg, nil
 	}
 	tg.z.recordWrite(op.Flags)
-	if err := b.checkGenerated(&tg, op); err != nil {
+	if err := ro.generator.checkGenerated(&tg, op); err != nil {
 		return tg, err
 	}
-	return tg, b.checkCatalog(tg.z, tg.name)
+	return tg, ro.catalogs.checkCatalog(tg.z, tg.name)
 }
 
 // spelledAsByOwners returns the new records of an RRset. Those that belong to other owners keep the
 // letter case of their names.
-func (b *batchState) spelledAsByOwners(tg *target) [][]byte {
-	if b.level < record.Level7 || !b.anyOwnership() || tg.transferred || b.overrides(record.OverrideOwners) {
+func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
+	if ro.level < record.Level7 || !ro.attributes.anyOwnership() || tg.transferred || ro.ch.overrides(record.OverrideOwners) {
 		return tg.data
 	}
 	s := rrsetRef{tg.z, tg.name, tg.t}
-	ownerships := b.readOwnership(s)
-	served, _ := b.recordsIn(s.z.id, s)
+	ownerships := ro.attributes.readOwnership(s)
+	served, _ := ro.rrsets.recordsIn(s.z.id, s)
 	others := slices.DeleteFunc(served, func(d []byte) bool {
-		return !ownerships.Of(s.t, d).Excludes(b.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
+		return !ownerships.Of(s.t, d).Excludes(ro.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
 	})
 	if len(others) == 0 {
 		return tg.data

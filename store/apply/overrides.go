@@ -37,30 +37,30 @@ func (l *violationList) add(v Violation) {
 }
 
 // overrides reports whether the current change overrides a protection.
-func (b *batchState) overrides(kind record.Override) bool { return b.ch.overridden&kind != 0 }
+func (ch *changeState) overrides(kind record.Override) bool { return ch.overridden&kind != 0 }
 
 // enforces reports whether the checks of a protection must run.
-func (b *batchState) enforces(kind record.Override) bool {
-	return !b.overrides(kind) || b.violations != nil && !b.ch.maintenance
+func (ch *changeState) enforces(kind record.Override) bool {
+	return !ch.overrides(kind) || ch.violations != nil && !ch.maintenance
 }
 
 // violate returns the refusal for a violation, or nil if the change overrides it.
-func (b *batchState) violate(v Violation, n record.ReasonNumber, args ...any) error {
-	if !b.overrides(v.Kind) {
+func (ch *changeState) violate(v Violation, n record.ReasonNumber, args ...any) error {
+	if !ch.overrides(v.Kind) {
 		return refuse(n, args...)
 	}
-	if b.enforces(v.Kind) {
+	if ch.enforces(v.Kind) {
 		coded := record.EncodeReason(record.NewReason(n, args...)) // some arguments have another text in earlier releases
 		v.Reason = record.FormatReasons([]record.Result{{Cause: n.Cause(), Coded: coded}})[0].Reason
-		b.violations.add(v)
+		ch.violations.add(v)
 	}
 	return nil
 }
 
 // violateOwner is violate for a record of another owner.
-func (b *batchState) violateOwner(s rrsetRef, name record.Name, owner record.OwnerID) error {
+func (ch *changeState) violateOwner(s rrsetRef, name record.Name, owner record.OwnerID) error {
 	v := Violation{Kind: record.OverrideOwners, Zone: s.z.apex, Name: s.ownerName(), Type: s.t, Owner: owner}
-	return b.violate(v, record.ReasonOtherOwner, name, s.t, owner)
+	return ch.violate(v, record.ReasonOtherOwner, name, s.t, owner)
 }
 
 func guardViolation(z *zoneState, guard string, name record.Name) Violation {
@@ -74,7 +74,7 @@ func (r *Preview) Violations() []Violation { return r.violations.list }
 // applyAndList applies a change, and adds its violations to those of the preview.
 func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	var found violationList
-	r.m.scratch.violations = &found
+	r.m.scratch.ch.violations = &found
 	res := r.applyEncoded(encoded)
 	if res.Status == record.Refused && res.Cause != record.CauseGuard {
 		return res
@@ -82,7 +82,7 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	if res.Status == record.Refused {
 		root, entries, at := r.State()
 		forced := NewPreview(root, entries, at.Index, at.Level, r.now)
-		forced.m.scratch.violations = &found
+		forced.m.scratch.ch.violations = &found
 		c.ID, c.Ops = record.RequestID{}, append(slices.Clip(c.Ops), record.Overrule())
 		if encoded, err := c.AppendProposal(nil); err == nil {
 			forced.applyEncoded(encoded)

@@ -12,25 +12,39 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
-// Claims are the owners and leases of records (record.Writer). They are stored under the content id
+// Ownerships are the owners and leases of records (record.Writer). They are stored under the content id
 // of the zone's attributes. Ops write the ownerships of the records that they add. Ownerships of
 // removed records are checked and dropped at the end of the change, when its net effect is known.
 
+// attributeRules applies the effects of ops on attributes, and protects the records of other
+// owners. Within a change, attributes may outlive their records, so that a record that is removed
+// and added again keeps them. After checkOwners, each ownership belongs to an existing record.
+type attributeRules struct {
+	*transaction
+	ch         *changeState
+	retained   *retainedVersions
+	attributes *attributeStore
+	rrsets     *rrsetStore
+	guards     *guardRules
+	records    *recordOps
+}
+
 // writeWithOwnership applies OpAdd or OpReplaceRRset with write, and updates the ownerships of its
 // records.
-func (b *batchState) writeWithOwnership(op *record.Op, write func(*record.Op) error) error {
-	w := &b.ch.writer
+func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.Op) error) error {
+	w := &ar.ch.writer
 	if op.Kind == record.OpReplaceRRset {
-		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
+		ar.ch.replacedName, ar.ch.replacedType = op.Owner, op.Type
 	}
-	setsTTL := b.level >= record.Level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
-	if (b.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
+	setsTTL := ar.level >= record.Level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
+	if (ar.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
 	}
-	if *w == (record.Writer{}) && !b.mayHaveOwnership(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
+	isUnowned := *w == (record.Writer{}) && !ar.attributes.mayHaveOwnership(op)
+	if isUnowned || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
 		return write(op)
 	}
-	s, err := b.resolveSet(op)
+	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return write(op) // it may find another zone, or reports the error
 	}
@@ -41,54 +55,54 @@ func (b *batchState) writeWithOwnership(op *record.Op, write func(*record.Op) er
 		}
 		return write(op)
 	}
-	old := b.readOwnership(s)
+	old := ar.attributes.readOwnership(s)
 	if w.ID == "" && lease == 0 && len(old) == 0 {
 		return write(op)
 	}
-	if _, err := b.checkRData(s.t, op.Data); err != nil {
+	if _, err := ar.rrsets.checkRData(s.t, op.Data); err != nil {
 		return err
 	}
-	before, ttl := b.recordsIn(s.z.id, s)
-	if err := b.checkNewLeases(s, op, old, before); err != nil {
+	before, ttl := ar.rrsets.recordsIn(s.z.id, s)
+	if err := ar.checkNewLeases(s, op, old, before); err != nil {
 		return err
 	}
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
-	mayChangeTTL := b.overrides(record.OverrideOwners) && b.level < record.Level7
+	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < record.Level7
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
-		op, b.ch.warning = &shared, record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+		op, ar.ch.warning = &shared, record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
 	}
 	if err := write(op); err != nil {
 		return err
 	}
-	if s, err = b.resolveSet(op); err != nil { // the op may have moved the zone
+	if s, err = ar.ch.resolveSet(op); err != nil { // the op may have moved the zone
 		return err
 	}
-	return b.assignOwnership(s, op, old)
+	return ar.assignOwnership(s, op, old)
 }
 
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
 // apply when a lease ends. Below level 7, it does so in an unconfirmed change, whose undo would not
 // revert it.
-func (b *batchState) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
+func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
-	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
-	case b.ch.unconfirmed && b.level < record.Level7:
+	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
+	case ar.ch.unconfirmed && ar.level < record.Level7:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
-	case b.guardOf(s.z.apexKey) != nil:
-		return b.violateLeaseGuard(s, op.Owner)
+	case ar.guards.guardOf(s.z.apexKey) != nil:
+		return ar.guards.violateLeaseGuard(s, op.Owner)
 	}
 	return nil
 }
 
 // assignOwnership gives the records of an applied op the owner and the lease of the writer.
-func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claims) error {
-	w := &b.ch.writer
-	lease, start := int64(w.LeaseOf(s.t)), b.leaseStart()
-	disabled := b.disabledRecords(s)
-	written, _ := b.recordsIn(s.z.id, s)
+func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims) error {
+	w := &ar.ch.writer
+	lease, start := int64(w.LeaseOf(s.t)), ar.ch.leaseStart()
+	disabled := ar.attributes.disabledRecords(s)
+	written, _ := ar.rrsets.recordsIn(s.z.id, s)
 	if op.Kind == record.OpNote {
 		written = disabled
 	}
@@ -97,11 +111,11 @@ func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claim
 		written = slices.DeleteFunc(written, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
 	}
 	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
-	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == b.ch.replacedType && op.Owner.Equal(b.ch.replacedName)
+	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
 	list := slices.Clone(old)
 	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
-		!b.overrides(record.OverrideOwners) && b.ch.warning == nil && op.Kind != record.OpNote {
-		b.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
+		!ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
+		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
 	}
 	for _, d := range written {
 		c := old.Of(s.t, d)
@@ -110,12 +124,12 @@ func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claim
 			continue
 		}
 		if foreign {
-			if err := b.violateOwner(s, op.Owner, c.Owner); err != nil {
+			if err := ar.ch.violateOwner(s, op.Owner, c.Owner); err != nil {
 				return err
 			}
 		}
 		enables := record.HasRData(s.t, disabled, d)
-		staysAutomatic := enables && b.ch.enablesDisabled && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
+		staysAutomatic := enables && ar.ch.enablesDisabled && op.Kind == record.OpAdd && c.Owner == record.OwnerReverse
 		if !foreign && !staysAutomatic || w.Reassign {
 			c.Owner = w.ID
 		}
@@ -126,65 +140,65 @@ func (b *batchState) assignOwnership(s rrsetRef, op *record.Op, old record.Claim
 		case keepsLeases:
 		case !enables:
 			c.Expires = 0
-		case c.Expires != 0 && !b.ch.enablesDisabled && b.ch.warning == nil:
-			b.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
+		case c.Expires != 0 && !ar.ch.enablesDisabled && ar.ch.warning == nil:
+			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
 		}
 		list = list.With(s.t, c)
 	}
-	return b.writeOwnership(s, old, list)
+	return ar.attributes.writeOwnership(s, old, list)
 }
 
 // checkOwners refuses writes that remove or modify records of other owners, and drops the ownerships of
 // removed records. writes are those of the change, or of one op if the ops are independent.
-func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
+func (ar *attributeRules) checkOwners(z *zoneState, writes []undo) error {
 	if !z.isLive() {
 		return nil
 	}
-	if b.level >= record.Level7 {
-		if err := b.settleAttributes(z); err != nil {
+	if ar.level >= record.Level7 {
+		if err := ar.settleAttributes(z); err != nil {
 			return err
 		}
-	} else if !b.noOwnership && b.attributesID(z) != 0 && b.anyOwnership() {
-		check := b.checkWrittenOwnership
+	} else if !ar.noOwnership && ar.attributes.idOf(z) != 0 && ar.attributes.anyOwnership() {
+		check := ar.checkWrittenOwnership
 		if z.isNew() {
-			check = b.checkAllOwnership
+			check = ar.checkAllOwnership
 		}
 		if err := check(z, writes); err != nil {
 			return err
 		}
-		if err := b.checkPermanentRecords(z); err != nil {
+		if err := ar.guards.checkPermanentRecords(z); err != nil {
 			return err
 		}
 	}
-	if z.origin == contentLoaded && !z.writes.has(primaryRecords) && !b.ch.restoring {
-		return b.ownLoaded(z)
+	if z.origin == contentLoaded && !z.writes.has(primaryRecords) && !ar.ch.restoring {
+		return ar.ownLoaded(z)
 	}
 	return nil
 }
 
 // checkWrittenOwnership checks the RRsets that were modified, and then those whose ownerships were: a
 // record may have been added and removed again.
-func (b *batchState) checkWrittenOwnership(z *zoneState, writes []undo) error {
+func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undo) error {
 	writes = writesOf(z, writes)
 	for _, u := range writes {
 		if _, name, t, _ := layout.SplitSet(u.key); t.IsAddressSource() { // it may generate the addresses that the name had
 			for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 				writes = append(writes, undo{
 					key: layout.AppendSet(nil, layout.RRset, z.id, name, t),
-					old: bytes.Clone(names.SetIn(b.tree.Root, z.id, name, t)),
+					old: bytes.Clone(names.SetIn(ar.tree.Root, z.id, name, t)),
 				})
 			}
 		}
 	}
-	prefix := layout.AppendID(nil, layout.Claim, b.attributesID(z))
-	for _, u := range b.ch.undo[b.ch.opStart:] {
+	prefix := layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))
+	for _, u := range ar.undo.current() {
 		if bytes.HasPrefix(u.key, prefix) {
 			writes = append(writes, undo{key: u.key})
 		}
 	}
 	for _, u := range writes {
 		_, name, t, _ := layout.SplitSet(u.key)
-		if err := b.checkOwnership(rrsetRef{z, name, t}, u.old); err != nil {
+		if err := ar.checkOwnership(rrsetRef{z, name, t}, u.old); err != nil {
 			return err
 		}
 	}
@@ -192,14 +206,14 @@ func (b *batchState) checkWrittenOwnership(z *zoneState, writes []undo) error {
 }
 
 // checkAllOwnership is checkWrittenOwnership for a zone with new content.
-func (b *batchState) checkAllOwnership(z *zoneState, _ []undo) error {
-	for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, b.attributesID(z))) {
+func (ar *attributeRules) checkAllOwnership(z *zoneState, _ []undo) error {
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))) {
 		_, name, t, _ := layout.SplitSet(key)
 		var previous record.Set
 		if z.previous.wasCurrent {
-			previous = names.SetIn(b.tree.Root, z.previous.id, name, t)
+			previous = names.SetIn(ar.tree.Root, z.previous.id, name, t)
 		}
-		if err := b.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
+		if err := ar.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
 			return err
 		}
 	}
@@ -207,22 +221,22 @@ func (b *batchState) checkAllOwnership(z *zoneState, _ []undo) error {
 }
 
 // checkOwnership is checkOwners for one RRset and its value before the change.
-func (b *batchState) checkOwnership(s rrsetRef, previous record.Set) error {
-	old := b.readOwnership(s)
+func (ar *attributeRules) checkOwnership(s rrsetRef, previous record.Set) error {
+	old := ar.attributes.readOwnership(s)
 	if len(old) == 0 {
 		return nil
 	}
-	data, ttl := b.recordsIn(s.z.id, s)
-	if b.isGenerated(s) {
+	data, ttl := ar.rrsets.recordsIn(s.z.id, s)
+	if ar.rrsets.isGenerated(s) {
 		data = nil // they belong to their POOL or ALIAS
 	}
 	modified := len(previous) > 0 && previous.TTL() != ttl
-	protected := s.z.writes.has(clientRecords) && b.enforces(record.OverrideOwners) && !b.isMaintainedDS(s) // not against the signer and the primary
+	protected := s.z.writes.has(clientRecords) && ar.ch.enforces(record.OverrideOwners) && !ar.isMaintainedDS(s)
 	var list record.Claims
 	for _, c := range old {
 		exists := record.HasRData(s.t, data, c.RData)
-		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(b.ch.writer.ID) {
-			if err := b.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(ar.ch.writer.ID) {
+			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
 				return err
 			}
 		}
@@ -233,13 +247,14 @@ func (b *batchState) checkOwnership(s rrsetRef, previous record.Set) error {
 	if len(list) == len(old) {
 		return nil
 	}
-	return b.writeOwnership(s, old, list)
+	return ar.attributes.writeOwnership(s, old, list)
 }
 
 // isMaintainedDS reports whether an RRset is the DS of a zone that the cluster signs, or has signed
 // until this change. The signer changes it with ordinary ops.
-func (b *batchState) isMaintainedDS(s rrsetRef) bool {
-	return s.t == record.TypeDS && (b.clusterSigns(s.name) || b.ch.isRecorded(codec.AppendZoneSettingKey(nil, s.name, record.ZoneDNSSEC)))
+func (ar *attributeRules) isMaintainedDS(s rrsetRef) bool {
+	return s.t == record.TypeDS &&
+		(ar.clusterSigns(s.name) || ar.undo.isRecorded(codec.AppendZoneSettingKey(nil, s.name, record.ZoneDNSSEC)))
 }
 
 // maxLoadedOwnerships is the maximum number of RRsets that one load gives an owner. Each blocks other
@@ -247,15 +262,15 @@ func (b *batchState) isMaintainedDS(s rrsetRef) bool {
 const maxLoadedOwnerships = 100_000
 
 // ownLoaded gives the records that a load adds to the zone the owner of the writer.
-func (b *batchState) ownLoaded(z *zoneState) error {
-	w := &b.ch.writer
+func (ar *attributeRules) ownLoaded(z *zoneState) error {
+	w := &ar.ch.writer
 	if w.Lease|w.KeyLease != 0 {
 		return refuse(record.ReasonLeaseLoad, z.apex)
 	}
 	if w.ID == "" {
 		return nil
 	}
-	root, previous, count := b.tree.Freeze(), uint32(0), 0 // id 0 has no content
+	root, previous, count := ar.tree.Freeze(), uint32(0), 0 // id 0 has no content
 	if z.previous.wasCurrent {
 		previous = z.previous.id
 	}
@@ -263,12 +278,12 @@ func (b *batchState) ownLoaded(z *zoneState) error {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := rrsetRef{z, name, t}
-			if !p.Has && t.IsAddressSource() && b.level >= record.Level7 {
-				if err := b.ownFormerlyGenerated(s); err != nil {
+			if !p.Has && t.IsAddressSource() && ar.level >= record.Level7 {
+				if err := ar.ownFormerlyGenerated(s); err != nil {
 					return err
 				}
 			}
-			if !p.Has || !record.Claimable(t, z.isApex(name)) || b.isGenerated(s) {
+			if !p.Has || !record.Claimable(t, z.isApex(name)) || ar.rrsets.isGenerated(s) {
 				continue
 			}
 			was, _ := recordsOf(p.Old)
@@ -281,8 +296,8 @@ func (b *batchState) ownLoaded(z *zoneState) error {
 			if count > maxLoadedOwnerships {
 				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedOwnerships)
 			}
-			err := b.assignOwnership(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readOwnership(s))
-			if err != nil {
+			op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}
+			if err := ar.assignOwnership(s, &op, ar.attributes.readOwnership(s)); err != nil {
 				return err
 			}
 		}
@@ -292,14 +307,14 @@ func (b *batchState) ownLoaded(z *zoneState) error {
 
 // ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They are
 // new even if it generated the same ones.
-func (b *batchState) ownFormerlyGenerated(s rrsetRef) error {
+func (ar *attributeRules) ownFormerlyGenerated(s rrsetRef) error {
 	for _, s.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		data, _ := b.recordsIn(s.z.id, s)
-		if len(data) == 0 || b.isGenerated(s) {
+		data, _ := ar.rrsets.recordsIn(s.z.id, s)
+		if len(data) == 0 || ar.rrsets.isGenerated(s) {
 			continue
 		}
-		err := b.assignOwnership(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readOwnership(s))
-		if err != nil {
+		op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}
+		if err := ar.assignOwnership(s, &op, ar.attributes.readOwnership(s)); err != nil {
 			return err
 		}
 	}
@@ -307,16 +322,16 @@ func (b *batchState) ownFormerlyGenerated(s rrsetRef) error {
 }
 
 // expireLeases applies OpExpire.
-func (b *batchState) expireLeases(op *record.Op) error {
+func (ar *attributeRules) expireLeases(op *record.Op) error {
 	if len(op.Data) != 1 || len(op.Data[0]) != 8 || op.Flags != 0 {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
-	s, err := b.resolveSet(op)
+	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
-	old := b.readOwnership(s)
+	old := ar.attributes.readOwnership(s)
 	var list record.Claims
 	var ended [][]byte
 	for _, c := range old {
@@ -326,18 +341,18 @@ func (b *batchState) expireLeases(op *record.Op) error {
 			list = append(list, c)
 		}
 	}
-	isSecondary := b.zoneSettingValue(s.z.apexKey, record.ZoneSecondary) != nil // its records now belong to the primary
-	if err := b.writeOwnership(s, old, list); err != nil || len(ended) == 0 || isSecondary {
+	isSecondary := ar.zoneSettingValue(s.z.apexKey, record.ZoneSecondary) != nil // its records now belong to the primary
+	if err := ar.attributes.writeOwnership(s, old, list); err != nil || len(ended) == 0 || isSecondary {
 		return err
 	}
 	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
-	if b.level >= record.Level7 {
-		if err := b.updateDisabled(&removal); err != nil { // leases of disabled records end, too
+	if ar.level >= record.Level7 {
+		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err
 		}
-		if b.isGenerated(s) {
+		if ar.rrsets.isGenerated(s) {
 			return nil
 		}
 	}
-	return b.remove(&removal)
+	return ar.records.remove(&removal)
 }

@@ -12,69 +12,77 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// checkPreconditions evaluates the preconditions of a change (RFC 2136, section 3.2).
-func (b *batchState) checkPreconditions(pre []record.Precondition) error {
+// preconditionRules evaluates preconditions. It runs before the first op and writes nothing.
+type preconditionRules struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+}
+
+// check evaluates the preconditions of a change (RFC 2136, section 3.2).
+func (pr *preconditionRules) check(pre []record.Precondition) error {
 	for i := range pre {
-		if err := b.checkPrecondition(&pre[i]); err != nil {
+		if err := pr.checkPrecondition(&pre[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b *batchState) checkPrecondition(p *record.Precondition) error {
+func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 	if p.Kind == record.PreSettingIs {
-		return b.checkSetting(p)
+		return pr.checkSetting(p)
 	}
 	if !p.Owner.Valid() {
 		return refuse(record.ReasonPreWithoutOwner)
 	}
-	b.name = p.Owner.AppendKey(b.name[:0])
-	name := b.name
+	pr.name = p.Owner.AppendKey(pr.name[:0])
+	name := pr.name
 	switch p.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs:
-		return b.checkZone(p, b.zoneAt(name))
+		return pr.checkZone(p, pr.ch.zoneAt(name))
 	case record.PreNamesUnchanged:
-		return b.checkNamesUnchanged(p, b.zoneAt(name))
+		return pr.checkNamesUnchanged(p, pr.ch.zoneAt(name))
 	case record.PreZoneSettingIs:
-		return b.checkZoneSettingIs(p, b.zoneAt(name))
+		return pr.checkZoneSettingIs(p, pr.ch.zoneAt(name))
 	}
-	z, err := b.zoneFor(p.Zone, p.Owner, name, p.Type)
+	z, err := pr.ch.zoneFor(p.Zone, p.Owner, name, p.Type)
 	if err != nil {
 		return err
 	}
 	switch p.Kind {
 	case record.PreRRsetExists:
-		if !b.hasRRset(z, name, p.Type) {
+		if !pr.hasRRset(z, name, p.Type) {
 			return refuse(record.ReasonNoRRset, p.Owner, p.Type)
 		}
 	case record.PreRRsetAbsent:
-		if b.hasRRset(z, name, p.Type) {
+		if pr.hasRRset(z, name, p.Type) {
 			return refuse(record.ReasonRRsetExists, p.Owner, p.Type)
 		}
 	case record.PreRRsetEquals, record.PreRRsetAndTTL:
-		want, err := b.checkRData(p.Type, p.Data)
+		want, err := pr.rrsets.checkRData(p.Type, p.Data)
 		if err != nil {
 			return err
 		}
 		withTTL := p.Kind == record.PreRRsetAndTTL
 		if withTTL && p.Type == record.TypeSOA && len(want) == 1 {
-			soa, _ := record.ParseSOA(names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+			soa, _ := record.ParseSOA(names.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 			want[0] = record.WithSerial(want[0], soa.Serial)
 		}
-		if data, ttl := b.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || withTTL && ttl != p.Serial {
+		if data, ttl := pr.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || withTTL && ttl != p.Serial {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreRRsetDigest:
-		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], b.rrsetDigest(rrsetRef{z, p.Owner.Key(), p.Type})) {
+		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], pr.rrsetDigest(rrsetRef{z, p.Owner.Key(), p.Type})) {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreNameExists:
-		if !b.hasRecords(z, name) {
+		if !pr.hasRecords(z, name) {
 			return refuse(record.ReasonNoName, p.Owner)
 		}
 	case record.PreNameAbsent:
-		if b.hasRecords(z, name) {
+		if pr.hasRecords(z, name) {
 			return refuse(record.ReasonNameExists, p.Owner)
 		}
 	default:
@@ -83,7 +91,7 @@ func (b *batchState) checkPrecondition(p *record.Precondition) error {
 	return nil
 }
 
-func (b *batchState) checkZone(p *record.Precondition, z *zoneState) error {
+func (pr *preconditionRules) checkZone(p *record.Precondition, z *zoneState) error {
 	switch {
 	case p.Kind == record.PreZoneAbsent:
 		if z != nil {
@@ -91,16 +99,16 @@ func (b *batchState) checkZone(p *record.Precondition, z *zoneState) error {
 		}
 	case z == nil:
 		return refuse(record.ReasonNoSuchZone, p.Owner)
-	case p.Kind == record.PreSerialIs && z.serial != p.Serial && (b.signing || !b.unchangedSince(z, p.Serial)):
+	case p.Kind == record.PreSerialIs && z.serial != p.Serial && (pr.ch.signing || !pr.unchangedSince(z, p.Serial)):
 		return refuse(record.ReasonOtherSerial, p.Owner, z.serial, p.Serial)
 	}
 	return nil
 }
 
 // rrsetDigest returns the record.RRsetDigest of an RRset.
-func (b *batchState) rrsetDigest(s rrsetRef) []byte {
-	set := storedIn(b.tree.Root, s.z.id, b.attributesID(s.z), s.name, s.t).decode()
-	if s.t.Address() && b.isGenerated(s) {
+func (pr *preconditionRules) rrsetDigest(s rrsetRef) []byte {
+	set := storedIn(pr.tree.Root, s.z.id, pr.attributes.idOf(s.z), s.name, s.t).decode()
+	if s.t.Address() && pr.rrsets.isGenerated(s) {
 		set.served = nil
 	}
 	return record.RRsetDigest(s.t, set.ttl, set.served, &set.Attributes)
@@ -108,10 +116,10 @@ func (b *batchState) rrsetDigest(s rrsetRef) []byte {
 
 // readRRset returns the sorted records of an RRset. For type RRSIG, it returns all signatures of
 // the name.
-func (b *batchState) readRRset(z *zoneState, name []byte, t record.Type) (data [][]byte, ttl uint32) {
+func (pr *preconditionRules) readRRset(z *zoneState, name []byte, t record.Type) (data [][]byte, ttl uint32) {
 	if t == record.TypeRRSIG {
-		for _, key := range b.rrsetKeys(z, name) {
-			val, _ := b.tree.Get(key)
+		for _, key := range pr.rrsets.keysAt(z, name) {
+			val, _ := pr.tree.Get(key)
 			it := record.Set(val).Sigs()
 			for it.Next() {
 				data = append(data, it.RData())
@@ -119,24 +127,24 @@ func (b *batchState) readRRset(z *zoneState, name []byte, t record.Type) (data [
 		}
 		return record.SortRData(t, data), 0
 	}
-	set, had, _ := b.findRRset(z, name, t)
+	set, had, _ := pr.rrsets.find(z, name, t)
 	if !had {
 		return nil, 0
 	}
-	b.unpack(set)
-	return b.setData, set.TTL()
+	pr.rrsets.unpack(set)
+	return pr.rrsets.setData, set.TTL()
 }
 
 // hasRecords reports whether a name has records (RFC 2136, section 2.4.4). Names below it do not
 // matter.
-func (b *batchState) hasRecords(z *zoneState, name []byte) bool {
+func (pr *preconditionRules) hasRecords(z *zoneState, name []byte) bool {
 	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3} {
-		b.key = append(append(layout.AppendID(b.key[:0], space, z.id), name...), 0)
+		pr.key = append(append(layout.AppendID(pr.key[:0], space, z.id), name...), 0)
 		var c tree.Cursor
-		if c.Seek(b.tree.Root, b.key) && c.HasPrefix(b.key) {
+		if c.Seek(pr.tree.Root, pr.key) && c.HasPrefix(pr.key) {
 			return true
 		}
-		if space == layout.RRset && b.clusterSigns(z.apexKey) {
+		if space == layout.RRset && pr.clusterSigns(z.apexKey) {
 			return false // NSEC and NSEC3 records do not count, and those of removed names are removed at the end of the entry
 		}
 	}
@@ -145,15 +153,15 @@ func (b *batchState) hasRecords(z *zoneState, name []byte) bool {
 
 // hasRRset reports whether an RRset exists. For type RRSIG, it reports whether the name has any
 // signature.
-func (b *batchState) hasRRset(z *zoneState, name []byte, t record.Type) bool {
+func (pr *preconditionRules) hasRRset(z *zoneState, name []byte, t record.Type) bool {
 	if t != record.TypeRRSIG {
-		_, had, _ := b.findRRset(z, name, t)
+		_, had, _ := pr.rrsets.find(z, name, t)
 		return had
 	}
 	for _, space := range [...]byte{layout.Orphan, layout.RRset, layout.NSEC, layout.NSEC3} {
-		b.key = append(append(layout.AppendID(b.key[:0], space, z.id), name...), 0)
+		pr.key = append(append(layout.AppendID(pr.key[:0], space, z.id), name...), 0)
 		var c tree.Cursor
-		for ok := c.Seek(b.tree.Root, b.key); ok && c.HasPrefix(b.key); ok = c.Next() {
+		for ok := c.Seek(pr.tree.Root, pr.key); ok && c.HasPrefix(pr.key); ok = c.Next() {
 			if record.Set(c.Val()).SigCount() > 0 {
 				return true
 			}
@@ -168,13 +176,13 @@ const maxUnchangedDiffs = 1000
 // unchangedSince reports whether a zone that the cluster signs still has the data of an earlier
 // serial, because all later changes only renewed signatures. A user who edits a zone on condition
 // of its serial is not affected by these.
-func (b *batchState) unchangedSince(z *zoneState, serial uint32) bool {
-	if !b.clusterSigns(z.apexKey) || z.isNew() || z.isLoad() {
+func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
+	if !pr.clusterSigns(z.apexKey) || z.isNew() || z.isLoad() {
 		return false
 	}
 	prefix := layout.AppendID(nil, layout.Journal, z.id)
 	var c tree.Cursor
-	c.Seek(b.tree.Root, layout.AppendJournal(nil, z.id, math.MaxUint64))
+	c.Seek(pr.tree.Root, layout.AppendJournal(nil, z.id, math.MaxUint64))
 	for range maxUnchangedDiffs {
 		if !c.Prev() || !c.HasPrefix(prefix) || c.KeyLen() == len(prefix) {
 			return false
@@ -206,20 +214,20 @@ func changesOnlySerial(d *journal.Diff) bool {
 }
 
 // checkSetting evaluates PreSettingIs.
-func (b *batchState) checkSetting(p *record.Precondition) error {
+func (pr *preconditionRules) checkSetting(p *record.Precondition) error {
 	want, err := settingValue(p.Data)
 	if err != nil {
 		return err
 	}
-	b.key = codec.AppendSettingKey(b.key[:0], p.Type)
-	if value, _ := b.tree.Get(b.key); !bytes.Equal(value, want) { // values are never empty
+	pr.key = codec.AppendSettingKey(pr.key[:0], p.Type)
+	if value, _ := pr.tree.Get(pr.key); !bytes.Equal(value, want) { // values are never empty
 		return refuse(record.ReasonSettingChanged, uint16(p.Type))
 	}
 	return nil
 }
 
 // checkZoneSettingIs evaluates PreZoneSettingIs.
-func (b *batchState) checkZoneSettingIs(p *record.Precondition, z *zoneState) error {
+func (pr *preconditionRules) checkZoneSettingIs(p *record.Precondition, z *zoneState) error {
 	want, err := settingValue(p.Data)
 	if err != nil {
 		return err
@@ -227,7 +235,7 @@ func (b *batchState) checkZoneSettingIs(p *record.Precondition, z *zoneState) er
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, p.Owner)
 	}
-	if !bytes.Equal(b.zoneSettingValue(z.apexKey, p.Type), want) { // values are never empty
+	if !bytes.Equal(pr.zoneSettingValue(z.apexKey, p.Type), want) { // values are never empty
 		return refuse(record.ReasonZoneSettingChanged, uint16(p.Type), p.Owner)
 	}
 	return nil

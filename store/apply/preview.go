@@ -40,7 +40,7 @@ func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now in
 	r := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
 	r.at.Chain.Since = math.MaxUint64 // never compared
 	r.m.tree.Tree, r.m.counters = tree.Fork(root, entries), codec.ReadCounters(scan.Reader{Root: root})
-	r.m.scratch.isPreview = true
+	r.m.scratch.signed.isPreview = true
 	return r
 }
 
@@ -153,7 +153,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
 	}
-	w.By, w.Attribution = r.m.scratch.by.text, r.m.scratch.by.fields
+	w.By, w.Attribution = r.m.scratch.ch.by.text, r.m.scratch.ch.by.fields
 	out.Zone = current.Apex
 	if !has {
 		out.Zone, w.To = previous.Apex, previous.Serial

@@ -77,7 +77,7 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 	if res := b.signingChange(&c); res.Status == record.Refused {
 		return nil, fmt.Errorf("invalid signatures for %v: %s", z.Apex, record.FormatReasons([]record.Result{res})[0].Reason)
 	}
-	return b.digestData(&zoneState{id: z.ID, apex: z.Apex, apexKey: z.key}, z.Serial, a), nil
+	return b.digests.compute(&zoneState{id: z.ID, apex: z.Apex, apexKey: z.key}, z.Serial, a), nil
 }
 
 // PreviewEntry returns the effect on signed zones that changes would have as the entry after the
@@ -131,14 +131,14 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 		entry.Level = max(entry.Level, record.Level(c))
 	}
 	for excluded := (exclusions{}); ; {
-		fork := &Machine{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
+		fork := &machineState{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
 		fork.requests.seq = m.requests.seq // only read
 		p := &signingScope{zones: make(map[string]*touchedZone)}
 		b := m.previewing.reset(fork, at, excluded)
-		b.isPreview, b.signingScope = true, p
+		b.signed.isPreview, b.signed.scope = true, p
 		_, err := b.run([]Entry{entry}, at.Index)
 		b.ch.reset()
-		p.signedChanged = b.signedChanged
+		p.signedChanged = b.signed.changed
 		if err == nil {
 			return p, fork.tree.Freeze()
 		}

@@ -17,8 +17,18 @@ type conflicts struct {
 	first            *record.Op
 }
 
+// releasedLimitedWriter is limitedWriter at level 6.
+type releasedLimitedWriter struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+	rrsets     *rrsetStore
+
+	next opApplier
+}
+
 // applyLimited applies an op of a limited writer.
-func (b *batchState) applyLimited(op *record.Op) error {
+func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	switch op.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
 	case record.OpNote:
@@ -28,40 +38,40 @@ func (b *batchState) applyLimited(op *record.Op) error {
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
 		return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
 	default:
-		return b.applyOp(op)
+		return lw.next.applyOp(op)
 	}
 	if !op.Owner.Valid() {
-		return b.applyOp(op) // reports the error
+		return lw.next.applyOp(op) // reports the error
 	}
-	s, err := b.resolveSet(op)
+	s, err := lw.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 	if op.Kind != record.OpNote {
-		if _, err := b.checkRData(op.Type, op.Data); err != nil {
+		if _, err := lw.rrsets.checkRData(op.Type, op.Data); err != nil {
 			return err
 		}
 	}
-	ops, conflict := b.narrow(s, op)
+	ops, conflict := lw.narrow(s, op)
 	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
-		if data, _ := b.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
-			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, b.ch.writer.ID)
+		if data, _ := lw.rrsets.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
+			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, lw.ch.writer.ID)
 		}
 	}
-	c := &b.ch.conflicts
+	c := &lw.ch.conflicts
 	if conflict {
 		c.skipped++
 		if c.first == nil {
 			c.first = op
 		}
 	} else if len(ops) == 0 {
-		b.ch.absentTargets++
+		lw.ch.absentTargets++
 	}
 	if !conflict || len(ops) > 0 {
 		c.applied++
 	}
 	for i := range ops {
-		if err := b.applyOp(&ops[i]); err != nil {
+		if err := lw.next.applyOp(&ops[i]); err != nil {
 			return err
 		}
 	}
@@ -70,22 +80,22 @@ func (b *batchState) applyLimited(op *record.Op) error {
 
 // narrow returns the ops that have the effect of op on the writer's own records. conflict reports
 // whether op also addresses records or names of others.
-func (b *batchState) narrow(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
+func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
 	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
 		return nil, true
 	}
 	adds := op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset && len(op.Data) > 0
 	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
-	if !b.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
+	if !lw.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
 		return []record.Op{*op}, false
 	}
 	if op.Kind == record.OpRemoveName {
-		return b.removalsOfOwn(s, op)
+		return lw.removalsOfOwn(s, op)
 	}
 	// Until the end of the change, own includes the records that it has removed. The writer can
 	// therefore replace its records in two ops.
-	own := b.readOwnership(s).OwnedBy(b.ch.writer.ID)
-	foreign := b.foreignRecords(s)
+	own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)
+	foreign := lw.foreignRecords(s)
 	if op.Kind == record.OpNote {
 		if len(own) == 0 || len(foreign) > 0 {
 			return nil, true
@@ -120,11 +130,11 @@ func (b *batchState) narrow(s rrsetRef, op *record.Op) (ops []record.Op, conflic
 }
 
 // removalsOfOwn narrows OpRemoveName at a name that has records of others.
-func (b *batchState) removalsOfOwn(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, b.attributesID(s.z)), s.name...), 0)
-	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+func (lw *releasedLimitedWriter) removalsOfOwn(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, lw.attributes.idOf(s.z)), s.name...), 0)
+	for key := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
-		if own := b.readOwnership(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
+		if own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
 			ops = append(ops,
 				record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
 		}
@@ -133,40 +143,40 @@ func (b *batchState) removalsOfOwn(s rrsetRef, op *record.Op) (ops []record.Op, 
 }
 
 // foreignRecords returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) foreignRecords(s rrsetRef) [][]byte {
-	if b.isGenerated(s) {
+func (lw *releasedLimitedWriter) foreignRecords(s rrsetRef) [][]byte {
+	if lw.rrsets.isGenerated(s) {
 		return nil // their POOL or ALIAS decides
 	}
-	ownerships := b.readOwnership(s)
-	data, _ := b.recordsIn(s.z.id, s)
+	ownerships := lw.attributes.readOwnership(s)
+	data, _ := lw.rrsets.recordsIn(s.z.id, s)
 	return slices.DeleteFunc(data, func(d []byte) bool {
 		owner := ownerships.Of(s.t, d).Owner
-		return owner == b.ch.writer.ID || owner == record.OwnerReverse
+		return owner == lw.ch.writer.ID || owner == record.OwnerReverse
 	})
 }
 
 // hasForeignRecords reports whether a name has records that the writer does not own. Disabled
 // records count unless it owns a part of their RRset. With below, it includes the names below it.
 // With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
-func (b *batchState) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
+func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
 	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
 		id := at.z.id
 		if space == layout.Note {
-			id = b.attributesID(at.z)
+			id = lw.attributes.idOf(at.z)
 		}
 		prefix := append(layout.AppendID(nil, space, id), at.name...)
 		if !below {
 			prefix = append(prefix, 0)
 		}
-		for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+		for key, val := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 			_, name, t, _ := layout.SplitSet(key)
 			switch s := (rrsetRef{at.z, name, t}); {
 			case space == layout.Note:
-				if record.DisabledIn(val) > 0 && len(b.readOwnership(s).OwnedBy(b.ch.writer.ID)) == 0 {
+				if record.DisabledIn(val) > 0 && len(lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)) == 0 {
 					return true
 				}
 			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):
-			case len(b.foreignRecords(s)) > 0:
+			case len(lw.foreignRecords(s)) > 0:
 				return true
 			}
 		}
@@ -175,17 +185,17 @@ func (b *batchState) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool
 }
 
 // checkConflicts refuses a change of which every op was skipped.
-func (b *batchState) checkConflicts() error {
-	if c := &b.ch.conflicts; c.skipped > 0 && c.applied == 0 {
-		return refuse(record.ReasonConflict, c.first.Owner, b.ch.writer.ID)
+func (lw *releasedLimitedWriter) checkConflicts() error {
+	if c := &lw.ch.conflicts; c.skipped > 0 && c.applied == 0 {
+		return refuse(record.ReasonConflict, c.first.Owner, lw.ch.writer.ID)
 	}
 	return nil
 }
 
 // reportConflicts adds the skipped ops to the result of a change that was applied.
-func (b *batchState) reportConflicts(res *record.Result) {
-	if c := &b.ch.conflicts; c.skipped > 0 {
+func (lw *releasedLimitedWriter) reportConflicts(res *record.Result) {
+	if c := &lw.ch.conflicts; c.skipped > 0 {
 		res.Cause = record.CauseOwner
-		res.Reason, res.Coded = b.reason(record.NewReason(record.ReasonNoteConflict, c.first.Owner, b.ch.writer.ID, c.skipped))
+		res.Reason, res.Coded = lw.reason(record.NewReason(record.ReasonNoteConflict, c.first.Owner, lw.ch.writer.ID, c.skipped))
 	}
 }

@@ -11,23 +11,31 @@ import (
 // per second, they cover 13 seconds; with manual changes, weeks.
 const MaxRequests = 65536
 
-// storedResult returns the stored result of a request id.
-func (b *batchState) storedResult(id record.RequestID) (record.Result, bool) {
+// resultStore stores the results of recent requests, so that each is applied at most once.
+type resultStore struct {
+	*transaction
+
+	requests         *requestIndex
+	hasEquivalentIDs bool // the current change has an author (equivalentIDs)
+}
+
+// find returns the stored result of a request id.
+func (rs *resultStore) find(id record.RequestID) (record.Result, bool) {
 	if id == (record.RequestID{}) {
 		return record.Result{}, false
 	}
-	seq, ok := b.m.requests.find(id)
+	seq, ok := rs.requests.find(id)
 	if !ok {
-		id, _ = b.equivalentIDs(id)
+		id, _ = rs.equivalentIDs(id)
 		if id != (record.RequestID{}) {
-			seq, ok = b.m.requests.find(id)
+			seq, ok = rs.requests.find(id)
 		}
 		if !ok {
 			return record.Result{}, false
 		}
 	}
-	b.key = layout.AppendSeq(b.key[:0], layout.Request, seq)
-	val, ok := b.tree.Get(b.key)
+	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, seq)
+	val, ok := rs.tree.Get(rs.key)
 	if !ok {
 		return record.Result{}, false
 	}
@@ -39,37 +47,37 @@ func (b *batchState) storedResult(id record.RequestID) (record.Result, bool) {
 // equivalentIDs returns the ids that identify the same request (record.RequestID.Equivalents). The
 // first release does not know them. Changes without an author may be applied by that release, too,
 // so they have none.
-func (b *batchState) equivalentIDs(id record.RequestID) (same, first record.RequestID) {
-	if !b.hasEquivalentIDs {
+func (rs *resultStore) equivalentIDs(id record.RequestID) (same, first record.RequestID) {
+	if !rs.hasEquivalentIDs {
 		return same, first
 	}
 	return id.Equivalents()
 }
 
-// storeResult stores the result of a request id, and also under the id of the first sender, if
+// store stores the result of a request id, and also under the id of the first sender, if
 // there is one. It drops the oldest results.
-func (b *batchState) storeResult(id record.RequestID, res *record.Result) {
+func (rs *resultStore) store(id record.RequestID, res *record.Result) {
 	if id == (record.RequestID{}) {
 		return
 	}
-	if _, first := b.equivalentIDs(id); first != (record.RequestID{}) && first != id {
+	if _, first := rs.equivalentIDs(id); first != (record.RequestID{}) && first != id {
 		// An id dropped in this batch is still found until the batch ends.
-		if seq, known := b.m.requests.find(first); !known || seq < b.counters.FirstRequest {
-			b.storeResult(first, res)
+		if seq, known := rs.requests.find(first); !known || seq < rs.counters.FirstRequest {
+			rs.store(first, res)
 		}
 	}
-	c := &b.counters
-	b.val, _ = res.AppendBinary(append(b.val[:0], id[:]...)) // never fails
-	b.key = layout.AppendSeq(b.key[:0], layout.Request, c.NextRequest)
-	b.tree.Put(b.key, b.val)
-	b.m.requests.add(id, c.NextRequest)
+	c := &rs.counters
+	rs.val, _ = res.AppendBinary(append(rs.val[:0], id[:]...)) // never fails
+	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.NextRequest)
+	rs.tree.Put(rs.key, rs.val)
+	rs.requests.add(id, c.NextRequest)
 	c.NextRequest += res.Slots()
 	for c.NextRequest-c.FirstRequest > MaxRequests {
-		b.key = layout.AppendSeq(b.key[:0], layout.Request, c.FirstRequest)
-		if val, ok := b.tree.Get(b.key); ok {
+		rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.FirstRequest)
+		if val, ok := rs.tree.Get(rs.key); ok {
 			old, _, _ := codec.SplitRequest(val)
-			b.m.requests.drop(old)
-			b.tree.Drop(b.key)
+			rs.requests.drop(old)
+			rs.tree.Drop(rs.key)
 		}
 		c.FirstRequest++
 	}

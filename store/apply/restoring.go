@@ -14,24 +14,24 @@ import (
 // and requires that their names have not changed since it was built.
 
 // setAttributes applies OpAttributes.
-func (b *batchState) setAttributes(op *record.Op) error {
-	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !b.ch.writer.Limited
-	if !b.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
+func (ar *attributeRules) setAttributes(op *record.Op) error {
+	setsOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !ar.ch.writer.Limited
+	if !ar.ch.restoring && !setsOnlyOwnership || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
-	s, err := b.resolveSet(op)
+	s, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 	s.z.writes |= clientAttributes
 	if op.Type == 0 {
-		return b.returnAttributes(s.z, op.Serial())
+		return ar.returnAttributes(s.z, op.Serial())
 	}
 	a, err := op.Attributes()
 	if err != nil {
 		return refuseError(record.CauseFormat, err)
 	}
-	if _, err := b.checkRData(s.t, a.Note.Disabled); err != nil {
+	if _, err := ar.rrsets.checkRData(s.t, a.Note.Disabled); err != nil {
 		return err
 	}
 	for _, c := range a.Claims {
@@ -39,82 +39,82 @@ func (b *batchState) setAttributes(op *record.Op) error {
 			return refuse(record.ReasonBadNote, op.Kind)
 		}
 	}
-	if !b.ch.restoring {
-		return b.setOwnership(s, a.Claims)
+	if !ar.ch.restoring {
+		return ar.setOwnership(s, a.Claims)
 	}
 	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
-	return b.restoreAttributes(s, &a, nil)
+	return ar.restoreAttributes(s, &a, nil)
 }
 
 // setOwnership gives records their ownerships (record.SetClaim), and leaves the rest of the RRset
 // as it is. The end of the change checks their previous owners.
-func (b *batchState) setOwnership(s rrsetRef, ownerships record.Claims) error {
-	current := b.readOwnership(s)
-	served, _ := b.recordsIn(s.z.id, s)
-	disabled, list := b.disabledRecords(s), slices.Clone(current)
+func (ar *attributeRules) setOwnership(s rrsetRef, ownerships record.Claims) error {
+	current := ar.attributes.readOwnership(s)
+	served, _ := ar.rrsets.recordsIn(s.z.id, s)
+	disabled, list := ar.attributes.disabledRecords(s), slices.Clone(current)
 	for _, c := range ownerships {
 		previous, isServed := current.Of(s.t, c.RData), record.HasRData(s.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
 		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
 			continue
 		}
-		if c.Owner != "" && c.Owner != b.ch.writer.ID {
-			if err := b.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+		if c.Owner != "" && c.Owner != ar.ch.writer.ID {
+			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
 				return err
 			}
 		}
-		if leasesPermanent && b.guardOf(s.z.apexKey) != nil && b.wasPermanent(s, c.RData) { // see checkNewLeases
-			if err := b.violateLeaseGuard(s, s.ownerName()); err != nil {
+		if leasesPermanent && ar.guards.guardOf(s.z.apexKey) != nil && ar.wasPermanent(s, c.RData) { // see checkNewLeases
+			if err := ar.guards.violateLeaseGuard(s, s.ownerName()); err != nil {
 				return err
 			}
 		}
-		c.Expires = min(c.Expires, b.leaseStart()+int64(record.MaxLease/time.Second))
+		c.Expires = min(c.Expires, ar.ch.leaseStart()+int64(record.MaxLease/time.Second))
 		list = list.With(s.t, c.Restored(previous))
 	}
-	return b.writeOwnership(s, current, list)
+	return ar.attributes.writeOwnership(s, current, list)
 }
 
 // wasPermanent reports whether a record was served without a lease before the change.
-func (b *batchState) wasPermanent(s rrsetRef, rdata []byte) bool {
+func (ar *attributeRules) wasPermanent(s rrsetRef, rdata []byte) bool {
 	if s.z.isNew() {
 		return true
 	}
-	served, _ := recordsOf(b.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
-	ownerships, _ := record.DecodeClaims(b.valueBefore(layout.AppendSet(nil, layout.Claim, b.attributesID(s.z), s.name, s.t)))
+	served, _ := recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
+	ownerships, _ := record.DecodeClaims(ar.valueBefore(layout.AppendSet(nil, layout.Claim, ar.attributes.idOf(s.z), s.name, s.t)))
 	return record.HasRData(s.t, served, rdata) && ownerships.Of(s.t, rdata).Expires == 0
 }
 
 // restoreAttributes replaces the attributes of an RRset, except for the ownerships in kept.
-func (b *batchState) restoreAttributes(s rrsetRef, a *record.Attributes, kept record.Claims) error {
-	current := b.readOwnership(s)
+func (ar *attributeRules) restoreAttributes(s rrsetRef, a *record.Attributes, kept record.Claims) error {
+	current := ar.attributes.readOwnership(s)
 	for _, c := range a.Claims {
 		kept = kept.With(s.t, c.Restored(current.Of(s.t, c.RData)))
 	}
-	if err := b.writeOwnership(s, current, kept); err != nil || a.Note.Empty() && b.attributesID(s.z) == 0 {
+	if err := ar.attributes.writeOwnership(s, current, kept); err != nil || a.Note.Empty() && ar.attributes.idOf(s.z) == 0 {
 		return err
 	}
-	id, err := b.ensureAttributesID(s.z)
+	id, err := ar.attributes.ensureID(s.z)
 	if err != nil {
 		return err
 	}
-	return b.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &a.Note)
+	return ar.attributes.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &a.Note)
 }
 
 // returnAttributes gives the records of a retained version their attributes. Other records keep
 // their ownerships, since later ops may add them again.
-func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
-	versions := b.retainedOf(z.apexKey)
+func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
+	versions := ar.retained.versionsOf(z.apexKey)
 	at := slices.IndexFunc(versions, func(k codec.Retained) bool { return k.Serial == serial })
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, z.apex, serial)
 	}
-	k, root := &versions[at], b.tree.Freeze()
-	from, to := journal.AttributeSource{Root: root, ID: b.attributesID(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
+	k, root := &versions[at], ar.tree.Freeze()
+	from, to := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
 	for _, key := range journal.DifferingAttributes(from, to) {
 		_, name, t, _ := layout.SplitSet(key)
 		s, past := rrsetRef{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
-		kept := slices.DeleteFunc(b.readOwnership(s), func(c record.Claim) bool { return past.has(c.RData) })
-		if err := b.restoreAttributes(s, &past.Attributes, kept); err != nil {
+		kept := slices.DeleteFunc(ar.attributes.readOwnership(s), func(c record.Claim) bool { return past.has(c.RData) })
+		if err := ar.restoreAttributes(s, &past.Attributes, kept); err != nil {
 			return err
 		}
 	}

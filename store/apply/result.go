@@ -30,13 +30,13 @@ func refuseError(cause record.Cause, err error) error {
 }
 
 // result returns the result of a change for the error of an op.
-func (b *batchState) result(err error) record.Result {
+func (e *entryInfo) result(err error) record.Result {
 	var r *refusal
 	if !errors.As(err, &r) {
 		r = &refusal{cause: record.CauseFormat, status: record.Refused, reason: err}
 	}
-	res := record.Result{Status: r.status, Cause: r.cause, Index: b.index}
-	res.Reason, res.Coded = b.reason(r.reason)
+	res := record.Result{Status: r.status, Cause: r.cause, Index: e.index}
+	res.Reason, res.Coded = e.reason(r.reason)
 	if len(res.Reason) > record.MaxReason {
 		res.Reason = res.Reason[:record.MaxReason]
 	}
@@ -47,12 +47,12 @@ func (b *batchState) result(err error) record.Result {
 }
 
 // reason returns a reason as results contain it: as text below level 6, else coded.
-func (b *batchState) reason(cause error) (text, coded string) {
+func (e *entryInfo) reason(cause error) (text, coded string) {
 	switch {
 	case cause == nil:
 		return "", ""
-	case b.level < record.Level6:
-		return releasedText(b.level, cause), ""
+	case e.level < record.Level6:
+		return releasedText(e.level, cause), ""
 	}
 	return "", record.EncodeReason(cause)
 }

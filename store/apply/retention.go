@@ -26,23 +26,31 @@ const (
 	maxExpired = 1000
 )
 
-func (b *batchState) retainedTotal() codec.RetainedTotal {
-	val, _ := b.tree.Get([]byte{layout.KeptAge})
+// retainedVersions stores former contents of zones within their limits. Each version has one key by
+// apex and one by age, and counts in the total. Only a savepoint can revert its writes.
+type retainedVersions struct {
+	*transaction
+	ch       *changeState
+	journals *journalStore
+}
+
+func (rv *retainedVersions) total() codec.RetainedTotal {
+	val, _ := rv.tree.Get([]byte{layout.KeptAge})
 	s, _ := codec.DecodeRetainedTotal(val)
 	return s
 }
 
-func (b *batchState) setRetainedTotal(s codec.RetainedTotal) {
+func (rv *retainedVersions) setTotal(s codec.RetainedTotal) {
 	if s.Count == 0 {
-		b.tree.Delete([]byte{layout.KeptAge})
+		rv.tree.Delete([]byte{layout.KeptAge})
 		return
 	}
-	b.tree.Put([]byte{layout.KeptAge}, s.Append(nil))
+	rv.tree.Put([]byte{layout.KeptAge}, s.Append(nil))
 }
 
-func (b *batchState) retentionBounds() record.KeptBounds {
-	b.key = codec.AppendSettingKey(b.key[:0], record.SettingKept)
-	val, _ := b.tree.Get(b.key)
+func (rv *retainedVersions) bounds() record.KeptBounds {
+	rv.key = codec.AppendSettingKey(rv.key[:0], record.SettingKept)
+	val, _ := rv.tree.Get(rv.key)
 	bounds, _ := record.DecodeKeptBounds(val)
 	return bounds
 }
@@ -50,53 +58,53 @@ func (b *batchState) retentionBounds() record.KeptBounds {
 // retain stores a version that no zone refers to any more. It drops the oldest versions to meet the
 // limits. If the version itself exceeds them, it is dropped. Call savepoint before, unless nothing
 // can fail any more.
-func (b *batchState) retain(apexKey []byte, k codec.Retained) {
-	bounds := b.retentionBounds()
-	k.Index, k.Time, k.By, k.Attribution = b.index, b.time, b.by.text, b.by.fields
+func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) {
+	bounds := rv.bounds()
+	k.Index, k.Time, k.By, k.Attribution = rv.index, rv.time, rv.ch.by.text, rv.ch.by.fields
 	maxBytes := uint64(0)
 	if bounds.Age > 0 {
 		maxBytes = bounds.Octets
 	}
 	var fits bool
-	k.Records, k.Bytes, fits = b.measureContent(k.ID, maxBytes)
+	k.Records, k.Bytes, fits = rv.measureContent(k.ID, maxBytes)
 	if fits && k.NotesID() != 0 {
 		var commentBytes uint64
-		_, commentBytes, fits = b.measureContent(k.NotesID(), maxBytes-k.Bytes)
+		_, commentBytes, fits = rv.measureContent(k.NotesID(), maxBytes-k.Bytes)
 		k.Bytes += commentBytes
 	}
 	if !fits {
-		b.ch.contentLost = true
-		if bounds.Age > 0 && b.ch.warning == nil {
-			b.ch.warning = record.NewReason(record.ReasonNoteNotStored)
+		rv.ch.contentLost = true
+		if bounds.Age > 0 && rv.ch.warning == nil {
+			rv.ch.warning = record.NewReason(record.ReasonNoteNotStored)
 		}
-		b.dropContents(&k)
+		rv.dropContents(&k)
 		return
 	}
 	k.Bytes += uint64(versionOverhead + len(k.Settings))
-	for list := b.retainedOf(apexKey); len(list) >= maxVersions; list = list[1:] {
-		b.dropRetained(apexKey, &list[0])
+	for list := rv.versionsOf(apexKey); len(list) >= maxVersions; list = list[1:] {
+		rv.drop(apexKey, &list[0])
 	}
-	s := b.retainedTotal()
+	s := rv.total()
 	for s.Count > 0 && s.Bytes+k.Bytes > bounds.Octets {
-		b.dropOldestRetained()
-		s = b.retainedTotal()
+		rv.dropOldest()
+		s = rv.total()
 	}
-	b.tree.Put(codec.AppendRetainedKey(nil, apexKey, k.ID), k.Append(nil))
-	b.tree.Put(codec.AppendAgeKey(nil, k.Index, k.ID), apexKey)
-	b.setRetainedTotal(codec.RetainedTotal{Count: s.Count + 1, Bytes: s.Bytes + k.Bytes})
-	b.tree.written.Move(k.ID, apexKey)
+	rv.tree.Put(codec.AppendRetainedKey(nil, apexKey, k.ID), k.Append(nil))
+	rv.tree.Put(codec.AppendAgeKey(nil, k.Index, k.ID), apexKey)
+	rv.setTotal(codec.RetainedTotal{Count: s.Count + 1, Bytes: s.Bytes + k.Bytes})
+	rv.tree.written.Move(k.ID, apexKey)
 }
 
 // measureContent counts the records of some content and the bytes of its keys and values. complete
 // is false if there are more than maxBytes.
-func (b *batchState) measureContent(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
+func (rv *retainedVersions) measureContent(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
 		if space == layout.Journal || space == layout.AttributeJournal {
 			continue
 		}
-		prefix := layout.AppendID(b.key[:0], space, id)
+		prefix := layout.AppendID(rv.key[:0], space, id)
 		var c tree.Cursor
-		for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		for ok := c.Seek(rv.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 			if layout.HoldsSet(space) {
 				set := record.Set(c.Val())
 				records += uint64(set.Count() + set.SigCount())
@@ -110,11 +118,11 @@ func (b *batchState) measureContent(id uint32, maxBytes uint64) (records, size u
 	return records, size, true
 }
 
-// retainedOf returns the versions of a zone, oldest first. They are valid until the next change.
-func (b *batchState) retainedOf(apexKey []byte) (list []codec.Retained) {
+// versionsOf returns the versions of a zone, oldest first. They are valid until the next change.
+func (rv *retainedVersions) versionsOf(apexKey []byte) (list []codec.Retained) {
 	prefix := codec.AppendRetainedPrefix(nil, apexKey)
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(rv.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		k, _ := codec.DecodeRetained(bytes.Clone(c.Val()))
 		list = append(list, k)
 	}
@@ -122,71 +130,71 @@ func (b *batchState) retainedOf(apexKey []byte) (list []codec.Retained) {
 	return list
 }
 
-// unlistRetained removes a version from the list, but not its content.
-func (b *batchState) unlistRetained(apexKey []byte, k *codec.Retained) {
-	b.tree.Delete(codec.AppendRetainedKey(nil, apexKey, k.ID))
-	b.tree.Delete(codec.AppendAgeKey(nil, k.Index, k.ID))
-	s := b.retainedTotal()
-	b.setRetainedTotal(codec.RetainedTotal{Count: s.Count - 1, Bytes: s.Bytes - k.Bytes})
-	b.tree.written.Move(k.ID, apexKey)
+// unlist removes a version from the list, but not its content.
+func (rv *retainedVersions) unlist(apexKey []byte, k *codec.Retained) {
+	rv.tree.Delete(codec.AppendRetainedKey(nil, apexKey, k.ID))
+	rv.tree.Delete(codec.AppendAgeKey(nil, k.Index, k.ID))
+	s := rv.total()
+	rv.setTotal(codec.RetainedTotal{Count: s.Count - 1, Bytes: s.Bytes - k.Bytes})
+	rv.tree.written.Move(k.ID, apexKey)
 }
 
-// dropRetained removes a version and its content.
-func (b *batchState) dropRetained(apexKey []byte, k *codec.Retained) {
-	b.unlistRetained(apexKey, k)
-	b.dropContents(k)
+// drop removes a version and its content.
+func (rv *retainedVersions) drop(apexKey []byte, k *codec.Retained) {
+	rv.unlist(apexKey, k)
+	rv.dropContents(k)
 }
 
 // dropContents removes the content of a version and the comments deleted with it.
-func (b *batchState) dropContents(k *codec.Retained) {
-	b.dropContent(k.ID)
+func (rv *retainedVersions) dropContents(k *codec.Retained) {
+	rv.dropContent(k.ID)
 	if id := k.NotesID(); id != 0 {
-		b.dropContent(id)
+		rv.dropContent(id)
 	}
 }
 
-// oldestRetained returns the oldest version.
-func (b *batchState) oldestRetained() (apexKey []byte, k codec.Retained, ok bool) {
+// oldest returns the oldest version.
+func (rv *retainedVersions) oldest() (apexKey []byte, k codec.Retained, ok bool) {
 	var c tree.Cursor
-	if !c.Seek(b.tree.Root, layout.AppendSeq(nil, layout.KeptAge, 0)) || !c.HasPrefix([]byte{layout.KeptAge}) {
+	if !c.Seek(rv.tree.Root, layout.AppendSeq(nil, layout.KeptAge, 0)) || !c.HasPrefix([]byte{layout.KeptAge}) {
 		return nil, k, false
 	}
 	key := c.AppendKey(nil)
 	apexKey = bytes.Clone(c.Val())
-	val, _ := b.tree.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
+	val, _ := rv.tree.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
 	k, ok = codec.DecodeRetained(bytes.Clone(val))
 	return apexKey, k, ok
 }
 
-func (b *batchState) dropOldestRetained() {
-	if apexKey, k, ok := b.oldestRetained(); ok {
-		b.dropRetained(apexKey, &k)
+func (rv *retainedVersions) dropOldest() {
+	if apexKey, k, ok := rv.oldest(); ok {
+		rv.drop(apexKey, &k)
 	} else {
-		b.setRetainedTotal(codec.RetainedTotal{})
+		rv.setTotal(codec.RetainedTotal{})
 	}
 }
 
-// expireRetained removes versions that have expired, and those that exceed new limits.
-func (b *batchState) expireRetained() {
-	if _, kept := b.tree.Get([]byte{layout.KeptAge}); !kept {
+// expire removes versions that have expired, and those that exceed new limits.
+func (rv *retainedVersions) expire() {
+	if _, kept := rv.tree.Get([]byte{layout.KeptAge}); !kept {
 		return
 	}
-	bounds := b.retentionBounds()
+	bounds := rv.bounds()
 	for range maxExpired {
-		apexKey, k, ok := b.oldestRetained()
-		if !ok || b.time-k.Time < int64(bounds.Age)*1e9 && b.retainedTotal().Bytes <= bounds.Octets {
+		apexKey, k, ok := rv.oldest()
+		if !ok || rv.time-k.Time < int64(bounds.Age)*1e9 && rv.total().Bytes <= bounds.Octets {
 			return
 		}
-		b.dropRetained(apexKey, &k)
+		rv.drop(apexKey, &k)
 	}
 }
 
 // dropContent removes all keys with a content id from the tree at once. Fold removes them from the
 // file in limited steps. Call savepoint before.
-func (b *batchState) dropContent(id uint32) {
-	b.dropJournal(id)
-	b.tree.written.Drop(id)
+func (rv *retainedVersions) dropContent(id uint32) {
+	rv.journals.drop(id)
+	rv.tree.written.Drop(id)
 	for _, space := range layout.OfContent {
-		b.deleteSpace(space, id)
+		rv.deleteSpace(space, id)
 	}
 }

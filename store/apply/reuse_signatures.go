@@ -27,14 +27,14 @@ const MaxReusedNames = 5000
 // reuseSignatures copies the published keys of the previous content to that of z. If both are small
 // enough to be compared, it also copies the NSEC or NSEC3 records and the signatures of unchanged
 // RRsets.
-func (b *batchState) reuseSignatures(z *zoneState) {
-	before := b.tree.Freeze()
+func (ss *signatureStore) reuseSignatures(z *zoneState) {
+	before := ss.tree.Freeze()
 	for _, t := range [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM} {
 		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
 		if set := names.SetIn(before, z.previous.id, z.apexKey, t); set != nil {
-			b.tree.Put(key, set)
+			ss.tree.Put(key, set)
 		} else {
-			b.tree.Delete(key)
+			ss.tree.Delete(key)
 		}
 	}
 	if hasChain(before, z.id) {
@@ -44,9 +44,9 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 		return
 	}
 	for _, space := range chainSpaces {
-		b.deleteSpace(space, z.id)
+		ss.deleteSpace(space, z.id)
 		for key, set := range scan.SetsIn(before, space, z.previous.id) {
-			b.tree.Put(keyInContent(key, z.id), set)
+			ss.tree.Put(keyInContent(key, z.id), set)
 		}
 	}
 	for key, set := range scan.SetsIn(before, layout.RRset, z.previous.id) {
@@ -54,15 +54,15 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 			continue
 		}
 		key = keyInContent(key, z.id)
-		if val, has := b.tree.Get(key); has {
-			b.copySignatures(key, val, set)
+		if val, has := ss.tree.Get(key); has {
+			ss.copySignatures(key, val, set)
 		}
 	}
 }
 
 // copySignatures copies the signatures of an RRset to the one at key, if both have the same
 // records.
-func (b *batchState) copySignatures(key []byte, val, signed record.Set) {
+func (ss *signatureStore) copySignatures(key []byte, val, signed record.Set) {
 	_, name, t, _ := layout.SplitSet(key)
 	if val.TTL() != signed.TTL() || !sameRecords(t, val, signed) {
 		return
@@ -70,19 +70,19 @@ func (b *batchState) copySignatures(key []byte, val, signed record.Set) {
 	owner, _ := record.NameFromKey(name)
 	next := val.RRset(owner, t)
 	next.Sigs = signed.RRset(owner, t).Sigs
-	b.val = next.Append(b.val[:0])
-	b.tree.Put(key, b.val)
+	ss.val = next.Append(ss.val[:0])
+	ss.tree.Put(key, ss.val)
 }
 
 // reuseInLoad is reuseSignatures for up to n names of an open load, starting at from. It uses the
 // current signatures of the zone. The signer replaces those that are invalid or expire soon.
-func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
-	ref, ok := names.ZoneIn(b.tree.Root, z.apexKey)
+func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
+	ref, ok := names.ZoneIn(ss.tree.Root, z.apexKey)
 	if !ok || ref.KeyLen != len(z.apexKey) {
 		return
 	}
-	b.savepoint()
-	before := b.tree.Root // not written to from here on
+	ss.savepoint()
+	before := ss.tree.Root // not written to from here on
 	var param []byte
 	if set := names.SetIn(before, ref.ID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
 		param = set.First()
@@ -96,7 +96,7 @@ func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
 			if n < 0 {
 				return
 			}
-			b.reuseDenials(before, ref.ID, z, name, last, param)
+			ss.reuseDenials(before, ref.ID, z, name, last, param)
 			last = append(last[:0], name...)
 		}
 		left--
@@ -104,7 +104,7 @@ func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
 			return
 		}
 		if signed := names.SetIn(before, ref.ID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
-			b.copySignatures(key, set, signed)
+			ss.copySignatures(key, set, signed)
 		}
 	}
 }
@@ -112,10 +112,10 @@ func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
 // reuseDenials copies the NSEC or NSEC3 record of a name from other content to an open load. It
 // does the same for names above it without data, if this is the first name below them. last is the
 // previous name.
-func (b *batchState) reuseDenials(before *tree.Node, previousID uint32, z *zoneState, name, last, param []byte) {
+func (ss *signatureStore) reuseDenials(before *tree.Node, previousID uint32, z *zoneState, name, last, param []byte) {
 	copyRRset := func(key []byte, t record.Type) {
 		if set := names.SetIn(before, previousID, key, t); set != nil && names.SetIn(before, z.id, key, t) == nil {
-			b.tree.Put(layout.AppendSet(nil, layout.Of(t), z.id, key, t), set)
+			ss.tree.Put(layout.AppendSet(nil, layout.Of(t), z.id, key, t), set)
 		}
 	}
 	copyRRset(name, record.TypeNSEC)

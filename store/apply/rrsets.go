@@ -10,67 +10,80 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// findRRset returns an RRset. If it does not exist, it may return only signatures, as an orphan.
+// rrsetStore reads and writes single RRsets within the limits and the rules of DNS. The signatures
+// of a type are stored with its RRset or, if that has no records, as an orphan, but never in both
+// places.
+type rrsetStore struct {
+	*transaction
+	ch         *changeState
+	attributes *attributeStore
+
+	neighbors        neighbors // result of findNeighbors
+	rdata            [][]byte  // result of checkRData
+	setData, setSigs [][]byte  // result of unpack; they point into the tree
+}
+
+// find returns an RRset. If it does not exist, it may return only signatures, as an orphan.
 // The Set is valid until the next write.
-func (b *batchState) findRRset(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
-	b.setData, b.setSigs = b.setData[:0], b.setSigs[:0]
-	b.key = layout.AppendSet(b.key[:0], layout.Of(t), z.id, name, t)
-	if val, ok := b.tree.Get(b.key); ok {
+func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
+	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
+	rs.key = layout.AppendSet(rs.key[:0], layout.Of(t), z.id, name, t)
+	if val, ok := rs.tree.Get(rs.key); ok {
 		return val, true, false
 	}
-	b.key[0] = layout.Orphan
-	val, ok := b.tree.Get(b.key)
+	rs.key[0] = layout.Orphan
+	val, ok := rs.tree.Get(rs.key)
 	return val, false, ok
 }
 
-// findForWrite is like findRRset for an RRset that will be written. It also finds its neighbors.
-func (b *batchState) findForWrite(tg *target) (set record.Set, had, orphan bool) {
+// findForWrite is like find for an RRset that will be written. It also finds its neighbors.
+func (rs *rrsetStore) findForWrite(tg *target) (set record.Set, had, orphan bool) {
 	if layout.Of(tg.t) != layout.RRset {
-		return b.findRRset(tg.z, tg.name, tg.t)
+		return rs.find(tg.z, tg.name, tg.t)
 	}
-	b.setData, b.setSigs = b.setData[:0], b.setSigs[:0]
+	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
 	if tg.neighbors == nil {
-		tg.neighbors = b.findNeighbors(tg.z, tg.name, tg.t)
+		tg.neighbors = rs.findNeighbors(tg.z, tg.name, tg.t)
 	}
-	if tg.neighbors.set != nil || !b.hasOrphanSignatures(tg.z) {
+	if tg.neighbors.set != nil || !rs.hasOrphanSignatures(tg.z) {
 		return tg.neighbors.set, tg.neighbors.set != nil, false
 	}
-	return b.findRRset(tg.z, tg.name, tg.t)
+	return rs.find(tg.z, tg.name, tg.t)
 }
 
 // hasOrphanSignatures reports whether z has signatures without the RRset that they cover.
-func (b *batchState) hasOrphanSignatures(z *zoneState) bool {
+func (rs *rrsetStore) hasOrphanSignatures(z *zoneState) bool {
 	if !z.known.noOrphans {
-		b.key = layout.AppendID(b.key[:0], layout.Orphan, z.id)
+		rs.key = layout.AppendID(rs.key[:0], layout.Orphan, z.id)
 		var c tree.Cursor
-		z.known.noOrphans = !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key)
+		z.known.noOrphans = !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key)
 	}
 	return !z.known.noOrphans
 }
 
 // unpack copies a set to setData and setSigs.
-func (b *batchState) unpack(set record.Set) {
-	b.setData, b.setSigs = b.setData[:0], b.setSigs[:0]
+func (rs *rrsetStore) unpack(set record.Set) {
+	rs.setData, rs.setSigs = rs.setData[:0], rs.setSigs[:0]
 	it := set.Data()
 	for it.Next() {
-		b.setData = append(b.setData, it.RData())
+		rs.setData = append(rs.setData, it.RData())
 	}
 	it = set.Sigs()
 	for it.Next() {
-		b.setSigs = append(b.setSigs, it.RData())
+		rs.setSigs = append(rs.setSigs, it.RData())
 	}
 }
 
-// rrsetKeys returns the keys of all RRsets of a name, in all key spaces. They are valid until the
+// keysAt returns the keys of all RRsets of a name, in all key spaces. They are valid until the
 // next change.
-func (b *batchState) rrsetKeys(z *zoneState, name []byte) (keys [][]byte) {
+func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {
 	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan} {
 		prefix := append(append(layout.AppendID(nil, space, z.id), name...), 0)
 		var c tree.Cursor
-		for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-			start := len(b.ch.arena)
-			b.ch.arena = c.AppendKey(b.ch.arena)
-			keys = append(keys, b.ch.arena[start:len(b.ch.arena):len(b.ch.arena)])
+		for ok := c.Seek(rs.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+			start := len(rs.undo.arena)
+			rs.undo.arena = c.AppendKey(rs.undo.arena)
+			keys = append(keys, rs.undo.arena[start:len(rs.undo.arena):len(rs.undo.arena)])
 		}
 	}
 	return keys
@@ -78,8 +91,8 @@ func (b *batchState) rrsetKeys(z *zoneState, name []byte) (keys [][]byte) {
 
 // recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
 // its TTL.
-func (b *batchState) recordsIn(id uint32, s rrsetRef) (data [][]byte, ttl uint32) {
-	return recordsOf(names.SetIn(b.tree.Root, id, s.name, s.t))
+func (rs *rrsetStore) recordsIn(id uint32, s rrsetRef) (data [][]byte, ttl uint32) {
+	return recordsOf(names.SetIn(rs.tree.Root, id, s.name, s.t))
 }
 
 // recordsOf returns the sorted records and the TTL of a set, which may be empty.
@@ -94,135 +107,135 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 }
 
 // sourceAt returns the POOL or ALIAS of a name; t is 0 if there is none. The set is valid until the
-// next write, and b.key is its key.
-func (b *batchState) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
+// next write, and rs.key is its key.
+func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
 	var c tree.Cursor
-	if b.sources == sourcesUnknown {
+	if rs.sources == sourcesUnknown {
 		space := [1]byte{layout.Maker}
-		b.sources = hasSources
-		if !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
-			b.sources = noSources
+		rs.sources = hasSources
+		if !c.Seek(rs.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
+			rs.sources = noSources
 		}
 	}
-	if b.sources == noSources {
+	if rs.sources == noSources {
 		return 0, nil
 	}
-	b.key = append(append(layout.AppendID(b.key[:0], layout.Maker, z.id), name...), 0)
-	if !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key) {
+	rs.key = append(append(layout.AppendID(rs.key[:0], layout.Maker, z.id), name...), 0)
+	if !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key) {
 		return 0, nil
 	}
-	b.key = c.AppendKey(b.key[:0])
-	_, _, kind, _ = layout.SplitSet(b.key)
+	rs.key = c.AppendKey(rs.key[:0])
+	_, _, kind, _ = layout.SplitSet(rs.key)
 	if !kind.IsAddressSource() { // VIEW records sort after them
 		return 0, nil
 	}
 	return kind, c.Val()
 }
 
-func (b *batchState) hasSource(z *zoneState, name []byte) bool {
-	t, _ := b.sourceAt(z, name)
+func (rs *rrsetStore) hasSource(z *zoneState, name []byte) bool {
+	t, _ := rs.sourceAt(z, name)
 	return t != 0
 }
 
 // hasSourceOf reports whether the name has the POOL or ALIAS that an op is about.
-func (b *batchState) hasSourceOf(tg *target) bool {
+func (rs *rrsetStore) hasSourceOf(tg *target) bool {
 	if !tg.t.IsAddressSource() {
 		return false
 	}
-	t, _ := b.sourceAt(tg.z, tg.name)
+	t, _ := rs.sourceAt(tg.z, tg.name)
 	return t == tg.t
 }
 
 // isGenerated reports whether a POOL or an ALIAS generates an RRset.
-func (b *batchState) isGenerated(s rrsetRef) bool {
-	return (s.t.Address() || s.t == record.TypeNoAddress) && b.hasSource(s.z, s.name)
+func (rs *rrsetStore) isGenerated(s rrsetRef) bool {
+	return (s.t.Address() || s.t == record.TypeNoAddress) && rs.hasSource(s.z, s.name)
 }
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
-func (b *batchState) excludedBySource(t record.Type) bool {
-	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && b.level >= record.Level6
+func (rs *rrsetStore) excludedBySource(t record.Type) bool {
+	return t.Address() || t == record.TypeCNAME || t == record.TypeNoAddress && rs.level >= record.Level6
 }
 
-// writeRRset adds records and signatures to an RRset if merge is set. Otherwise it replaces the
+// write adds records and signatures to an RRset if merge is set. Otherwise it replaces the
 // RRset.
-func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) error {
-	old, had, orphan := b.findForWrite(&tg)
+func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
+	old, had, orphan := rs.findForWrite(&tg)
 	set := record.RRset{Owner: tg.owner, Type: tg.t, TTL: tg.ttl}
 	if old != nil {
-		b.unpack(old)
+		rs.unpack(old)
 		set.Owner = old.Owner(tg.owner.Lower())
 	}
-	before := len(b.setData) + len(b.setSigs)
+	before := len(rs.setData) + len(rs.setSigs)
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
 	} else if tg.keepTTL {
-		if removed := b.setBeforeChange(&tg); removed != nil {
+		if removed := rs.setBeforeChange(&tg); removed != nil {
 			tg.ttl = removed.TTL()
 		}
-		set.TTL = b.ttlOfDisabled(&tg)
+		set.TTL = rs.attributes.ttlOfDisabled(&tg)
 	}
-	if !merge && !slices.EqualFunc(b.setData, record.SortRData(tg.t, data), bytes.Equal) {
-		if had && !sameRData(tg.t, b.setData, data) { // the case of names does not affect signatures
-			b.setSigs = b.setSigs[:0] // they are for other data
+	if !merge && !slices.EqualFunc(rs.setData, record.SortRData(tg.t, data), bytes.Equal) {
+		if had && !sameRData(tg.t, rs.setData, data) { // the case of names does not affect signatures
+			rs.setSigs = rs.setSigs[:0] // they are for other data
 		}
-		b.setData, before = b.setData[:0], -1
+		rs.setData, before = rs.setData[:0], -1
 	}
-	b.setData, b.setSigs = union(tg.t, b.setData, data), union(record.TypeRRSIG, b.setSigs, sigs)
-	if had && len(b.setData)+len(b.setSigs) == before && set.TTL == old.TTL() {
+	rs.setData, rs.setSigs = union(tg.t, rs.setData, data), union(record.TypeRRSIG, rs.setSigs, sigs)
+	if had && len(rs.setData)+len(rs.setSigs) == before && set.TTL == old.TTL() {
 		return nil
 	}
-	if orphan && len(b.setData) == 0 && len(b.setSigs) == before {
+	if orphan && len(rs.setData) == 0 && len(rs.setSigs) == before {
 		return nil
 	}
 	if len(data) > 0 {
-		if (tg.t == record.TypeCNAME || tg.t == record.TypeDNAME) && len(b.setData) > 1 && !tg.lenient {
-			return refuse(record.ReasonSecondRecord, tg.owner, len(b.setData), tg.t)
+		if (tg.t == record.TypeCNAME || tg.t == record.TypeDNAME) && len(rs.setData) > 1 && !tg.lenient {
+			return refuse(record.ReasonSecondRecord, tg.owner, len(rs.setData), tg.t)
 		}
 		if !had && !tg.lenient {
-			if err := b.checkNeighbors(&tg); err != nil {
+			if err := rs.checkNeighbors(&tg); err != nil {
 				return err
 			}
 		}
 	}
-	if err := checkSize(tg.owner, tg.t, b.setData, b.setSigs, tg.lenient); err != nil {
+	if err := checkSize(tg.owner, tg.t, rs.setData, rs.setSigs, tg.lenient); err != nil {
 		return err
 	}
-	set.Data, set.Sigs = b.setData, b.setSigs
-	if b.counters.Signed > 0 && !tg.z.isLoad() && !b.signing && b.clusterSigns(tg.z.apexKey) {
+	set.Data, set.Sigs = rs.setData, rs.setSigs
+	if rs.counters.Signed > 0 && !tg.z.isLoad() && !rs.ch.signing && rs.clusterSigns(tg.z.apexKey) {
 		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {
 			return err
 		}
 	}
-	b.val = set.Append(b.val[:0]) // before the tree changes, which backs old
+	rs.val = set.Append(rs.val[:0]) // before the tree changes, which backs old
 	switch {
 	case len(set.Data) == 0:
 		tg.z.known.noOrphans = false
-		b.put(layout.AppendSet(b.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t), b.val)
+		rs.put(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t), rs.val)
 		return nil
 	case orphan:
-		b.delete(layout.AppendSet(b.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t))
+		rs.delete(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t))
 		old = nil
-	case had && bytes.Equal(old, b.val):
+	case had && bytes.Equal(old, rs.val):
 		return nil
 	}
 	if tg.t == record.TypeDNAME {
 		tg.z.known.withoutDNAME = nil
 	}
-	b.replace(layout.AppendSet(b.key[:0], layout.Of(tg.t), tg.z.id, tg.name, tg.t), old, had, b.val)
+	rs.replace(layout.AppendSet(rs.key[:0], layout.Of(tg.t), tg.z.id, tg.name, tg.t), old, had, rs.val)
 	return nil
 }
 
 // setBeforeChange returns the RRset of tg as it was before the change, if an earlier op has written
 // it. Otherwise, removing the last record and adding another one would reset the TTL.
-func (b *batchState) setBeforeChange(tg *target) record.Set {
-	if b.level < record.Level7 || b.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
+func (rs *rrsetStore) setBeforeChange(tg *target) record.Set {
+	if rs.level < record.Level7 || rs.ch.removed == 0 || tg.z.isLoad() || tg.transferred {
 		return nil
 	}
 	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)
-	if !b.ch.isRecorded(key) {
+	if !rs.undo.isRecorded(key) {
 		return nil
 	}
-	if value := b.valueBefore(key); len(value) > 0 {
+	if value := rs.valueBefore(key); len(value) > 0 {
 		return value
 	}
 	return nil
@@ -246,18 +259,18 @@ func sameRData(t record.Type, sorted, other [][]byte) bool {
 	return slices.EqualFunc(sorted, record.SortRData(t, other), func(a, b []byte) bool { return record.EqualRData(t, a, b) })
 }
 
-// removeFromRRset removes records and signatures from the RRset of type t. If no records are left,
+// removeFrom removes records and signatures from the RRset of type t. If no records are left,
 // the RRset is removed with its signatures.
-func (b *batchState) removeFromRRset(tg target, t record.Type, data, sigs [][]byte) {
-	set, had, orphan := b.findRRset(tg.z, tg.name, t)
+func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) {
+	set, had, orphan := rs.find(tg.z, tg.name, t)
 	if !had && !orphan {
-		b.ch.absentTargets++
+		rs.ch.absentTargets++
 		return
 	}
-	b.unpack(set)
-	before := len(b.setData) + len(b.setSigs)
+	rs.unpack(set)
+	before := len(rs.setData) + len(rs.setSigs)
 	if tg.transferred {
-		b.ch.absentTargets += countMissing(t, data, b.setData) + countMissing(record.TypeRRSIG, sigs, b.setSigs)
+		rs.ch.absentTargets += countMissing(t, data, rs.setData) + countMissing(record.TypeRRSIG, sigs, rs.setSigs)
 	}
 	isRemoved := func(t record.Type, from [][]byte) func([]byte) bool {
 		if len(from) > maxLinearSearch { // otherwise ops with thousands of records would take seconds on large RRsets
@@ -266,25 +279,25 @@ func (b *batchState) removeFromRRset(tg target, t record.Type, data, sigs [][]by
 		}
 		return func(d []byte) bool { return contains(t, from, d) }
 	}
-	b.setData = slices.DeleteFunc(b.setData, isRemoved(t, data))
-	b.setSigs = slices.DeleteFunc(b.setSigs, isRemoved(record.TypeRRSIG, sigs))
-	n := before - len(b.setData) - len(b.setSigs)
+	rs.setData = slices.DeleteFunc(rs.setData, isRemoved(t, data))
+	rs.setSigs = slices.DeleteFunc(rs.setSigs, isRemoved(record.TypeRRSIG, sigs))
+	n := before - len(rs.setData) - len(rs.setSigs)
 	if n == 0 {
-		b.ch.absentTargets++
+		rs.ch.absentTargets++
 		return
 	}
-	b.ch.removed += n
+	rs.ch.removed += n
 	space := layout.Of(t)
 	if orphan {
 		space = layout.Orphan
 	}
-	if len(b.setData) == 0 && (had || len(b.setSigs) == 0) {
-		b.deleteRRset(tg.z, tg.name, layout.AppendSet(b.key[:0], space, tg.z.id, tg.name, t))
+	if len(rs.setData) == 0 && (had || len(rs.setSigs) == 0) {
+		rs.deleteRRset(tg.z, tg.name, layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t))
 		return
 	}
-	s := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: b.setData, Sigs: b.setSigs}
-	b.val = s.Append(b.val[:0])
-	b.put(layout.AppendSet(b.key[:0], space, tg.z.id, tg.name, t), b.val)
+	s := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
+	rs.val = s.Append(rs.val[:0])
+	rs.put(layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
 }
 
 // countMissing counts the records of a list that are not in a sorted one, regardless of case.
@@ -298,9 +311,9 @@ func countMissing(t record.Type, list, existing [][]byte) (n int) {
 }
 
 // deleteRRset deletes an RRset by its key.
-func (b *batchState) deleteRRset(z *zoneState, name, key []byte) {
+func (rs *rrsetStore) deleteRRset(z *zoneState, name, key []byte) {
 	if _, _, t, _ := layout.SplitSet(key); t == record.TypeNS && key[0] == layout.RRset && z.isApex(name) {
 		z.pending |= checkApexNS
 	}
-	b.delete(key)
+	rs.delete(key)
 }

@@ -66,13 +66,13 @@ type neighbors struct {
 
 // findNeighbors returns the neighbors of the RRset of type t at a name. The result is valid until
 // the next call.
-func (b *batchState) findNeighbors(z *zoneState, name []byte, t record.Type) *neighbors {
-	b.neighbors = neighbors{}
-	n := &b.neighbors
-	b.key = append(append(layout.AppendID(b.key[:0], layout.RRset, z.id), name...), 0)
-	prefix := b.key
+func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *neighbors {
+	rs.neighbors = neighbors{}
+	n := &rs.neighbors
+	rs.key = append(append(layout.AppendID(rs.key[:0], layout.RRset, z.id), name...), 0)
+	prefix := rs.key
 	var c tree.Cursor
-	if !c.Seek(b.tree.Root, prefix) {
+	if !c.Seek(rs.tree.Root, prefix) {
 		return n
 	}
 	ok := true
@@ -95,7 +95,7 @@ func (b *batchState) findNeighbors(z *zoneState, name []byte, t record.Type) *ne
 
 // checkNeighbors refuses an RRset that conflicts with others, according to the rules for CNAME (RFC
 // 1034, section 3.6.2; RFC 2181, section 10.1) and DNAME (RFC 6672, sections 2.3 and 2.4).
-func (b *batchState) checkNeighbors(tg *target) error {
+func (rs *rrsetStore) checkNeighbors(tg *target) error {
 	z, owner, name, t, n := tg.z, tg.owner, tg.name, tg.t, tg.neighbors
 	if t == record.TypeNSEC || t == record.TypeNSEC3 {
 		return nil // allowed next to a CNAME (RFC 4034, section 4)
@@ -123,25 +123,25 @@ func (b *batchState) checkNeighbors(tg *target) error {
 	}
 	for key := name; len(key) > len(z.apexKey); {
 		key = record.ParentKey(key)
-		b.key = layout.AppendSet(b.key[:0], layout.RRset, z.id, key, record.TypeDNAME)
-		if _, ok := b.tree.Get(b.key); ok {
+		rs.key = layout.AppendSet(rs.key[:0], layout.RRset, z.id, key, record.TypeDNAME)
+		if _, ok := rs.tree.Get(rs.key); ok {
 			above, _ := record.NameFromKey(key)
 			return refuse(record.ReasonBelowDNAME, owner, above)
 		}
 	}
-	z.known.withoutDNAME = b.ch.save(parent)
+	z.known.withoutDNAME = rs.undo.save(parent)
 	return nil
 }
 
 // checkRData returns rdata as it is stored, valid until the next change. It keeps the case of
 // names. Below level 4, it returns a lower-case copy, since releases that only support that may
 // apply the same entries.
-func (b *batchState) checkRData(t record.Type, data [][]byte) ([][]byte, error) {
-	out := b.rdata[:0]
+func (rs *rrsetStore) checkRData(t record.Type, data [][]byte) ([][]byte, error) {
+	out := rs.rdata[:0]
 	for _, c := range data {
 		var err error
-		if b.level < record.Level4 {
-			c = b.ch.save(c)
+		if rs.level < record.Level4 {
+			c = rs.undo.save(c)
 			err = record.CanonicalRData(t, c)
 		} else {
 			err = record.CheckRData(t, c)
@@ -156,7 +156,7 @@ func (b *batchState) checkRData(t record.Type, data [][]byte) ([][]byte, error) 
 		}
 		out = append(out, c)
 	}
-	b.rdata = out
+	rs.rdata = out
 	return out, nil
 }
 

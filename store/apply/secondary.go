@@ -10,11 +10,11 @@ import (
 
 // checkSecondary refuses changes of secondary zones that do not come from a primary, and the
 // reverse. It runs at the end of a change, so that a change may convert a zone and fill it.
-func (b *batchState) checkSecondary(z *zoneState) error {
+func (zr *zoneRules) checkSecondary(z *zoneState) error {
 	if !z.isLive() || !z.writes.has(clientRecords|primaryRecords) {
 		return nil
 	}
-	secondary := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
+	secondary := zr.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
 	switch {
 	case secondary && z.writes.has(clientRecords):
 		return refuse(record.ReasonSecondary, z.apex)
@@ -22,12 +22,12 @@ func (b *batchState) checkSecondary(z *zoneState) error {
 		return refuse(record.ReasonNoSecondary, z.apex)
 	case !z.writes.has(primaryRecords) || z.isNew():
 		return nil
-	case b.ch.absentTargets > 0:
+	case zr.ch.absentTargets > 0:
 		return refuse(record.ReasonTransferMissing, z.apex)
-	case b.hasOwnSerials(z.apexKey):
+	case zr.serials.hasOwnSerials(z.apexKey):
 		return nil
 	}
-	soa, _ := record.ParseSOA(names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+	soa, _ := record.ParseSOA(names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 	if !record.SerialLess(z.serial, soa.Serial) {
 		return refuse(record.ReasonTransferSerial, z.apex, soa.Serial, z.serial)
 	}

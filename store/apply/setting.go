@@ -9,19 +9,28 @@ import (
 // record.MaxSetting bytes, which the state machine does not interpret. They are replicated state
 // like all other data.
 
-// setCluster stores the cluster id of the first entry.
-func (b *batchState) setCluster(cluster [16]byte) {
+// settingOps applies the ops on the settings of the cluster and of zones.
+type settingOps struct {
+	*transaction
+	ch       *changeState
+	serials  *serialAssigner
+	catalogs *catalogProducer
+	guards   *guardRules
+}
+
+// bindCluster stores the cluster id of the first entry.
+func (so *settingOps) bindCluster(cluster [16]byte) {
 	if cluster == ([16]byte{}) {
 		return
 	}
-	b.key = codec.AppendSettingKey(b.key[:0], record.SettingCluster)
-	if _, bound := b.tree.Get(b.key); !bound {
-		b.tree.Put(b.key, cluster[:])
+	so.key = codec.AppendSettingKey(so.key[:0], record.SettingCluster)
+	if _, bound := so.tree.Get(so.key); !bound {
+		so.tree.Put(so.key, cluster[:])
 	}
 }
 
-// setting applies OpSetting.
-func (b *batchState) setting(op *record.Op) error {
+// setForCluster applies OpSetting.
+func (so *settingOps) setForCluster(op *record.Op) error {
 	if op.Zone != "" || op.Owner != "" || op.TTL != 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadSetting, op.Kind)
 	}
@@ -32,12 +41,12 @@ func (b *batchState) setting(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if value != nil && b.level >= record.Level5 && record.IsTrialSetting(op.Type) {
+	if value != nil && so.level >= record.Level5 && record.IsTrialSetting(op.Type) {
 		return refuse(record.ReasonSetTrials)
 	}
-	b.key = codec.AppendSettingKey(b.key[:0], op.Type)
-	if b.setOrDelete(b.key, value) && value != nil && op.Type == record.SettingLeap {
-		b.jumpSerials()
+	so.key = codec.AppendSettingKey(so.key[:0], op.Type)
+	if so.ch.setOrDelete(so.key, value) && value != nil && op.Type == record.SettingLeap {
+		so.serials.jumpAll()
 	}
 	return nil
 }

@@ -24,24 +24,24 @@ type zoneSettingEntry struct {
 }
 
 // zoneSettingValue returns the value of a setting in the current state.
-func (b *batchState) zoneSettingValue(apexKey []byte, n record.ZoneSetting) []byte {
-	if s := &b.zoneSettings; !s.valid || s.version != b.m.settings.All || !bytes.Equal(s.apexKey, apexKey) {
-		b.loadSettings(apexKey)
+func (tx *transaction) zoneSettingValue(apexKey []byte, n record.ZoneSetting) []byte {
+	if s := &tx.zoneSettings; !s.valid || s.version != tx.settingsVersion.All || !bytes.Equal(s.apexKey, apexKey) {
+		tx.loadSettings(apexKey)
 	}
-	for i := range b.zoneSettings.list {
-		if b.zoneSettings.list[i].n == n {
-			return b.zoneSettings.list[i].value
+	for i := range tx.zoneSettings.list {
+		if tx.zoneSettings.list[i].n == n {
+			return tx.zoneSettings.list[i].value
 		}
 	}
 	return nil
 }
 
-func (b *batchState) loadSettings(apexKey []byte) {
-	s := &b.zoneSettings
+func (tx *transaction) loadSettings(apexKey []byte) {
+	s := &tx.zoneSettings
 	clear(s.list)
-	s.valid, s.version, s.apexKey = true, b.m.settings.All, append(s.apexKey[:0], apexKey...)
-	b.key = append(append(append(b.key[:0], layout.ZoneSetting), apexKey...), 0)
-	s.list = appendSettings(s.list[:0], b.tree.Root, b.key)
+	s.valid, s.version, s.apexKey = true, tx.settingsVersion.All, append(s.apexKey[:0], apexKey...)
+	tx.key = append(append(append(tx.key[:0], layout.ZoneSetting), apexKey...), 0)
+	s.list = appendSettings(s.list[:0], tx.tree.Root, tx.key)
 }
 
 // settingsOf returns a copy of the settings of a zone, ordered by number.
@@ -59,44 +59,44 @@ func appendSettings(list []zoneSettingEntry, root *tree.Node, prefix []byte) []z
 }
 
 // dropZoneSettings removes all settings of a zone. Call savepoint before.
-func (b *batchState) dropZoneSettings(apexKey []byte) {
-	catalog := b.zoneSettingValue(apexKey, record.ZoneCatalog) != nil
-	if b.zoneSettingValue(apexKey, record.ZoneReverse) != nil {
-		b.m.settings.Reverses++
+func (tx *transaction) dropZoneSettings(apexKey []byte) {
+	catalog := tx.zoneSettingValue(apexKey, record.ZoneCatalog) != nil
+	if tx.zoneSettingValue(apexKey, record.ZoneReverse) != nil {
+		tx.settingsVersion.Reverses++
 	}
-	if b.clusterSigns(apexKey) {
-		b.counters.Signed--
+	if tx.clusterSigns(apexKey) {
+		tx.counters.Signed--
 	}
 	prefix := append([]byte{layout.ZoneSetting}, apexKey...)
 	// A 0 separates a name from its settings. No label of a name below begins with 0.
-	b.tree.DeleteRange(append(bytes.Clone(prefix), 0), append(prefix, 1))
-	b.m.settings.All++
-	b.ch.settingsWritten = true
+	tx.tree.DeleteRange(append(bytes.Clone(prefix), 0), append(prefix, 1))
+	tx.settingsVersion.All++
+	tx.settingsWritten = true
 	if catalog {
-		b.m.settings.Catalogs++
+		tx.settingsVersion.Catalogs++
 	}
 }
 
 // clusterSigns reports whether the cluster signs the zone.
-func (b *batchState) clusterSigns(apexKey []byte) bool {
-	return b.counters.Signed > 0 && b.zoneSettingValue(apexKey, record.ZoneDNSSEC) != nil
+func (tx *transaction) clusterSigns(apexKey []byte) bool {
+	return tx.counters.Signed > 0 && tx.zoneSettingValue(apexKey, record.ZoneDNSSEC) != nil
 }
 
 // externallySigned reports whether the SOA of a zone has a signature that the cluster cannot renew
 // for another serial.
-func (b *batchState) externallySigned(apexKey []byte, soa record.Set) bool {
-	return soa.SigCount() > 0 && !b.clusterSigns(apexKey)
+func (tx *transaction) externallySigned(apexKey []byte, soa record.Set) bool {
+	return soa.SigCount() > 0 && !tx.clusterSigns(apexKey)
 }
 
 // isExternallySigned reports whether a zone has signatures that the cluster cannot generate.
-func (b *batchState) isExternallySigned(z *zoneState) bool {
-	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	return soa != nil && b.externallySigned(z.apexKey, soa)
+func (tx *transaction) isExternallySigned(z *zoneState) bool {
+	soa := names.SetIn(tx.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	return soa != nil && tx.externallySigned(z.apexKey, soa)
 }
 
-func (b *batchState) ownKeys(apexKey []byte) (keys ownKeys) {
+func (tx *transaction) ownKeys(apexKey []byte) (keys ownKeys) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
-		if dnskey, private, ok := record.SplitZoneKey(b.zoneSettingValue(apexKey, n)); ok && len(private) > 0 {
+		if dnskey, private, ok := record.SplitZoneKey(tx.zoneSettingValue(apexKey, n)); ok && len(private) > 0 {
 			keys = append(keys, dnskey)
 		}
 	}

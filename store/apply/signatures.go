@@ -10,109 +10,117 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
+// signatureStore sets, copies and removes the signatures of RRsets. It never generates or verifies
+// one.
+type signatureStore struct {
+	*transaction
+	ch     *changeState
+	rrsets *rrsetStore
+}
+
 // sign applies OpSign.
-func (b *batchState) sign(op *record.Op) error {
-	if !b.signing {
+func (ss *signatureStore) sign(op *record.Op) error {
+	if !ss.ch.signing {
 		return refuse(record.ReasonNotSigning, op.Kind)
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
+	ss.name = op.Owner.AppendKey(ss.name[:0])
 	if op.Type == record.TypeView {
-		z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+		z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
 		if err != nil {
 			return err
 		}
-		return b.signViewRRset(z, op)
+		return ss.signViewRRset(z, op)
 	}
-	sigs, err := b.checkRData(record.TypeRRSIG, op.Data)
+	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, op.Data)
 	if err != nil {
 		return err
 	}
-	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+	z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
 	if err != nil {
 		return err
 	}
-	return b.setSignatures(z, op.Owner, op.Type, sigs)
+	return ss.setSignatures(z, op.Owner, op.Type, sigs)
 }
 
-// setSignatures replaces all signatures of an RRset with sigs, which were checked. b.name is the
+// setSignatures replaces all signatures of an RRset with sigs, which were checked. ss.name is the
 // key of the owner.
-func (b *batchState) setSignatures(z *zoneState, owner record.Name, t record.Type, sigs [][]byte) error {
+func (ss *signatureStore) setSignatures(z *zoneState, owner record.Name, t record.Type, sigs [][]byte) error {
 	if len(sigs) > 0 && !allCover(sigs, t) {
 		return refuse(record.ReasonOtherSignatures, owner, t)
 	}
-	set, had, _ := b.findRRset(z, b.name, t)
+	set, had, _ := ss.rrsets.find(z, ss.name, t)
 	if !had {
 		return refuse(record.ReasonSignNoRRset, owner, t)
 	}
-	b.unpack(set)
-	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: t, TTL: set.TTL(), Data: b.setData, Sigs: sigs}
+	ss.rrsets.unpack(set)
+	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
 	if err := checkSize(owner, t, signed.Data, signed.Sigs, true); err != nil {
 		return err
 	}
-	b.val = signed.Append(b.val[:0]) // before the tree changes, which backs set
-	b.put(layout.AppendSet(b.key[:0], layout.Of(t), z.id, b.name, t), b.val)
+	ss.val = signed.Append(ss.val[:0]) // before the tree changes, which backs set
+	ss.put(layout.AppendSet(ss.key[:0], layout.Of(t), z.id, ss.name, t), ss.val)
 	return nil
 }
 
 // signViewRRset sets the signatures of an RRset in a view.
-func (b *batchState) signViewRRset(z *zoneState, op *record.Op) error {
+func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op) error {
 	rrset, sigs, ok := validator.SplitInView(op.Data)
 	if !ok {
 		return refuse(record.ReasonViewSignature, op.Owner)
 	}
-	sigs, err := b.checkRData(record.TypeRRSIG, sigs)
+	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, sigs)
 	if err != nil {
 		return err
 	}
 	if len(sigs) > 0 && !allCover(sigs, rrset.Type) {
 		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
 	}
-	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, b.name, rrset.View), []byte{0}), rrset.Type)
-	set, had := b.tree.Get(key)
+	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, ss.name, rrset.View), []byte{0}), rrset.Type)
+	set, had := ss.tree.Get(key)
 	if !had {
 		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
 	}
 	signed := record.Set(set).RRset(record.Root, rrset.Type)
 	signed.Sigs = sigs
-	b.put(key, signed.Append(nil))
+	ss.put(key, signed.Append(nil))
 	return nil
 }
 
 // removeSignatures removes all records that the cluster's signing has generated from some content.
 // It returns the previous state. Call savepoint before.
-func (b *batchState) removeSignatures(id uint32, apexKey []byte) (signed *tree.Node) {
-	signed = b.tree.Freeze()
+func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *tree.Node) {
+	signed = ss.tree.Freeze()
 	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
-		b.deleteSpace(space, id)
+		ss.deleteSpace(space, id)
 	}
 	for key, set := range scan.SetsIn(signed, layout.RRset, id) {
 		_, name, t, _ := layout.SplitSet(key)
 		switch {
 		case t.IsSignerOutput(), string(name) == string(apexKey) && t.IsKey():
-			b.tree.Drop(key)
+			ss.tree.Drop(key)
 		case set.SigCount() > 0:
 			owner, _ := record.NameFromKey(name)
-			b.val = appendUnsigned(b.val[:0], set, owner, t)
-			b.tree.Put(key, b.val)
+			ss.val = appendUnsigned(ss.val[:0], set, owner, t)
+			ss.tree.Put(key, ss.val)
 		}
 	}
 	for key, set := range scan.SetsIn(signed, layout.InView, id) {
 		if set.SigCount() > 0 {
-			b.val = appendUnsigned(b.val[:0], set, record.Root, record.TypeView)
-			b.tree.Put(key, b.val)
+			ss.val = appendUnsigned(ss.val[:0], set, record.Root, record.TypeView)
+			ss.tree.Put(key, ss.val)
 		}
 	}
 	return signed
 }
 
 // restoreSignatures reverts removeSignatures.
-func (b *batchState) restoreSignatures(z *zoneState) {
+func (ss *signatureStore) restoreSignatures(z *zoneState) {
 	for _, space := range layout.OfContent {
 		if !layout.HoldsSet(space) {
 			continue
 		}
 		for key, set := range scan.SetsIn(z.signing.signedRoot, space, z.id) {
-			b.tree.Put(key, set)
+			ss.tree.Put(key, set)
 		}
 	}
 }

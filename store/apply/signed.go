@@ -12,12 +12,36 @@ import (
 // after its changes. This file ensures that a signed zone only changes together with its
 // signatures.
 
+// signedZones tracks the signed zones that the current entry changes. Each needs a signing change
+// after its last change. If one lacks it, the batch runs again with that zone in unsignable.
+type signedZones struct {
+	*transaction
+	ch *changeState
+
+	changed    []signedZoneChange
+	unsignable unsignableZones // the entry must not change them
+	isPreview  bool            // no signing changes follow, so none are required
+	scope      *signingScope   // collects the work of the signer; nil except in PreviewEntry
+}
+
+// startEntry forgets the zones of the previous entry.
+func (sz *signedZones) startEntry(unsignable unsignableZones) {
+	sz.changed, sz.unsignable = sz.changed[:0], unsignable
+}
+
+// isActive reports whether any zone is signed, or was earlier in the entry.
+func (sz *signedZones) isActive() bool {
+	return sz.counters.Signed > 0 || len(sz.changed)+len(sz.unsignable) > 0
+}
+
 // hasClusterSignatures reports whether the content of a zone may have signatures of the cluster.
 // This is so if the cluster signs the zone, or did until a change of the current entry, or if this
 // change restored the zone and restoreContent restores its signatures.
-func (b *batchState) hasClusterSignatures(apexKey []byte) bool {
-	return b.clusterSigns(apexKey) || b.changedSignedZone(apexKey) != nil ||
-		slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signing.ended || z.signing.signedRoot != nil) && z.isApex(apexKey) })
+func (sz *signedZones) hasClusterSignatures(apexKey []byte) bool {
+	return sz.clusterSigns(apexKey) || sz.find(apexKey) != nil ||
+		slices.ContainsFunc(sz.ch.zones, func(z zoneState) bool {
+			return (z.signing.ended || z.signing.signedRoot != nil) && z.isApex(apexKey)
+		})
 }
 
 // isSignerSetting reports whether only the signer writes a setting.
@@ -51,42 +75,42 @@ func signsRRsets(c *record.Change) bool {
 	})
 }
 
-// changedSignedZone returns the state of a signed zone that the current entry has changed, or nil.
-func (b *batchState) changedSignedZone(apexKey []byte) *signedZoneChange {
-	for i := range b.signedChanged {
-		if b.signedChanged[i].apexKey == string(apexKey) {
-			return &b.signedChanged[i]
+// find returns the state of a signed zone that the current entry has changed, or nil.
+func (sz *signedZones) find(apexKey []byte) *signedZoneChange {
+	for i := range sz.changed {
+		if sz.changed[i].apexKey == string(apexKey) {
+			return &sz.changed[i]
 		}
 	}
 	return nil
 }
 
-// recordSignedZones records the signed zones that a change has modified. It returns an error if the
+// recordChange records the signed zones that a change has modified. It returns an error if the
 // change must not modify one of them.
-func (b *batchState) recordSignedZones() error {
-	for i := range b.ch.zones {
-		z := &b.ch.zones[i]
-		if cause, is := b.unsignable[string(z.apexKey)]; is && z.effect.newVersion && !z.isLoad() {
+func (sz *signedZones) recordChange() error {
+	for i := range sz.ch.zones {
+		z := &sz.ch.zones[i]
+		if cause, is := sz.unsignable[string(z.apexKey)]; is && z.effect.newVersion && !z.isLoad() {
 			return refuseError(record.CauseSigning, cause)
 		}
 	}
-	for i := range b.ch.zones {
-		z := &b.ch.zones[i]
+	for i := range sz.ch.zones {
+		z := &sz.ch.zones[i]
 		if !z.effect.newVersion || z.isLoad() {
 			continue
 		}
-		m := b.changedSignedZone(z.apexKey)
-		isSigned := m != nil || z.signing.ended || b.clusterSigns(z.apexKey)
-		if isSigned && b.signingScope != nil {
-			b.signingScope.recordChange(z)
+		m := sz.find(z.apexKey)
+		isSigned := m != nil || z.signing.ended || sz.clusterSigns(z.apexKey)
+		if isSigned && sz.scope != nil {
+			sz.scope.recordChange(z)
 		}
 		switch {
 		case z.isGone():
-			b.signedChanged = slices.DeleteFunc(b.signedChanged, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
+			sz.changed = slices.DeleteFunc(sz.changed, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
 		case m != nil:
 			*m = signedZoneChange{apexKey: m.apexKey}
 		case isSigned:
-			b.signedChanged = append(b.signedChanged, signedZoneChange{apexKey: string(z.apexKey)})
+			sz.changed = append(sz.changed, signedZoneChange{apexKey: string(z.apexKey)})
 		}
 	}
 	return nil
@@ -94,9 +118,9 @@ func (b *batchState) recordSignedZones() error {
 
 // unsignedZones returns the signed zones that the current entry would leave without signatures for
 // their serial, each with the reason. It returns nil if there are none.
-func (b *batchState) unsignedZones() (zones unsignableZones) {
-	for i := 0; i < len(b.signedChanged) && !b.isPreview; i++ {
-		m := &b.signedChanged[i]
+func (sz *signedZones) unsignedZones() (zones unsignableZones) {
+	for i := 0; i < len(sz.changed) && !sz.isPreview; i++ {
+		m := &sz.changed[i]
 		if m.signed {
 			continue
 		}

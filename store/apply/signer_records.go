@@ -6,21 +6,21 @@ import (
 )
 
 // checkSignerRecords refuses changes of the signer's records by others.
-func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
+func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 	switch {
 	case op.Flags&record.OpSigner != 0:
-		if !b.signing {
+		if !ro.ch.signing {
 			return refuse(record.ReasonSignerOp, op.Kind, op.Owner, op.Type)
 		}
 		return nil
-	case op.Kind == record.OpRemoveName || tg.z.isLoad() || !b.clusterSigns(tg.z.apexKey):
+	case op.Kind == record.OpRemoveName || tg.z.isLoad() || !ro.clusterSigns(tg.z.apexKey):
 		return nil
 	case tg.t.IsSignerOutput():
 		return refuse(record.ReasonSignerType, tg.z.apex, tg.t)
 	case !tg.z.isApex(tg.name) || !tg.t.IsKey():
 		return nil
 	}
-	own := b.ownKeys(tg.z.apexKey)
+	own := ro.ownKeys(tg.z.apexKey)
 	if len(own) == 0 {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
 		}
 		return nil
 	}
-	if set := names.SetIn(b.tree.Root, tg.z.id, tg.name, tg.t); set != nil { // the other records are replaced
+	if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t); set != nil { // the other records are replaced
 		for it := set.Data(); it.Next(); {
 			if own.matches(tg.t, it.RData()) {
 				return refuse(record.ReasonClusterKeys, tg.z.apex, tg.t)
@@ -43,6 +43,6 @@ func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
 }
 
 // keptByRemoveName reports whether OpRemoveName keeps an RRset because it belongs to the signer.
-func (b *batchState) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
-	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad() && b.clusterSigns(z.apexKey)
+func (ro *recordOps) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
+	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad() && ro.clusterSigns(z.apexKey)
 }

@@ -8,21 +8,21 @@ func (b *batchState) signingChange(c *record.Change) record.Result {
 		return b.result(refuse(record.ReasonSigningNoSerial))
 	}
 	b.name = c.Pre[0].Owner.AppendKey(b.name[:0])
-	m := b.changedSignedZone(b.name)
+	m := b.signed.find(b.name)
 	if m == nil {
 		return b.result(refuse(record.ReasonSigningNotMoved, c.Pre[0].Owner))
 	}
-	b.signing = true
-	defer func() { b.signing = false }()
+	b.ch.signing = true
+	defer func() { b.ch.signing = false }()
 	err := checkSigning(c)
 	if err == nil {
-		err = b.checkPreconditions(c.Pre)
+		err = b.preconditions.check(c.Pre)
 	}
 	for i := 0; i < len(c.Ops) && err == nil; i++ {
 		err = b.applyOp(&c.Ops[i])
 	}
 	if err == nil {
-		err = b.finishSigning(m)
+		err = b.diffs.finishSigning(m)
 	}
 	if err != nil {
 		b.rollback()

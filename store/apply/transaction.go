@@ -6,42 +6,91 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
 
+// transaction is the access of a batch to the replicated state. It knows keys, values and the
+// settings of zones, but no rules for changes.
+//
+// There are two ways to write. put and delete record the previous value, so that rollback can revert
+// them. Writes directly to the tree are cheaper, but allowed only after a savepoint, or if the change
+// can no longer be refused. Any write invalidates cursors and the values that the tree has returned.
+type transaction struct {
+	entryInfo
+
+	tree     *trackedTree
+	counters codec.Counters // a copy until the batch is committed; rollback does not restore it
+	format   byte           // required version of the store's file; never decreases
+	undo     undoLog
+
+	settingsVersion *SettingsVersion // never decreases, so a rollback counts as a further write
+	settingsWritten bool             // by the current change
+
+	// Caches. Nodes divide the log into batches differently, so a result must not depend on whether
+	// a cache is filled.
+	zoneSettings cachedSettings
+	sources      sourcePresence
+	noOwnership  bool // see anyOwnership
+
+	// Scratch buffers. Any call may overwrite key and val.
+	key, val []byte
+	name     []byte // key of the name of the current op
+}
+
+// entryInfo describes the log entry that is being applied.
+type entryInfo struct {
+	index uint64
+	time  int64  // Entry.Time, the only clock of the state machine
+	level uint16 // the highest feature level of all entries so far
+}
+
+// open prepares tx for a batch after the position at, and keeps its buffers.
+func (tx *transaction) open(state *machineState, at *file.Meta) {
+	tx.tree, tx.counters, tx.settingsVersion = &state.tree, state.counters, &state.settings
+	tx.format, tx.level = at.Format, at.Level
+	tx.zoneSettings.valid, tx.sources, tx.noOwnership = false, sourcesUnknown, false
+}
+
+// begin sets the point to which rollback returns.
+func (tx *transaction) begin() {
+	tx.undo.reset()
+	tx.settingsWritten = false
+}
+
 // put sets a key and reports whether its value has changed. It can be rolled back.
-func (b *batchState) put(key, val []byte) bool {
-	old, had := b.tree.Get(key)
+func (tx *transaction) put(key, val []byte) bool {
+	old, had := tx.tree.Get(key)
 	if had && bytes.Equal(old, val) {
 		return false
 	}
-	b.replace(key, old, had, val)
+	tx.replace(key, old, had, val)
 	return true
 }
 
 // replace is put for a key whose value is known: old, if had, which differs from val.
-func (b *batchState) replace(key, old []byte, had bool, val []byte) {
-	b.ch.recordPrevious(key, old, had)
-	b.tree.Put(key, val)
-	b.countSettingWrite(key)
+func (tx *transaction) replace(key, old []byte, had bool, val []byte) {
+	tx.undo.recordPrevious(key, old, had)
+	tx.tree.Put(key, val)
+	tx.countSettingWrite(key)
 }
 
 // delete removes a key. It can be rolled back.
-func (b *batchState) delete(key []byte) bool {
-	old, had := b.tree.Get(key)
+func (tx *transaction) delete(key []byte) bool {
+	old, had := tx.tree.Get(key)
 	if !had {
 		return false
 	}
-	b.ch.recordPrevious(key, old, true)
-	b.tree.Drop(key)
-	b.countSettingWrite(key)
+	tx.undo.recordPrevious(key, old, true)
+	tx.tree.Drop(key)
+	tx.countSettingWrite(key)
 	return true
 }
 
 // countSettingWrite counts a write if it affects the settings of a zone.
-func (b *batchState) countSettingWrite(key []byte) {
+func (tx *transaction) countSettingWrite(key []byte) {
 	if key[0] != layout.ZoneSetting {
 		return
 	}
@@ -49,69 +98,77 @@ func (b *batchState) countSettingWrite(key []byte) {
 	if ok && n == record.ZoneRemovals { // only checkRemovals reads it
 		return
 	}
-	b.m.settings.All++
-	b.ch.settingsWritten = true
+	tx.settingsVersion.All++
+	tx.settingsWritten = true
 	if ok && n == record.ZoneCatalog {
-		b.m.settings.Catalogs++
+		tx.settingsVersion.Catalogs++
 	}
 	if ok && n == record.ZoneValidation {
-		b.m.settings.Validations++
+		tx.settingsVersion.Validations++
 	}
 	if ok && n == record.ZoneReverse {
-		b.m.settings.Reverses++
+		tx.settingsVersion.Reverses++
 	}
 }
 
 // savepoint makes rollback restore the current tree. Use it before writes that are too many to
 // record by key.
-func (b *batchState) savepoint() {
-	entries := b.tree.Entries
-	b.ch.undo = append(b.ch.undo, undo{root: b.tree.Freeze(), entries: entries})
+func (tx *transaction) savepoint() {
+	entries := tx.tree.Entries
+	tx.undo.writes = append(tx.undo.writes, undo{root: tx.tree.Freeze(), entries: entries})
 }
 
 // rollback reverts all writes of the change.
-func (b *batchState) rollback() {
-	if b.ch.settingsWritten {
-		b.m.settings.All++
+func (tx *transaction) rollback() {
+	if tx.settingsWritten {
+		tx.settingsVersion.All++
 	}
-	b.revertWrites(b.ch.undo)
+	tx.revertWrites(tx.undo.writes)
+}
+
+// revertOp reverts the writes of the current independent op, and forgets them.
+func (tx *transaction) revertOp() {
+	writes := tx.undo.current()
+	tx.revertWrites(writes)
+	clear(writes)
+	tx.undo.writes = tx.undo.writes[:tx.undo.opStart]
 }
 
 // revertWrites reverts writes, the last one first.
-func (b *batchState) revertWrites(undos []undo) {
-	b.noOwnership = false
-	if b.level >= record.Level7 { // the writes may have removed the last source
-		b.sources = sourcesUnknown
+func (tx *transaction) revertWrites(undos []undo) {
+	tx.noOwnership = false
+	if tx.level >= record.Level7 { // the writes may have removed the last source
+		tx.sources = sourcesUnknown
 	}
 	for i := len(undos) - 1; i >= 0; i-- {
 		switch u := &undos[i]; {
 		case u.root != nil:
-			b.tree.Back(u.root, u.entries)
+			tx.tree.Back(u.root, u.entries)
 		case u.had:
-			b.tree.Put(u.key, u.old)
+			tx.tree.Put(u.key, u.old)
 		default:
-			b.tree.Delete(u.key)
+			tx.tree.Delete(u.key)
 		}
 	}
 }
 
 // valueBefore returns the value of a key before the change, or before the op if the ops are
 // independent. It searches all writes.
-func (b *batchState) valueBefore(key []byte) []byte {
-	for _, u := range b.ch.undo[b.ch.opStart:] {
+func (tx *transaction) valueBefore(key []byte) []byte {
+	for _, u := range tx.undo.current() {
 		if bytes.Equal(u.key, key) {
 			return u.old
 		}
 	}
-	val, _ := b.tree.Get(key)
+	val, _ := tx.tree.Get(key)
 	return val
 }
 
 // stateBefore returns the state before the change. Nothing may be written to it.
-func (b *batchState) stateBefore() *tree.Node {
-	writes := b.ch.undo
-	b.tree.Freeze()
-	before := b.tree.Fork()
+func (tx *transaction) stateBefore() *tree.Node {
+	writes := tx.undo.writes
+	tx.tree.Freeze()
+	before := tx.tree.Fork()
 	if i := slices.IndexFunc(writes, func(u undo) bool { return u.root != nil }); i >= 0 {
 		before.Back(writes[i].root, writes[i].entries)
 		writes = writes[:i]
@@ -128,16 +185,16 @@ func (b *batchState) stateBefore() *tree.Node {
 
 // newContentID allocates the ID under which the records of a new zone, load or set of comments are
 // stored.
-func (b *batchState) newContentID() (uint32, error) {
-	if b.counters.NextZone == math.MaxUint32 {
+func (tx *transaction) newContentID() (uint32, error) {
+	if tx.counters.NextZone == math.MaxUint32 {
 		return 0, refuse(record.ReasonNoZoneIDs)
 	}
-	b.counters.NextZone++
-	return b.counters.NextZone - 1, nil
+	tx.counters.NextZone++
+	return tx.counters.NextZone - 1, nil
 }
 
 // deleteSpace removes the keys with a content id from one key space.
-func (b *batchState) deleteSpace(space byte, id uint32) {
+func (tx *transaction) deleteSpace(space byte, id uint32) {
 	var from, end [layout.IDLen]byte
-	b.tree.DeleteRange(layout.AppendID(from[:0], space, id), layout.AppendID(end[:0], space, id+1))
+	tx.tree.DeleteRange(layout.AppendID(from[:0], space, id), layout.AppendID(end[:0], space, id+1))
 }

@@ -24,6 +24,12 @@ var notUndoable = map[record.ZoneSetting]record.ReasonNumber{
 	record.ZoneOrigin:    record.ReasonTrialCatalog,
 }
 
+// confirmationStore stores the effects of unconfirmed changes, from which the leader can undo them.
+type confirmationStore struct {
+	*transaction
+	ch *changeState
+}
+
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
@@ -33,31 +39,31 @@ func isInternalSetting(n record.ZoneSetting) bool {
 	return isSignerSetting(n)
 }
 
-// requireConfirmation stores the effects of a change that needs confirmation. before is the state
+// require stores the effects of a change that needs confirmation. before is the state
 // without the change.
-func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, within uint32) error {
+func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within uint32) error {
 	if within > uint32(record.MaxTrial/time.Second) {
 		return refuse(record.ReasonTrialTime, record.MaxTrial)
 	}
 	t := record.Trial{
 		ID:    record.TrialID(c.ID),
 		By:    c.By,
-		Owner: b.ch.writer.ID,
-		Index: b.index,
-		Until: b.time + int64(within)*int64(time.Second),
+		Owner: cs.ch.writer.ID,
+		Index: cs.index,
+		Until: cs.time + int64(within)*int64(time.Second),
 	}
-	if b.by.inFields {
-		t.By, t.Author = record.Shorten(b.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
+	if cs.ch.by.inFields {
+		t.By, t.Author = record.Shorten(cs.ch.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
 	}
-	t.Limited = b.level >= record.Level7 && b.ch.writer.Limited
+	t.Limited = cs.level >= record.Level7 && cs.ch.writer.Limited
 	var done [][]byte
-	for i := range b.ch.zones {
-		z := &b.ch.zones[i]
+	for i := range cs.ch.zones {
+		z := &cs.ch.zones[i]
 		if z.isLoad() || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
 			continue
 		}
 		done = append(done, z.apexKey)
-		effects, differs, err := b.unconfirmedZone(z, before)
+		effects, differs, err := cs.unconfirmedZone(z, before)
 		if err != nil {
 			return err
 		}
@@ -73,10 +79,10 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 		return refuse(record.ReasonTrialSize)
 	}
 	for n := record.SettingTrials; n < record.SettingTrials+record.MaxTrials; n++ {
-		b.key = codec.AppendSettingKey(b.key[:0], n)
-		if _, taken := b.tree.Get(b.key); !taken {
-			b.put(b.key, value)
-			b.ch.warning = record.NewReason(record.ReasonNoteTrial, time.Unix(0, t.Until).UTC().Format(time.RFC3339), t.ID)
+		cs.key = codec.AppendSettingKey(cs.key[:0], n)
+		if _, taken := cs.tree.Get(cs.key); !taken {
+			cs.put(cs.key, value)
+			cs.ch.warning = record.NewReason(record.ReasonNoteTrial, time.Unix(0, t.Until).UTC().Format(time.RFC3339), t.ID)
 			return nil
 		}
 	}
@@ -84,29 +90,29 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 }
 
 // unconfirmedZone returns the effects of a change on one zone.
-func (b *batchState) unconfirmedZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
+func (cs *confirmationStore) unconfirmedZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
 	previous, had := codec.ReadZone(before, z.apexKey)
-	current, has := codec.ReadZone(b.tree.Root, z.apexKey)
+	current, has := codec.ReadZone(cs.tree.Root, z.apexKey)
 	if !had && !has {
 		return out, false, nil
 	}
 	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has, From: previous.Serial, To: current.Serial}
-	if b.ch.contentLost {
+	if cs.ch.contentLost {
 		return out, false, refuse(record.ReasonTrialContent, z.apex)
 	}
 	switch {
 	case had && has:
-		out.Settings, err = changedSettings(z, before, b.tree.Root)
+		out.Settings, err = changedSettings(z, before, cs.tree.Root)
 	case has: // a setting that changes the serial automatically would look like a later change
-		_, err = changedSettings(z, before, b.tree.Root)
+		_, err = changedSettings(z, before, cs.tree.Root)
 	case inCatalog(before, z):
 		err = refuseUndo(z, record.ZoneMember)
 	}
 	if err != nil {
 		return out, false, err
 	}
-	if had && has && b.level == record.Level6 {
-		out.Notes = b.commentsSince(z, before)
+	if had && has && cs.level == record.Level6 {
+		out.Notes = cs.commentsSince(z, before)
 	}
 	out.Attributes = z.effect.attributeDiff
 	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || out.Attributes, nil
@@ -155,13 +161,13 @@ func userSettings(root *tree.Node, apexKey []byte) []zoneSettingEntry {
 
 // commentsSince returns the comments and disabled records of a zone that have changed since an earlier
 // state.
-func (b *batchState) commentsSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
+func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
 	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
-	ids := []uint32{codec.NotesID(was), codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))}
+	ids := []uint32{codec.NotesID(was), codec.NotesID(cs.zoneSettingValue(z.apexKey, record.ZoneNotes))}
 	if ids[0] == ids[1] {
 		ids = ids[1:]
 	}
-	now := b.tree.Freeze()
+	now := cs.tree.Freeze()
 	for _, id := range ids {
 		if id == 0 {
 			continue

@@ -21,14 +21,42 @@ type undo struct {
 // maxReusedArena is the largest arena in bytes that is reused.
 const maxReusedArena = 1 << 20
 
-// save returns a copy of b that stays valid until the next change.
-func (ch *changeState) save(b []byte) []byte {
-	if cap(ch.arena)-len(ch.arena) < len(b) { // allocate a new block: growing would copy data that existing slices keep alive anyway
-		ch.arena = make([]byte, 0, max(min(2*cap(ch.arena), maxReusedArena), len(b), 4096))
+// undoLog lists the previous values of the keys that the current change has written. It serves to
+// revert the change, and to find its net effect for owners, guards and the journal.
+type undoLog struct {
+	writes  []undo // in order; the first one of a key has its value before the change
+	opStart int    // index of the first write of the current independent op, otherwise 0
+
+	keys          map[string]struct{} // of the writes before indexedWrites; nil while there are few
+	indexedWrites int
+
+	arena []byte // backs data that must outlive writes to the tree: keys, previous values, rdata
+}
+
+// reset empties l, and invalidates all results of save.
+func (l *undoLog) reset() {
+	if cap(l.arena) > maxReusedArena {
+		l.arena = nil
 	}
-	start := len(ch.arena)
-	ch.arena = append(ch.arena, b...)
-	return ch.arena[start:len(ch.arena):len(ch.arena)]
+	clear(l.writes) // savepoints would keep old trees alive
+	*l = undoLog{writes: l.writes[:0], arena: l.arena[:0]}
+}
+
+// startOp starts an op that can be reverted alone. Keys that earlier ops have written are therefore
+// recorded again.
+func (l *undoLog) startOp() { l.opStart, l.keys, l.indexedWrites = len(l.writes), nil, len(l.writes) }
+
+// current returns the writes of the change, or of the current op if the ops are independent.
+func (l *undoLog) current() []undo { return l.writes[l.opStart:] }
+
+// save returns a copy of b that stays valid until the next change.
+func (l *undoLog) save(b []byte) []byte {
+	if cap(l.arena)-len(l.arena) < len(b) { // allocate a new block: growing would copy data that existing slices keep alive anyway
+		l.arena = make([]byte, 0, max(min(2*cap(l.arena), maxReusedArena), len(b), 4096))
+	}
+	start := len(l.arena)
+	l.arena = append(l.arena, b...)
+	return l.arena[start:len(l.arena):len(l.arena)]
 }
 
 // maxLinearSearch is the number of writes up to which a linear search is used.
@@ -37,24 +65,24 @@ const maxLinearSearch = 16
 // recordPrevious stores the value that a key had before the change. Only the first value is stored:
 // thousands of small ops on one RRset of 60 KB would otherwise take a gigabyte on every node. A key
 // that did not exist may be listed more than once.
-func (ch *changeState) recordPrevious(key, old []byte, had bool) {
-	if !had || !ch.isRecorded(key) {
-		ch.undo = append(ch.undo, undo{key: ch.save(key), old: ch.save(old), had: had})
+func (l *undoLog) recordPrevious(key, old []byte, had bool) {
+	if !had || !l.isRecorded(key) {
+		l.writes = append(l.writes, undo{key: l.save(key), old: l.save(old), had: had})
 	}
 }
 
-// isRecorded reports whether undo has the key.
-func (ch *changeState) isRecorded(key []byte) bool {
-	if len(ch.undo)-ch.opStart <= maxLinearSearch {
-		return slices.ContainsFunc(ch.undo[ch.opStart:], func(u undo) bool { return bytes.Equal(u.key, key) })
+// isRecorded reports whether the current writes include the key.
+func (l *undoLog) isRecorded(key []byte) bool {
+	if len(l.writes)-l.opStart <= maxLinearSearch {
+		return slices.ContainsFunc(l.current(), func(u undo) bool { return bytes.Equal(u.key, key) })
 	}
-	if ch.keys == nil {
-		ch.keys = make(map[string]struct{}, len(ch.undo))
+	if l.keys == nil {
+		l.keys = make(map[string]struct{}, len(l.writes))
 	}
-	for ; ch.indexedWrites < len(ch.undo); ch.indexedWrites++ {
-		ch.keys[string(ch.undo[ch.indexedWrites].key)] = struct{}{}
+	for ; l.indexedWrites < len(l.writes); l.indexedWrites++ {
+		l.keys[string(l.writes[l.indexedWrites].key)] = struct{}{}
 	}
-	_, is := ch.keys[string(key)]
+	_, is := l.keys[string(key)]
 	return is
 }
 

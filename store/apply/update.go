@@ -10,17 +10,17 @@ import (
 // For DNS UPDATE, some ops are ignored that are refused otherwise (RFC 2136, section 3.4.2).
 
 // addByUpdate applies OpAdd with OpUpdate (RFC 2136, section 3.4.2.2).
-func (b *batchState) addByUpdate(tg target) error {
+func (ro *recordOps) addByUpdate(tg target) error {
 	switch tg.t {
 	case record.TypeSOA:
-		if !tg.z.isApex(tg.name) || !b.laterSOA(tg) {
+		if !tg.z.isApex(tg.name) || !ro.laterSOA(tg) {
 			return nil
 		}
-		return b.addTo(tg)
+		return ro.addTo(tg)
 	case record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG: // allowed next to a CNAME
-		return b.addTo(tg)
+		return ro.addTo(tg)
 	}
-	n := b.findNeighbors(tg.z, tg.name, tg.t)
+	n := ro.rrsets.findNeighbors(tg.z, tg.name, tg.t)
 	tg.neighbors = n
 	if tg.t == record.TypeCNAME && n.other || tg.t != record.TypeCNAME && n.cname {
 		return nil
@@ -32,17 +32,17 @@ func (b *batchState) addByUpdate(tg target) error {
 			return err
 		}
 		next := tg.data[len(tg.data)-1:]
-		set := names.SetIn(b.tree.Root, tg.z.id, tg.name, tg.t)
+		set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 		unchanged := set != nil && set.Count() == 1 && record.EqualRData(tg.t, set.First(), next[0]) // equal except for case: keep it
-		return b.writeRRset(tg, next, nil, unchanged)
+		return ro.rrsets.write(tg, next, nil, unchanged)
 	}
-	return b.addTo(tg)
+	return ro.addTo(tg)
 }
 
 // laterSOA reports whether the SOA of tg is later than that of the zone (RFC 1982). A change has a
 // single new serial. A second SOA in it is compared with the first.
-func (b *batchState) laterSOA(tg target) bool {
-	set := names.SetIn(b.tree.Root, tg.z.id, tg.name, record.TypeSOA)
+func (ro *recordOps) laterSOA(tg target) bool {
+	set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA)
 	if set == nil || len(tg.data) != 1 {
 		return true // setSOA returns the error
 	}
@@ -53,17 +53,17 @@ func (b *batchState) laterSOA(tg target) bool {
 
 // ignoredByUpdate reports whether an OpRemove with OpUpdate is ignored. It cannot remove the SOA
 // and the last NS record of a zone (RFC 2136, section 3.4.2.4).
-func (b *batchState) ignoredByUpdate(tg target) bool {
+func (ro *recordOps) ignoredByUpdate(tg target) bool {
 	if !tg.z.isApex(tg.name) {
 		return false
 	}
 	kept := tg.t == record.TypeSOA
 	if tg.t == record.TypeNS {
-		set, had, _ := b.findRRset(tg.z, tg.name, record.TypeNS)
+		set, had, _ := ro.rrsets.find(tg.z, tg.name, record.TypeNS)
 		kept = had && set.Count() == 1 && contains(tg.t, tg.data, set.First())
 	}
 	if kept {
-		b.ch.absentTargets++
+		ro.ch.absentTargets++
 	}
 	return kept
 }

@@ -7,25 +7,41 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// zoneCreate applies OpZoneCreate.
-func (b *batchState) zoneCreate(op *record.Op) error { return b.createZone(op, op.Owner) }
+// zoneOps applies the ops that create, delete and restore zones.
+type zoneOps struct {
+	*transaction
+	ch          *changeState
+	serials     *serialAssigner
+	journals    *journalStore
+	retained    *retainedVersions
+	rrsets      *rrsetStore
+	signed      *signedZones
+	signatures  *signatureStore
+	generator   *rrsetGenerator
+	catalogs    *catalogProducer
+	delegations *delegationKeeper
+	guards      *guardRules
+}
 
-// zoneEnsure applies OpZoneEnsure.
-func (b *batchState) zoneEnsure(op *record.Op) error {
+// create applies OpZoneCreate.
+func (zo *zoneOps) create(op *record.Op) error { return zo.createZone(op, op.Owner) }
+
+// ensure applies OpZoneEnsure.
+func (zo *zoneOps) ensure(op *record.Op) error {
 	if !op.Zone.Valid() || !op.Owner.In(op.Zone) {
 		return refuse(record.ReasonNotInZone, op.Owner, op.Zone)
 	}
-	if _, ok := names.ZoneIn(b.tree.Root, op.Owner.Key()); ok {
+	if _, ok := names.ZoneIn(zo.tree.Root, op.Owner.Key()); ok {
 		return nil
 	}
-	return b.createZone(op, op.Zone)
+	return zo.createZone(op, op.Zone)
 }
 
 // createZone creates a zone with the SOA and NS records of op. The serial follows that of a deleted
 // zone of this name.
-func (b *batchState) createZone(op *record.Op, apex record.Name) error {
-	apexKey := b.ch.save(apex.AppendKey(b.name[:0]))
-	last, exists, tombstone := b.lastSerial(apexKey)
+func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
+	apexKey := zo.undo.save(apex.AppendKey(zo.name[:0]))
+	last, exists, tombstone := zo.ch.lastSerial(apexKey)
 	switch {
 	case (exists || tombstone) && op.Flags&record.OpIfAbsent != 0:
 		return zoneNotAbsent(apex, last, exists)
@@ -37,24 +53,24 @@ func (b *batchState) createZone(op *record.Op, apex record.Name) error {
 	if err := checkTTL(op.TTL); err != nil {
 		return err
 	}
-	soa, err := b.checkRData(record.TypeSOA, op.Data[:1])
+	soa, err := zo.rrsets.checkRData(record.TypeSOA, op.Data[:1])
 	if err != nil {
 		return err
 	}
 	numbers, _ := record.ParseSOA(soa[0])
 	serial := numbers.Serial
 	if tombstone {
-		serial = b.nextSerial(apexKey, last, serial, false)
+		serial = zo.serials.next(apexKey, last, serial, false)
 	}
 	first := record.WithSerial(soa[0], serial)
-	ns, err := b.checkRData(record.TypeNS, op.Data[1:])
+	ns, err := zo.rrsets.checkRData(record.TypeNS, op.Data[1:])
 	if err != nil {
 		return err
 	}
 	if err := checkSize(apex, record.TypeNS, ns, nil, op.Flags&record.OpLenient != 0); err != nil {
 		return err
 	}
-	id, err := b.newContentID()
+	id, err := zo.newContentID()
 	if err != nil {
 		return err
 	}
@@ -62,53 +78,53 @@ func (b *batchState) createZone(op *record.Op, apex record.Name) error {
 		{Owner: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{first}},
 		{Owner: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
 	} {
-		b.val = set.Append(b.val[:0])
-		b.put(layout.AppendSet(b.key[:0], layout.RRset, id, apexKey, set.Type), b.val)
+		zo.val = set.Append(zo.val[:0])
+		zo.put(layout.AppendSet(zo.key[:0], layout.RRset, id, apexKey, set.Type), zo.val)
 	}
 	next := zoneState{id: id, apex: apex, apexKey: apexKey, serial: serial, origin: contentCreated, previous: previousContent{serial: last}}
-	if b.level >= record.Level4 && tombstone {
-		b.continueDeleted(&next)
+	if zo.level >= record.Level4 && tombstone {
+		zo.continueDeleted(&next)
 	}
-	b.setZone(next)
+	zo.ch.setZone(next)
 	return nil
 }
 
-// zoneDelete applies OpZoneDelete.
-func (b *batchState) zoneDelete(op *record.Op) error {
-	z := b.zoneAt(op.Owner.AppendKey(b.name[:0]))
+// deleteZone applies OpZoneDelete.
+func (zo *zoneOps) deleteZone(op *record.Op) error {
+	z := zo.ch.zoneAt(op.Owner.AppendKey(zo.name[:0]))
 	if z == nil {
-		b.ch.absentTargets++
+		zo.ch.absentTargets++
 		return nil
 	}
-	if b.level >= record.Level3 && b.producedCatalog(z.apex) != nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()) {
+	if zo.level >= record.Level3 && zo.catalogs.produced(z.apex) != nil && zo.catalogs.hasMembers(z) {
 		return refuse(record.ReasonCatalogDelete, z.apex)
 	}
-	if err := b.checkDeletion(z); err != nil {
+	if err := zo.guards.checkDeletion(z); err != nil {
 		return err
 	}
 	apexKey, apex := z.apexKey, z.apex
-	b.leaveCatalog(apexKey)
-	b.removeParentDS(apex, apexKey)
-	z = b.zoneAt(apexKey) // looking up other zones may have moved it
+	zo.catalogs.leave(apexKey)
+	zo.delegations.removeParentDS(apex, apexKey)
+	z = zo.ch.zoneAt(apexKey) // looking up other zones may have moved it
 	last := z.serial
-	if b.needsSerialJump(apexKey) {
-		z.serial = record.SerialIncrement.Leap(z.serial, b.time)
+	if zo.serials.needsJump(apexKey) {
+		z.serial = record.SerialIncrement.Leap(z.serial, zo.time)
 	}
-	if b.signingScope != nil && op.Flags&record.OpLenient == 0 && b.clusterSigns(apexKey) {
-		b.signingScope.delete(z.apex, b.zoneSettingValue(apexKey, record.ZoneDNSSEC), b.zoneSettingValue(apexKey, record.ZoneSigning))
+	if zo.signed.scope != nil && op.Flags&record.OpLenient == 0 && zo.clusterSigns(apexKey) {
+		zo.signed.scope.delete(z.apex, zo.zoneSettingValue(apexKey, record.ZoneDNSSEC), zo.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
-	b.savepoint()
-	if b.level >= record.Level4 {
-		b.retainDeleted(z, last)
+	zo.savepoint()
+	if zo.level >= record.Level4 {
+		zo.retainDeleted(z, last)
 	} else {
-		b.dropContent(z.id)
-		b.dropZoneSettings(z.apexKey)
+		zo.retained.dropContent(z.id)
+		zo.dropZoneSettings(z.apexKey)
 	}
-	b.tree.Delete(append(append(b.key[:0], layout.Zone), z.apexKey...))
-	b.tree.Put(append(append(b.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(b.val[:0], z.serial, z.apex))
+	zo.tree.Delete(append(append(zo.key[:0], layout.Zone), z.apexKey...))
+	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex))
 	z.fate, z.effect.newVersion = zoneRemoved, true
-	b.ch.changed = true
-	b.ch.removed++
+	zo.ch.changed = true
+	zo.ch.removed++
 	return nil
 }
 
@@ -123,16 +139,16 @@ func zoneNotAbsent(apex record.Name, serial uint32, exists bool) error {
 }
 
 // touch applies OpTouch.
-func (b *batchState) touch(op *record.Op) error {
+func (zo *zoneOps) touch(op *record.Op) error {
 	if op.Zone != "" || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) > 0 {
 		return refuse(record.ReasonBadTouch, op.Kind)
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z := b.zoneAt(b.name)
+	zo.name = op.Owner.AppendKey(zo.name[:0])
+	z := zo.ch.zoneAt(zo.name)
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, op.Owner)
 	}
-	if !b.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone
+	if !zo.serials.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone
 		z.recordWrite(op.Flags)
 	}
 	z.pending |= raiseSerial

@@ -27,8 +27,8 @@ func settingValue(data [][]byte) ([]byte, error) {
 	return data[0], nil
 }
 
-// zoneSetting applies OpZoneSetting.
-func (b *batchState) zoneSetting(op *record.Op) error {
+// setForZone applies OpZoneSetting.
+func (so *settingOps) setForZone(op *record.Op) error {
 	if op.Zone != "" || op.TTL != 0 || op.Flags&^record.OpSigner != 0 || op.Type == 0 {
 		return refuse(record.ReasonBadZoneSetting, op.Kind)
 	}
@@ -36,41 +36,41 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if op.Type == record.ZoneNotes && b.level >= record.Level4 {
+	if op.Type == record.ZoneNotes && so.level >= record.Level4 {
 		return refuse(record.ReasonSetNotes)
 	}
 	if op.Type == record.ZoneRemovals {
 		return refuse(record.ReasonSetRemovals)
 	}
-	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && b.level >= record.Level4 {
+	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && so.level >= record.Level4 {
 		return refuse(record.ReasonSignerSetting, uint16(op.Type))
 	}
 	if err := checkZoneSetting(op.Type, value); err != nil {
 		return err
 	}
-	b.name = op.Owner.AppendKey(b.name[:0])
-	z := b.zoneAt(b.name)
+	so.name = op.Owner.AppendKey(so.name[:0])
+	z := so.ch.zoneAt(so.name)
 	if z == nil {
 		return refuse(record.ReasonNoZone, op.Owner)
 	}
 	switch op.Type {
 	case record.ZoneSecondary:
-		err = b.setSecondary(z, value)
+		err = so.setSecondary(z, value)
 	case record.ZoneDNSSEC:
-		if b.hasNothingToUnsign(z, value) {
+		if so.hasNothingToUnsign(z, value) {
 			return nil
 		}
-		b.setSigning(z, value)
+		so.setSigning(z, value)
 	case record.ZoneReverse:
 		z.external.reverseSet = value != nil
 	case record.ZoneGuard:
-		value, err = b.setGuard(z, value)
+		value, err = so.guards.setGuard(z, value)
 	case record.ZoneCatalog:
-		err = b.setCatalog(z.apexKey, value)
+		err = so.catalogs.setCatalog(z.apexKey, value)
 	case record.ZoneMember:
 		apexKey := z.apexKey
-		value, err = b.joinCatalog(z.apex, apexKey, value)
-		z = b.zoneAt(apexKey) // looking up the catalog may have moved it
+		value, err = so.catalogs.join(z.apex, apexKey, value)
+		z = so.ch.zoneAt(apexKey) // looking up the catalog may have moved it
 	}
 	if err != nil {
 		return err
@@ -78,14 +78,14 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	if op.Type == record.ZoneJournal {
 		z.pending |= trimJournal
 	}
-	if op.Type == record.ZoneZONEMD && !bytes.Equal(value, b.zoneSettingValue(z.apexKey, op.Type)) {
+	if op.Type == record.ZoneZONEMD && !bytes.Equal(value, so.zoneSettingValue(z.apexKey, op.Type)) {
 		z.pending |= updateDigest
 	}
-	if z.pending.has(updateDigest) && b.clusterSigns(z.apexKey) {
+	if z.pending.has(updateDigest) && so.clusterSigns(z.apexKey) {
 		z.pending |= raiseSerial // the signer generates the ZONEMD record
 	}
-	b.key = codec.AppendZoneSettingKey(b.key[:0], z.apexKey, op.Type)
-	b.setOrDelete(b.key, value)
+	so.key = codec.AppendZoneSettingKey(so.key[:0], z.apexKey, op.Type)
+	so.ch.setOrDelete(so.key, value)
 	return nil
 }
 
@@ -116,17 +116,17 @@ func checkZoneSetting(n record.ZoneSetting, value []byte) (err error) {
 
 // setSigning applies the zone setting ZoneDNSSEC. Any new value gives the zone a new serial and new
 // signatures.
-func (b *batchState) setSigning(z *zoneState, value []byte) {
-	old := b.zoneSettingValue(z.apexKey, record.ZoneDNSSEC)
+func (so *settingOps) setSigning(z *zoneState, value []byte) {
+	old := so.zoneSettingValue(z.apexKey, record.ZoneDNSSEC)
 	if string(old) != string(value) {
 		z.pending |= raiseSerial
 	}
 	if old == nil && value != nil {
-		b.startOwnSerials(z)
-		b.counters.Signed++
+		so.serials.startOwnSerials(z)
+		so.counters.Signed++
 		z.signing.started = true
 	} else if old != nil && value == nil {
-		b.counters.Signed--
+		so.counters.Signed--
 		z.signing.ended = true
 	}
 }
@@ -138,22 +138,22 @@ func (b *batchState) setSigning(z *zoneState, value []byte) {
 // It refuses to convert catalogs that the cluster produces: the records of the primary would
 // replace their members, and consumers would delete these. It also refuses zones with records that
 // no primary sends.
-func (b *batchState) setSecondary(z *zoneState, value []byte) error {
-	if value != nil && b.producedCatalog(z.apex) != nil {
+func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
+	if value != nil && so.catalogs.produced(z.apex) != nil {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
-	was := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
-	if value != nil && !was && b.level >= record.Level5 && scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	was := so.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil
+	if value != nil && !was && so.level >= record.Level5 && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
 		return refuse(record.ReasonSecondaryLocal, z.apex)
 	}
 	if value == nil || !was {
-		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
+		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
 	}
 	if value == nil {
-		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneOrigin))
-		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial))
-	} else if b.clusterSigns(z.apexKey) && !b.hasOwnSerials(z.apexKey) {
-		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial), binary.BigEndian.AppendUint32(nil, z.serial))
+		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneOrigin))
+		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial))
+	} else if so.clusterSigns(z.apexKey) && !so.serials.hasOwnSerials(z.apexKey) {
+		so.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZonePrimarySerial), binary.BigEndian.AppendUint32(nil, z.serial))
 	}
 	return nil
 }

@@ -20,25 +20,32 @@ const MaxZONEMDRecords = 2000
 // MaxZONEMDOctets is the maximum size of the rdata in such a zone, in bytes.
 const MaxZONEMDOctets = 1 << 20
 
-// digestAlgorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
+// digestWriter maintains ZONEMD records. A digest covers the SOA, so it is written after the
+// serial.
+type digestWriter struct {
+	*transaction
+	ch *changeState
+}
+
+// algorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
 // generated is false if an existing record is regular data. The signer generates the digest of a
 // signed zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a
 // secondary zone.
-func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
-	setting := b.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
+func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
+	setting := dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
 	if setting == nil && !z.pending.has(updateDigest) {
 		return 0, false // the most common case
 	}
-	if b.clusterSigns(z.apexKey) {
+	if dw.clusterSigns(z.apexKey) {
 		return 0, false // the signer generates it
 	}
 	a, err := zonemd.ParseAlgorithm(string(setting))
-	if err != nil && !z.pending.has(updateDigest) || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+	if err != nil && !z.pending.has(updateDigest) || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
 		return 0, false
 	}
-	if names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
-		if err == nil && b.ch.warning == nil {
-			b.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
+	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+		if err == nil && dw.ch.warning == nil {
+			dw.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
 		}
 		return 0, false
 	}
@@ -48,19 +55,19 @@ func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, generate
 // hasOutdatedDigest reports whether a zone was loaded with a ZONEMD record for another serial.
 // Verifiers reject such a zone (RFC 8976, section 4). Externally signed zones are not changed,
 // since their NSEC records list the types at the apex.
-func (b *batchState) hasOutdatedDigest(z *zoneState, serial uint32) bool {
-	set := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
-	if set != nil && b.clusterSigns(z.apexKey) {
+func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
+	set := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
+	if set != nil && dw.clusterSigns(z.apexKey) {
 		return true // the signer generates a new one
 	}
-	if set == nil || b.level < record.Level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
-		names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+	if set == nil || dw.level < record.Level3 || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil ||
+		names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		return false
 	}
 	for it := set.Data(); it.Next(); {
 		if d := it.RData(); len(d) < 4 || binary.BigEndian.Uint32(d) != serial {
-			if b.ch.warning == nil {
-				b.ch.warning = record.NewReason(record.ReasonNoteOldDigest, z.apex)
+			if dw.ch.warning == nil {
+				dw.ch.warning = record.NewReason(record.ReasonNoteOldDigest, z.apex)
 			}
 			return true
 		}
@@ -70,8 +77,8 @@ func (b *batchState) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 
 // becomesSigned reports whether a change adds signatures to a zone with a generated ZONEMD record,
 // and no new one.
-func (b *batchState) becomesSigned(z *zoneState, writes []undo) bool {
-	if b.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+func (dw *digestWriter) becomesSigned(z *zoneState, writes []undo) bool {
+	if dw.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || dw.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
 		return false
 	}
 	find := func(t record.Type) (had, written bool) {
@@ -84,40 +91,40 @@ func (b *batchState) becomesSigned(z *zoneState, writes []undo) bool {
 	return signed && !had && !hasDigest
 }
 
-// writeDigest generates the ZONEMD record of a zone whose SOA has the final serial, or removes it.
-func (b *batchState) writeDigest(z *zoneState, serial uint32, a zonemd.Algorithm) {
+// write generates the ZONEMD record of a zone whose SOA has the final serial, or removes it.
+func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
 	key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeZONEMD)
-	data := b.digestData(z, serial, a)
+	data := dw.compute(z, serial, a)
 	if data == nil {
-		b.tree.Delete(key)
+		dw.tree.Delete(key)
 		return
 	}
-	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	soa := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	set := record.RRset{Owner: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
-	b.val = set.Append(b.val[:0])
-	b.tree.Put(key, b.val)
+	dw.val = set.Append(dw.val[:0])
+	dw.tree.Put(key, dw.val)
 }
 
-// digestData returns the rdata of the ZONEMD record of a zone, or nil with a warning if the zone is
+// compute returns the rdata of the ZONEMD record of a zone, or nil with a warning if the zone is
 // too large.
-func (b *batchState) digestData(z *zoneState, serial uint32, a zonemd.Algorithm) []byte {
+func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm) []byte {
 	h := zonemd.NewHasher(a, z.apex)
 	if h == nil {
 		return nil
 	}
-	state := scan.Reader{Root: b.tree.Root}
+	state := scan.Reader{Root: dw.tree.Root}
 	size := 0
 	for set := range state.RRsets(z.id, "") {
 		for _, d := range set.Data {
 			size += len(d)
 		}
-		large := b.level >= record.Level3 && size > MaxZONEMDOctets
+		large := dw.level >= record.Level3 && size > MaxZONEMDOctets
 		if !large {
 			h.Add(set)
 		}
 		if large || h.Count() > MaxZONEMDRecords {
-			if b.ch.warning == nil {
-				b.ch.warning = record.NewReason(record.ReasonNoteLargeDigest)
+			if dw.ch.warning == nil {
+				dw.ch.warning = record.NewReason(record.ReasonNoteLargeDigest)
 			}
 			return nil
 		}
@@ -126,9 +133,9 @@ func (b *batchState) digestData(z *zoneState, serial uint32, a zonemd.Algorithm)
 }
 
 // includeDigest adds the ZONEMD record to the modified RRsets, if it will be generated or removed.
-func (b *batchState) includeDigest(z *zoneState, writes []undo, a zonemd.Algorithm) []undo {
-	key := b.ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
-	val, had := b.tree.Get(key)
+func (dw *digestWriter) includeDigest(z *zoneState, writes []undo, a zonemd.Algorithm) []undo {
+	key := dw.undo.save(layout.AppendSet(dw.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
+	val, had := dw.tree.Get(key)
 	if len(writes) == 0 && a == 0 && !had {
 		return nil
 	}
@@ -136,5 +143,5 @@ func (b *batchState) includeDigest(z *zoneState, writes []undo, a zonemd.Algorit
 	if found {
 		return writes
 	}
-	return slices.Insert(writes, at, undo{key: key, old: b.ch.save(val), had: had})
+	return slices.Insert(writes, at, undo{key: key, old: dw.undo.save(val), had: had})
 }
