@@ -23,6 +23,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 	out = make([][]record.Result, len(batch))
 	for i := range batch {
 		e := &batch[i]
+		// After a restart, Raft replays entries that the checkpoint already contains.
 		if e.Index <= applied {
 			continue
 		}
@@ -32,6 +33,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		b.level = max(b.level, e.Level)
 		if b.level >= record.Level4 {
 			b.format = max(b.format, formatAt(b.level))
+			// Once per entry, not per batch: nodes divide the log into batches differently.
 			b.retained.expire()
 		}
 		b.signed.startEntry(b.excluded.unsignable[i])
@@ -45,6 +47,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 			b.changeCount++
 			b.format = max(b.format, formatOf(encoded))
 		}
+		// The undo log covers only the last change, so the whole batch must run again.
 		if unsigned := b.signed.unsignedZones(); unsigned != nil {
 			return out, &failedRun{at: b.at, unsignable: unsigned}
 		}
@@ -76,6 +79,7 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 		}
 		res.Change = b.journals.changeNumber(firstDiff)
 	}
+	// A change that only lacked signatures may be proposed again under the same ID.
 	if res.Cause != record.CauseSigning {
 		b.results.store(c.ID, &res)
 	}
@@ -91,6 +95,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if c.Each {
 		return b.applyIndependent(c)
 	}
+	// Without an earlier change of a signed zone, the ops of the signer are refused below.
 	if len(b.signed.changed) > 0 && signsRRsets(c) {
 		return b.signingChange(c)
 	}
@@ -108,6 +113,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 		err = b.finish()
 	}
 	if err == nil {
+		// This and the next two steps need the net effect, so they can refuse a finished change.
 		err = b.limited.checkApplied()
 	}
 	if err == nil && ch.unconfirmed && ch.changed {
@@ -119,6 +125,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if err != nil {
 		b.rollback()
 		b.counters = before
+		// After the rollback, since the operator must also see the conflicts of refused changes.
 		b.limited.storeConflicts(err)
 		return b.result(err)
 	}
@@ -257,6 +264,8 @@ func (b *batchState) changeResult() record.Result {
 	}
 	for i := range ch.zones {
 		z := &ch.zones[i]
+		// A change with an effect lists the zones with a new version, any other all that it has
+		// used.
 		if z.isLoad() || z.fate == zoneSuperseded || ch.changed && !z.effect.newVersion || len(res.Zones) == record.MaxResultZones {
 			continue
 		}

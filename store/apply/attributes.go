@@ -87,6 +87,7 @@ func (s *storedRRset) detach() {
 func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error {
 	s, id := rrsetRef{z, previous.name, previous.t}, ar.attributes.idOf(z)
 	current := storedIn(ar.tree.Root, z.id, id, s.name, s.t)
+	// Nobody owned the RRset, and it has no attributes to drop.
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
 		return nil
 	}
@@ -100,8 +101,10 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 		is.served = nil // they belong to their POOL or ALIAS
 		was.generated = bytes.Equal(previous.set, current.set)
 	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
+		// Comments go with the last record, unless this change has written them.
 		is.Note.Comments = nil
 	}
+	// A record is served or disabled, never both.
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
 	byClient := z.writes.has(clientRecords | clientAttributes)
 	if len(is.Note.Disabled) > 0 && is.servesWritten() && (byClient || z.isNew()) {

@@ -181,6 +181,7 @@ func (ch *changeState) collectTouched() {
 			ch.touched = append(ch.touched, u)
 		}
 	}
+	// The sort is stable, so the first write of each key stays first.
 	sortUndo(ch.touched)
 	kept := ch.touched[:0]
 	for i, u := range ch.touched {

@@ -33,6 +33,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	if len(writes) == 0 && !z.pending.has(raiseSerial|updateDigest) {
 		return false
 	}
+	// The digest is written last and bypasses the undo log, so writes must get its old value now.
 	algorithm, digested := db.digests.algorithm(z)
 	if !digested && db.digests.becomesSigned(z, writes) {
 		digested = true // the digest of the previous serial is removed
@@ -48,6 +49,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
 	val, _ := db.tree.Get(soaKey)
 	oldSOA := db.undo.save(val)
+	// If an op has replaced the SOA, only the undo log has the previous one.
 	for i := range writes {
 		if string(writes[i].key) == string(soaKey) {
 			oldSOA = writes[i].old
@@ -64,6 +66,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	if digested {
 		db.digests.write(z, serial, algorithm)
 	}
+	// A signing change follows also if this or an earlier change of the entry has ended signing.
 	signed := z.signing.ended || db.clusterSigns(z.apexKey) || db.level >= record.Level5 && db.signed.find(z.apexKey) != nil
 	d := &db.diff
 	d.Reset()
@@ -73,6 +76,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		d.Start, d.Like = true, z.serial
 	}
 	newSOA, _ := db.tree.Get(soaKey)
+	// The SOA comes first, as in an IXFR (RFC 1995, section 4).
 	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
 	db.fillDiff(d, z, writes, soaKey)
 	db.addWrittenAttributes(d, z)

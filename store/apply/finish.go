@@ -6,6 +6,8 @@ import "github.com/eider-dns/eider/store/codec"
 // After the checks, nothing can fail.
 func (b *batchState) finish() error {
 	ch := &b.ch
+	// The order of the checks decides which reason a result has, so it is the same in all releases.
+	// keepGenerated writes RRsets, and must precede collectTouched.
 	for i := range ch.zones {
 		if err := b.automatic.keepGenerated(&ch.zones[i]); err != nil {
 			return err
@@ -17,6 +19,8 @@ func (b *batchState) finish() error {
 			return err
 		}
 	}
+	// From here on, only the net effect counts: an RRset that ops have removed and added again as
+	// it was needs no permission of its owner, breaks no guard and causes no serial.
 	ch.collectTouched()
 	b.signatures.keepSignatures()
 	for i := range ch.zones {
@@ -36,10 +40,12 @@ func (b *batchState) finish() error {
 		if err := b.owners.checkOwners(z, ch.touched); err != nil {
 			return err
 		}
+		// Guards read the leases, which are final only after checkOwners.
 		if err := b.guards.check(z, ch.touched); err != nil {
 			return err
 		}
 	}
+	// Most of the remaining writes bypass the undo log.
 	for i := range ch.zones {
 		z := &ch.zones[i]
 		switch {

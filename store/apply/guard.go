@@ -140,6 +140,8 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChang
 	if gr.ch.maintenance {
 		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
+	// A preview both enforces and overrides: it lists the violation, but stores the window of the
+	// real change.
 	window := currentWindow()
 	if gr.ch.enforces(record.OverrideGuards) {
 		if err := gr.countRemovals(z, g, m, &window); err != nil {
@@ -166,6 +168,7 @@ func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, m *rrsetChang
 	if removed <= before || removed <= 1 { // a single removal is always allowed, for tiny zones
 		return nil
 	}
+	// Counting can stop once enough RRsets remain for the removals to be below the limit.
 	total := removed + gr.countRRsetsUpTo(z, m.leases, window, removed*(100-g.Removals)/g.Removals+1)
 	if removed*100 < g.Removals*total {
 		return nil

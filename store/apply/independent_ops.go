@@ -28,6 +28,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
 		return b.importZones(c)
 	}
+	// finishPart empties the undo log, so only the root can revert all parts if a later one fails.
 	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
 	counters, moved := b.counters, slices.Clone(b.signed.changed)
 	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
@@ -65,6 +66,7 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	if err == nil {
 		err = b.applyOp(op)
 	}
+	// These checks belong to finish, where they could only refuse all ops together.
 	for i := 0; i < len(ch.zones) && err == nil; i++ {
 		z := &ch.zones[i]
 		if err = b.zoneRules.checkApex(z); err == nil {

@@ -60,6 +60,8 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	h := js.head(zone)
 	js.val = d.Append(js.val[:0])
 	size := uint64(len(js.val))
+	// Looking for unconfirmed changes costs a search, which is needed only if a diff may be
+	// dropped.
 	if h.Count >= bounds.Count || h.Bytes+size > uint64(bounds.Bytes) || bounds.Age > 0 {
 		bounds = js.extendIfUnconfirmed(bounds)
 	}
@@ -82,6 +84,7 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	js.counters.JournalBytes += size
 	js.trimToBounds(zone, &h, bounds)
 	js.setHead(zone, h)
+	// The total limit also holds for unconfirmed changes, and may shorten the journal of any zone.
 	for js.counters.JournalBytes > MaxJournal {
 		var c tree.Cursor
 		if !c.Seek(js.tree.Root, []byte{layout.Order}) || !c.HasPrefix([]byte{layout.Order}) {

@@ -26,8 +26,10 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	}
 	signed := db.clusterSigns(z.apexKey)
 	if signed && z.previous.wasCurrent && !z.signing.started {
+		// Before the comparison, in which every signed RRset would differ otherwise.
 		db.signatures.reuseSignatures(z)
 	}
+	// A diff must lead to a later serial, which a transfer or a repeated load does not guarantee.
 	comparable := z.previous.id != 0 && record.SerialLess(z.previous.serial, z.serial) && db.compareContents(z)
 	var previous journal.AttributeSource
 	if db.level >= record.Level7 && z.previous.id != 0 {

@@ -41,6 +41,8 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 		case p.Kind == record.OpAttributes:
 			err = lw.next.applyOp(p.Op)
 		default:
+			// Each op may fall under another access rule, so the writer has its limit for this op
+			// only.
 			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
 			lw.ch.writer.Lease, lw.ch.writer.KeyLease = lease, 0
 			plan.renewed = plan.renewed || lease != 0 && len(addedData(p.Op)) > 0

@@ -202,6 +202,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	}
 	load := *z // looking up the zone may move it
 	last, exists, tombstone := lo.ch.lastSerial(load.apexKey)
+	// The zone has appeared since the load began. A refusal would leave the load open.
 	if (exists || tombstone) && load.loadInfo.Flags&record.OpIfAbsent != 0 {
 		lo.closeLoad(op.Load, load.id)
 		if !exists {
@@ -236,6 +237,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 			return err
 		}
 		lo.savepoint()
+		// Generated addresses would be bogus among the signatures of another server.
 		lo.signatures.removeSignatures(load.id, load.apexKey)
 		soa = names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
 		lo.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
@@ -245,6 +247,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
 	needsOwnSerial := lo.level >= record.Level7 && arrived && lo.externallySigned(load.apexKey, soa) // its signature covers the serial
 	repeated := needsOwnSerial && serial == last && lo.repeatsLastVersion(&load, last)
+	// A serial must not identify two versions. Only a primary may repeat or lower one.
 	switch transferred := op.Flags&record.OpPulled != 0; {
 	case repeated && exists:
 		lo.discardRepeatedLoad(&load)

@@ -36,6 +36,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.O
 	if op.Kind == record.OpReplaceRRset {
 		ar.ch.replacedName, ar.ch.replacedType = op.Owner, op.Type
 	}
+	// An undo states the owners itself (OpAttributes), and a new TTL takes over no record.
 	setsTTL := ar.level >= record.Level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
 	if (ar.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
@@ -66,6 +67,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, write func(*record.O
 	if err := ar.checkNewLeases(s, op, old, before); err != nil {
 		return err
 	}
+	// An RRset has one TTL, so adding a record with another would modify the records of others.
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
 	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < record.Level7
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
@@ -120,6 +122,7 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 	for _, d := range written {
 		c := old.Of(s.t, d)
 		foreign := c.Excludes(w.ID)
+		// Adding a record that another owner already has is no error, and does not take it over.
 		if foreign && lease == 0 && !w.Reassign {
 			continue
 		}
@@ -330,6 +333,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 	if err != nil {
 		return err
 	}
+	// The op has the agreed time. Leases that were renewed since it was proposed stay.
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
 	old := ar.attributes.readOwnership(s)
 	var list record.Claims

@@ -71,6 +71,7 @@ func (rs *resultStore) store(id record.RequestID, res *record.Result) {
 	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.NextRequest)
 	rs.tree.Put(rs.key, rs.val)
 	rs.requests.add(id, c.NextRequest)
+	// A long result takes several numbers, so that MaxRequests also limits the bytes.
 	c.NextRequest += res.Slots()
 	for c.NextRequest-c.FirstRequest > MaxRequests {
 		rs.key = layout.AppendSeq(rs.key[:0], layout.Request, c.FirstRequest)

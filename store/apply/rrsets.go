@@ -165,6 +165,7 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 		rs.unpack(old)
 		set.Owner = old.Owner(tg.owner.Lower())
 	}
+	// union only adds, so an equal count afterwards means equal records. A replacement sets -1.
 	before := len(rs.setData) + len(rs.setSigs)
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
@@ -191,6 +192,7 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 		if (tg.t == record.TypeCNAME || tg.t == record.TypeDNAME) && len(rs.setData) > 1 && !tg.lenient {
 			return refuse(record.ReasonSecondRecord, tg.owner, len(rs.setData), tg.t)
 		}
+		// Only a new type can conflict with the other types of the name.
 		if !had && !tg.lenient {
 			if err := rs.checkNeighbors(&tg); err != nil {
 				return err
@@ -201,6 +203,7 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, merge bool) error {
 		return err
 	}
 	set.Data, set.Sigs = rs.setData, rs.setSigs
+	// The signatures arrive later in the entry, and the RRset must still fit in a message then.
 	if rs.counters.Signed > 0 && !tg.z.isLoad() && !rs.ch.signing && rs.clusterSigns(tg.z.apexKey) {
 		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {
 			return err
@@ -269,6 +272,7 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 	}
 	rs.unpack(set)
 	before := len(rs.setData) + len(rs.setSigs)
+	// Any missing record shows that the zone differs from that of the primary (checkSecondary).
 	if tg.transferred {
 		rs.ch.absentTargets += countMissing(t, data, rs.setData) + countMissing(record.TypeRRSIG, sigs, rs.setSigs)
 	}

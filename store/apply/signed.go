@@ -88,6 +88,7 @@ func (sz *signedZones) find(apexKey []byte) *signedZoneChange {
 // recordChange records the signed zones that a change has modified. It returns an error if the
 // change must not modify one of them.
 func (sz *signedZones) recordChange() error {
+	// Refuse before recording anything, since a rollback does not restore sz.changed.
 	for i := range sz.ch.zones {
 		z := &sz.ch.zones[i]
 		if cause, is := sz.unsignable[string(z.apexKey)]; is && z.effect.newVersion && !z.isLoad() {
@@ -108,6 +109,7 @@ func (sz *signedZones) recordChange() error {
 		case z.isGone():
 			sz.changed = slices.DeleteFunc(sz.changed, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
 		case m != nil:
+			// Earlier signing changes do not cover the new serial.
 			*m = signedZoneChange{apexKey: m.apexKey}
 		case isSigned:
 			sz.changed = append(sz.changed, signedZoneChange{apexKey: string(z.apexKey)})

@@ -31,6 +31,7 @@ func (b *batchState) signingChange(c *record.Change) record.Result {
 		}
 		return b.result(err)
 	}
+	// A zone may need several signing changes, and is signed only if none was refused.
 	m.signed = m.refused == nil
 	return b.changeResult()
 }

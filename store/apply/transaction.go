@@ -169,6 +169,7 @@ func (tx *transaction) stateBefore() *tree.Node {
 	writes := tx.undo.writes
 	tx.tree.Freeze()
 	before := tx.tree.Fork()
+	// Writes after the first savepoint may be missing from the log, so start from its root.
 	if i := slices.IndexFunc(writes, func(u undo) bool { return u.root != nil }); i >= 0 {
 		before.Back(writes[i].root, writes[i].entries)
 		writes = writes[:i]

@@ -24,6 +24,7 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 		Apex:     z.apex,
 		Settings: zo.encodeSettings(z.apexKey),
 	}
+	// The limits are settings of the zone, which the next step removes.
 	bounds := zo.journals.bounds(z.apexKey)
 	zo.dropZoneSettings(z.apexKey)
 	if z.isNew() { // by this change, so it was never visible
@@ -121,6 +122,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 		z.previous = previousContent{id: newest.ID, serial: newest.Serial}
 	}
 	zo.ch.setZone(z)
+	// By put, so that finish sees a modified SOA and adds a diff for the new serial.
 	if serial != k.Serial {
 		key := layout.AppendSet(nil, layout.RRset, k.ID, apexKey, record.TypeSOA)
 		val := bytes.Clone(soa)

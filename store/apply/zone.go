@@ -106,6 +106,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	zo.catalogs.leave(apexKey)
 	zo.delegations.removeParentDS(apex, apexKey)
 	z = zo.ch.zoneAt(apexKey) // looking up other zones may have moved it
+	// A pending jump is a setting, which is deleted with the zone, so the tombstone takes it over.
 	last := z.serial
 	if zo.serials.needsJump(apexKey) {
 		z.serial = record.SerialIncrement.Leap(z.serial, zo.time)
