@@ -108,7 +108,7 @@ func TestCommentsOfRRsets(t *testing.T) {
 	}
 }
 
-// Notes stay when the content of a zone is replaced. They are deleted and restored with the zone.
+// Comments stay when the content of a zone is replaced. They are deleted and restored with the zone.
 func TestCommentsStayWithTheZone(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)

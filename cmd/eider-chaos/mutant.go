@@ -109,7 +109,7 @@ var mutants = map[string]mutant{
 }
 
 var forgetIDs = edit{
-	ourModule, "store/apply/apply.go", "if res, ok := b.storedResult(c.ID); ok {", "if res, ok := b.storedResult(c.ID); ok && false {",
+	ourModule, "store/apply/apply.go", "if res, ok := b.results.find(c.ID); ok {", "if res, ok := b.results.find(c.ID); ok && false {",
 }
 
 // testMutant runs the mutant's test and reports whether it failed.

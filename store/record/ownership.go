@@ -33,7 +33,7 @@ func (id OwnerID) Valid() bool {
 	return len(id) <= MaxOwnerID && !strings.ContainsFunc(string(id), func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// Claim holds the owner and the lease of one record. Claims are stored beside the zone like
+// Claim holds the owner and the lease of one record. They are stored beside the zone like
 // comments and disabled records: they are never served, and changing them changes no serial.
 type Claim struct {
 	RData   []byte
