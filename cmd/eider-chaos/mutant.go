@@ -57,7 +57,7 @@ var mutants = map[string]mutant{
 			"if (entries != m.Entries || total != m.Sum) && false {",
 		},
 	}},
-	"no-rule": {description: "key rollovers do not wait for resolver caches to expire", only: signedKind, finding: "is bogus", edits: []edit{
+	"no-rule": {description: "key rollovers do not wait for resolver caches", only: signedKind, finding: "is bogus", edits: []edit{
 		{
 			ourModule, "store/dnssec/rollover/validity_rule.go", "\tcase d.keys == 0:\n",
 			"\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n",
