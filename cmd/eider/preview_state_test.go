@@ -96,15 +96,15 @@ func (f facts) after(effect *client.Effect) facts {
 			continue
 		}
 		f[fact{zone: e.Zone, kind: zoneFact}] = attributes{}
-		claims := facts{}
+		ownerships := facts{}
 		for key, value := range f {
-			claims[key.anyKind()] = value
+			ownerships[key.anyKind()] = value
 		}
-		f.applyLines(&e, "-", claims)
-		f.applyLines(&e, "+", claims)
+		f.applyLines(&e, "-", ownerships)
+		f.applyLines(&e, "+", ownerships)
 		for key, value := range f {
-			claim := claims[key.anyKind()]
-			f[key] = attributes{value.ttl, claim.owner, claim.isLeased}
+			ownership := ownerships[key.anyKind()]
+			f[key] = attributes{value.ttl, ownership.owner, ownership.isLeased}
 		}
 	}
 	for _, s := range effect.Settings {
@@ -134,15 +134,15 @@ func (f facts) withoutHiddenComments(states ...facts) facts {
 func (k fact) anyKind() fact { return fact{zone: k.zone, name: k.name, rrtype: k.rrtype, data: k.data} }
 
 // applyLines applies the lines of a difference that have a sign. Lines only have the owners and leases
-// that change, which it stores in claims.
-func (f facts) applyLines(e *history.ChangeEntry, sign string, claims facts) {
+// that change, which it stores in ownerships.
+func (f facts) applyLines(e *history.ChangeEntry, sign string, ownerships facts) {
 	apply := func(key fact, value attributes, changesExistence bool) {
-		hasClaim := value.owner != "" || value.isLeased
+		hasOwnership := value.owner != "" || value.isLeased
 		switch {
-		case hasClaim && sign == "+":
-			claims[key.anyKind()] = value
-		case hasClaim:
-			delete(claims, key.anyKind())
+		case hasOwnership && sign == "+":
+			ownerships[key.anyKind()] = value
+		case hasOwnership:
+			delete(ownerships, key.anyKind())
 		}
 		switch {
 		case changesExistence && sign == "+":
