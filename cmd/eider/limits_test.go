@@ -38,9 +38,9 @@ func TestLimitsInManual(t *testing.T) {
 		{"concepts.md", "at most N members", config.MaxNodes},
 		{"members.md", "at most N members", config.MaxNodes},
 		{"access.md", "at most N of them", config.MaxRoles},
-		{"zones.md", "at most N records", store.MaxSetRecords},
-		{"zones.md", "at most N types", store.MaxNameTypes},
-		{"zones.md", "at most N templates", record.MaxTemplates},
+		{"reference/limits.md", "at most N records", store.MaxSetRecords},
+		{"reference/limits.md", "at most N types", store.MaxNameTypes},
+		{"reference/limits.md", "at most N templates", record.MaxTemplates},
 	} {
 		page, err := os.ReadFile("../../docs/" + tt.page)
 		if err != nil {
