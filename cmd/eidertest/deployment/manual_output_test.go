@@ -35,7 +35,7 @@ func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
 
 func TestManualOutputHasTests(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("*_test.go")
+	files, err := filepath.Glob("../*/*_test.go")
 	Must(t, err)
 	var tests strings.Builder
 	for _, file := range files {
@@ -45,8 +45,8 @@ func TestManualOutputHasTests(t *testing.T) {
 	}
 	for _, block := range MarkedBlocks(t, "output") {
 		comment := OutputComment.FindStringSubmatch(block.Comment)
-		if comment == nil || !strings.Contains(tests.String(), `checkShownOutput(t, "`+comment[1]+`",`) {
-			t.Errorf("%s: no test calls checkShownOutput for %s", block.Page, block.Comment)
+		if comment == nil || !strings.Contains(tests.String(), `CheckShownOutput(t, "`+comment[1]+`",`) {
+			t.Errorf("%s: no test calls CheckShownOutput for %s", block.Page, block.Comment)
 		}
 	}
 }
