@@ -182,5 +182,13 @@ func (e *failedElections) timeout(r *raftInstance, state raft.RaftState) time.Du
 		e.term = term
 		e.count++
 	}
-	return min(minimum<<max(e.count-1, 0), max(minimum, maxElectionTimeout))
+	return e.backoff(minimum)
+}
+
+func (e *failedElections) backoff(minimum time.Duration) time.Duration {
+	timeout := minimum
+	for n := 1; n < e.count && timeout < maxElectionTimeout; n++ {
+		timeout = min(2*timeout, maxElectionTimeout)
+	}
+	return timeout
 }
