@@ -228,7 +228,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 // symptomsInPage returns the symptoms that a page covers, each prefixed with the page name.
 func symptomsInPage(t *testing.T, page, text string) (list []string) {
 	t.Helper()
-	inRunbook := false
+	inRunbook, inRecovery := false, false
 	for line := range strings.Lines(fencedBlock.ReplaceAllString(text, "")) {
 		line = strings.TrimSpace(line)
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
@@ -237,7 +237,11 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 		switch {
 		case strings.HasPrefix(line, "##"):
 			title = strings.TrimSpace(title)
-			if strings.HasPrefix(title, "When ") || page == "recovery" {
+			isSection := strings.HasPrefix(line, "## ")
+			if isSection {
+				inRecovery = title == "Disaster recovery"
+			}
+			if strings.HasPrefix(title, "When ") || (inRecovery && !isSection) {
 				list = append(list, page+": "+title)
 			}
 		case !strings.HasPrefix(line, "|"):
