@@ -148,7 +148,8 @@ func ACL() *cli.Command {
 func Token() *cli.Command {
 	return command.Group("token", "create, rotate and remove API tokens",
 		command.Client(command.ChangesAccess, "add", "create a token for a program that uses the API", "NAME",
-			command.Help("The token is printed once; the cluster stores only a hash. It is valid at the operator_loc of every node.\n"+
+			command.Help("The token is printed once; the cluster stores only a hash. It is valid at the http_loc of every node.\n"+
+				"Except with the role rules, it is also valid at operator_loc, which commands use.\n"+
 				"Roles: admin has full access, read can read everything except secrets, metrics can read only metrics,\n"+
 				"rules has the permissions of its access rules (eider acl add --token). NAME appears in the audit log.",
 				"eider token add external-dns > token",
