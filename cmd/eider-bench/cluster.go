@@ -41,7 +41,7 @@ func startUp(c *eidertest.Cluster) error {
 		err = waitAll(c)
 	}
 	if err == nil {
-		err = runEider(c, "zone", "create", "-n", "0", "bench.test")
+		err = runEider(c, "zone", "create", "-n", "0", "--timeout", "60s", "bench.test")
 	}
 	if err != nil {
 		c.StopAll()

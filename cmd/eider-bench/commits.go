@@ -97,6 +97,9 @@ func (s *session) commitsAt(c *eidertest.Cluster) error {
 	each := max(time.Duration(float64(s.each)*min(s.scale, 1)), 100*time.Millisecond)
 	for _, clients := range slices.Compact(counts) {
 		r, err := commit(c, clients, each)
+		for longer := 2 * each; err == nil && r.Count == 0 && longer < eidertest.Patience; longer *= 2 {
+			r, err = commit(c, clients, longer) // a single commit took longer than the measurement
+		}
 		if err != nil {
 			return fmt.Errorf("%d clients: %w", clients, err)
 		}
@@ -137,7 +140,7 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 			share++
 		}
 		wg.Go(func() {
-			mine, acked, failed, err := l.runClients(share, fmt.Sprintf("c%d-%d", clients, i), end)
+			mine, acked, failed, err := l.runClients(share, fmt.Sprintf("c%d-%d-%d", clients, each.Milliseconds(), i), end)
 			mu.Lock()
 			defer mu.Unlock()
 			r.Failed += failed

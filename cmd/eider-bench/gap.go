@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"syscall"
@@ -27,9 +28,18 @@ var faults = []fault{
 	}, func(n *eidertest.Node) error { n.Signal(syscall.SIGCONT); return nil }},
 	{"transfer", func(c *eidertest.Cluster, at int) chan error {
 		done := make(chan error, 1)
-		go func() { done <- runEider(c, "cluster", "transfer", "-n", c.Nodes[at].ID) }()
+		go func() { done <- transferLeadership(c, c.Nodes[at]) }()
 		return done
 	}, func(*eidertest.Node) error { return nil }},
+}
+
+// transferLeadership repeats the transfer, which Raft abandons after an election timeout.
+func transferLeadership(c *eidertest.Cluster, from *eidertest.Node) (err error) {
+	timeout := eidertest.Until("another node takes over", func() bool {
+		err = runEider(c, "cluster", "transfer", "-n", from.ID)
+		return err == nil
+	})
+	return errors.Join(timeout, err)
 }
 
 // gap measures the longest time without an OK for a client at a follower, 20 times per fault.

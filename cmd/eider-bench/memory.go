@@ -63,7 +63,7 @@ func memoryBench(s *session) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	c, err := eidertest.New(s.eider, dir, 1, nil)
+	c, err := eidertest.New(s.eider, dir, 1, map[string]any{"timeouts": map[string]any{"propose": "1m"}})
 	if err != nil {
 		return err
 	}
