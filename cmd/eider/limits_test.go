@@ -27,13 +27,13 @@ func TestLimitsInManual(t *testing.T) {
 		page, text string // N is a placeholder for the number
 		limit      int
 	}{
-		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxCredentials},
-		{"access.md", "| [users](users.md) with a password | N |", record.MaxCredentials},
-		{"access.md", "| [access rules](dynamic-update.md#access-rules) | N |", record.MaxCredentials},
-		{"access.md", "| TSIG keys | N |", record.MaxCredentials},
-		{"access.md", "with a role | N |", config.MaxRoles},
-		{"access.md", "in the list | N |", record.MaxSessions},
-		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
+		{"reference/limits.md", "| tokens | N |", record.MaxCredentials},
+		{"reference/limits.md", "| users with a password | N |", record.MaxCredentials},
+		{"reference/limits.md", "| access rules | N |", record.MaxCredentials},
+		{"reference/limits.md", "| TSIG keys | N |", record.MaxCredentials},
+		{"reference/limits.md", "with a role | N |", config.MaxRoles},
+		{"reference/limits.md", "in the list | N |", record.MaxSessions},
+		{"reference/limits.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
 		{"dynamic-update.md", "at most N rules", record.MaxCredentials},
 		{"concepts.md", "at most N members", config.MaxNodes},
 		{"members.md", "at most N members", config.MaxNodes},
