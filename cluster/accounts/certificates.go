@@ -8,9 +8,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// operatorPrefix precedes the name of an operator in Caller.Who.
-const operatorPrefix = "operator "
-
 // VerifyOperator returns the caller of a certificate that a trusted CA has signed, unless it is
 // revoked. from is the client's address.
 func (m *Manager) VerifyOperator(cert tokens.Certificate, from string) (operator.Caller, error) {
@@ -27,7 +24,7 @@ func (m *Manager) operatorCaller(cert tokens.Certificate) (operator.Caller, erro
 	if m.HasAccounts() && m.opts.Tokens.IsRevoked(cert) {
 		return operator.Caller{}, ErrRevokedCertificate
 	}
-	return operator.Caller{Who: operatorPrefix + cert.Operator, Role: tokens.Admin, Certificate: &cert}, nil
+	return operator.Caller{Who: operator.OperatorCaller.Author(cert.Operator), Role: tokens.Admin, Certificate: &cert}, nil
 }
 
 // RevokeCertificates revokes the certificate of an operator with a serial, or all if serial is

@@ -115,7 +115,9 @@ func (m *Manager) findToken(text string) (tokens.Token, error) {
 }
 
 func tokenCaller(t tokens.Token, from string) operator.Caller {
-	return operator.Caller{Who: tokenPrefix + t.Name, Role: t.Role, From: from, Token: t.Name, TokenMark: t.Mark, WaitAll: t.WaitAll}
+	return operator.Caller{
+		Who: operator.TokenCaller.Author(t.Name), Role: t.Role, From: from, Token: t.Name, TokenMark: t.Mark, WaitAll: t.WaitAll,
+	}
 }
 
 // Errors of authentication.
@@ -126,9 +128,6 @@ var (
 	ErrRevokedCertificate = errors.New("invalid certificate: it was revoked; `eider certificate revoked` lists the revocations")
 	ErrInvalidToken       = errors.New("invalid token: it was removed, has expired or belongs to another cluster")
 )
-
-// tokenPrefix precedes the name of a token in Caller.Who.
-const tokenPrefix = "token "
 
 // Operator returns the caller of a connection with an operator certificate, which the handshake
 // verified (pki.Keeper.AdminServer). It verifies the certificate again, since its CA may have been

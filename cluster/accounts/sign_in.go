@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -26,9 +25,6 @@ const (
 	// not appear in proxy logs.
 	signInPath = "/ui/#link="
 )
-
-// userPrefix precedes the name of a user in Caller.Who.
-const userPrefix = "person "
 
 // SignIn contains the credentials to start a session: a link, a token, a name and password,
 // optionally with a new password, or an invitation with the password to set.
@@ -105,7 +101,8 @@ func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, 
 		}
 		return userSession(m.users.SetPasswordWithCode(withAuthor(ctx, "invitation"), secret, in.Password, in.Code))
 	case in.Name != "" && in.Fresh != "" && m.users != nil:
-		return userSession(m.users.ChangePasswordWithCode(withAuthor(ctx, userPrefix+in.Name), in.Name, in.Password, in.Fresh, in.Code))
+		ctx := withAuthor(ctx, operator.UserCaller.Author(in.Name))
+		return userSession(m.users.ChangePasswordWithCode(ctx, in.Name, in.Password, in.Fresh, in.Code))
 	case in.Name != "" && m.users != nil:
 		return userSession(m.users.SignIn(ctx, in.Name, in.Password, in.Code))
 	}
@@ -164,7 +161,7 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err error) {
 	switch session.Kind {
 	case tokens.ByLink:
-		if name, ok := strings.CutPrefix(session.Name, operatorPrefix); ok {
+		if kind, name := operator.ParseAuthor(session.Name); kind == operator.OperatorCaller {
 			return m.operatorCaller(tokens.CertificateFromMark(name, session.Mark))
 		}
 		out.Who, out.Role = session.Name, tokens.Admin
@@ -182,7 +179,7 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		if !ok || string(user.Mark[:]) != string(session.Mark) {
 			return operator.Caller{}, errSessionInvalid
 		}
-		out.Who, out.Role, out.Person = userPrefix+user.Name, user.Role, user.Name
+		out.Who, out.Role, out.Person = operator.UserCaller.Author(user.Name), user.Role, user.Name
 		if !user.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(user.Role) {
 			out.Role = tokens.FactorRequired
 		}
@@ -191,7 +188,7 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 			return operator.Caller{}, ErrNoGroup
 		}
 		out.Person = tokens.SSOPrefix + session.Name
-		out.Who = userPrefix + out.Person
+		out.Who = operator.UserCaller.Author(out.Person)
 		out.Role, out.Groups, _ = m.opts.SSORole(session.Groups)
 		if out.Role == "" {
 			return operator.Caller{}, ErrNoGroup
@@ -228,7 +225,7 @@ type WebLink struct {
 // NewLink creates a sign-in link for an administrator. It requires HasWeb.
 func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: m.now().Add(linkLifetime).UTC().Truncate(time.Second)}
-	if name, ok := strings.CutPrefix(c.Who, tokenPrefix); ok && m.opts.Tokens != nil { // the link becomes invalid with the token
+	if name := c.Token; name != "" && m.opts.Tokens != nil { // the link becomes invalid with the token
 		t, ok := m.opts.Tokens.Named(name)
 		if !ok {
 			return WebLink{}, ErrInvalidToken

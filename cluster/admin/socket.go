@@ -426,7 +426,7 @@ func connAuthor(conn net.Conn) string {
 	if uid, ok := peerUID(conn); ok {
 		name := "uid " + strconv.FormatUint(uint64(uid), 10)
 		if u, err := user.LookupId(strconv.FormatUint(uint64(uid), 10)); err == nil {
-			name = "user " + u.Username
+			name = operator.HostCaller.Author(u.Username)
 		}
 		return record.Author(name)
 	}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -41,7 +41,8 @@ func parseSessionSelection(c *cli.Context) (e sessionSelection, err error) {
 
 // belongsTo reports whether a session belongs to a user: "alice" is short for "person alice".
 func belongsTo(s *accounts.BrowserSession, user string) bool {
-	return s.Who == user || strings.TrimPrefix(s.Who, "person ") == user
+	kind, name := operator.ParseAuthor(s.Who)
+	return s.Who == user || kind == operator.UserCaller && name == user
 }
 
 func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e sessionSelection) error {
