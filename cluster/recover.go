@@ -101,7 +101,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 			last, id.ID)
 	}
 	current, err := logs.GetUint64([]byte(raftlog.KeyCurrentTerm))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() {
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return fmt.Errorf("read the term: %w", err)
 	}
 	if id.LogID == (datadir.Token{}) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"syscall"
 
 	"github.com/eider-dns/eider/cluster/pki"
@@ -33,7 +32,10 @@ func (f Failure) ConcernsValidity() bool {
 
 // describeFailure returns the kind of an error of a call to another node, and a text for operators.
 func describeFailure(err error) (Failure, string) {
-	text := strings.TrimPrefix(err.Error(), port.ErrNotSent.Error()+": ")
+	text := err.Error()
+	if notSent, ok := err.(*port.NotSentError); ok { //nolint:errorlint // the text of a wrapper must stay
+		text = notSent.Cause.Error()
+	}
 	var validity *pki.ValidityError
 	var network net.Error
 	var op *net.OpError

@@ -151,7 +151,7 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
-	endpoint.WriteError(w, endpoint.Errorf(http.StatusMethodNotAllowed, "Method Not Allowed: %s supports %s",
+	endpoint.WriteError(w, endpoint.LabeledErrorf(http.StatusMethodNotAllowed, "%s supports %s",
 		r.URL.Path, strings.Join(allow, ", ")))
 }
 

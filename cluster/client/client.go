@@ -3,7 +3,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -238,6 +237,7 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 type RequestError struct {
 	Status int // HTTP
 	Text   string
+	Detail string // Text without the position in the request, if only one part of that is wrong
 
 	noRoute bool // unknown path
 }
@@ -246,18 +246,24 @@ func (e *RequestError) Error() string { return e.Text }
 
 func readError(resp *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
-	var e struct{ Error string }
+	var e struct {
+		Error    string
+		Problems []struct{ Text string }
+	}
+	noRoute := false
 	if err != nil || json.Unmarshal(body, &e) != nil || e.Error == "" {
 		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
-		if resp.StatusCode == http.StatusNotFound && bytes.Contains(body, []byte("page not found")) { // text of http.ServeMux
-			path := resp.Request.URL.Path
-			return &RequestError{
-				resp.StatusCode,
-				fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release", path), true,
-			}
-		}
+		noRoute = resp.StatusCode == http.StatusNotFound && isMuxNotFound(body)
 	}
-	return &RequestError{Status: resp.StatusCode, Text: e.Error}
+	if noRoute {
+		e.Error = fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release",
+			resp.Request.URL.Path)
+	}
+	detail := withoutFirstStep(e.Error)
+	if len(e.Problems) == 1 {
+		detail = e.Problems[0].Text
+	}
+	return &RequestError{Status: resp.StatusCode, Text: e.Error, Detail: detail, noRoute: noRoute}
 }
 
 func headerIndex(resp *http.Response) uint64 {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -154,8 +153,7 @@ func unknownOutcome(err error) error {
 	if errors.Is(err, operator.ErrUnknown) {
 		return err
 	}
-	text := strings.TrimPrefix(err.Error(), operator.ErrUnknown.Error()+": ") // the response of a node may have it
-	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, text)
+	return fmt.Errorf("%w: %s; check the result before you repeat the command", operator.ErrUnknown, operator.Unknown.Detail(err))
 }
 
 // sendWatched calls send, and interrupts it if watch finds a better node. The context of send stays

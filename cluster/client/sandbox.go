@@ -93,6 +93,7 @@ func sandboxError(err error) error {
 		return &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
 	case refused.noRoute:
 		refused.Text = "this node runs an older release that cannot preview the command; use an upgraded node"
+		refused.Detail = refused.Text
 	}
 	return refused
 }

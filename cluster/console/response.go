@@ -51,13 +51,10 @@ func formatNotes(notes []string) string {
 // formatError returns the response line for a change without a result. It distinguishes changes
 // that were not applied from those that may have been.
 func formatError(err error) string {
-	text := err.Error()
-	switch operator.OutcomeOf(err) {
-	case operator.NotDone: // the error of the cluster may begin with the same words
-		return "UNAVAILABLE: not done, may be repeated: " + operator.Sanitize(strings.TrimPrefix(text, "not done: "))
-	case operator.Unknown:
-		return "UNAVAILABLE: outcome unknown, check before repeating: " + operator.Sanitize(strings.TrimPrefix(text, "outcome unknown: "))
-	default:
-		return "ERROR: " + operator.Sanitize(err.Error())
+	outcome := operator.OutcomeOf(err)
+	text := outcome.Message(operator.Sanitize(outcome.Detail(err)))
+	if outcome == operator.Failed {
+		return "ERROR: " + text
 	}
+	return "UNAVAILABLE: " + text
 }

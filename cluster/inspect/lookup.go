@@ -65,8 +65,8 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	ids := in.Members()
 	if q.Node != "" {
 		if !slices.Contains(ids, q.Node) {
-			err := fmt.Errorf("node: %.70q is not a member of the cluster; members: %s", q.Node, strings.Join(ids, ", "))
-			return out, operator.InField("node", err)
+			err := fmt.Errorf("%.70q is not a member of the cluster; members: %s", q.Node, strings.Join(ids, ", "))
+			return out, &operator.FieldError{Field: "node", Err: err, Labeled: true}
 		}
 		ids = []string{q.Node}
 	}
@@ -85,8 +85,8 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 		out.Nodes = append(out.Nodes, node)
 	}
 	if len(out.Nodes) == 0 && q.Node != "" {
-		err := fmt.Errorf("node: %q answers no queries; select another node", q.Node)
-		return out, operator.InField("node", err)
+		err := fmt.Errorf("%q answers no queries; select another node", q.Node)
+		return out, &operator.FieldError{Field: "node", Err: err, Labeled: true}
 	}
 	return out, nil
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/store/record"
@@ -58,6 +59,29 @@ func OutcomeOf(err error) Outcome {
 		return Unknown
 	}
 	return Failed
+}
+
+// Detail returns the text of err without the outcome o at its start. It has to read the text, since
+// nodes send an error to each other and to clients as its outcome and its whole text.
+func (o Outcome) Detail(err error) string {
+	switch o {
+	case NotDone:
+		return strings.TrimPrefix(err.Error(), ErrNoLeader.Error()+": ")
+	case Unknown:
+		return strings.TrimPrefix(err.Error(), ErrUnknown.Error()+": ")
+	}
+	return err.Error()
+}
+
+// Message returns the text for a client: the outcome, whether to repeat the change, and the detail.
+func (o Outcome) Message(detail string) string {
+	switch o {
+	case NotDone:
+		return "not done, may be repeated: " + detail
+	case Unknown:
+		return "outcome unknown, check before repeating: " + detail
+	}
+	return detail
 }
 
 // OutcomeError is an error with its own text whose outcome is that of Kind.

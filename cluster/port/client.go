@@ -24,6 +24,12 @@ var (
 	errConnLost = errors.New("connection lost while waiting for the response")
 )
 
+// NotSentError is ErrNotSent with its cause.
+type NotSentError struct{ Cause error }
+
+func (e *NotSentError) Error() string   { return ErrNotSent.Error() + ": " + e.Cause.Error() }
+func (e *NotSentError) Unwrap() []error { return []error{ErrNotSent, e.Cause} }
+
 // RemoteError is an error returned by the other node.
 type RemoteError string
 
@@ -118,13 +124,13 @@ func (c *client) call(ctx context.Context, m Method, payload []byte) ([]byte, er
 // callUntil is like call, but also returns when canceled is closed, as if ctx had been canceled.
 func (c *client) callUntil(ctx context.Context, canceled <-chan struct{}, m Method, payload []byte) ([]byte, error) {
 	if len(payload)+frameHeaderSize > c.maxRequest {
-		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrNotSent, len(payload), c.maxRequest)
+		return nil, &NotSentError{fmt.Errorf("%d bytes exceed the limit of %d", len(payload), c.maxRequest)}
 	}
 	response := make(chan frame, 1)
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
-		return nil, fmt.Errorf("%w: connection closed", ErrNotSent)
+		return nil, &NotSentError{errors.New("connection closed")}
 	}
 	if !c.oldestCall.After(c.lastReceived) {
 		c.oldestCall = time.Now()
@@ -141,11 +147,11 @@ func (c *client) callUntil(ctx context.Context, canceled <-chan struct{}, m Meth
 	select {
 	case c.out <- frame{seq, byte(m), payload}:
 	case <-c.done:
-		return nil, fmt.Errorf("%w: connection closed", ErrNotSent)
+		return nil, &NotSentError{errors.New("connection closed")}
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, ctx.Err())
+		return nil, &NotSentError{ctx.Err()}
 	case <-canceled:
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, context.Canceled)
+		return nil, &NotSentError{context.Canceled}
 	}
 	select {
 	case f := <-response:

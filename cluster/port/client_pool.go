@@ -2,7 +2,6 @@ package port
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 )
@@ -35,7 +34,7 @@ func (pool *ClientPool) Call(ctx context.Context, address string, m Method, payl
 func (pool *ClientPool) CallUntil(ctx context.Context, canceled <-chan struct{}, address string, m Method, payload []byte) ([]byte, error) {
 	c, err := pool.connect(ctx, canceled, address)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
+		return nil, &NotSentError{err}
 	}
 	return c.callUntil(ctx, canceled, m, payload)
 }
@@ -94,7 +93,7 @@ func (pool *ClientPool) connect(ctx context.Context, canceled <-chan struct{}, a
 func (pool *ClientPool) Join(ctx context.Context, address string, m Method, payload []byte) ([]byte, Hello, error) {
 	conn, h, err := pool.port.dial(address, ServiceJoin, TimeLeft(ctx, handshakeTimeout))
 	if err != nil {
-		return nil, h, fmt.Errorf("%w: %w", ErrNotSent, err)
+		return nil, h, &NotSentError{err}
 	}
 	c := newClient(conn, maxJoinRequest, func() { pool.port.closeConn(conn) })
 	defer c.close()

@@ -69,7 +69,7 @@ func decodeTag(b []byte) (t storageTag, found bool, err error) {
 
 func readTag(bolt *boltStore) (storageTag, bool, error) {
 	b, err := bolt.Get(keyLogID)
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() {
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return storageTag{}, false, fmt.Errorf("read the ID of the log: %w", err)
 	}
 	return decodeTag(b)

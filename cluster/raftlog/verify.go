@@ -93,7 +93,7 @@ func findGap(logs raft.LogStore, bolt *boltStore, after, term uint64) (missing u
 	}
 	maxTerm, err := getUint64(bolt, []byte(KeyCurrentTerm))
 	switch {
-	case err != nil && err.Error() == raftboltdb.ErrKeyNotFound.Error():
+	case errors.Is(err, raftboltdb.ErrKeyNotFound):
 		maxTerm = math.MaxUint64 // the node has never voted
 	case err != nil:
 		return 0, 0, err

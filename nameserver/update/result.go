@@ -58,7 +58,7 @@ func (a *request) replyTo(res *record.Result) []byte {
 	a.logResult(code, res.Reason)
 	text := res.Reason
 	if res.Status == record.Refused {
-		text, _, _ = strings.Cut(text, "; ") // the rest is advice for users of the CLI
+		text = record.ParseMessage(text).Detail // the advice is for users of the CLI
 	}
 	return a.reply(code, a.appendError(options, text)...)
 }

@@ -74,7 +74,7 @@ func restrictLike(view, other operator.Reader) operator.Reader {
 
 func withoutCommands(list []effects.Override) []effects.Override {
 	for i := range list {
-		list[i].Text = trimCommands(list[i].Text)
+		list[i].Text = record.WithoutCommands(list[i].Text)
 	}
 	return list
 }

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"strings"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Codes of errors that their HTTP status does not identify. Clients rely on all codes.
@@ -48,28 +49,10 @@ func (e *Error) errorCode() string {
 
 // message returns the text for users of a graphical client, or "" if it is the same as Text.
 func (e *Error) message() string {
-	text := strings.TrimPrefix(e.Text, http.StatusText(e.Status)+": ")
-	text = trimCommands(strings.TrimPrefix(text, e.field+": "))
-	if text != e.Text {
+	if text := record.WithoutCommands(cmp.Or(e.Detail, e.Text)); text != e.Text {
 		return text
 	}
 	return ""
-}
-
-// trimCommands returns a message without its last clauses, from the first one on that recommends
-// a command or a flag. It affects only what is displayed.
-func trimCommands(text string) string {
-	for _, hint := range [...]string{"`eider ", ": eider ", "--force"} {
-		before, _, found := strings.Cut(text, hint)
-		clause := max(strings.LastIndex(before, "; "), strings.LastIndex(before, ". "), strings.LastIndex(before, ", or "))
-		switch {
-		case found && clause > 0:
-			text = before[:clause]
-		case found && hint[0] == ':':
-			text = before
-		}
-	}
-	return text
 }
 
 // Problem is an error in one part of a request.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/effects"
@@ -19,6 +18,7 @@ import (
 type Error struct {
 	Status    int
 	Text      string
+	Detail    string        // Text without the status or the field that it starts with; empty: it has neither
 	details   []string      // all errors, if there are several
 	current   *currentState // with status 412
 	code      string        // empty: that of the status
@@ -36,6 +36,19 @@ func Errorf(status int, format string, args ...any) error {
 	return &Error{Status: status, Text: fmt.Sprintf(format, args...)}
 }
 
+// LabeledErrorf returns an Error whose text starts with the name of its status, as in PowerDNS.
+func LabeledErrorf(status int, format string, args ...any) *Error {
+	detail := fmt.Sprintf(format, args...)
+	return &Error{Status: status, Text: http.StatusText(status) + ": " + detail, Detail: detail}
+}
+
+// existsConflict is like Existsf, with the label that clients of PowerDNS expect.
+func existsConflict(detail string) error {
+	e := LabeledErrorf(http.StatusConflict, "%s", detail)
+	e.code = codeExists
+	return e
+}
+
 // Invalidf returns the Error for a request with invalid content.
 func Invalidf(format string, args ...any) error {
 	return Errorf(http.StatusUnprocessableEntity, format, args...)
@@ -43,7 +56,8 @@ func Invalidf(format string, args ...any) error {
 
 // FieldErrorf returns an Error about one parameter. Its text starts with the name of the parameter.
 func FieldErrorf(status int, field, format string, args ...any) error {
-	return &Error{Status: status, Text: field + ": " + fmt.Sprintf(format, args...), field: field}
+	detail := fmt.Sprintf(format, args...)
+	return &Error{Status: status, Text: field + ": " + detail, Detail: detail, field: field}
 }
 
 // InvalidField is FieldErrorf for an invalid value.
@@ -57,13 +71,16 @@ func InvalidInput(err error) error {
 	var inField *operator.FieldError
 	if errors.As(err, &inField) {
 		e.field = inField.Field
+		if inField.Labeled {
+			e.Detail = inField.Err.Error()
+		}
 	}
 	return e
 }
 
 // NotFoundf returns the Error for a missing object. Its text starts like that of PowerDNS.
 func NotFoundf(format string, args ...any) error {
-	return Errorf(http.StatusNotFound, "Not Found: "+format, args...)
+	return LabeledErrorf(http.StatusNotFound, format, args...)
 }
 
 // ZoneNotFound returns the Error for a missing zone or zone variant.
@@ -144,20 +161,19 @@ func WriteError(w http.ResponseWriter, err error) {
 // unknown.
 func ChangeError(err error) error {
 	lostAccess := admin.LostAccessStatus(err)
-	switch retryable, outcomeKnown := operator.Retryable(err); {
+	switch outcome := operator.OutcomeOf(err); {
 	case lostAccess == http.StatusUnauthorized:
-		return Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+		return LabeledErrorf(http.StatusUnauthorized, "%v", err)
 	case lostAccess == http.StatusForbidden, errors.Is(err, operator.ErrUserRequired), errors.Is(err, operator.ErrAdminRequired):
 		return Errorf(http.StatusForbidden, "%v", err)
 	case errors.Is(err, operator.ErrLevel):
 		return &Error{Status: http.StatusServiceUnavailable, Text: "not done: " + err.Error(), code: codeFeatureLevel}
 	case errors.Is(err, record.ErrTooLarge):
 		return &Error{Status: http.StatusUnprocessableEntity, Text: err.Error(), code: codeTooLarge}
-	case retryable:
-		return Errorf(http.StatusServiceUnavailable, "not done, may be repeated: %s", strings.TrimPrefix(err.Error(), "not done: "))
-	case !outcomeKnown:
-		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s",
-			strings.TrimPrefix(err.Error(), "outcome unknown: "))
+	case outcome == operator.NotDone:
+		return Errorf(http.StatusServiceUnavailable, "%s", outcome.Message(outcome.Detail(err)))
+	case outcome == operator.Unknown:
+		return Errorf(http.StatusGatewayTimeout, "%s", outcome.Message(outcome.Detail(err)))
 	}
 	return InvalidInput(err)
 }
@@ -192,7 +208,7 @@ func RefusalError(res record.Result) error {
 	case record.CauseNoZone:
 		return NotFoundf("%s", res.Reason)
 	case record.CauseExists:
-		return &Error{Status: http.StatusConflict, Text: "Conflict: " + res.Reason, code: codeExists}
+		return existsConflict(res.Reason)
 	case record.CauseOwner:
 		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOthersRecords}
 	case record.CauseGuard:
@@ -228,7 +244,7 @@ func KeyError(err error) error {
 	case errors.As(err, &notFound):
 		return NotFoundf("%s", notFound.What)
 	case errors.As(err, &exists):
-		return &Error{Status: http.StatusConflict, Text: "Conflict: " + err.Error(), code: codeExists}
+		return existsConflict(err.Error())
 	}
 	return ChangeError(err)
 }

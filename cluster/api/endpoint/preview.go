@@ -17,7 +17,7 @@ type ChangeResult = client.ChangeReport
 // NewChangeResult returns the part of a result that the caller may see: a change can also affect
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
-	remark := trimCommands(res.Reason)
+	remark := record.WithoutCommands(res.Reason)
 	var view operator.Reader
 	if c.IsRestricted() {
 		view = c.Backend.Here()

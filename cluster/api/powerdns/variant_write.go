@@ -132,7 +132,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
 		exists := hasVariant(state, z, viewName)
 		if exists && c.R.Header.Get("Idempotency-Key") == "" {
-			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists",
+			return record.Change{}, endpoint.LabeledErrorf(http.StatusConflict, "the zone %s already exists",
 				variantName(apex, viewName))
 		}
 		change, err := b.createVariant(state, z, viewName)

@@ -25,7 +25,7 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 	case !authenticated:
 		caller, err = authenticate(env, r, target.Role == route.NoAuth)
 	case err != nil:
-		err = endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+		err = endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 	}
 	if err != nil {
 		return caller, err
@@ -72,7 +72,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 			}
 			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)
 			if err != nil {
-				err = endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+				err = endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 			}
 			return caller, err
 		}
@@ -80,7 +80,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 	}
 	caller, err := env.Backend.Redeem(key, r.RemoteAddr)
 	if err != nil {
-		return caller, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+		return caller, endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 	}
 	return caller, nil
 }

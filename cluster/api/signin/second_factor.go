@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/boombuler/barcode/qr"
@@ -109,7 +108,7 @@ func credentialError(err error) error {
 	err = signInError(err)
 	var httpErr *endpoint.Error
 	if errors.As(err, &httpErr) && httpErr.Status == http.StatusUnauthorized {
-		httpErr.Status, httpErr.Text = http.StatusForbidden, strings.TrimPrefix(httpErr.Text, "Unauthorized: ")
+		httpErr.Status, httpErr.Text = http.StatusForbidden, httpErr.Detail
 	}
 	return err
 }

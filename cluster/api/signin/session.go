@@ -57,15 +57,15 @@ func isProxied(env *endpoint.Env, r *http.Request) bool {
 func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, error) {
 	cookie, err := r.Cookie(sessionCookie(env, r).Name)
 	if err != nil {
-		return accounts.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized,
-			"Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
+		return accounts.SignedIn{}, endpoint.LabeledErrorf(http.StatusUnauthorized,
+			"send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
 	if err := checkSameOrigin(r); err != nil {
 		return accounts.SignedIn{}, err
 	}
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
 	if err != nil {
-		return session, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+		return session, endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 	}
 	return session, nil
 }
@@ -173,7 +173,9 @@ func signInError(err error) error {
 	retryable, outcomeKnown := operator.Retryable(err)
 	switch {
 	case errors.Is(err, tokens.ErrCodeRequired), errors.Is(err, tokens.ErrWrongCode), errors.Is(err, tokens.ErrUsedCode):
-		return &endpoint.Error{Status: http.StatusUnauthorized, Text: "Unauthorized: " + err.Error(), NeedsCode: true}
+		e := endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
+		e.NeedsCode = true
+		return e
 	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes), errors.Is(err, tokens.ErrTooManySessions):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case errors.Is(err, tokens.ErrInvalidPassword):
@@ -181,7 +183,7 @@ func signInError(err error) error {
 	case retryable || !outcomeKnown: // setting a password is a change
 		return endpoint.ChangeError(err)
 	}
-	return endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+	return endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 }
 
 func deleteSession(c *endpoint.Call) error {

@@ -148,8 +148,12 @@ func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 	}
 	step := client.Step{Do: "comment", Name: a.name, Type: a.rrtype, Comments: c.Args().Slice()[2:]}
 	done, err := client.RouteTransaction.Call(ctx, node, nil, client.Transaction{Ops: []client.Step{step}})
-	if err != nil {
-		return errors.New(strings.TrimPrefix(err.Error(), "ops[0]: ")) // the request has only one operation
+	var refused *client.RequestError
+	switch {
+	case errors.As(err, &refused):
+		return errors.New(refused.Detail) // the request has only one step
+	case err != nil:
+		return err
 	}
 	if c.Bool("json") {
 		return output.JSON(c, client.ChangeResult{Status: done.Status, Index: done.Index, Change: done.Change})

@@ -27,8 +27,7 @@ func printAnswer(c *cli.Context, reply string) error {
 	switch {
 	case a.Status == "NOT-FOUND" && a.Reason == "":
 		a.Reason = "no such record; `eider record list NAME` lists the existing ones"
-	case strings.HasPrefix(a.Reason, `"SET" is no verb`), strings.HasPrefix(a.Reason, `"TTL" is no verb`),
-		strings.HasPrefix(a.Reason, "BEGIN takes nothing"):
+	case client.IsUnsupportedLine(a.Reason):
 		a.Reason = output.OldNodeMessage
 	}
 	return output.Result(c, a, reply)

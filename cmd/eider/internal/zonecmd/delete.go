@@ -2,9 +2,7 @@ package zonecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -58,8 +56,7 @@ func parseUndelete(c *cli.Context) (op record.Op, err error) {
 
 func undeleteZone(ctx context.Context, c *cli.Context, node *client.Client, op record.Op) error {
 	err := proposeZoneChange(ctx, c, node, []record.Op{op})
-	var answer *client.RequestError
-	if errors.As(err, &answer) && strings.Contains(answer.Text, "this build knows") {
+	if client.IsUnsupportedChange(err) {
 		return fmt.Errorf("%w: the connected node runs an older release that cannot restore zones; upgrade it first", err)
 	}
 	return err

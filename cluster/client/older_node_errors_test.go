@@ -1,0 +1,23 @@
+package client
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestErrorsOfAllReleasesHaveADetail(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"error":"no zone"}`:         "no zone",
+		`{"error":"ops[0]: no zone"}`: "no zone",
+		`{"error":"ops[2]: no zone","problems":[{"op":2,"text":"no zone"}]}`: "no zone",
+	} {
+		err := readError(&http.Response{StatusCode: http.StatusUnprocessableEntity, Body: io.NopCloser(strings.NewReader(body))})
+		var refused *RequestError
+		if !errors.As(err, &refused) || refused.Detail != want {
+			t.Errorf("%s: %#v, want the detail %q", body, err, want)
+		}
+	}
+}
