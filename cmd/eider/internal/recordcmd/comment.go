@@ -100,7 +100,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 			}
 			owner := ""
 			if i := slices.IndexFunc(set.Claims, func(cl operator.Claim) bool { return cl.Record == data }); i >= 0 {
-				owner = claimComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
+				owner = ownershipComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
 			}
 			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, owner)
 		}

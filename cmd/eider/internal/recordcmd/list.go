@@ -71,14 +71,14 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 		})
 	},
 		func(w io.Writer, r history.Record) error {
-			_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, claimComment(r.OwnerID, r.Expires))
+			_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
 			return err
 		})
 	return n, err
 }
 
-// claimComment returns the comment that follows a record with an owner or a lease.
-func claimComment(id record.OwnerID, expires time.Time) string {
+// ownershipComment returns the comment that follows a record with an owner or a lease.
+func ownershipComment(id record.OwnerID, expires time.Time) string {
 	if text := operator.DescribeClaim(id, expires); text != "" {
 		return "\t; " + text
 	}
