@@ -125,7 +125,7 @@ func (t *appliedTable) checkAdmission(peer peerInfo) error {
 	if peer.Founding != (datadir.Token{}) && peer.Founding != t.table.Founding {
 		return fmt.Errorf("node %s belongs to another cluster that was started from the same list of nodes (founding %.8s, here %.8s): "+
 			"a majority lost its disks and started again, or this cluster was recovered without it; "+
-			"see \"When a majority is lost\" in docs/recovery.md",
+			"see \"When the quorum is lost\" in docs/recovery.md",
 			peer.ID, peer.Founding, t.table.Founding)
 	}
 	if t.table.fenced(peer.Incarnation) {
