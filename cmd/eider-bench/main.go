@@ -25,6 +25,7 @@ type bench struct {
 var benches = []bench{
 	{"commits", "changes per second with one node and with three, on one disk", commits},
 	{"gap", "write downtime when the leader is killed, paused or replaced", gap},
+	{"members", "CPU time of the leader with up to 100 members, idle and for each change", membersBench},
 	{"distance", "three nodes over a WAN: latency, throughput, failover, unnecessary elections", distance},
 	{"load", "load of ten million names into one node and into three: time, CPU, memory, restart", loadBench},
 	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND", updates},
@@ -36,6 +37,7 @@ var benches = []bench{
 		zones,
 	},
 	{"signing", "the signed zone of a registry, compared with Knot: signing, queries, transfers", signingBench},
+	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
 	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
 }
@@ -43,7 +45,7 @@ var benches = []bench{
 // session holds the flags and the results.
 type session struct {
 	eider    string
-	base     string // binary to compare with in updates, if any
+	base     string // binary to compare with in updates and members, if any
 	dir      string
 	scale    float64
 	json     bool
@@ -57,7 +59,7 @@ type session struct {
 	rounds    int
 	each      time.Duration // duration of a round
 
-	delegations int // size of the zone in signing and rollover
+	delegations int // size of the zone in signing, growth and rollover
 }
 
 func main() {
@@ -77,7 +79,7 @@ func main() {
 	}
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
-	flag.StringVar(&s.base, "base", "", "binary to compare with in updates")
+	flag.StringVar(&s.base, "base", "", "binary to compare with in updates and members")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
@@ -85,10 +87,10 @@ func main() {
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for signing: "+strings.Join(signingWorkloads, ", "))
-	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing and rollover)")
+	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
-	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (updates and queries)")
-	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (updates and queries)")
+	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (updates, members and queries)")
+	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (updates, members and queries)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries, signing, rollover) and heap profiles (memory)")

@@ -82,6 +82,30 @@ func processTime(pid int) (time.Duration, error) {
 	return (user + system) * clockTick, err
 }
 
+// A process is idle if it uses at most maxIdleTime of CPU time during idleWindow. That allows for the
+// hundredth of a core with which a node revalidates signed zones.
+const (
+	idleWindow  = 3 * time.Second
+	maxIdleTime = idleWindow / 30
+)
+
+// timeUntilIdle waits until a process is idle, and returns its CPU time up to that moment.
+func timeUntilIdle(pid int) (time.Duration, error) {
+	before, err := processTime(pid)
+	if err != nil {
+		return 0, err
+	}
+	for start := time.Now(); time.Since(start) < loadWait; {
+		time.Sleep(idleWindow)
+		after, err := processTime(pid)
+		if err != nil || after-before <= maxIdleTime {
+			return before, err
+		}
+		before = after
+	}
+	return 0, fmt.Errorf("process %d is still busy after %v", pid, loadWait)
+}
+
 // memory returns the total and the anonymous proportional set size of the processes, in MB.
 func memory(pids []int) (all, anonymous int) {
 	for _, pid := range pids {

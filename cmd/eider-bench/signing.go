@@ -25,8 +25,9 @@ var signingWorkloads = []string{"queries", "transfer-out", "transfer-in", "trans
 // signingSession is one run of the signing benchmark.
 type signingSession struct {
 	*querySession
-	data *dataset
-	rows []comparison
+	delegations int
+	data        *dataset
+	rows        []comparison
 }
 
 // comparison is one figure of both servers.
@@ -39,7 +40,7 @@ type comparison struct {
 // cost is the resource use of a server until it serves a zone.
 type cost struct {
 	elapsed time.Duration
-	cpu     time.Duration // until the zone is also on disk
+	cpu     time.Duration // since its start, until the zone is on disk and the server is idle
 	peakMB  int           // resident memory
 }
 
@@ -49,25 +50,37 @@ func signingBench(s *session) error {
 	if err != nil {
 		return err
 	}
-	for _, needed := range [][2]string{{"knotd", "knot"}, {"dnsperf", "dnsperf"}, {"taskset", "util-linux"}} {
-		if _, err := exec.LookPath(needed[0]); err != nil {
-			s.note("signing", "skipped: %s is not installed (Debian: %s)", needed[0], needed[1])
-			return nil
-		}
-	}
-	b := &signingSession{querySession: &querySession{session: s, pinned: true}}
-	if b.data, err = (registryZone{s.scaled(s.delegations), 3600}).dataset(s.dir); err != nil {
-		return err
+	if !s.hasSigningPrograms("signing") {
+		return nil
 	}
 	s.note("delegations", "%d", s.scaled(s.delegations))
-	if err := b.measure(wanted); err != nil {
-		return err
+	rows, err := s.compareSigning(s.scaled(s.delegations), wanted)
+	if err == nil {
+		s.reportRows("signing", rows)
 	}
-	s.results["signing"] = b.rows
-	if !s.json {
-		b.printRows()
+	return err
+}
+
+// hasSigningPrograms reports whether compareSigning can run. If not, it notes that the benchmark is
+// skipped.
+func (s *session) hasSigningPrograms(benchmark string) bool {
+	for _, needed := range [][2]string{{"knotd", "knot"}, {"dnsperf", "dnsperf"}, {"taskset", "util-linux"}} {
+		if _, err := exec.LookPath(needed[0]); err != nil {
+			s.note(benchmark, "skipped: %s is not installed (Debian: %s)", needed[0], needed[1])
+			return false
+		}
 	}
-	return nil
+	return true
+}
+
+// compareSigning loads and signs a zone with both servers, and runs the wanted workloads.
+func (s *session) compareSigning(delegations int, wanted []string) (rows []comparison, err error) {
+	b := &signingSession{querySession: &querySession{session: s, pinned: true}, delegations: delegations}
+	if b.data, err = (registryZone{delegations, 3600}).dataset(s.dir); err != nil {
+		return nil, err
+	}
+	err = b.measure(wanted)
+	return b.rows, err
 }
 
 func (b *signingSession) measure(wanted []string) error {
@@ -115,10 +128,14 @@ func (b *signingSession) addCosts(what string, eider, knot cost) {
 		comparison{what + ", peak MB", float64(eider.peakMB), float64(knot.peakMB)})
 }
 
-func (b *signingSession) printRows() {
+func (s *session) reportRows(key string, rows []comparison) {
+	s.results[key] = rows
+	if s.json {
+		return
+	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "\n\teider\tknot\teider/knot\t")
-	for _, r := range b.rows {
+	for _, r := range rows {
 		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", r.What, r.Eider, r.Knot, r.Eider/r.Knot)
 	}
 	_ = w.Flush()
@@ -189,12 +206,8 @@ func (b *signingSession) measureEider(in *instance, name string, begin func() er
 		return c, err
 	}
 	time.Sleep(time.Second) // the Go runtime reads the number of CPUs once a second
-	before, err := cpuTime(in.pids)
-	if err != nil {
-		return c, err
-	}
 	node := in.nodes.Nodes[0]
-	stopProfiles := b.profileContinuously(node, name)
+	stopProfiles := b.profileContinuously(node, fmt.Sprintf("%s-%d", name, b.delegations))
 	defer stopProfiles()
 	start := time.Now()
 	if err := begin(); err != nil {
@@ -207,8 +220,8 @@ func (b *signingSession) measureEider(in *instance, name string, begin func() er
 	if err := waitCheckpoint(node); err != nil {
 		return c, err
 	}
-	after, err := cpuTime(in.pids)
-	c.cpu, c.peakMB = after-before, procMB(in.pid(), "VmHWM")
+	c.cpu, err = timeUntilIdle(in.pid())
+	c.peakMB = procMB(in.pid(), "VmHWM")
 	return c, err
 }
 
@@ -305,26 +318,43 @@ policy:
 // knotJournal leaves room for the signatures of a large zone, which Knot stores as one change.
 const knotJournal = "    journal-max-usage: 16G\n"
 
+// knotJournalOnly stores a zone in binary form only, as Eider does. Knot then writes the zone before
+// it serves it.
+const knotJournalOnly = "    journal-content: all\n    zonefile-load: none\n    zonefile-sync: -1\n"
+
+// knotRole selects the source and the storage of Knot's zone.
+type knotRole int
+
+const (
+	knotPrimary knotRole = iota
+	knotSecondaryWithJournal
+	knotSecondaryWithFile
+)
+
 func (b *signingSession) signWithKnot(in *instance) (cost, error) {
-	return b.measureKnot(in, "signing-knot", knotSigning, "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", true)
+	return b.measureKnot(in, "signing-knot", knotSigning, "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", knotPrimary)
 }
 
-// measureKnot starts Knot on one core, and returns the cost until it serves a signed zone and has
-// written its zone file. config and options are added to the configuration and to that of the zone.
-func (b *signingSession) measureKnot(in *instance, name, config, options string, isPrimary bool) (c cost, err error) {
+// measureKnot starts Knot on one core, and returns the cost until it serves a signed zone. config and
+// options are added to the configuration and to that of the zone.
+func (b *signingSession) measureKnot(in *instance, name, config, options string, role knotRole) (c cost, err error) {
 	dir := filepath.Join(b.dir, name)
 	file := filepath.Join(dir, "zone")
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return c, err
 	}
-	if isPrimary { // Knot replaces the link with the signed zone
+	if role == knotSecondaryWithJournal {
+		options += knotJournalOnly
+	}
+	if role == knotPrimary { // Knot replaces the link with the signed zone
 		if err := os.Link(b.data.zones[0].file, file); err != nil {
 			return c, err
 		}
 	}
 	in.other, err = others.Knot.Launch(others.Setup{
 		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: config,
-		Zones: []others.Zone{{Apex: registryApex, File: file, More: options + knotJournal}},
+		Options: "  tcp-io-timeout: 0\n", // a secondary that stalls would pay for a second transfer
+		Zones:   []others.Zone{{Apex: registryApex, File: file, More: options + knotJournal}},
 	})
 	if err != nil {
 		return c, err
@@ -340,11 +370,13 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 		return c, fmt.Errorf("the zone was not loaded\n%s", in.other.LogTail())
 	}
 	c.elapsed = time.Since(in.other.Began)
-	err = waitLong("the zone file is written", func() bool {
-		return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
-	})
+	if role != knotSecondaryWithJournal {
+		err = waitLong("the zone file is written", func() bool {
+			return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
+		})
+	}
 	if err == nil {
-		c.cpu, err = processTime(in.pid())
+		c.cpu, err = timeUntilIdle(in.pid())
 	}
 	if err != nil {
 		return c, fmt.Errorf("%w\n%s", err, in.other.LogTail())

@@ -68,7 +68,13 @@ func (b *signingSession) compareTransfersIn(name string, primary int, validate b
 		return err
 	}
 	eider.stop()
-	theirs, err := b.measureKnot(knot, name+"-knot", config, options, false)
+	theirs, err := b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithJournal)
 	b.addCosts(what, ours, theirs)
+	if err != nil || validate {
+		return err
+	}
+	knot.stop()
+	theirs, err = b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithFile)
+	b.rows = append(b.rows, comparison{what + ", Knot with a zone file, CPU s", ours.cpu.Seconds(), theirs.cpu.Seconds()})
 	return err
 }

@@ -38,6 +38,7 @@ func (q *querySession) print(out io.Writer) {
 			fmt.Fprintf(out, "  wrong: %s, %s: %s\n", r.Workload, r.Server, r.FirstBad)
 		}
 	}
+	q.printBestPeers(out)
 	if len(q.Loads) > 0 {
 		fmt.Fprintln(out)
 		fmt.Fprintln(w, "data\tserver\tfirst answer s\tall in memory s\tidle ms/s\tMB\tof it anonymous\t")
@@ -52,6 +53,24 @@ func (q *querySession) print(out io.Writer) {
 	}
 	if q.Busy != nil {
 		q.Busy.print(out)
+	}
+}
+
+// printBestPeers writes Eider's ratio to the name server with the least CPU time in each workload.
+func (q *querySession) printBestPeers(out io.Writer) {
+	fmt.Fprintln(out)
+	for _, name := range q.workloads {
+		best := &result{}
+		for i := range q.Results {
+			r := &q.Results[i]
+			isPeer := r.Server != "eider" && r.Server != "echo"
+			if isPeer && r.Workload == name && r.Ratio > best.Ratio {
+				best = r
+			}
+		}
+		if best.Server != "" {
+			fmt.Fprintf(out, "  %-14s eider/best other server %.2f (%s)\n", name, best.Ratio, best.Server)
+		}
 	}
 }
 
