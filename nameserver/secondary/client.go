@@ -221,8 +221,10 @@ func (x *exchange) checkSigned() error {
 	return nil
 }
 
-// readRecords passes the records of all messages to add until that returns done.
+// readRecords passes the records of all messages to add until that returns done. add must not retain
+// the pointer.
 func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
+	current := new(rr)
 	for empty := 0; ; {
 		if err := x.readMessage(); err != nil {
 			return err
@@ -243,7 +245,8 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 			if !ok {
 				break
 			}
-			done, err := add(&r)
+			*current = r
+			done, err := add(current)
 			if err != nil {
 				return err
 			}

@@ -169,7 +169,7 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
 			Ops: ops[:n],
 		}
-		encoded, err := c.AppendBinary(nil)
+		encoded, err := c.AppendBinary(make([]byte, 0, size))
 		if err != nil {
 			return nil, fmt.Errorf("cannot encode the signatures of %v: %w", z.Apex, err)
 		}

@@ -42,20 +42,31 @@ func (s *signing) findOrphans() (keys [][]byte) {
 	if s.param == nil {
 		return nil
 	}
-	var hashes [][hashSize]byte
-	s.eachHash(func(hash [hashSize]byte) { hashes = append(hashes, hash) })
-	compare := func(a, b [hashSize]byte) int { return bytes.Compare(a[:], b[:]) }
-	slices.SortFunc(hashes, compare)
-	for key := s.c.After(OfNSEC3, s.apex, nil); key != nil; key = s.c.After(OfNSEC3, key, nil) {
-		hash := s.hashOf(key)
-		for hash != nil && len(hashes) > 0 && bytes.Compare(hashes[0][:], hash) < 0 {
-			hashes = hashes[1:]
+	unmatched, hasMalformed := make(map[[hashSize]byte]bool), false
+	s.eachNSEC3(func(_, hash []byte) {
+		if hash == nil {
+			hasMalformed = true
+			return
 		}
-		if len(hashes) == 0 || !bytes.Equal(hashes[0][:], hash) {
+		unmatched[[hashSize]byte(hash)] = true
+	})
+	s.eachHash(func(hash [hashSize]byte) { delete(unmatched, hash) })
+	if len(unmatched) == 0 && !hasMalformed {
+		return nil
+	}
+	s.eachNSEC3(func(key, hash []byte) {
+		if hash == nil || unmatched[[hashSize]byte(hash)] {
 			keys = append(keys, key)
 		}
-	}
+	})
 	return keys
+}
+
+// eachNSEC3 calls fn with the key of each NSEC3 and its hash, which is nil if the owner is malformed.
+func (s *signing) eachNSEC3(fn func(key, hash []byte)) {
+	for key := s.c.After(OfNSEC3, s.apex, nil); key != nil; key = s.c.After(OfNSEC3, key, nil) {
+		fn(key, s.hashOf(key))
+	}
 }
 
 // confirmOrphans returns links without those of orphans whose name has been added since they were

@@ -43,6 +43,7 @@ func (s *signing) finish() ([]record.Op, error) {
 	if err := signAll(s.apexName, s.sets, s.zone.Workers); err != nil {
 		return nil, err
 	}
+	s.ops = slices.Grow(s.ops, len(s.sets))
 	for _, set := range s.sets {
 		t, data := set.t, set.sigs
 		if set.view != "" {
@@ -75,6 +76,28 @@ type signing struct {
 	ops          []record.Op
 	sets         []*pendingSet // to be signed
 	key, wire    []byte        // scratch space
+
+	inViews []viewSet                                        // result of setsInViews
+	collect func(view string, t record.Type, set record.Set) // appends to inViews
+}
+
+// viewSet is an RRset of a view.
+type viewSet struct {
+	view string
+	record.TypeSet
+}
+
+// setsInViews returns the RRsets of a name in all views, valid until the next call. It reuses its
+// callback, which would otherwise be allocated for each name of the zone.
+func (s *signing) setsInViews(key []byte) []viewSet {
+	if s.collect == nil {
+		s.collect = func(view string, t record.Type, set record.Set) {
+			s.inViews = append(s.inViews, viewSet{view, record.TypeSet{Type: t, Set: set}})
+		}
+	}
+	s.inViews = s.inViews[:0]
+	validator.InViews(s.c, key, s.collect)
+	return s.inViews
 }
 
 func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
@@ -210,17 +233,17 @@ func (s *signing) updateName(n candidate) {
 			s.sign(n.key, owner, ts, s.zsks)
 		}
 	}
-	validator.InViews(s.c, n.key, func(view string, t record.Type, set record.Set) {
+	for _, v := range s.setsInViews(n.key) {
 		switch {
-		case !kind.signs(t):
-			s.stripInView(owner, view, t, set)
-		case !s.isCurrent(set, s.zsks): // changed RRsets of a view have no signatures
-			s.sign(n.key, owner, record.TypeSet{Type: t, Set: set}, s.zsks)
+		case !kind.signs(v.Type):
+			s.stripInView(owner, v.view, v.Type, v.Set)
+		case !s.isCurrent(v.Set, s.zsks): // changed RRsets of a view have no signatures
+			s.sign(n.key, owner, v.TypeSet, s.zsks)
 			if s.count <= s.limit {
-				s.sets[len(s.sets)-1].view = view
+				s.sets[len(s.sets)-1].view = v.view
 			}
 		}
-	})
+	}
 	existing := s.c.Get(n.key, record.TypeNSEC)
 	want := s.wantedNSEC(n.key, kind)
 	switch {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 )
 
 const (
@@ -47,6 +48,9 @@ func (s *RRset) Append(dst []byte) Set {
 	flags := byte(0)
 	if s.Owner.Lower() != s.Owner {
 		flags |= setFlagOwner
+	}
+	if dst == nil {
+		dst = make([]byte, 0, setHeader+dataSize(s.Data)+dataSize(s.Sigs))
 	}
 	dst = append(dst, flags)
 	dst = binary.BigEndian.AppendUint32(dst, s.TTL)
@@ -186,14 +190,14 @@ func (v Set) Check() error {
 
 // RRset decodes v. The rdata shares memory with v.
 func (v Set) RRset(lower Name, t Type) RRset {
-	s := RRset{Owner: v.Owner(lower), Type: t, TTL: v.TTL()}
-	it := v.Data()
+	return RRset{Owner: v.Owner(lower), Type: t, TTL: v.TTL(), Data: listOf(v.Data()), Sigs: listOf(v.Sigs())}
+}
+
+// listOf returns the remaining rdata of an iterator, or nil if there is none.
+func listOf(it RDatas) (list [][]byte) {
+	list = slices.Grow(list, it.left)
 	for it.Next() {
-		s.Data = append(s.Data, it.RData())
+		list = append(list, it.RData())
 	}
-	it = v.Sigs()
-	for it.Next() {
-		s.Sigs = append(s.Sigs, it.RData())
-	}
-	return s
+	return list
 }

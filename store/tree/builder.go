@@ -10,7 +10,6 @@ type Builder struct {
 	first  []byte   // key of the first entry
 	last   []byte   // key of the last entry of the last page
 	count  int
-	key    []byte
 }
 
 // Add adds the next entry. key and val are copied when their page is full, so they must remain
@@ -42,7 +41,7 @@ func (b *Builder) flush() {
 		b.first = append([]byte(nil), first...)
 	}
 	b.last = append(b.last[:0], b.items[len(b.items)-1].Suffix...)
-	b.pages = append(b.pages, newPage(b.items, 0, b.key))
+	b.pages = append(b.pages, newPage(b.items, 0))
 	clear(b.items)
 	b.items, b.sizeKV = b.items[:0], 0
 }

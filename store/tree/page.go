@@ -251,16 +251,17 @@ func CommonPrefix(a, b []byte) int {
 	return n
 }
 
+// usualKeySize is the size in bytes of buffers for keys on the stack. Longer keys are allocated.
+const usualKeySize = 128
+
 // itemsPrefix returns the length of the common key prefix of sorted items. It fits the 16 bits of a
 // page header, since keys are much shorter.
-func itemsPrefix(items []Item, scratch []byte) int {
+func itemsPrefix(items []Item) int {
 	if len(items) == 0 {
 		return 0
 	}
-	scratch = items[0].appendKey(scratch[:0])
-	n := len(scratch)
-	scratch = items[len(items)-1].appendKey(scratch)
-	return CommonPrefix(scratch[:n], scratch[n:])
+	var first, last [usualKeySize]byte
+	return CommonPrefix(items[0].appendKey(first[:0]), items[len(items)-1].appendKey(last[:0]))
 }
 
 // itemsSize returns the size in bytes of a page with these items and prefix length.
@@ -273,8 +274,9 @@ func itemsSize(items []Item, prefix int) int {
 }
 
 // newPage returns a page with the sorted items.
-func newPage(items []Item, gen uint64, scratch []byte) page {
-	pl := itemsPrefix(items, scratch)
+func newPage(items []Item, gen uint64) page {
+	var scratch [usualKeySize]byte
+	pl := itemsPrefix(items)
 	p := allocPage(itemsSize(items, pl))
 	binary.LittleEndian.PutUint64(p, gen)
 	binary.LittleEndian.PutUint16(p[10:], uint16(pl))

@@ -40,7 +40,7 @@ func (t *Tree) deleteRangeIn(n *Node, lo, hi []byte) (deleted int) {
 				removed[i] = true
 			} else if to > from {
 				items := p.items(nil)
-				n.leaves[i] = newPage(slices.Delete(items, from, to), t.generation, t.key)
+				n.leaves[i] = newPage(slices.Delete(items, from, to), t.generation)
 			}
 			continue
 		}

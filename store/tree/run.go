@@ -14,7 +14,7 @@ func (t *Tree) PutRun(items []Item) {
 		p := n.leaves[at]
 		if i, _ := p.find(last); i+1 < p.count() { // move the keys after the run to a new page
 			existing := p.items(f.items)
-			n.leaves[at] = newPage(existing[:i+1], t.generation, t.key)
+			n.leaves[at] = newPage(existing[:i+1], t.generation)
 			t.insertPage(depth, last, existing[i+1:])
 			clear(existing)
 			continue
@@ -37,7 +37,7 @@ func (t *Tree) PutRun(items []Item) {
 			items = items[1:]
 		}
 		if extend {
-			n.leaves[at] = newPage(f.items, t.generation, t.key)
+			n.leaves[at] = newPage(f.items, t.generation)
 		} else {
 			t.insertPage(depth, last, f.items)
 		}

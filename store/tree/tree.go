@@ -43,7 +43,8 @@ const (
 
 // Node is an inner node. A root represents a state of the map. The children are either pages
 // (leaves) or nodes (kids). A separator is greater than all keys to its left and not greater than
-// any to its right. prefix, heads and seps are never modified in place, so copies share them.
+// any to its right. A copy shares heads and seps, but not their spare capacity, so its first
+// insertion reallocates them.
 type Node struct {
 	generation uint64
 	prefix     []byte   // common prefix of all separators
@@ -60,7 +61,7 @@ type step struct {
 
 // New returns an empty map.
 func New() Tree {
-	return Tree{Root: &Node{leaves: []page{newPage(nil, 0, nil)}}, generation: 1}
+	return Tree{Root: &Node{leaves: []page{newPage(nil, 0)}}, generation: 1}
 }
 
 // forkGeneration is the first generation of a fork. It differs from all generations of the original
@@ -146,12 +147,23 @@ func (n *Node) find(key []byte) int {
 
 // setSeps replaces the separators of n.
 func (n *Node) setSeps(seps [][]byte) {
-	n.seps = seps
+	n.seps, n.heads = seps, make([]uint64, len(seps))
+	n.updateHeads()
+}
+
+// insertSep inserts separator i into a writable node.
+func (n *Node) insertSep(i int, sep []byte) {
+	n.seps, n.heads = slices.Insert(n.seps, i, sep), append(n.heads, 0)
+	n.updateHeads()
+}
+
+// updateHeads derives prefix and heads from the separators. No other node may share heads.
+func (n *Node) updateHeads() {
+	seps := n.seps
 	n.prefix = nil
 	if len(seps) > 0 {
 		n.prefix = seps[0][:CommonPrefix(seps[0], seps[len(seps)-1])]
 	}
-	n.heads = make([]uint64, len(seps))
 	for i, s := range seps {
 		n.heads[i] = head8(s[len(n.prefix):])
 	}
@@ -179,6 +191,7 @@ func (t *Tree) writable(n *Node) *Node {
 	c := *n
 	c.generation = t.generation
 	c.kids, c.leaves = slices.Clone(n.kids), slices.Clone(n.leaves)
+	c.seps, c.heads = slices.Clip(n.seps), slices.Clip(n.heads)
 	return &c
 }
 
@@ -255,13 +268,13 @@ func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 		items = slices.Insert(items, i, Item{nil, key, val})
 	}
 	defer func() { clear(items); t.items = items[:0] }()
-	if itemsSize(items, itemsPrefix(items, t.key)) <= PageSize || len(items) == 1 {
-		n.leaves[at] = newPage(items, t.generation, t.key)
+	if itemsSize(items, itemsPrefix(items)) <= PageSize || len(items) == 1 {
+		n.leaves[at] = newPage(items, t.generation)
 		return
 	}
 	cut := t.splitPoint(items, atEnd)
-	left := newPage(items[:cut], t.generation, t.key)
-	right := newPage(items[cut:], t.generation, t.key)
+	left := newPage(items[:cut], t.generation)
+	right := newPage(items[cut:], t.generation)
 	a := items[cut-1].appendKey(nil)
 	b := items[cut].appendKey(nil)
 	n.leaves[at] = left
@@ -287,7 +300,7 @@ func (t *Tree) appendPage(depth int, key, val []byte) {
 // before.
 func (t *Tree) insertPage(depth int, before []byte, items []Item) {
 	n, at := t.path[depth-1].n, t.path[depth-1].i
-	n.leaves = slices.Insert(n.leaves, at+1, newPage(items, t.generation, nil))
+	n.leaves = slices.Insert(n.leaves, at+1, newPage(items, t.generation))
 	first := items[0].appendKey(nil)
 	t.addSep(depth, at, bytes.Clone(first[:CommonPrefix(before, first)+1]))
 }
@@ -314,10 +327,9 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 	for {
 		depth--
 		n := t.path[depth].n
-		seps := make([][]byte, 0, len(n.seps)+1)
-		seps = append(append(append(seps, n.seps[:i]...), sep), n.seps[i:]...)
+		n.insertSep(i, sep)
+		seps := n.seps
 		if len(seps) < maxFan {
-			n.setSeps(seps)
 			return
 		}
 		m := len(seps) / 2
@@ -330,7 +342,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 			n.leaves = slices.Clone(n.leaves[:m+1])
 		}
 		right.setSeps(slices.Clone(seps[m+1:]))
-		n.setSeps(slices.Clip(seps[:m]))
+		n.setSeps(slices.Clone(seps[:m]))
 		sep = seps[m]
 		if depth == 0 {
 			t.Root = &Node{generation: t.generation, kids: []*Node{n, right}}
@@ -416,8 +428,8 @@ func (t *Tree) join(depth int) {
 			continue
 		}
 		items := n.leaves[l+1].items(n.leaves[l].items(t.items[:0]))
-		if itemsSize(items, itemsPrefix(items, t.key)) <= pageJoined {
-			n.leaves[l] = newPage(items, t.generation, t.key)
+		if itemsSize(items, itemsPrefix(items)) <= pageJoined {
+			n.leaves[l] = newPage(items, t.generation)
 			n.removeChild(l + 1)
 			clear(items)
 			t.items = items[:0]

@@ -225,3 +225,21 @@ func checkDiff(t *rapid.T, from, to *Node, before, after map[string]string) {
 		t.Fatalf("the diff does not lead from %d keys to %d keys, but to %d", len(before), len(after), len(got))
 	}
 }
+
+// Separators are inserted in place, but never into the arrays of a frozen root.
+func TestSplitsLeaveFrozenRootsUnchanged(t *testing.T) {
+	tr, val := New(), make([]byte, PageSize/2)
+	key := func(i int) []byte { return []byte{byte(255 - i)} } // each shifts all separators
+	var roots []*Node
+	for i := range 2 * maxFan {
+		tr.Put(key(i), val)
+		roots = append(roots, tr.Freeze())
+	}
+	for last, root := range roots {
+		for i := range roots {
+			if _, found := root.Get(key(i)); found != (i <= last) {
+				t.Fatalf("root %d, key %d: found is %v", last, i, found)
+			}
+		}
+	}
+}

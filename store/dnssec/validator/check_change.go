@@ -30,6 +30,7 @@ func (z *Zone) Check(s *Signing) []Problem {
 		return nil
 	}
 	scope := c.scopeOf(s)
+	c.sets = slices.Grow(c.sets, len(c.fresh))
 	previous := z.Get(c.apexKey, record.TypeDNSKEY)
 	keys := c.Get(c.apexKey, record.TypeDNSKEY)
 	if scope.keys && keys != nil && !s.Partly {
@@ -69,11 +70,10 @@ type changeScope struct {
 func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 	c.fresh = make(map[string]struct{}, len(s.Ops)+len(s.Touched))
 	add := func(key []byte, t record.Type) {
-		id := string(record.AppendTypeKey(key[:len(key):len(key)], t))
-		if _, known := c.fresh[id]; known {
+		if c.isFresh(key, t) {
 			return
 		}
-		c.fresh[id] = struct{}{}
+		c.fresh[setID(key, t)] = struct{}{}
 		switch {
 		case t == record.TypeNSEC3 && c.param != nil:
 			scope.hashes = append(scope.hashes, Touched{key, t})

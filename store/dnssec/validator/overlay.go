@@ -66,7 +66,13 @@ func (o *overlay) put(key []byte, t record.Type, set record.Set) {
 	if of != OfData && set != nil {
 		o.added[of] = append(o.added[of], key)
 	}
-	o.sets[string(record.AppendTypeKey(key[:len(key):len(key)], t))] = set
+	o.sets[setID(key, t)] = set
+}
+
+// setID returns the key of an RRset in a map.
+func setID(key []byte, t record.Type) string {
+	var buf [record.MaxKey + 3]byte
+	return string(record.AppendTypeKey(append(buf[:0], key...), t))
 }
 
 func (o *overlay) Get(key []byte, t record.Type) record.Set {

@@ -104,6 +104,7 @@ func (c *checker) verifyQueued() {
 			c.collectExternal(s)
 		}
 	}
+	clear(c.sets) // a Walk reuses the queue, which must not keep an old state alive
 	c.sets = c.sets[:0]
 }
 
@@ -179,20 +180,19 @@ func (c *checker) checkFields(s *signedSet, rrsig []byte) bool {
 func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	expiration, inception := binary.BigEndian.Uint32(sig[expirationAt:]), binary.BigEndian.Uint32(sig[inceptionAt:])
 	left := int32(expiration - c.now) // RFC 4034 section 3.1.5
-	until := displayTime(c.unixTime(expiration))
 	minLeft := (int64(expiration-inception) - inceptionOffset) / 3
 	if c.Least > 0 {
 		minLeft = int64(c.Least / time.Second)
 	}
 	switch {
 	case left < 0:
-		s.reportTime(" has a signature that expired %s", until)
+		s.reportTime(" has a signature that expired %s", displayTime(c.unixTime(expiration)))
 		return false
 	case int32(c.now-inception) < 0:
 		s.reportTime(" has a signature that is not valid yet")
 		return false
 	case int64(left) < minLeft:
-		s.reportTime(" has a signature that expires %s", until)
+		s.reportTime(" has a signature that expires %s", displayTime(c.unixTime(expiration)))
 	}
 	return true
 }

@@ -22,6 +22,8 @@ type Walk struct {
 	last    []byte
 	matched int // number of names with an NSEC3
 	total   int // number of NSEC3 records
+
+	queue []signedSet // empty; its capacity is reused
 }
 
 // Step validates the next names, up to limit. It returns the number of valid signatures, the
@@ -50,13 +52,14 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 		c.problems = c.problems[:0] // those of the apex were reported in the first step
 	}
 	w.changed = w.changed || w.version != version
+	c.sets = append(w.queue, c.sets...)
 	c.last = w.last
 	c.matched = w.matched
 	if done || w.checkNames(c, limit) {
 		done = true
 		*w = Walk{}
 	} else {
-		w.last, w.matched = c.last, c.matched
+		w.last, w.matched, w.queue = c.last, c.matched, c.sets[:0]
 	}
 	c.verifyQueued()
 	return c.valid, c.problems, done
