@@ -35,7 +35,7 @@ const (
 // commandTour runs each command that needs only a quorum. The first one is a change, which has to wait
 // for an election.
 var commandTour = []tourStep{
-	{line: "eider zone create %.test"},
+	{line: "eider zone create %.test --timeout 1m"},
 	{line: "eider zone mname %.test update.example.net"},
 	{line: "eider record add www.%.test A 192.0.2.1"},
 	{line: "eider record add dry.%.test A 192.0.2.1 --dry-run"},

@@ -34,7 +34,13 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 	if out := n.must("eider record add www.undeleted.test A 192.0.2.1"); !strings.Contains(out, "denies all names") {
 		t.Errorf("the first record has no note: %s", out)
 	}
-	n.must("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
+	check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+		out, status := n.paste("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
+		if status != 0 && !strings.Contains(out, "in the meantime") {
+			t.Fatal(out)
+		}
+		return status == 0
+	}))
 	if len(n.node.Data("www.signed.test.", dns.TypeA)) == 0 {
 		t.Error("the zone is not served although it has records")
 	}
