@@ -159,7 +159,7 @@ func SettingsHelp() string {
 		width = max(width, len(s.key))
 	}
 	for _, s := range zoneSettings {
-		fmt.Fprintf(&b, "   %-*s %s\n", width, s.key, s.help)
+		fmt.Fprintf(&b, "   %-*s  %s\n", width, s.key, s.help)
 	}
 	return b.String()
 }

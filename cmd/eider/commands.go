@@ -41,7 +41,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		HelpName: "eider",
 		Usage:    "authoritative DNS server, replicated with Raft",
 		UsageText: "eider [OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
-			"   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
+			"eider -n ID -c FILE [OPTIONS]        (same as eider node ...)",
 		HideVersion:               true, // there is a version command
 		DisableSliceFlagSeparator: true, // file names may contain commas
 		Reader:                    stdin,
