@@ -33,6 +33,8 @@ trap 'stop 0' INT TERM HUP # HUP: the terminal was closed
 trap 'stop 1' EXIT
 
 mkdir -p eider-data
+# The secret encrypts DNSSEC and TSIG keys.
+[ -e eider-data/secret.key ] || "$eider" key init-secret -c "$config" >/dev/null || exit 1
 exec 3<&0
 for id in 1 2; do
 	"$eider" node -n "$id" -c "$config" </dev/null 2>"eider-data/$id.log" &

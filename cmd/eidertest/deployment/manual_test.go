@@ -79,6 +79,7 @@ func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string)
 }
 
 // The quick start in README.md works: a line typed into `make run`, then a query to another node.
+// Its cluster can sign zones.
 func TestManualQuickStart(t *testing.T) {
 	t.Parallel()
 	dig, err := exec.LookPath("dig")
@@ -119,6 +120,16 @@ func TestManualQuickStart(t *testing.T) {
 	Must(t, eidertest.Until("response from another node", func() bool {
 		answer, err := exec.Command(dig, digArgs[1:]...).Output()
 		return err == nil && string(answer) == "192.0.2.77\n"
+	}))
+
+	sign := exec.Command(Binary, "zone", "set", "-c", "cluster-config.json", "--timeout", "60s", "example.org", "dnssec=on")
+	sign.Dir = workspace
+	if out, err := sign.CombinedOutput(); err != nil {
+		t.Fatalf("dnssec=on: %v:\n%s", err, out)
+	}
+	Must(t, eidertest.Until("signed response", func() bool {
+		answer, err := exec.Command(dig, append(digArgs[1:], "+dnssec")...).Output()
+		return err == nil && strings.Contains(string(answer), " example.org. ") // the signer of the RRSIG
 	}))
 
 	second := exec.Command("sh", "examples/run.sh", "bin/eider")
