@@ -2,9 +2,11 @@ package browser_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -114,4 +116,28 @@ func TestLongOwners(t *testing.T) {
 		p.wait(`document.querySelector('[data-setting=serial]') && !document.querySelector('[data-setting=reverse]')`)
 	})
 	p.wantNoErrors("409")
+	if os.Getenv("PICTURES") != "" {
+		p.screenshotForManual(c)
+	}
+}
+
+// screenshotForManual saves web.png, which the README and the manual show.
+func (p *tab) screenshotForManual(c *eidertest.Cluster) {
+	p.Helper()
+	loadZone(p.T, c, "example.com", "$TTL 1h\n@ SOA ns1 admin 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
+	for _, args := range []string{
+		"--owner git example.com 1h MX 10 mail.example.com",
+		"--owner git mail.example.com 1h A 192.0.2.25",
+		"--owner kubernetes app.example.com 5m AAAA 2001:db8::20",
+		"--owner dhcp --expires 24h printer.example.com 5m A 192.0.2.77",
+		"www.example.com 1m POOL 192.0.2.10 192.0.2.11",
+	} {
+		runEider(p.T, c, strings.Fields("record add "+args)...)
+	}
+	p.emulate("light", 1280, 640)
+	p.navigate("#/zones/example.com.")
+	p.run(chromedp.Reload()) // removes the messages of earlier steps
+	p.waitForText("Currently served: 192.0.2.10")
+	p.wait(`document.querySelectorAll('.nodes li').length === 3`)
+	p.screenshot("web")
 }
