@@ -32,7 +32,7 @@ type upgradeMark struct {
 type Upgrade struct {
 	From   uint16    `json:"from"`              // current feature level of the cluster
 	To     uint16    `json:"to"`                // feature level after the upgrade
-	BackTo string    `json:"back_to,omitempty"` // release to which nodes can still be downgraded
+	BackTo string    `json:"back_to,omitempty"` // commit of the release to which nodes can still be downgraded
 	Ends   time.Time `json:"ends"`              // time at which it is finished automatically
 	Waits  []string  `json:"waits"`             // features that are unavailable until then
 }
@@ -51,10 +51,10 @@ func UpgradeOf(setting func(record.Setting) []byte) *Upgrade {
 
 // Back describes the release to which nodes can still be downgraded.
 func (u *Upgrade) Back() string {
-	if u.BackTo == "" {
-		return fmt.Sprintf("a release with feature level %d", u.From)
+	if version, ok := releaseVersions[u.From]; ok {
+		return "release " + version
 	}
-	return "build " + u.BackTo
+	return fmt.Sprintf("a release with feature level %d", u.From)
 }
 
 // decodeUpgradeMark decodes the value of the setting. It returns nil if there is none.
@@ -81,7 +81,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 	if olderNodes != nil {
 		nodes = olderNodes()
 		if nodes == "" && decodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
-			u := Upgrade{From: level, BackTo: record.Release(level)}
+			u := Upgrade{From: level}
 			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; "+
 				"run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s",
 				ErrLevel, required, level, u.Back())

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/alias"
 )
@@ -17,7 +18,7 @@ func (s *Server) Status() monitor.NodeStatus {
 	if s.localStatus != nil {
 		st = s.localStatus()
 	}
-	st.Version, st.Web = s.version, s.WebURL()
+	st.Version, st.Release, st.Web = s.version, s.version, s.WebURL()
 	if st.Commit > st.Applied {
 		st.Lag = st.Commit - st.Applied
 	}
@@ -57,6 +58,7 @@ func (s *Server) Cluster(ctx context.Context) monitor.ClusterStatus {
 	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
+		n.Release = cluster.ReleaseName(n.Version, n.Level)
 		n.Lag = newest - min(n.Applied, newest)
 		if n.Role == monitor.RoleUnreachable {
 			n.Lag = 0

@@ -60,6 +60,28 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 	}
 }
 
+func TestOlderNodesAreNamedByTheirLevel(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		rule, reported string
+		level          uint16
+		want           string
+	}{
+		{"a commit", "28f9352", 3, "v0.1.0"},
+		{"a build without git", "unknown", 4, "v0.2.0"},
+		{"a pseudo-version", "v0.0.0-20261201100000-f4d0e8bb0123", 5, "v0.3.0"},
+		{"a development version", "v1.0.0-dev", 6, "v0.4.0"},
+		{"a development version with its commit", "v1.0.0-dev+d73e73e", 7, "v0.5.0"},
+		{"a tag is kept", "v0.5.1", 7, "v0.5.1"},
+		{"later builds know their version", "v1.1.0-dev+0123456", 8, "v1.1.0-dev+0123456"},
+		{"an unreachable node has none", "", 0, ""},
+	} {
+		if got := cluster.ReleaseName(tt.reported, tt.level); got != tt.want {
+			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
+		}
+	}
+}
+
 // During an upgrade, the warnings contain the deadline for a downgrade and the unavailable
 // features, as reported by the node with the highest applied index.
 func TestWarningsAboutUpgrades(t *testing.T) {
@@ -78,7 +100,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 	}{
 		{
 			"the upgrade is unfinished", nil, u,
-			"each node can go back to build f154247 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
+			"each node can go back to release 0.2.0 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
 				"unavailable until then: one thing; another",
 		},
 		{"it is finished, and one node lags behind", u, nil, ""},
@@ -103,7 +125,7 @@ func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 		{
 			"all nodes run the later release",
 			NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 5},
-			"each node can go back to build f4d0e8bb until `eider cluster upgrade finish`",
+			"each node can go back to release 0.3.0 until `eider cluster upgrade finish`",
 		},
 		{"one node does not answer", NodeStatus{ID: "1", Role: RoleUnreachable}, ""},
 		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 6}, ""},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -52,7 +53,8 @@ func TestUpgradePageListsEveryRelease(t *testing.T) {
 	}
 	for level := range uint16(math.MaxUint8) {
 		commit := record.Release(level)
-		if row := fmt.Sprintf("| `%s` | %d |", commit, level); commit != "" && !strings.Contains(string(page), row) {
+		version := strings.TrimPrefix((&cluster.Upgrade{From: level}).Back(), "release ")
+		if row := fmt.Sprintf("| %s | `%s` | %d |", version, commit, level); commit != "" && !strings.Contains(string(page), row) {
 			t.Errorf("docs/members.md has no row with %q", row)
 		}
 	}

@@ -123,7 +123,7 @@ var (
 	membersDesc     = desc("cluster_nodes", "Nodes of the cluster known to this node, by whether they are voters.", "vote")
 	epochDesc       = desc("cluster_epoch", "Number of times the cluster was recovered after losing its quorum.")
 	upgradeDesc     = desc("upgrade_ends_seconds",
-		"Unix time at which the upgrade finishes automatically, with the build to which nodes can be downgraded until then; "+
+		"Unix time at which the upgrade finishes automatically, with the commit to which nodes can be downgraded until then; "+
 			"absent if no downgrade is possible.",
 		"back_to")
 	delayedFeaturesDesc = desc("upgrade_waits", "1 for each feature that is unavailable until the upgrade has finished.", "feature")

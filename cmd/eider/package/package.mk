@@ -27,7 +27,7 @@ $(BIN)/nfpm:
 $(BIN)/cyclonedx-gomod:
 	GOFLAGS= CGO_ENABLED=0 GOBIN=$(abspath $(BIN)) $(GO) install $(SBOM)
 
-release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (needs a tag or VERSION=v1.2.3; SIGNING_KEY_ID=... signs)
+release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (SIGNING_KEY_ID=... signs)
 	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +
 	@$(MAKE) --no-print-directory archives packages image chart VERSION=$(VERSION)
 	$(BIN)/cyclonedx-gomod bin -json -noserial -version v$(NUMBER) -output $(DIST)/eider-$(NUMBER).cdx.json \
@@ -52,13 +52,14 @@ ensure-report:
 sums:
 	cd $(DIST) && find . -maxdepth 1 -type f -name 'eider*' -printf '%f\n' | LC_ALL=C sort | xargs sha256sum > SHA256SUMS
 
-# A release needs a tag or an explicit VERSION.
+# A release has the version of the source, unless a tag or VERSION sets another.
 release-prerequisites:
 	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: run make release-tools first (needs a network)"; exit 2; }
 	@command -v buildah >/dev/null || { echo "release: buildah is required for the image; install the Debian or Fedora package"; exit 2; }
 	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || \
 		{ echo "release: $(VERSION) is not a release version;" \
-		  "commit all changes and tag the commit (git tag v1.2.3), or set VERSION=v1.2.3"; exit 2; }
+		  "remove -dev from sourceVersion and commit all changes, or set VERSION=v1.2.3"; exit 2; }
+	@case '$(origin VERSION) $(COMMIT)' in file*-dirty) echo "release: commit all changes first"; exit 2;; esac
 
 release-check: ## rebuild the release in a fresh clone without a build cache and compare the checksums
 	@test -s $(DIST)/SHA256SUMS || { echo "release-check: run make release first"; exit 2; }

@@ -23,19 +23,19 @@ import (
 func TestDowngrade(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
-	for _, commit := range []string{"f154247", "f4d0e8bb", "ff0ed9c0", "d73e73e3"} {
+	for commit, version := range map[string]string{"f154247": "0.2.0", "f4d0e8bb": "0.3.0", "ff0ed9c0": "0.4.0", "d73e73e3": "0.5.0"} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old, err := eidertest.Released(commit)
 			if err != nil {
 				t.Skipf("release binary unavailable: %v", err)
 			}
-			testDowngrade(t, commit, old)
+			testDowngrade(t, commit, version, old)
 		})
 	}
 }
 
-func testDowngrade(t *testing.T, commit, old string) {
+func testDowngrade(t *testing.T, commit, version, old string) {
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	restartWith := func(bin string) {
 		for _, node := range c.Nodes {
@@ -63,10 +63,15 @@ func testDowngrade(t *testing.T, commit, old string) {
 	RunEider(t, c, "cluster", "wait", "--all", "--zone", "load.test", "-c", c.Config)
 	load := startClientLoad(t, c)
 
+	c.Bin = Binary
+	if out := RunEider(t, c, "cluster", "status", "-c", c.Config); !strings.Contains(out, " v"+version+"\n") {
+		t.Errorf("cluster status does not show version %s:\n%s", version, out)
+	}
+	c.Bin = old
 	restartWith(Binary)
 	c.Bin = Binary
 	Must(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
-		return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to build "+commit)
+		return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
 	}))
 	backup := useSharedFeatures(t, c, commit)
 

@@ -28,7 +28,7 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 	c.Bin, node.Bin = Binary, Binary
 	Must(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
-	if out := RunEider(t, c, "cluster", "upgrade", "-c", c.Config); !strings.Contains(out, "go back to build 28f9352") {
+	if out := RunEider(t, c, "cluster", "upgrade", "-c", c.Config); !strings.Contains(out, "go back to release 0.1.0") {
 		t.Errorf("after the last node was upgraded, `cluster upgrade` prints: %s", out)
 	}
 	for _, args := range [][]string{{"--dry-run"}, nil} {

@@ -100,6 +100,7 @@ function memberRow(m) {
           null,
           ` ${m.voter ? t.votes : t.votesNot}`,
           !now.witness && `, ${t.perSecond(number(Math.round(now.queries_per_second)))}`,
+          now.release && `, ${now.release}`,
         ),
     ],
     [nodeAddresses(now), m.address && h('small.mono', null, ` ${t.clusterPort(m.address)}`)],

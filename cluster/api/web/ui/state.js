@@ -5,7 +5,7 @@
  * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Ownership[],
  * version?: string, readable_records?: string[], disabled?: string[], read_only?: boolean}} RRset
  * answered: the current addresses of a POOL or ALIAS. records is empty if all are disabled.
- * @typedef {{id: string, version?: string, role: string, leader: string, voter: boolean, term:
+ * @typedef {{id: string, release?: string, role: string, leader: string, voter: boolean, term:
  * number, applied: number, lag: number,
  *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,

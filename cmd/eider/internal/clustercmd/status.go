@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -90,7 +91,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n",
 			n.ID, formatRole(n), output.YesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
 			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"),
-			formatLabels(n), n.Version)
+			formatLabels(n), cluster.ReleaseName(n.Version, n.Level)) // an older node does not set n.Release
 	}
 	if err := w.Flush(); err != nil {
 		return err
