@@ -84,9 +84,9 @@ func TestManualNamesMetrics(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range regexp.MustCompile(`\beider_[a-z_]+\b=?`).FindAllString(string(text), -1) {
-			if strings.HasSuffix(name, "=") {
-				continue // an Ansible variable
+		for _, name := range regexp.MustCompile(`\beider_[a-z_]+\b(=|\.go)?`).FindAllString(string(text), -1) {
+			if strings.ContainsAny(name, "=.") {
+				continue // an Ansible variable or a file
 			}
 			if !slices.ContainsFunc(known, func(m [3]string) bool { return m[0] == name }) {
 				t.Errorf("%s contains the unknown metric %s", page, name)

@@ -42,7 +42,7 @@ func Restore() *cli.Command {
 			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
 			"You can repeat the command after an interruption.\n"+
 			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
-			"With --zone it restores only that zone and its settings, without keys and access rules. "+
+			"With --zone it restores only that zone and its settings, without TSIG keys and access rules. "+
 			"The zone may already have been deleted when the backup was made.",
 			"eider restore --dry-run eider.backup",
 			"eider restore eider.backup",

@@ -50,7 +50,7 @@ var neverRestored = map[statediff.Kind]string{
 	statediff.Serials:        "the zones get later ones, so that secondaries transfer them",
 	statediff.Signatures:     "the cluster renews them, and key rollovers restart their waiting times",
 	statediff.Digests:        "they are invalid with a later serial",
-	statediff.History:        "it starts again with the restore",
+	statediff.History:        "the cluster keeps its own",
 	statediff.DeletedZones:   "to restore one, use --zone NAME",
 	statediff.PendingChanges: "their data is restored, and will not be undone",
 	statediff.Conflicts:      "they are reported again if they recur",
