@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,42 +28,49 @@ func (c leaderCost) String() string {
 	return fmt.Sprintf("idle %.2f %% of a core; %.2f ms per change", c.Idle, c.Change)
 }
 
-// membersBench measures the leader of clusters with up to the maximum number of members.
+// membersBench measures the leader of a cluster that grows to the maximum number of members.
 func membersBench(s *session) error {
+	if err := s.measureMembers("eider", s.eider); err != nil || s.base == "" {
+		return err
+	}
+	return s.measureMembers(baseName, s.base)
+}
+
+func (s *session) measureMembers(name, binary string) error {
+	c, err := s.newCluster(voterCount, "members-"+name, nil)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(c.Dir)
+	if c.Bin, err = filepath.Abs(binary); err != nil {
+		return err
+	}
+	if err := startUp(c); err != nil {
+		return err
+	}
+	defer c.StopAll()
 	for _, nonVoters := range []int{0, s.scaled(70), s.scaled(97)} {
-		for _, server := range []struct{ name, binary string }{{"eider", s.eider}, {baseName, s.base}} {
-			if server.binary == "" {
-				continue
-			}
-			label := fmt.Sprintf("%s, %d members", server.name, voterCount+nonVoters)
-			measured, err := s.measureMembers(server.binary, nonVoters)
-			if err != nil {
-				return fmt.Errorf("%s: %w", label, err)
-			}
-			s.value(label, measured)
+		label := fmt.Sprintf("%s, %d members", name, voterCount+nonVoters)
+		measured, err := s.measureSize(c, voterCount+nonVoters)
+		if err != nil {
+			return fmt.Errorf("%s: %w", label, err)
 		}
+		s.value(label, measured)
 	}
 	return nil
 }
 
-func (s *session) measureMembers(binary string, nonVoters int) (leaderCost, error) {
-	c, err := s.newCluster(voterCount+nonVoters, "members", nil)
-	if err != nil {
-		return leaderCost{}, err
-	}
-	defer os.RemoveAll(c.Dir)
-	if c.Bin, err = filepath.Abs(binary); err != nil {
-		return leaderCost{}, err
-	}
-	for _, n := range c.Nodes[voterCount:] {
-		if err := n.Own(map[string]any{"voter": false}); err != nil {
+// measureSize adds non-voters up to a number of members, and measures the leader. They join one at a
+// time, since nodes that bootstrap together all query each other, which overloads a small host.
+func (s *session) measureSize(c *eidertest.Cluster, members int) (leaderCost, error) {
+	for len(c.Nodes) < members {
+		if err := addNonVoter(c); err != nil {
 			return leaderCost{}, err
 		}
 	}
-	if err := startUp(c); err != nil {
+	if err := waitAll(c); err != nil {
 		return leaderCost{}, err
 	}
-	defer c.StopAll()
 	at, err := waitLeader(c)
 	if err != nil {
 		return leaderCost{}, err
@@ -74,6 +82,24 @@ func (s *session) measureMembers(binary string, nonVoters int) (leaderCost, erro
 	return measured, err
 }
 
+// addNonVoter starts another node, and waits until it has joined.
+func addNonVoter(c *eidertest.Cluster) error {
+	n, err := c.Add(strconv.Itoa(len(c.Nodes)), nil)
+	if err != nil {
+		return err
+	}
+	if err := runEider(c, "cluster", "join", "--non-voter", "-n", "0", n.ID); err != nil {
+		return err
+	}
+	if err := n.Start("--join", c.Nodes[0].Raft); err != nil {
+		return err
+	}
+	if out, err := c.Run("cluster", "wait", "--socket", n.Socket, "--timeout", "60s"); err != nil {
+		return fmt.Errorf("node %s did not join: %w\n%s\n%s", n.ID, err, tail(out), tail(n.Log()))
+	}
+	return nil
+}
+
 func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 	conn, err := dialAdmin(n)
 	if err != nil {
@@ -82,13 +108,13 @@ func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 	defer conn.conn.Close()
 	count := max(1, int(s.each/changePause))
 	var idle, perChange []float64
-	for round := range s.rounds {
+	for range s.rounds {
 		cpu, elapsed, err := cpuDuring(n.Pid(), func() error { time.Sleep(s.each); return nil })
 		if err != nil {
 			return leaderCost{}, err
 		}
 		idleShare := cpu.Seconds() / elapsed.Seconds()
-		if cpu, elapsed, err = cpuDuring(n.Pid(), func() error { return conn.addSeparately(round*count, count) }); err != nil {
+		if cpu, elapsed, err = cpuDuring(n.Pid(), func() error { return conn.addSeparately(count) }); err != nil {
 			return leaderCost{}, err
 		}
 		idle = append(idle, 100*idleShare)
@@ -97,10 +123,10 @@ func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 	return leaderCost{median(idle), median(perChange)}, nil
 }
 
-// addSeparately adds count names, numbered from first, with changePause after each.
-func (l *adminConn) addSeparately(first, count int) error {
-	for i := range count {
-		response, err := l.line(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", first+i))
+// addSeparately adds count new names, with changePause after each.
+func (l *adminConn) addSeparately(count int) error {
+	for range count {
+		response, err := l.line(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", time.Now().UnixNano()))
 		if err != nil {
 			return err
 		}
