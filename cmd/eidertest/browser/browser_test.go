@@ -172,10 +172,11 @@ func eval[T any](p *tab, js string) T {
 	return v
 }
 
-// wait waits until an expression is true in the page.
+// wait waits until an expression is true in the page. It may refer to elements that do not exist yet.
 func (p *tab) wait(js string) {
 	p.Helper()
-	_, err := chromedp.Run(p.ctx, chromedp.Poll[bool]("Boolean("+js+")", chromedp.WithPollingTimeout(eidertest.Patience)))
+	condition := "(() => { try { return Boolean(" + js + "); } catch (e) { if (e instanceof TypeError) return false; throw e; } })()"
+	_, err := chromedp.Run(p.ctx, chromedp.Poll[bool](condition, chromedp.WithPollingTimeout(eidertest.Patience)))
 	if err != nil {
 		err = fmt.Errorf("%s: %w", js, err)
 	}
@@ -205,8 +206,8 @@ func (p *tab) click(text string) {
 // typeInto replaces the content of a field by typing.
 func (p *tab) typeInto(selector, text string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`document.querySelector(%q) && !document.querySelector('form[aria-busy]')`, selector))
-	eval[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()`, selector))
+	p.wait(fmt.Sprintf(`!document.querySelector('form[aria-busy]') && ((e) => (e.focus(), e.select?.(), e))(document.querySelector(%q))`,
+		selector))
 	p.run(chromedp.KeyEvent(text))
 }
 
@@ -218,9 +219,15 @@ func (p *tab) commit() {
 	eval[any](p, `document.querySelector('.tray button').focus()`)
 }
 
+// navigate changes the URL, and waits until the page has noticed that.
 func (p *tab) navigate(hash string) {
 	p.Helper()
-	eval[any](p, fmt.Sprintf("void (location.hash = %q)", hash))
+	eval[any](p, fmt.Sprintf(`new Promise((done) => {
+		const before = location.href;
+		location.hash = %q;
+		if (location.href === before) done(null);
+		else addEventListener('hashchange', () => done(null), { once: true });
+	})`, hash))
 }
 
 // emulate sets the color scheme and the viewport size.

@@ -6,7 +6,9 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,9 +25,9 @@ func TestLongGuidance(t *testing.T) {
 	const home = "#/zones/zone.test."
 
 	p.step("each page links to a section of the manual", "#/account", func() {
-		for hash, text := range pages {
+		for _, hash := range slices.Sorted(maps.Keys(pages)) {
 			p.navigate(hash)
-			p.waitForText(text)
+			p.waitForText(pages[hash])
 			_, section, _ := strings.Cut(eval[string](p, `document.querySelector('a.help').href`), "/docs/")
 			file, anchor, _ := strings.Cut(section, "#")
 			page, err := os.ReadFile("../../../docs/" + file)

@@ -2,9 +2,11 @@ package browser_test
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,8 +36,7 @@ func startClusterWith(t *testing.T, config map[string]any) (*eidertest.Cluster, 
 	t.Helper()
 	c := startEmptyCluster(t, config)
 	loadZone(t, c, "zone.test", zone)
-	out, err := c.Run("token", "add", "alice", "--role", "admin", "-c", c.Config)
-	must(t, err)
+	out := runEider(t, c, "token", "add", "alice", "--role", "admin", "--timeout", "60s")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	return c, token
 }
@@ -43,6 +44,7 @@ func startClusterWith(t *testing.T, config map[string]any) (*eidertest.Cluster, 
 // startEmptyCluster starts three nodes without zones.
 func startEmptyCluster(t *testing.T, config map[string]any) *eidertest.Cluster {
 	t.Helper()
+	config["timeouts"] = map[string]any{"propose": "10s"} // outlasts an election
 	c, err := eidertest.New(eider, t.TempDir(), 3, config)
 	must(t, err)
 	t.Cleanup(c.StopAll)
@@ -224,12 +226,10 @@ func TestLongAccessible(t *testing.T) {
 		width, height int64
 	}{{"light", 1280, 860}, {"dark", 1280, 860}, {"light", 390, 844}} {
 		p.emulate(mode.scheme, mode.width, mode.height)
-		for hash, text := range pages {
+		for _, hash := range slices.Sorted(maps.Keys(pages)) {
 			p.navigate(hash)
-			p.waitForText(text)
-			found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': `+
-				`' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)
-			if len(found) > 0 {
+			p.waitForText(pages[hash])
+			if found := p.violations(); len(found) > 0 {
 				t.Errorf("%s, %s, %d px: %s", hash, mode.scheme, mode.width, strings.Join(found, "\n"))
 			}
 			if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {

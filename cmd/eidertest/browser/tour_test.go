@@ -62,11 +62,10 @@ func (p *tab) tour(state string, stops []stop) {
 	p.T = t
 }
 
-// clickSelector waits for an element and clicks it.
+// clickSelector waits for an element and clicks it, in one step, since a redraw may disable it.
 func (p *tab) clickSelector(selector string) {
 	p.Helper()
-	p.wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
-	eval[any](p, fmt.Sprintf(`void document.querySelector(%q).click()`, selector))
+	p.wait(fmt.Sprintf(`((e) => (e?.click(), e))(document.querySelector(%q))`, selector))
 }
 
 // openWithCoverage opens a URL with JavaScript coverage enabled from the start.

@@ -50,19 +50,36 @@ func (p *tab) inspect(name string) {
 		if err != nil || i >= checkedModes {
 			continue
 		}
-		found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': `+
-			`' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`)
-		if len(found) > 0 {
+		if found := p.violations(); len(found) > 0 {
 			p.Errorf("%s, %s, %d px: %s", name, mode.scheme, mode.width, strings.Join(found, "\n"))
 		}
 	}
 	p.emulate("light", 1280, 860)
 }
 
-// runEider runs a command against the cluster.
+// violations returns the findings of axe. Its run takes several frames, so findings only count if the
+// page has not changed during it, or keeps changing.
+func (p *tab) violations() []string {
+	p.Helper()
+	return eval[[]string](p, `(async () => {
+		for (let run = 1; ; run++) {
+			const before = document.body.innerHTML;
+			const { violations } = await axe.run(document, { resultTypes: ['violations'] });
+			if (violations.length && document.body.innerHTML !== before && run < 5) continue;
+			return violations.map((v) => v.id + ': ' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' '));
+		}
+	})()`)
+}
+
+// runEider runs a command against the cluster. It waits for a leader if there is none.
 func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 	t.Helper()
-	out, err := c.Run(append(args, "-c", c.Config)...)
+	var out string
+	var err error
+	_ = eidertest.Until("a leader", func() bool { // err has the reason
+		out, err = c.Run(append(args, "-c", c.Config)...)
+		return err == nil || !strings.Contains(out, "not done")
+	})
 	if err != nil {
 		t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
