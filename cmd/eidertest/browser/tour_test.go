@@ -195,6 +195,7 @@ func TestLongTour(t *testing.T) {
 		{name: "access", hash: "#/access", want: "for API clients"},
 		{name: "nodes", hash: "#/nodes", want: "voter"},
 	})
+	p.wait(`/, v\d+\.\d+\.\d+/.test(document.querySelector('.members').innerText)`) // the version of a node
 	covered.add(p)
 	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
 	reader.acceptInvite()
