@@ -136,6 +136,7 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 		err = errors.Join(err, output.JSON(c, map[string]any{"summary": summaryJSON(sum, left)}))
 	} else {
 		err = errors.Join(err, printComparison(c.App.Writer, sum, left, c.Bool("all")))
+		warnSerialAhead(c, sum)
 	}
 	if err == nil && sum.Differences > 0 {
 		return exit.QuietError{}

@@ -3,9 +3,13 @@ package migratecmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/compare/reply"
@@ -13,6 +17,19 @@ import (
 
 // maxDifferenceLines is the number of lines printed for a difference; --json prints all.
 const maxDifferenceLines = 12
+
+// serialAheadWarning explains why a result without differences may be incomplete: queries that are
+// generated from the zones of NEW do not include names that only OLD has.
+const serialAheadWarning = "if NEW is a secondary of OLD, its higher serial can block transfers, " +
+	"and names that only OLD has may not have been compared; " +
+	"if `eider cluster health` shows transfer_failed, run `eider zone refresh ZONE --force` and compare again"
+
+// warnSerialAhead warns if NEW has a higher serial for any zone.
+func warnSerialAhead(c *cli.Context, s compare.Summary) {
+	if slices.ContainsFunc(s.Groups, func(g compare.Group) bool { return g.Cause == compare.SerialAhead }) {
+		output.Warning(c, "%s", serialAheadWarning)
+	}
+}
 
 // printComparison prints the number of queries, then the differences by cause.
 func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, all bool) error {
