@@ -52,7 +52,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			n.do(n.policyOp(on))
 		}, "ask", 3 * time.Hour},
 		{"RFC 2308 section 5: the absence of a DNSKEY RRset", func(n *node) {
-			n.do(soaOp(10800, 7200))
+			n.do(soaOp(7200, 7200))
 			n.do(soaOp(1, 1))
 			n.do(n.policyOp(on))
 		}, "ask", 2 * time.Hour},
@@ -105,6 +105,19 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			})
 			n.verify("meanwhile")
 		})
+	}
+}
+
+// Operators schedule the DS for the time that they see right after they enable signing.
+func TestFirstStatusIncludesCachedTTLs(t *testing.T) {
+	t.Parallel()
+	n := open(t, true, 1)
+	begin := time.Now()
+	n.do(hostWithTTL("www", 10800))
+	n.do(hostWithTTL("www", 1))
+	n.do(n.policyOp("on,propagation=1s"))
+	if wait := n.status().Until.Sub(begin); wait < 3*time.Hour-time.Minute {
+		t.Errorf("the DS is announced in %v, but an unsigned record may be cached for 3h", wait)
 	}
 }
 

@@ -62,7 +62,7 @@ func (s *Signer) startSigning(
 	}
 	unpublished := state
 	if len(published) == 0 {
-		state.Roll, _ = state.Roll.Next(rollover.Facts{Now: now / 1e9, KeyTTL: cached.keys})
+		state.Roll, _ = state.Roll.Next(rollover.Facts{Now: now / 1e9, KeyTTL: cached.keys, ZoneTTL: cached.zone})
 	}
 	if imported.Imported {
 		unpublished.Roll, state.Roll = cached.addPreviousServers(unpublished.Roll, now/1e9), cached.addPreviousServers(state.Roll, now/1e9)
