@@ -7,4 +7,4 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-func TestMain(m *testing.M) { Main(m, CheckAllOperationsTested) }
+func TestMain(m *testing.M) { Main(m, CheckOperationsOfAPI) }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -179,9 +180,17 @@ func (c *apiContract) validate(location, text string) error {
 	return schema.Validate(value)
 }
 
-// CheckAllOperationsTested fails if all tests of the package ran, but none used one of the described
-// operations.
-func CheckAllOperationsTested() error {
+// protocolOperations are tested in the directory protocol, along with their effect on DNS. All other
+// operations are tested in api.
+var protocolOperations = regexp.MustCompile(`^(POST|PUT|DELETE) /eider/v1/(checks|countries|keytabs|views)\b`)
+
+// CheckOperationsOfAPI fails if all tests in api ran, but none used one of their operations.
+func CheckOperationsOfAPI() error { return checkOperations(false) }
+
+// CheckOperationsOfProtocol is the same for the tests in protocol.
+func CheckOperationsOfProtocol() error { return checkOperations(true) }
+
+func checkOperations(inProtocol bool) error {
 	for _, name := range []string{"test.run", "test.skip", "test.list"} {
 		if f := flag.Lookup(name); f != nil && f.Value.String() != "" {
 			return nil
@@ -193,7 +202,8 @@ func CheckAllOperationsTested() error {
 	var missing []string
 	for pattern, ops := range sharedContract.Paths {
 		for method := range ops {
-			if key := strings.ToUpper(method) + " " + pattern; !sharedContract.requested[key] {
+			key := strings.ToUpper(method) + " " + pattern
+			if protocolOperations.MatchString(key) == inProtocol && !sharedContract.requested[key] {
 				missing = append(missing, key)
 			}
 		}
