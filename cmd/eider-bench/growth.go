@@ -23,7 +23,8 @@ func growthBench(s *session) error {
 		}
 	}
 	for i, small := range bySize[0] {
-		if large := bySize[1][i]; small.Eider > 0 && small.Knot > 0 { // a tiny zone takes less than a clockTick
+		large := bySize[1][i]
+		if small.Eider > 0 && small.Knot > 0 { // a tiny zone takes less than a clockTick
 			rows = append(rows, comparison{"large / small: " + small.What, large.Eider / small.Eider, large.Knot / small.Knot})
 		}
 	}
