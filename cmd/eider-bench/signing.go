@@ -332,7 +332,8 @@ const (
 )
 
 func (b *signingSession) signWithKnot(in *instance) (cost, error) {
-	return b.measureKnot(in, "signing-knot", knotSigning, "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", knotPrimary)
+	return b.measureKnot(in, "signing-knot", knotSigning,
+		"    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", knotPrimary)
 }
 
 // measureKnot starts Knot on one core, and returns the cost until it serves a signed zone. config and
