@@ -118,7 +118,9 @@ func (ch *changeState) zoneAt(apexKey []byte) *zoneState {
 		return z
 	}
 	v, _ := codec.DecodeZone(val)
-	ch.zones = append(ch.zones, zoneState{id: v.ID, apex: v.Apex, apexKey: ch.undo.save(apexKey), serial: v.Serial, origin: contentExisting})
+	ch.zones = append(ch.zones, zoneState{
+		id: v.ID, apex: v.Apex, apexKey: ch.undo.save(apexKey), serial: v.Serial, origin: contentExisting,
+	})
 	return &ch.zones[len(ch.zones)-1]
 }
 
