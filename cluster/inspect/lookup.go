@@ -66,7 +66,7 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	if q.Node != "" {
 		if !slices.Contains(ids, q.Node) {
 			err := fmt.Errorf("%.70q is not a member of the cluster; members: %s", q.Node, strings.Join(ids, ", "))
-			return out, &operator.FieldError{Field: "node", Err: err, Labeled: true}
+			return out, operator.InLabeledField("node", err)
 		}
 		ids = []string{q.Node}
 	}
@@ -86,7 +86,7 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	}
 	if len(out.Nodes) == 0 && q.Node != "" {
 		err := fmt.Errorf("%q answers no queries; select another node", q.Node)
-		return out, &operator.FieldError{Field: "node", Err: err, Labeled: true}
+		return out, operator.InLabeledField("node", err)
 	}
 	return out, nil
 }

@@ -25,7 +25,7 @@ func TestMessageOmitsLabelsAndCommands(t *testing.T) {
 		{LabeledErrorf(http.StatusUnauthorized, "no; use `eider web`"), "Unauthorized: no; use `eider web`", "unauthorized", "no"},
 		{InvalidField("ttl", "wrong"), "ttl: wrong", "invalid", "wrong"},
 		{InvalidInput(operator.InField("ttl", wrong)), "wrong", "invalid", ""},
-		{InvalidInput(&operator.FieldError{Field: "ttl", Err: wrong, Labeled: true}), "ttl: wrong", "invalid", "wrong"},
+		{InvalidInput(operator.InLabeledField("ttl", wrong)), "ttl: wrong", "invalid", "wrong"},
 		{RefusalError(record.Result{Status: record.Refused, Cause: record.CauseExists, Reason: "a."}), "Conflict: a.", "exists", "a."},
 		{ChangeError(fmt.Errorf("%w: late", operator.ErrNoLeader)), "not done, may be repeated: late", "unavailable", ""},
 		{ChangeError(fmt.Errorf("%w: late", operator.ErrUnknown)), "outcome unknown, check before repeating: late", "outcome_unknown", ""},

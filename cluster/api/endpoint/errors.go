@@ -70,10 +70,7 @@ func InvalidInput(err error) error {
 	e := &Error{Status: http.StatusUnprocessableEntity, Text: err.Error()}
 	var inField *operator.FieldError
 	if errors.As(err, &inField) {
-		e.field = inField.Field
-		if inField.Labeled {
-			e.Detail = inField.Err.Error()
-		}
+		e.field, e.Detail = inField.Field, inField.Detail()
 	}
 	return e
 }
