@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -62,6 +63,30 @@ func TestSessionsEndWithTheirToken(t *testing.T) {
 	}
 	if _, err := m.Redeem(token.Token, ""); !errors.Is(err, ErrInvalidToken) || m.Refused() != 1 {
 		t.Errorf("the removed token: %v, %d refusals", err, m.Refused())
+	}
+}
+
+func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
+	m, caller := newTestManager(t), operator.Caller{Who: "token dash"}
+	if _, err := m.NewLink(caller); !errors.Is(err, ErrInvalidToken) {
+		t.Errorf("a link for an unknown token: %v", err)
+	}
+	if _, err := m.AddToken(t.Context(), NewToken{Name: "dash", Role: tokens.Read}); err != nil {
+		t.Fatal(err)
+	}
+	link, err := m.NewLink(caller)
+	if err != nil {
+		t.Fatal(err)
+	}
+	session, err := m.SignIn(t.Context(), SignIn{Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}, "")
+	if err != nil || session.Token != "dash" || session.Role != tokens.Read {
+		t.Fatalf("%+v, %v", session.Caller, err)
+	}
+	if _, err := m.RemoveToken(t.Context(), "dash"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.Resume(session.Text, ""); !errors.Is(err, ErrInvalidToken) {
+		t.Errorf("a session of the removed token: %v", err)
 	}
 }
 

@@ -225,7 +225,11 @@ type WebLink struct {
 // NewLink creates a sign-in link for an administrator. It requires HasWeb.
 func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
 	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: m.now().Add(linkLifetime).UTC().Truncate(time.Second)}
-	if name := c.Token; name != "" && m.opts.Tokens != nil { // the link becomes invalid with the token
+	name := c.Token
+	if kind, author := operator.ParseAuthor(c.Who); kind == operator.TokenCaller { // a caller may set only Who
+		name = author
+	}
+	if name != "" && m.opts.Tokens != nil { // the link becomes invalid with the token
 		t, ok := m.opts.Tokens.Named(name)
 		if !ok {
 			return WebLink{}, ErrInvalidToken
