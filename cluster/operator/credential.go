@@ -70,6 +70,11 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 	return joinResults(changes, results, err)
 }
 
+// maxCredentialAttempts is the number of attempts while the settings behind a valid credential keep
+// changing. It must stay: if an HTTP request is repeated on a node of release 0.5.0, that node would
+// not find the result of a later attempt, and report that the change was not applied.
+const maxCredentialAttempts = 16
+
 // proposeIfValid adds the preconditions of a credential to changes and proposes them. If these fail
 // although the credential is still valid, it proposes the refused changes again.
 func proposeIfValid(ctx context.Context, p AppliedProposer, credential Credential, changes []record.Change) ([]record.Result, error) {
@@ -78,11 +83,11 @@ func proposeIfValid(ctx context.Context, p AppliedProposer, credential Credentia
 		return nil, err
 	}
 	proposal := credentialProposal{credential: credential, pre: pre}
-	lost := record.RetryEach(changes, func(_ int, pending []record.Change) (lost []record.Change) {
-		lost, err = proposal.attempt(ctx, p, pending)
-		return lost
-	})
-	if len(lost) > 0 {
+	pending := changes
+	for n := 0; len(pending) > 0 && n < maxCredentialAttempts; n++ {
+		pending, err = proposal.attempt(ctx, p, pending)
+	}
+	if len(pending) > 0 {
 		err = fmt.Errorf("%w: users or sessions are changed too frequently", ErrNoLeader)
 	}
 	return proposal.results, err

@@ -34,6 +34,7 @@ func (p *racingProposer) Propose(_ context.Context, changes []record.Change) (re
 }
 
 func TestOnlyHarmlessChangesOfACredentialAreRetried(t *testing.T) {
+	const releasedAttempts = 16 // of 0.5.0, on which a request may be repeated
 	for _, tt := range []struct {
 		rule                  string
 		races                 int
@@ -46,7 +47,7 @@ func TestOnlyHarmlessChangesOfACredentialAreRetried(t *testing.T) {
 		{"a precondition of the caller is final", 1, false, nil, nil, 1, 2, 2, nil},
 		{"a revocation is final", 1, true, ErrRevoked, nil, 1, 1, 2, ErrRevoked},
 		{"an unknown outcome is final", 1, true, nil, ErrUnknown, 1, 1, 2, ErrUnknown},
-		{"the attempts are limited", record.MaxAttempts, true, nil, nil, 1, 1, 1 + record.MaxAttempts, ErrNoLeader},
+		{"the attempts are limited", releasedAttempts, true, nil, nil, 1, 1, 1 + releasedAttempts, ErrNoLeader},
 	} {
 		p := &racingProposer{races: tt.races, err: tt.failure, ids: map[record.RequestID]bool{}}
 		credential := func() ([]record.Precondition, error) {

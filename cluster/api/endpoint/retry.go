@@ -19,6 +19,10 @@ import (
 // required by the client, which gets 404 or 409.
 const handlerBasis = record.BasisRecords | record.BasisSettings
 
+// maxHandlerAttempts is the number of times that a handler builds its change. It must stay: a node
+// of release 0.5.0 would not find the result of a later attempt, and respond with 412.
+const maxHandlerAttempts = 17
+
 // Retry is record.Retry for a handler: submit builds a change from the current state and submits it.
 // A request with a precondition of the client (isConditional) has one attempt, since a refusal does
 // not identify the precondition that failed.
@@ -33,7 +37,7 @@ func (c *Call) Retry(isConditional bool, submit func() error) error {
 // ShouldRetry reports whether a change lost a race, and the request has attempts left.
 func (c *Call) ShouldRetry(err error) bool {
 	var e *Error
-	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt+1 < record.MaxAttempts
+	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt+1 < maxHandlerAttempts
 }
 
 // These limits apply to proposing the same ops again.

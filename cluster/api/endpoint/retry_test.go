@@ -11,14 +11,15 @@ import (
 )
 
 func TestOnlyUnconditionalRequestsAreBuiltAgain(t *testing.T) {
+	const releasedAttempts = 17 // of 0.5.0, on which a request may be repeated
 	for _, tt := range []struct {
 		rule          string
 		isConditional bool
 		cause         record.Cause
 		attempts      int
 	}{
-		{"a changed RRset", false, record.CauseNXRRset, record.MaxAttempts},
-		{"a changed setting", false, record.CauseSetting, record.MaxAttempts},
+		{"a changed RRset", false, record.CauseNXRRset, releasedAttempts},
+		{"a changed setting", false, record.CauseSetting, releasedAttempts},
 		{"a precondition of the client", true, record.CauseNXRRset, 1},
 		{"an existing zone", false, record.CauseExists, 1},
 		{"a missing zone", false, record.CauseNoZone, 1},
