@@ -119,6 +119,9 @@ func (s *session) run(only string) error {
 	} else if s.dir, err = filepath.Abs(s.dir); err != nil { // nodes have other working directories
 		return err
 	}
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return err
+	}
 	s.results = map[string]any{}
 	s.note("machine", "%d cores, %s/%s, load %s; nodes and clients share its cores and disk",
 		runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, loadAverage())
