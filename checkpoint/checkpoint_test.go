@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -506,6 +507,22 @@ func TestCheckpointSchedule(t *testing.T) {
 		m := newTestFSM(t, Options{FoldChanges: 1})
 		m.fill(t)
 		waitDurable(t, m, 3)
+	})
+	t.Run("FoldAge after another checkpoint", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			m := newTestFSM(t, Options{FoldAge: 3 * time.Second})
+			m.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone())})
+			<-time.After(2 * time.Second)
+			if err := m.Checkpoint(); err != nil {
+				t.Fatal(err)
+			}
+			m.ApplyBatch([]*raft.Log{command(t, 3, Level, zoneOps(t))})
+			start := time.Now()
+			waitDurable(t, m, 3)
+			if waited := time.Since(start); waited != 3*time.Second {
+				t.Errorf("the next checkpoint followed after %v", waited)
+			}
+		})
 	})
 	t.Run("when closing", func(t *testing.T) {
 		m := newTestFSM(t, Options{})

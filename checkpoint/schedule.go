@@ -17,9 +17,7 @@ func (f *FSM) afterApply() {
 	}
 	signal(f.urgent)
 	for f.store.Dirty() > maxUnwritten && f.halted.Load() == nil {
-		f.writtenMu.Lock()
-		next := f.written
-		f.writtenMu.Unlock()
+		next := f.nextWrite()
 		if err := f.writeErr.Load(); f.store.Dirty() <= maxUnwritten || err != nil && *err != nil {
 			return // the disk is full: the log contains all changes that are in memory
 		}
@@ -48,13 +46,7 @@ func (f *FSM) runWriter() {
 			return
 		}
 		for wait := f.writeDelay(); f.store.Dirty() > 0; wait = writeRetryDelay {
-			timer := time.NewTimer(wait)
-			select {
-			case <-timer.C:
-			case <-f.urgent:
-				timer.Stop()
-			case <-f.done:
-				timer.Stop()
+			if !f.awaitCheckpoint(wait) {
 				return
 			}
 			if f.Checkpoint() == nil {
@@ -62,6 +54,35 @@ func (f *FSM) runWriter() {
 			}
 		}
 	}
+}
+
+// awaitCheckpoint waits until a checkpoint is due, and returns false if Close is called first. The
+// wait restarts after any other checkpoint, such as that for a Raft snapshot. Otherwise the two
+// would write the same pages shortly after each other.
+func (f *FSM) awaitCheckpoint(wait time.Duration) bool {
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	for {
+		select {
+		case <-f.nextWrite():
+			if *f.writeErr.Load() == nil {
+				timer.Reset(f.writeDelay())
+			}
+		case <-timer.C:
+			return true
+		case <-f.urgent:
+			return true
+		case <-f.done:
+			return false
+		}
+	}
+}
+
+// nextWrite returns a channel that is closed after the next attempt to write a checkpoint.
+func (f *FSM) nextWrite() <-chan struct{} {
+	f.writtenMu.Lock()
+	defer f.writtenMu.Unlock()
+	return f.written
 }
 
 // writeDelay returns the time between a change and the next checkpoint: FoldAge, or longer if
@@ -77,8 +98,8 @@ func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 	start, changes := time.Now(), f.store.Dirty()
 	err := f.store.Fold(w)
 	took := time.Since(start)
-	f.notifyWritten(err)
 	f.lastDuration.Store(int64(took))
+	f.notifyWritten(err)
 	f.stats.writeNanos.Add(int64(took))
 	if err != nil {
 		f.stats.writeErrors.Add(1)
