@@ -274,8 +274,9 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	}
 }
 
-// runKubernetesManual runs the commands of docs/containers.md. The cluster starts, grows, restarts
-// pod by pod for a new configuration while it receives changes, and shrinks. No change is lost.
+// runKubernetesManual runs the commands of docs/containers.md. The cluster starts, renews its
+// certificates, grows, restarts pod by pod for a new configuration while it receives changes, and
+// shrinks. No change is lost.
 func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	t.Helper()
 	RequireTools(t, "ip", "setpriv", "nsenter", "unshare", "curl")
@@ -301,6 +302,9 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 		block("start"), block("first zone"),
 		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n" +
 			"' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
+		block("certificates"),
+		"for pod in eider-0 eider-1 eider-2; do " +
+			`timeout 120 sh -c "until grep -q 'certificates reloaded' /run/pods/$pod/log; do sleep 0.1; done"; done`,
 		"echo 'replicas: 5' >> values.yaml", grow,
 		"kubectl -n dns exec eider-0 -- eider config reload", // the file now expects five nodes, which only matters for bootstrapping
 		"echo five: $(kubectl -n dns exec eider-4 -- eider query @127.0.0.1:10053 a.example.com A | grep -c 192.0.2.11)",

@@ -4,44 +4,128 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// The commands in docs/migration.md work with BIND as the old server.
+// The commands in docs/migration.md and docs/import.md move a zone from BIND to a cluster and back.
 func TestManualMigration(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it creates a secondary zone")
-	RequireServers(t, others.BIND)
-	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	m := startManualMigration(t)
+	c := m.cluster
 	Run(t, c, "zone", "load", ExampleZone(t))
-	old := startReferenceServer(t, c, others.BIND)
+	m.old = startReferenceServer(t, c, others.BIND)
 	Run(t, c, "zone", "delete", "example.org")
 
-	dir := t.TempDir()
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
-	Must(t, os.WriteFile(filepath.Join(dir, "queries.pcap"),
+	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
 		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
-	const conf = "/etc/bind/named.conf"
-	script := strings.NewReplacer(
-		conf+"\n", old.Config+" --yes\n", conf, old.Config, "primaries=192.0.2.1", "primaries="+strings.Replace(old.Addr, ":", "@", 1),
-		"@192.0.2.53", "@"+c.Nodes[0].Query, "@192.0.2.1", "@"+old.Addr,
-	).Replace(strings.Join(ManualBlocks(t, "moving:"), ""))
-	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
-		"", "sh", "-euxc", "cd "+dir+"\n"+script)
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	blocks := ManualBlocks(t, "moving:")
+	move, goBack := blocks[:len(blocks)-1], blocks[len(blocks)-1]
+	out := m.run(move...)
 	if n := strings.Count(out, " queries, 0 differences"); n != 3 {
 		t.Errorf("%d comparisons without differences, want 3:\n%s", n, out)
 	}
 	CheckShownOutput(t, "moving", out)
+
+	Run(t, c, "key", "add", "xfr-key", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "xfr-key", "--allow", "transfer")
+	Run(t, c, "record", "add", "moved.example.org", "A", "192.0.2.77")
+	node := strings.Replace(c.Nodes[0].Query, ":", " port ", 1)
+	m.restartBIND(strings.NewReplacer("192.0.2.53", node, "192.0.2.54", node, "192.0.2.55", node).
+		Replace(ManualBlock(t, "bind as secondary:")))
+
+	m.run(ManualBlock(t, "return to bind:"))
+	m.restartBIND(`zone "example.org" { type primary; file "db.example.org"; allow-transfer { 127.0.0.1; }; };`)
+	m.run(goBack, "eider compare @192.0.2.1 @192.0.2.53 --zone example.org")
 	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
+}
+
+// The commands in docs/import.md import the views of BIND, and check the result.
+func TestManualImportedViews(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "BIND signs none of these zones")
+	m := startManualMigration(t)
+	h := loadSplitHorizon(t, "testdata/views/split-horizon.txtar")
+	m.old = others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: filepath.Join(h.dir, "named.conf")})
+	m.run(ManualBlock(t, "import:"))
+	out := m.run(strings.NewReplacer("office", "inner", "10.0.0.5", h.clients[0]).Replace(ManualBlock(t, "imported views:")))
+	if !strings.Contains(out, "127.40.0.0/16") || !strings.Contains(out, " queries, 0 differences") {
+		t.Errorf("want the clients of the view, and no differences:\n%s", out)
+	}
+}
+
+// manualMigration is a shell on the host of the old server, with a context for the cluster.
+type manualMigration struct {
+	t       *testing.T
+	cluster *eidertest.Cluster
+	old     *others.Server
+	dir     string
+}
+
+// startManualMigration starts one node, and creates the context of docs/migration.md.
+func startManualMigration(t *testing.T) *manualMigration {
+	t.Helper()
+	RequireServers(t, others.BIND)
+	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	operatorAddr := "127.0.0.1:" + strconv.Itoa(ports[0])
+	Must(t, c.Nodes[0].Own(map[string]any{"operator_loc": operatorAddr}))
+	Run(t, c, "key", "init-secret")
+	Run(t, c, "certificate", "init")
+	Run(t, c, "certificate", "operator", "admin")
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+
+	m := &manualMigration{t: t, cluster: c, dir: t.TempDir()}
+	Must(t, os.Symlink(Binary, filepath.Join(m.dir, "eider")))
+	for _, name := range []string{"ca.pem", "operator-admin.pem", "operator-admin.key"} {
+		Must(t, os.Link(filepath.Join(c.Dir, "tls", name), filepath.Join(m.dir, name)))
+	}
+	m.runScript(strings.Replace(ManualBlock(t, "migration context:"), "192.0.2.53", operatorAddr, 1))
+	return m
+}
+
+// run runs blocks of the manual with the addresses of the test's servers, and confirms imports.
+func (m *manualMigration) run(blocks ...string) string {
+	m.t.Helper()
+	const conf = "/etc/bind/named.conf"
+	return m.runScript(strings.NewReplacer(
+		conf+" --dry-run", m.old.Config+" --dry-run", conf, m.old.Config+" --yes",
+		"primaries=192.0.2.1", "primaries="+strings.Replace(m.old.Addr, ":", "@", 1),
+		"@192.0.2.53", "@"+m.cluster.Nodes[0].Query, "@192.0.2.1", "@"+m.old.Addr,
+	).Replace(strings.Join(blocks, "")))
+}
+
+func (m *manualMigration) runScript(script string) string {
+	m.t.Helper()
+	env := []string{"PATH=" + m.dir + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(m.dir, "contexts.json")}
+	out, err := RunProgram(m.t, env, "", "sh", "-euxc", "cd "+m.dir+"\n"+script)
+	if err != nil {
+		m.t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+// restartBIND starts the old server with another zone statement, and waits until it serves the
+// record that was added in the cluster.
+func (m *manualMigration) restartBIND(zoneStatement string) {
+	m.t.Helper()
+	m.old.Stop()
+	m.old = others.BIND.StartForTest(m.t, others.Setup{
+		Dir: m.dir, Options: "notify no;\n", Config: zoneStatement, Keys: []others.Key{{Name: "xfr-key", Secret: UpdateSecret}},
+	})
+	Must(m.t, eidertest.Until("BIND has the new record", func() bool {
+		return FirstAnswer(m.old.Addr, "moved.example.org", dns.TypeA) != ""
+	}))
 }
 
 // pcapOfQueries returns a pcap file with queries for the given names.

@@ -9,6 +9,19 @@ set -euo pipefail
 [ "$1" != -n ] || shift 2
 case "$*" in
 "create namespace dns") ;;
+"create secret generic eider-nodes --dry-run=client -o yaml "*) # the list of files stands in for the manifest
+	for file in "${@:8}"; do echo "${file#--from-file=}"; done ;;
+"apply -f -") # like the kubelet, update the secret in running pods
+	files=$(cat)
+	rm /run/secrets/eider-nodes/*
+	cp $files /run/secrets/eider-nodes/
+	cp $files /run/chart/tls/
+	for tls in /run/pods/*/root/etc/eider/tls; do
+		install -D -g 65532 -m 440 -t $tls.new $files
+		mv $tls $tls.old
+		mv $tls.new $tls
+		rm -r $tls.old
+	done ;;
 "create secret generic "*)
 	mkdir /run/secrets/$4
 	for file in "${@:5}"; do cp "${file#--from-file=}" /run/secrets/$4/; done ;;
