@@ -47,7 +47,8 @@ func TestManualInstall(t *testing.T) {
 		t.Helper()
 		cmd := exec.Command("bash", "-c", script)
 		cmd.Dir, cmd.Stdin = dist, strings.NewReader(stdin)
-		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"))
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
+			"EIDER_CONTEXTS_FILE="+filepath.Join(dist, "contexts.json"))
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -55,9 +56,9 @@ func TestManualInstall(t *testing.T) {
 		return "\n" + string(out)
 	}
 	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
-	// A shell that has only the package.
-	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; " +
-		"env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
+	// A shell that has only the package, eider and the context.
+	newShell := "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; env -i EIDER_CONTEXTS_FILE=$EIDER_CONTEXTS_FILE " +
+		"PATH=" + filepath.Dir(Binary) + ":/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
 
 	run("bash "+hostsScript, strings.Join([]string{
 		install, strings.TrimSpace(files) + " > said",
@@ -98,7 +99,7 @@ func TestManualInstall(t *testing.T) {
 		run(sameShell, tt.breakScript)
 		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+
 			"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
-		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) ||
+		if strings.Count(out, "+ ssh 192.0.2.") > 1+len(hosts) || !strings.Contains(out, tt.wantOutput) ||
 			!strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
 			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
 		}

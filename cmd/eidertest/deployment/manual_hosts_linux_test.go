@@ -82,5 +82,25 @@ func TestManualCertificatesAndUpdate(t *testing.T) {
 	h.run("if cmp -s tls/ca.pem old-ca.pem; then exit 1; fi", "ssh ns3 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem",
 		"ssh ns3 systemctl restart eider", "eider cluster wait --all --timeout 60s")
 	CheckShownOutput(t, "update", h.run(ManualBlocks(t, "update:")...))
+	h.checkSingleNodeCommands()
 	h.monitorWithPrometheus()
+}
+
+// checkSingleNodeCommands checks that the examples of `config reload` and `web` reach their node.
+func (h *installedHosts) checkSingleNodeCommands() {
+	h.t.Helper()
+	for _, tt := range []struct{ host, reload string }{
+		{"ns1", ManualBlock(h.t, "reload:")},
+		{"ns2", "eider config reload --socket 192.0.2.2:8053 --ca tls/ca.pem --cert tls/operator-admin.pem"},
+		{"ns3", "ssh ns3 sudo eider config reload"},
+	} {
+		edit := "ssh " + tt.host + ` "sed -i 's/^{/{ \"auto_zone\": true,/' /etc/eider/cluster-config.json"`
+		if out := h.run(edit, tt.reload); !strings.Contains(out, "1 change applied") {
+			h.t.Errorf("%s did not reload its configuration:\n%s", tt.host, out)
+		}
+	}
+	printLink, _, _ := strings.Cut(ManualBlock(h.t, "web link:"), "\n")
+	if out := h.run(printLink); !strings.Contains(out, "http://127.0.0.1:8080/") {
+		h.t.Errorf("the link does not lead to the tunnel:\n%s", out)
+	}
 }

@@ -157,7 +157,7 @@ func TestManualWalkthrough(t *testing.T) {
 	}
 	if _, err := exec.LookPath("curl"); err == nil {
 		tasks = apiTasks(t)
-		block += ManualBlock(t, "api:") + apiTaskScript(tasks)
+		block += strings.ReplaceAll(ManualBlock(t, "api:")+apiTaskScript(tasks), ":8080", ":10081") // the port of the trial
 		wants = append(wants, `"object_type":"record"`, `"name":"example.net."`)
 	}
 	config, err := os.ReadFile(filepath.Join(root, "cluster-config.json"))
