@@ -103,3 +103,14 @@ func TestMemoryOfAName(t *testing.T) {
 	}
 	runtime.KeepAlive(s)
 }
+
+// A large node collects garbage often, so the cost of one collection must be low.
+func BenchmarkCollectGarbage(b *testing.B) {
+	s := open(b)
+	benchZone(b, s, 500_000)
+	s.background.Wait()
+	runtime.GC()
+	for b.Loop() {
+		runtime.GC()
+	}
+}

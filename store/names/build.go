@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"slices"
 	"unsafe"
 
 	"github.com/eider-dns/eider/store/layout"
@@ -136,12 +137,12 @@ type entryFunc func(id uint32, key, e []byte)
 // are packed and need little temporary memory. The number of buckets allows for extraBytes more.
 // fillFrom stops if each reports an incomplete iteration.
 func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete bool)) {
-	var hashes []uint64
-	var sizes []uint32
+	type measured struct{ hash, size uint32 } // bucketIndex uses 32 bits of a hash
+	var entries []measured
 	total := extraBytes
 	measure := func(_ uint32, key, e []byte) {
 		n := padded(len(e))
-		hashes, sizes = append(hashes, hashName(key)), append(sizes, uint32(n))
+		entries = append(entries, measured{uint32(hashName(key)), uint32(n)})
 		total += 4 + n // with tag and slot
 	}
 	if !each(measure) {
@@ -149,18 +150,19 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 	}
 	x.buckets = uint32(total/(bucketSize-headSize(1))) + 1
 	plan := make([]bucketPlan, x.buckets)
-	for i, h := range hashes {
-		b := &plan[bucketIndex(h, x.buckets)]
+	for _, e := range entries {
+		b := &plan[bucketIndex(uint64(e.hash), x.buckets)]
 		b.count++
-		b.size += sizes[i]
+		b.size += e.size
 	}
-	hashes, sizes = nil, nil
+	entries = nil
 	x.makeBuckets(plan)
+	hasCrowded := slices.Contains(plan, crowdedPlan) // saves a cache miss for each entry
 	var f fillBatch
 	var deferred []deferredEntry
 	complete := each(func(id uint32, key, e []byte) {
 		h := hashName(key)
-		if plan[bucketIndex(h, x.buckets)] == crowdedPlan {
+		if hasCrowded && plan[bucketIndex(h, x.buckets)] == crowdedPlan {
 			deferred = append(deferred, deferredEntry{id, bytes.Clone(key), bytes.Clone(e)})
 		} else if f.add(h, e) {
 			x.fill(&f, plan)
@@ -178,18 +180,25 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 // makeBuckets allocates the planned buckets, and resets plan to track how far they are filled.
 func (x *Indexer) makeBuckets(plan []bucketPlan) {
 	x.dirs, x.size, x.dirsCopied = nil, 0, true
-	for i := range plan {
-		b := &plan[i]
-		switch {
-		case b.count == 0:
-			x.set(uint32(i), emptyBucket)
-		case headSize(int(b.count))+int(b.size) > bucketFull:
-			x.set(uint32(i), emptyBucket)
-			*b = crowdedPlan
-		default:
-			x.set(uint32(i), newBucket(int(b.count), int(b.size)))
-			*b = bucketPlan{0, uint32(headSize(int(b.count)))}
+	for from := 0; from < len(plan); from += chunkSize {
+		x.makeChunk(x.writableChunk(uint32(from)), plan[from:min(from+chunkSize, len(plan))])
+	}
+}
+
+// makeChunk is makeBuckets for one chunk.
+func (x *Indexer) makeChunk(c *chunk, plan []bucketPlan) {
+	var counts, sizes [chunkSize]int
+	for i, b := range plan {
+		head := headSize(int(b.count))
+		counts[i], sizes[i], plan[i] = int(b.count), head+int(b.size), bucketPlan{0, uint32(head)}
+		if sizes[i] > bucketFull {
+			counts[i], sizes[i], plan[i] = 0, headSize(0), crowdedPlan
 		}
+		x.size += sizes[i]
+	}
+	c.allocate(&sizes)
+	for i := range plan {
+		bucket(c.block[c.at[i]:][:sizes[i]]).setHeader(counts[i])
 	}
 }
 

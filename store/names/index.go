@@ -44,27 +44,6 @@ type listedZone struct {
 	ref record.ZoneRef
 }
 
-// chunkSize is the number of buckets per chunk, and dirSize the number of chunks per directory. A
-// changed name copies 512 bytes of pointers. A commit copies as much again, plus 8 bytes per
-// directory; a million names need a hundred directories.
-const (
-	chunkSize = 64
-	dirSize   = 64
-)
-
-// chunk holds pointers to buckets, nil for unused ones. Buckets store their own length, so a chunk
-// is a third of the size of one with slices, and is more often in the cache.
-type chunk struct {
-	generation uint64 // the generation that may modify it in place
-	buckets    [chunkSize]*byte
-}
-
-// directory holds pointers to chunks, nil after the last one.
-type directory struct {
-	generation uint64 // as in chunk
-	chunks     [dirSize]*chunk
-}
-
 // bucket holds the entries with one hash value:
 //
 //	0  count u16
@@ -186,10 +165,10 @@ func (n *Index) bucket(b uint32) bucket { return bucketAt(n.head(b)) }
 
 // head returns a pointer to the start of bucket b.
 func (n *Index) head(b uint32) *byte {
-	return n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize].buckets[b%chunkSize]
+	return n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize].head(b % chunkSize)
 }
 
-// bucketAt returns the bucket that starts at first, which must come from newBucket.
+// bucketAt returns the bucket that starts at first.
 func bucketAt(first *byte) bucket {
 	if first == nil {
 		return nil

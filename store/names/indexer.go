@@ -6,7 +6,6 @@ import (
 	"math/bits"
 	"slices"
 	"sort"
-	"unsafe"
 
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -22,6 +21,7 @@ type Indexer struct {
 	Index
 	generation uint64
 	dirsCopied bool                   // top was copied in this generation
+	unpacked   []*chunk               // chunks of this generation with more than maxLoose loose buckets
 	size       int                    // total size of the buckets in bytes
 	contents   map[uint32]contentInfo // the contents that zones refer to; no others are indexed
 
@@ -79,6 +79,7 @@ var emptyBucket = newBucket(0, 0)
 
 // Freeze ends the current generation and returns an immutable Index.
 func (x *Indexer) Freeze() Index {
+	x.packChunks(0)
 	x.generation++
 	x.dirsCopied = false
 	return x.Index
@@ -386,40 +387,6 @@ func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 // alive reports whether an entry is not garbage.
 func (x *Indexer) alive(_ uint64, zone uint32) bool { return !x.dead[zone] && !x.deadNext[zone] }
 
-// set stores bucket b.
-func (x *Indexer) set(b uint32, p bucket) {
-	slot := &x.writableChunk(b).buckets[b%chunkSize]
-	x.size += len(p) - len(bucketAt(*slot))
-	*slot = unsafe.SliceData(p)
-}
-
-// writableChunk returns the chunk of bucket b, copying it unless it belongs to this generation.
-func (x *Indexer) writableChunk(b uint32) *chunk {
-	if !x.dirsCopied {
-		x.dirs, x.dirsCopied = slices.Clone(x.dirs), true
-	}
-	at := int(b / (dirSize * chunkSize))
-	if at == len(x.dirs) {
-		x.dirs = append(x.dirs, &directory{generation: x.generation})
-	}
-	s := &x.dirs[at]
-	if (*s).generation != x.generation {
-		copied := **s
-		copied.generation = x.generation
-		*s = &copied
-	}
-	c := &(*s).chunks[b/chunkSize%dirSize]
-	switch {
-	case *c == nil:
-		*c = &chunk{generation: x.generation}
-	case (*c).generation != x.generation:
-		copied := **c
-		copied.generation = x.generation
-		*c = &copied
-	}
-	return *c
-}
-
 // balance splits and merges buckets until their mean size is in range. The cost is amortized over
 // the insertions and deletions.
 func (x *Indexer) balance() {
@@ -437,8 +404,17 @@ func (x *Indexer) split() {
 	from := n - 1<<(bits.Len32(n)-1) // n without its highest bit
 	x.buckets++
 	p := x.bucket(from)
-	x.set(from, p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !x.dead[zone] }))
-	x.set(n, p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !x.dead[zone] }))
+	stay := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !x.dead[zone] })
+	if len(stay) == len(p) {
+		x.set(n, emptyBucket)
+		return
+	}
+	leave := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !x.dead[zone] })
+	if len(leave) == len(p) {
+		leave = p.concat(emptyBucket) // a copy, since p may be part of a block
+	}
+	x.set(from, stay)
+	x.set(n, leave)
 }
 
 // join merges the last bucket into the one it was split from.
@@ -498,9 +474,13 @@ func newBucket(count, size int) bucket {
 		panic("store: a bucket of the names index overflowed")
 	}
 	p := make(bucket, size, tree.Lined(size)) // Go aligns allocations of whole cache lines
-	binary.LittleEndian.PutUint16(p, uint16(count))
-	binary.LittleEndian.PutUint16(p[2:], uint16(size/slotUnit))
+	p.setHeader(count)
 	return p
+}
+
+func (p bucket) setHeader(count int) {
+	binary.LittleEndian.PutUint16(p, uint16(count))
+	binary.LittleEndian.PutUint16(p[2:], uint16(len(p)/slotUnit))
 }
 
 func (p bucket) setSlot(i int, tag uint16, start int) {
@@ -543,7 +523,7 @@ func (p bucket) copySlots(at int, src bucket, from, to, shift int) {
 
 // filter returns the entries of p that keep accepts. It returns p itself if that is all of them.
 func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
-	var kept []int
+	kept := make([]int, 0, 16)
 	size := 0
 	for i := range p.count() {
 		zone := p.zoneOf(i)
@@ -577,16 +557,6 @@ func (p bucket) concat(q bucket) bucket {
 		end += copy(out[end:], r[heads[k]:])
 	}
 	return out
-}
-
-// MoveBuckets replaces the buckets of chunk c with copies made by move, and reports whether more
-// chunks follow.
-func (x *Indexer) MoveBuckets(c int, move func(bucket []byte) []byte) (more bool) {
-	from := uint32(c) * chunkSize
-	for b := from; b < min(from+chunkSize, x.buckets); b++ {
-		x.set(b, move(x.bucket(b)))
-	}
-	return from+chunkSize < x.buckets
 }
 
 // MakeLarge enables background indexing for contents with at least from pages. begin is called to

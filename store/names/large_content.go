@@ -100,14 +100,16 @@ func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
 	for x.buckets < part.buckets {
 		x.split()
 	}
+	if part.size > x.size { // copy the buckets of the smaller table
+		part.packChunks(0)
+		x.dirs, part.dirs, x.size = part.dirs, x.dirs, part.size
+	}
 	var full []bucket
 	for b := range part.buckets {
 		p, q := x.bucket(b), part.bucket(b)
 		switch {
 		case q.count() == 0:
-		case p.count() == 0:
-			x.set(b, q)
-		case len(p)+len(q) <= bucketFull:
+		case p.count() == 0 || len(p)+len(q) <= bucketFull:
 			x.set(b, p.concat(q))
 		default:
 			full = append(full, q) // put may move entries between buckets, so do it afterwards

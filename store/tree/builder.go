@@ -1,5 +1,7 @@
 package tree
 
+import "slices"
+
 // Builder builds a tree with fully packed pages from keys in ascending order.
 type Builder struct {
 	items  []Item
@@ -82,8 +84,8 @@ func (b *Builder) Finish() Tree {
 	var seps [][]byte
 	for i := 0; i < len(b.pages); i += packedFan {
 		end := min(i+packedFan, len(b.pages))
-		n := &Node{leaves: b.pages[i:end:end]}
-		n.setSeps(b.seps[i : end-1 : end-1])
+		n := &Node{leaves: slices.Clone(b.pages[i:end])} // a shared list would keep replaced pages alive
+		n.setSeps(packSeps(b.seps[i : end-1]))
 		level = append(level, n)
 		if end < len(b.pages) {
 			seps = append(seps, b.seps[end-1])
@@ -94,8 +96,8 @@ func (b *Builder) Finish() Tree {
 		var upSeps [][]byte
 		for i := 0; i < len(level); i += packedFan {
 			end := min(i+packedFan, len(level))
-			n := &Node{kids: level[i:end:end]}
-			n.setSeps(seps[i : end-1 : end-1])
+			n := &Node{kids: slices.Clone(level[i:end])}
+			n.setSeps(packSeps(seps[i : end-1]))
 			up = append(up, n)
 			if end < len(level) {
 				upSeps = append(upSeps, seps[end-1])

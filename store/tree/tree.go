@@ -153,8 +153,22 @@ func (n *Node) setSeps(seps [][]byte) {
 
 // insertSep inserts separator i into a writable node.
 func (n *Node) insertSep(i int, sep []byte) {
-	n.seps, n.heads = slices.Insert(n.seps, i, sep), append(n.heads, 0)
+	n.seps = slices.Insert(n.seps, i, sep)
+	if len(n.heads) > 0 && bytes.HasPrefix(sep, n.prefix) {
+		n.heads = slices.Insert(n.heads, i, head8(sep[len(n.prefix):]))
+		return
+	}
+	n.heads = append(n.heads, 0)
 	n.updateHeads()
+}
+
+// packSeps returns a copy of seps in one allocation, which the garbage collector marks faster.
+func packSeps(seps [][]byte) [][]byte {
+	all, packed := bytes.Join(seps, nil), make([][]byte, len(seps))
+	for i, s := range seps {
+		packed[i], all = all[:len(s):len(s)], all[len(s):]
+	}
+	return packed
 }
 
 // updateHeads derives prefix and heads from the separators. No other node may share heads.
@@ -341,9 +355,9 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 			right.leaves = slices.Clone(n.leaves[m+1:])
 			n.leaves = slices.Clone(n.leaves[:m+1])
 		}
-		right.setSeps(slices.Clone(seps[m+1:]))
-		n.setSeps(slices.Clone(seps[:m]))
-		sep = seps[m]
+		right.setSeps(packSeps(seps[m+1:]))
+		n.setSeps(packSeps(seps[:m]))
+		sep = bytes.Clone(seps[m])
 		if depth == 0 {
 			t.Root = &Node{generation: t.generation, kids: []*Node{n, right}}
 			t.Root.setSeps([][]byte{sep})

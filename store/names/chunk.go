@@ -1,0 +1,147 @@
+package names
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/eider-dns/eider/store/tree"
+)
+
+const (
+	// chunkSize is the number of buckets per chunk, and dirSize the number of chunks per directory.
+	// A changed name copies a chunk without its block. A commit also copies the directories that it
+	// changes, and their list; a million names need a hundred directories.
+	chunkSize = 64
+	dirSize   = 64
+	// bucketAlignment keeps the head of a bucket with up to five entries within one cache line.
+	bucketAlignment = 32
+	// maxLoose is the number of loose buckets above which a chunk is packed. Their old versions
+	// occupy the block until then. A lower limit would copy blocks more often.
+	maxLoose = 8
+	// maxUnpacked is the number of chunks whose packing is postponed, so that a writer that visits
+	// buckets in order packs each chunk once. Splitting alternates between two chunks.
+	maxUnpacked = 2
+)
+
+// chunk holds consecutive buckets in one block, so that the garbage collector has few objects to
+// mark. A published block is immutable: a changed bucket is loose, which means allocated separately,
+// until the chunk is packed into a new block.
+type chunk struct {
+	generation uint64  // the generation that may modify it in place
+	block      []byte  // starts with noBucket
+	loose      []*byte // never point into a block, which they would keep alive
+	// The offset of each bucket in block, 0 for an unused one, or the complement of its index in loose.
+	at [chunkSize]int32
+}
+
+// noBucket reads as a bucket of zero bytes.
+var noBucket [bucketAlignment]byte
+
+// directory holds pointers to chunks, nil after the last one.
+type directory struct {
+	generation uint64 // as in chunk
+	chunks     [dirSize]*chunk
+}
+
+// head returns a pointer to the start of bucket i.
+func (c *chunk) head(i uint32) *byte {
+	at := c.at[i]
+	if at < 0 {
+		return c.loose[^at]
+	}
+	return &c.block[at]
+}
+
+// allocate replaces all buckets by zeroed space of the given sizes in a new block.
+func (c *chunk) allocate(sizes *[chunkSize]int) {
+	end := len(noBucket)
+	for i, size := range sizes {
+		c.at[i] = 0
+		if size > 0 {
+			c.at[i] = int32(end)
+			end += (size + bucketAlignment - 1) &^ (bucketAlignment - 1)
+		}
+	}
+	c.block, c.loose = make([]byte, tree.Lined(end)), nil
+}
+
+// pack copies all buckets to a new block if any is loose.
+func (c *chunk) pack() {
+	if len(c.loose) == 0 {
+		return
+	}
+	var buckets [chunkSize]bucket
+	var sizes [chunkSize]int
+	for i := range buckets {
+		buckets[i] = bucketAt(c.head(uint32(i)))
+		sizes[i] = len(buckets[i])
+	}
+	c.allocate(&sizes)
+	for i, p := range buckets {
+		copy(c.block[c.at[i]:], p)
+	}
+}
+
+// set stores bucket b. p must be nil or come from newBucket.
+func (x *Indexer) set(b uint32, p bucket) {
+	c, i := x.writableChunk(b), b%chunkSize
+	x.size += len(p) - len(bucketAt(c.head(i)))
+	if at := c.at[i]; at < 0 {
+		c.loose[^at] = unsafe.SliceData(p)
+		return
+	}
+	c.at[i] = ^int32(len(c.loose))
+	c.loose = append(c.loose, unsafe.SliceData(p))
+	if len(c.loose) == maxLoose+1 {
+		x.unpacked = append(x.unpacked, c)
+		x.packChunks(maxUnpacked)
+	}
+}
+
+// packChunks packs the chunks that wait for it, except for the keep most recent ones.
+func (x *Indexer) packChunks(keep int) {
+	for len(x.unpacked) > keep {
+		x.unpacked[0].pack()
+		x.unpacked = slices.Delete(x.unpacked, 0, 1)
+	}
+}
+
+// MoveBuckets replaces the buckets of chunk c with a copy made by move, and reports whether more
+// chunks follow.
+func (x *Indexer) MoveBuckets(c int, move func(buckets []byte) []byte) (more bool) {
+	from := uint32(c) * chunkSize
+	if from < x.buckets { // the table may have shrunk
+		moved := x.writableChunk(from)
+		moved.pack()
+		moved.block = move(moved.block)
+	}
+	return from+chunkSize < x.buckets
+}
+
+// writableChunk returns the chunk of bucket b, copying it unless it belongs to this generation.
+func (x *Indexer) writableChunk(b uint32) *chunk {
+	if !x.dirsCopied {
+		x.dirs, x.dirsCopied = slices.Clone(x.dirs), true
+	}
+	at := int(b / (dirSize * chunkSize))
+	if at == len(x.dirs) {
+		x.dirs = append(x.dirs, &directory{generation: x.generation})
+	}
+	s := &x.dirs[at]
+	if (*s).generation != x.generation {
+		copied := **s
+		copied.generation = x.generation
+		*s = &copied
+	}
+	c := &(*s).chunks[b/chunkSize%dirSize]
+	switch {
+	case *c == nil:
+		*c = &chunk{generation: x.generation, block: noBucket[:]}
+	case (*c).generation != x.generation:
+		copied := **c
+		copied.generation = x.generation
+		copied.loose = append(make([]*byte, 0, len(copied.loose)+1), copied.loose...)
+		*c = &copied
+	}
+	return *c
+}
