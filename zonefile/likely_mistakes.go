@@ -60,9 +60,12 @@ func ownerMistake(zone, owner record.Name) string {
 
 // targetMistake describes a likely mistake in the target name of a record.
 func targetMistake(zone, name record.Name, t record.Type, exists func(record.Name) bool) string {
+	inZone := zone != record.Root && name.In(zone)
+	if !inZone && isPlainHostName(name) {
+		return "" // the usual case in a large zone, which needs no conversion to text
+	}
 	rest := relativeName(name, zone)
 	_, notIP := netip.ParseAddr(rest)
-	inZone := zone != record.Root && name.In(zone)
 	switch {
 	case rest == "" || exists != nil && inZone && exists(name):
 		return ""
@@ -76,6 +79,11 @@ func targetMistake(zone, name record.Name, t record.Type, exists func(record.Nam
 		return fmt.Sprintf("which does not exist; if %s. is meant, end the name with a dot", rest)
 	}
 	return ""
+}
+
+// isPlainHostName reports whether a name can be neither an address nor a URL.
+func isPlainHostName(name record.Name) bool {
+	return len(name) > 1 && name[1] > '9' && !strings.ContainsAny(string(name), ":/@")
 }
 
 // relativeName returns the text of a name relative to its zone, without a final dot.

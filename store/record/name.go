@@ -221,7 +221,7 @@ func lowerOctet(c byte) byte {
 }
 
 // Equal reports whether the names are equal, ignoring ASCII case.
-func (n Name) Equal(m Name) bool { return len(n) == len(m) && n.Lower() == m.Lower() }
+func (n Name) Equal(m Name) bool { return len(n) == len(m) && (n == m || n.Lower() == m.Lower()) }
 
 // In reports whether n is at or below apex, ignoring case.
 func (n Name) In(apex Name) bool {
