@@ -120,13 +120,16 @@ func (p *Puller) Changed(zones []record.ZoneSerial, more bool) {
 	next := p.expired
 	for _, z := range zones {
 		isExpired := p.updatePlaceholder(view, z.Zone)
-		zone, ok := view.FindZone(z.Zone)
-		if !ok {
-			continue
-		}
 		if view.ZoneSetting(z.Zone, record.ZoneSecondary) != nil {
 			r, known := DecodeRefreshed(view.ZoneSetting(z.Zone, record.ZoneRefresh))
 			isExpired = isExpired || known && now > r.Expires
+		}
+		if !isExpired && len(next) == 0 {
+			continue
+		}
+		zone, ok := view.FindZone(z.Zone)
+		if !ok {
+			continue
 		}
 		if _, wasExpired := next[zone.ID]; wasExpired == isExpired {
 			continue

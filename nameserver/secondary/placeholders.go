@@ -16,6 +16,11 @@ type zoneLister interface {
 	Zones() iter.Seq[record.Zone]
 }
 
+// soaChecker is a View that rules out a placeholder quickly. *store.View implements it.
+type soaChecker interface {
+	HasOwnSOA(apex record.Name) bool
+}
+
 // findPlaceholders reads Puller.placeholders from all zones. p.mu must be held.
 func (p *Puller) findPlaceholders(view View) {
 	clear(p.placeholders)
@@ -44,6 +49,9 @@ func (p *Puller) updatePlaceholder(view View, apex record.Name) bool {
 	if _, was := p.placeholders[apex]; was {
 		delete(p.placeholders, apex)
 		p.nextExpiry = 0 // the next check drops its previous content from the expired ones
+	}
+	if quick, ok := view.(soaChecker); ok && quick.HasOwnSOA(apex) {
+		return false
 	}
 	zone, ok := view.FindZone(apex)
 	if !ok || !draft.IsPlaceholder(view, zone) {

@@ -9,5 +9,6 @@ const PlaceholderSOA = string(Root+Root) + "\x00\x00\x00\x00\x00\x00\x00\x00\x00
 // IsPlaceholderSOA reports whether the rdata of an SOA record is PlaceholderSOA, apart from the MNAME
 // and the serial.
 func IsPlaceholderSOA(rdata []byte) bool {
-	return len(rdata) >= len(PlaceholderSOA) && bytes.HasSuffix(WithSerial(rdata, 0), []byte(PlaceholderSOA))
+	hasNoMinimum := bytes.HasSuffix(rdata, []byte{0, 0, 0, 0}) // spares most records the copy
+	return hasNoMinimum && len(rdata) >= len(PlaceholderSOA) && bytes.HasSuffix(WithSerial(rdata, 0), []byte(PlaceholderSOA))
 }

@@ -12,12 +12,26 @@ import (
 
 // FindZone returns the zone with that apex.
 func (v *View) FindZone(apex record.Name) (record.Zone, bool) {
-	val, ok := v.data.Get(apex.AppendKey([]byte{layout.Zone}))
+	var buf [layout.MaxKey]byte
+	val, ok := v.data.Get(apex.AppendKey(append(buf[:0], layout.Zone)))
 	if !ok {
 		return record.Zone{}, false
 	}
 	z, ok := codec.DecodeZone(val)
 	return z.Record(), ok
+}
+
+// HasOwnSOA reports whether a zone exists and has another SOA record than record.PlaceholderSOA. It
+// uses the index of names, so it is cheap enough to call for every change.
+func (v *View) HasOwnSOA(apex record.Name) bool {
+	var buf [record.MaxKey]byte
+	key := apex.AppendKey(buf[:0])
+	zone, ok := v.Zone(key)
+	if !ok || zone.KeyLen != len(key) {
+		return false
+	}
+	soa := v.Get(zone.ID, key, record.TypeSOA)
+	return soa != nil && !record.IsPlaceholderSOA(soa.First())
 }
 
 // ZoneOf returns the zone that contains a name: the one with the longest matching apex.

@@ -46,6 +46,9 @@ func possiblyEmptyZones(c *record.Change, res *record.Result) (zones []record.Na
 // emptyZoneProblem is diagnose.EmptyZoneProblem for an apex. It closes the view.
 func emptyZoneProblem(view *store.View, apex record.Name) string {
 	defer view.Close()
+	if view.HasOwnSOA(apex) {
+		return ""
+	}
 	zone, ok := view.FindZone(apex)
 	if !ok {
 		return ""

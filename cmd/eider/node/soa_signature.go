@@ -97,15 +97,16 @@ func addZoneNotes(results []record.Result, noteFor func(record.ZoneSerial) strin
 func (w *soaSignatureCheck) readApex(apex record.Name) (soa, keys record.RRset, isSigned bool) {
 	view := w.view()
 	defer view.Close()
-	key := apex.AppendKey(nil)
+	var buf [record.MaxKey]byte
+	key := apex.AppendKey(buf[:0])
 	zone, ok := view.Zone(key)
-	if !ok || zone.KeyLen != len(key) || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
-		return soa, keys, false // deleted, or signed by the cluster with each change
+	if !ok || zone.KeyLen != len(key) {
+		return soa, keys, false // deleted
 	}
 	get := func(t record.Type) record.Set { return view.Get(zone.ID, key, t) }
 	keySet, soaSet := get(record.TypeDNSKEY), get(record.TypeSOA)
-	if keySet == nil || soaSet == nil {
-		return soa, keys, false
+	if keySet == nil || soaSet == nil || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
+		return soa, keys, false // unsigned, or signed by the cluster with each change
 	}
 	// Keys are published before a zone is signed. A replaced SOA record has no signature either, so
 	// the rest of the apex has to show the difference.
