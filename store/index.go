@@ -41,6 +41,8 @@ func (s *Store) indexLarge(l *names.Large) {
 		}
 		l.Build(s.stopping.Load)
 		s.useLargeIndex(l)
+		for s.sweepIndex() && !s.stopping.Load() {
+		}
 	})
 }
 
@@ -53,8 +55,8 @@ func (s *Store) useLargeIndex(l *names.Large) {
 	}
 }
 
-// sweepIndex removes some entries of deleted zones from the index and reports whether there may be
-// more.
+// sweepIndex frees some unused memory of the index, such as entries of deleted zones, and reports
+// whether there may be more.
 func (s *Store) sweepIndex() (more bool) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()

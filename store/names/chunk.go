@@ -18,9 +18,8 @@ const (
 	// maxLoose is the number of loose buckets above which a chunk is packed. Their old versions
 	// occupy the block until then. A lower limit would copy blocks more often.
 	maxLoose = 8
-	// maxUnpacked is the number of chunks whose packing is postponed, so that a writer that visits
-	// buckets in order packs each chunk once. Splitting alternates between two chunks.
-	maxUnpacked = 2
+	// emptyAt is the offset in a block that all its buckets without entries share.
+	emptyAt = bucketAlignment / 2
 )
 
 // chunk holds consecutive buckets in one block, so that the garbage collector has few objects to
@@ -28,14 +27,14 @@ const (
 // until the chunk is packed into a new block.
 type chunk struct {
 	generation uint64  // the generation that may modify it in place
-	block      []byte  // starts with noBucket
+	block      []byte  // starts with a bucket of zero bytes
 	loose      []*byte // never point into a block, which they would keep alive
 	// The offset of each bucket in block, 0 for an unused one, or the complement of its index in loose.
 	at [chunkSize]int32
 }
 
-// noBucket reads as a bucket of zero bytes.
-var noBucket [bucketAlignment]byte
+// unusedBlock is the block of a new chunk.
+var unusedBlock [bucketAlignment]byte
 
 // directory holds pointers to chunks, nil after the last one.
 type directory struct {
@@ -54,10 +53,14 @@ func (c *chunk) head(i uint32) *byte {
 
 // allocate replaces all buckets by zeroed space of the given sizes in a new block.
 func (c *chunk) allocate(sizes *[chunkSize]int) {
-	end := len(noBucket)
+	end := bucketAlignment
 	for i, size := range sizes {
-		c.at[i] = 0
-		if size > 0 {
+		switch size {
+		case 0:
+			c.at[i] = 0
+		case len(emptyBucket):
+			c.at[i] = emptyAt
+		default:
 			c.at[i] = int32(end)
 			end += (size + bucketAlignment - 1) &^ (bucketAlignment - 1)
 		}
@@ -93,16 +96,18 @@ func (x *Indexer) set(b uint32, p bucket) {
 	c.at[i] = ^int32(len(c.loose))
 	c.loose = append(c.loose, unsafe.SliceData(p))
 	if len(c.loose) == maxLoose+1 {
-		x.unpacked = append(x.unpacked, c)
-		x.packChunks(maxUnpacked)
+		x.unpacked = append(x.unpacked, b/chunkSize)
 	}
 }
 
-// packChunks packs the chunks that wait for it, except for the keep most recent ones.
+// packChunks packs the chunks that wait for it, the most recent first, until keep remain.
 func (x *Indexer) packChunks(keep int) {
-	for len(x.unpacked) > keep {
-		x.unpacked[0].pack()
-		x.unpacked = slices.Delete(x.unpacked, 0, 1)
+	for len(x.unpacked) > max(keep, 0) {
+		last := len(x.unpacked) - 1
+		if from := x.unpacked[last] * chunkSize; from < x.buckets { // the table may have shrunk
+			x.writableChunk(from).pack()
+		}
+		x.unpacked = x.unpacked[:last]
 	}
 }
 
@@ -136,7 +141,7 @@ func (x *Indexer) writableChunk(b uint32) *chunk {
 	c := &(*s).chunks[b/chunkSize%dirSize]
 	switch {
 	case *c == nil:
-		*c = &chunk{generation: x.generation, block: noBucket[:]}
+		*c = &chunk{generation: x.generation, block: unusedBlock[:]}
 	case (*c).generation != x.generation:
 		copied := **c
 		copied.generation = x.generation

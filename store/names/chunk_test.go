@@ -1,6 +1,7 @@
 package names
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -55,11 +56,19 @@ func TestChangedBucketsReturnToBlocks(t *testing.T) {
 			builds[0].Build(func() bool { return false })
 			checkLooseBuckets(t, &builds[0].result.Index, inBlocks)
 			x.TakeBuilt(root, builds[0])
+			for x.Sweep(8 * chunkSize) {
+				index := x.Freeze()
+				published[&index] = root
+			}
 		}
 		index := x.Freeze()
 		published[&index] = root
 		checkLooseBuckets(t, &index, inBlocks)
 	}
+	for c := 0; x.MoveBuckets(c, bytes.Clone); {
+		c++
+	}
+	published[&x.Index] = tr.Freeze()
 	for index, root := range published {
 		if err := index.Check(root); err != nil {
 			t.Error(err)

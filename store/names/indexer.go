@@ -21,7 +21,7 @@ type Indexer struct {
 	Index
 	generation uint64
 	dirsCopied bool                   // top was copied in this generation
-	unpacked   []*chunk               // chunks of this generation with more than maxLoose loose buckets
+	unpacked   []uint32               // numbers of the chunks with more than maxLoose loose buckets
 	size       int                    // total size of the buckets in bytes
 	contents   map[uint32]contentInfo // the contents that zones refer to; no others are indexed
 
@@ -79,7 +79,6 @@ var emptyBucket = newBucket(0, 0)
 
 // Freeze ends the current generation and returns an immutable Index.
 func (x *Indexer) Freeze() Index {
-	x.packChunks(0)
 	x.generation++
 	x.dirsCopied = false
 	return x.Index
@@ -175,6 +174,7 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 	if x.deferWrites(root, w) {
 		return
 	}
+	defer x.packChunks(len(x.unpacked)) // those of an earlier merge are left to Sweep
 	for _, id := range w.dropped {
 		x.drop(root, id)
 	}
@@ -432,11 +432,13 @@ func (x *Indexer) join() {
 	}
 }
 
-// Sweep removes entries of deleted contents from the next buckets. It reports whether there may be
-// more.
+// Sweep removes entries of deleted contents from the next buckets, and packs as many of the buckets
+// that TakeBuilt has left loose. It reports whether there may be more.
 func (x *Indexer) Sweep(buckets int) (more bool) {
+	keep := len(x.unpacked) - max(1, buckets/chunkSize)
 	x.collect(buckets)
-	return len(x.dead)+len(x.deadNext) > 0
+	x.packChunks(keep)
+	return len(x.dead)+len(x.deadNext)+len(x.unpacked) > 0
 }
 
 // collect removes garbage from the next buckets.

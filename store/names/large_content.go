@@ -82,6 +82,7 @@ func (l *Large) Build(stop func() bool) {
 func (l *Large) Drop() { close(l.built) }
 
 // TakeBuilt merges a finished build into the main index, and reports whether it was still needed.
+// Call Sweep afterwards: packing all changed chunks at once could copy the whole index.
 func (x *Indexer) TakeBuilt(root *tree.Node, l *Large) bool {
 	wanted := x.large[l.id] == l && l.result != nil
 	if wanted {
@@ -101,8 +102,8 @@ func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
 		x.split()
 	}
 	if part.size > x.size { // copy the buckets of the smaller table
-		part.packChunks(0)
-		x.dirs, part.dirs, x.size = part.dirs, x.dirs, part.size
+		x.dirs, part.dirs = part.dirs, x.dirs
+		x.size, x.unpacked = part.size, part.unpacked
 	}
 	var full []bucket
 	for b := range part.buckets {
