@@ -70,7 +70,7 @@ func getExplanation(c *endpoint.Call) error {
 		return err
 	}
 	defer state.Close()
-	out, err := diagnose.Explain(state, name, from, types)
+	out, err := diagnose.ExplainWithExpired(state, c.IsZoneExpired, name, from, types)
 	var notFound *access.NotFoundError
 	if errors.As(err, &notFound) {
 		return endpoint.Errorf(http.StatusNotFound, "%v", err)

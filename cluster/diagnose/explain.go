@@ -50,6 +50,13 @@ type ExplainedRecord struct {
 // Explain returns the responses that a client at an address gets for a name, using the code that
 // answers queries. Without types, it covers all types at the name, or A and AAAA if there are none.
 func Explain(data operator.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
+	return ExplainWithExpired(data, nil, name, from, types)
+}
+
+// ExplainWithExpired is Explain for a node whose zones may have expired. isExpired may be nil.
+func ExplainWithExpired(
+	data operator.Reader, isExpired func(zone uint32) bool, name record.Name, from netip.Addr, types []record.Type,
+) (Explained, error) {
 	state, ok := data.(*store.View)
 	if !ok {
 		return Explained{}, operator.ErrNoData
@@ -85,13 +92,10 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 		if visible.guards != nil { // also restricts the zones of ALIAS targets
 			reader = guardedReader{reader, visible.guards, visible.client}
 		}
-		lookup.Resolve(reader, &lookup.Question{Name: []byte(name), Type: t}, &a)
-		answer.Outcome = a.Outcome.String()
+		lookup.Resolve(expiryReader{reader, isExpired}, &lookup.Question{Name: []byte(name), Type: t}, &a)
+		answer.Outcome = outcomeText(a.Outcome)
 		if a.Outcome == lookup.Refused && out.Refusal == nil {
 			out.Refusal = visible.refusal(name, t)
-		}
-		if a.Outcome == lookup.Success || a.Outcome == lookup.Chain {
-			answer.Outcome = "NOERROR"
 		}
 		for i := range a.Answer {
 			e := &a.Answer[i]
@@ -116,6 +120,31 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 		out.Answers = append(out.Answers, answer)
 	}
 	return out, nil
+}
+
+// outcomeText returns the name under which operators know an outcome.
+func outcomeText(o lookup.Outcome) string {
+	switch o {
+	case lookup.Success, lookup.Chain:
+		return "NOERROR"
+	case lookup.Unavailable:
+		return "SERVFAIL"
+	default:
+		return o.String()
+	}
+}
+
+// expiryReader is a lookup.Reader that marks expired zones.
+type expiryReader struct {
+	lookup.Reader
+	isExpired func(zone uint32) bool // may be nil
+}
+
+// Zone returns the zone of a name.
+func (r expiryReader) Zone(key []byte) (record.ZoneRef, bool) {
+	ref, ok := r.Reader.Zone(key)
+	ref.Down = ok && r.isExpired != nil && r.isExpired(ref.ID)
+	return ref, ok
 }
 
 // guardedReader is a lookup.Reader restricted to the zones that a client may query.

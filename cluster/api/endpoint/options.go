@@ -92,6 +92,8 @@ type Options struct {
 
 	Inspector *inspect.Inspector // provides statistics, lookups and the verification of delegations; may be nil
 
+	IsZoneExpired func(zone uint32) bool // reports whether queries for a zone get SERVFAIL; may be nil
+
 	External func() string         // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
 	Proxies  func() []netip.Prefix // returns the proxies whose X-Forwarded-For counts for DynDNS2; may be nil
 
