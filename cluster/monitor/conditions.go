@@ -26,7 +26,7 @@ type Conditions struct {
 	UndecryptableKeytabs int                 `json:"undecryptable_keytabs,omitempty"` // number of entries
 	KerberosFailures     []gss.RefusedClient `json:"kerberos_failures,omitempty"`
 
-	ExpiredZones     int `json:"expired_zones,omitempty"`       // secondary zones that return SERVFAIL
+	ExpiredZones     int `json:"expired_zones,omitempty"`       // zones that return SERVFAIL
 	EmptyPrimaries   int `json:"empty_primaries,omitempty"`     // those that became primary without records
 	BlockedCatalogs  int `json:"blocked_catalogs,omitempty"`    // invalid catalogs, held removals and ignored members
 	PoolsInLastGroup int `json:"pools_in_last_group,omitempty"` // pools whose other groups have no healthy address

@@ -252,3 +252,18 @@ func TestProblemsNameTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyPrimariesAreNotCountedAsSecondaries(t *testing.T) {
+	st := healthyCluster()
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		n.NotPulled, n.Conditions.ExpiredZones, n.Conditions.EmptyPrimaries = 1, 5, 4
+	}
+	var causes string
+	for _, p := range Problems(st, testTime) {
+		causes += p.Cause + "\n"
+	}
+	if !strings.Contains(causes, "never transferred, and return SERVFAIL: 1\n") {
+		t.Errorf("got %q, want one secondary zone", causes)
+	}
+}

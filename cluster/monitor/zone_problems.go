@@ -180,7 +180,8 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		}
 	}
 	if n.NotPulled > 0 || n.Leader == "" { // a new zone counts as expired during its first transfer
-		addCount(codeZoneExpired, c.ExpiredZones, "secondary zones that have expired or were never transferred, and return SERVFAIL",
+		addCount(codeZoneExpired, c.ExpiredZones-c.EmptyPrimaries,
+			"secondary zones that have expired or were never transferred, and return SERVFAIL",
 			"restore their transfers; `eider zone list` shows the secondary zones")
 	}
 	addCount(codeZoneExpired, c.EmptyPrimaries, "zones that became primary before their first transfer, and return SERVFAIL",
