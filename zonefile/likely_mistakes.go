@@ -71,7 +71,7 @@ func targetMistake(zone, name record.Name, t record.Type, exists func(record.Nam
 		return ""
 	case notIP == nil, inZone && !IsReverse(zone) && startsWithIPv4(rest):
 		return "which is a name, not an address; addresses need an A or AAAA record"
-	case isURL(rest) && !IsReverse(name):
+	case isURL(rest) && !IsReverse(name) && !isServiceInstance(rest):
 		return "which looks like a URL or a mail address; write only the host name"
 	case t == record.TypePTR && inZone && IsReverse(zone) && !strings.HasPrefix(rest, "_"):
 		return "in the reverse zone itself; end a fully qualified name with a dot"
@@ -115,6 +115,12 @@ func isURL(text string) bool {
 	hasScheme := strings.Contains(text, "://") || strings.HasPrefix(text, "http:") || strings.HasPrefix(text, "https:")
 	hasPath := slash && (first == "" || strings.Trim(first, "0123456789") != "")
 	return hasScheme || hasPath || strings.Contains(text, "@")
+}
+
+// isServiceInstance reports whether a name belongs to DNS-SD, where the first label is free text
+// (RFC 6763 section 4.1.1).
+func isServiceInstance(text string) bool {
+	return strings.Contains(text+".", "._tcp.") || strings.Contains(text+".", "._udp.")
 }
 
 // localSuffixes lists the reserved domains of RFC 2606, 6761 and 6762, and common private ones.

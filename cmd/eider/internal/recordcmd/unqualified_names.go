@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -65,6 +66,9 @@ func suggestFullNames(short []record.Name, owner record.Name, zones []record.Nam
 	switch {
 	case len(short) == 0 || zone == "" || slices.Contains(meant, ""):
 		return "" // the node reports the error
+	case len(short) == 1 && isAddress(short[0]):
+		return fmt.Sprintf("REFUSED: nothing was changed: %s is an address, not a name; addresses need an A or AAAA record",
+			strings.TrimSuffix(whole[0], "."))
 	case len(short) == 1:
 		whole[0] += " is a top-level name"
 	default:
@@ -72,4 +76,9 @@ func suggestFullNames(short []record.Name, owner record.Name, zones []record.Nam
 	}
 	return fmt.Sprintf("REFUSED: nothing was changed: names are absolute, so %s; did you mean %s?",
 		strings.Join(whole, " and "), strings.Join(meant, " and "))
+}
+
+func isAddress(name record.Name) bool {
+	_, err := netip.ParseAddr(strings.TrimSuffix(name.String(), "."))
+	return err == nil
 }
