@@ -172,8 +172,11 @@ func applyPlan(ctx context.Context, c *cli.Context, syncer *zonesync.Syncer, pla
 	case c.Bool("yes"):
 	case !output.IsTerminal(c.App.Reader):
 		return nil, errors.New("cannot confirm the plan without a terminal; use --yes to apply it, or --dry-run to only show it")
-	case output.PromptChoice(ctx, c, "Apply this plan? [y]es or [n]o?", "yn") != 'y':
-		return nil, errors.New("the plan was not confirmed; in scripts, use --yes")
+	default:
+		_ = previewPlan(ctx, c, *syncer, plan, nil) // for its warnings; Apply repeats the checks
+		if output.PromptChoice(ctx, c, "Apply this plan? [y]es or [n]o?", "yn") != 'y' {
+			return nil, errors.New("the plan was not confirmed; in scripts, use --yes")
+		}
 	}
 	return syncer.Apply(ctx, plan)
 }
