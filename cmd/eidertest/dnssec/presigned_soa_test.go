@@ -39,3 +39,18 @@ func TestLossOfForeignSignaturesWarns(t *testing.T) {
 		}
 	}
 }
+
+func TestUnchangedReplacementWarnsOfInvalidSOASignature(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "another server signs its zone")
+	c := StartCluster(t, 1, nil)
+	const zone, badSOA = "signed.test", "has no valid signature"
+	signed := WriteFile(t, filepath.Join(t.TempDir(), "signed"), newExternalSigner(zone+".").sign(10).text())
+	Run(t, c, "zone", "load", zone+"="+signed)
+	if out := Run(t, c, "zone", "replace", zone, signed); strings.Contains(out, badSOA) {
+		t.Errorf("a valid signature causes a warning: %s", out)
+	}
+	RunLines(t, c, "record add added.signed.test A 127.0.0.1", "zone rollback signed.test 10")
+	WantTexts(t, Run(t, c, "zone", "replace", zone, signed, "--dry-run"), badSOA)
+	WantTexts(t, Run(t, c, "zone", "replace", zone, signed), "UNCHANGED", badSOA)
+}

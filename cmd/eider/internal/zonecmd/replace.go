@@ -114,6 +114,9 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
 	out.Removed, out.Added = d.Diff.Count()
 	warnLikelyMistakes(c, d.Diff, next)
+	if d.Diff.Empty() && !generated.Signatures {
+		warnInvalidSOASignature(c, held)
+	}
 	switch {
 	case c.Bool(option.DryRun):
 		return previewReplacement(ctx, c, node, d, out)
@@ -133,6 +136,23 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		return err
 	}
 	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+}
+
+// warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
+// this note to changes, but a file that differs only by an earlier serial causes no change.
+func warnInvalidSOASignature(c *cli.Context, zone *draft.Content) {
+	atApex := map[record.Type]record.RRset{}
+	for set := range zone.RRsets() {
+		if !set.Owner.Equal(zone.Apex()) {
+			break // the apex sorts first
+		}
+		atApex[set.Type] = set
+	}
+	soa, keys := atApex[record.TypeSOA], atApex[record.TypeDNSKEY]
+	if len(soa.Sigs) > 0 && len(keys.Data) > 0 && !zonefile.SOASignatureValid(soa, keys) {
+		output.Warning(c, "the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: "+
+			"sign the zone again where its keys are, with a later serial, and load it", zone.Apex(), zone.Serial())
+	}
 }
 
 // commitReplacement commits a difference. A refusal is an error.
