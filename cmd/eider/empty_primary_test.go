@@ -45,3 +45,14 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 		t.Error("the zone is not served although it has records")
 	}
 }
+
+func TestUndeleteNotesAZoneWithoutTransfer(t *testing.T) {
+	t.Parallel()
+	n := startAdviceNode(t)
+	n.must("eider zone create p.test notify=off primaries=" + n.primary)
+	n.must("eider zone set p.test primaries=")
+	n.must("eider zone delete p.test")
+	if out := n.must("eider zone undelete p.test"); strings.Count(out, "returns SERVFAIL until it has records") != 1 {
+		t.Errorf("want one note about SERVFAIL, got: %s", out)
+	}
+}

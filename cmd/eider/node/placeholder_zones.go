@@ -10,7 +10,7 @@ import (
 )
 
 // noteEmptyPrimaries adds a note to the result of each change that makes a zone primary before its
-// first transfer, or edits such a zone. It is not refused, since a load may follow.
+// first transfer, or edits or undeletes such a zone. It is not refused, since a load may follow.
 func noteEmptyPrimaries(state func() *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		if results[i].Status != record.OK {
@@ -26,14 +26,15 @@ func noteEmptyPrimaries(state func() *store.View, changes []record.Change, resul
 	return results
 }
 
-// possiblyEmptyZones returns the zones that a change makes primary, or else the zone that it edits.
-// Among several edited zones, one may be hidden from the caller.
+// possiblyEmptyZones returns the zones that a change makes primary or undeletes, or else the zone
+// that it edits. Among several edited zones, one may be hidden from the caller.
 func possiblyEmptyZones(c *record.Change, res *record.Result) (zones []record.Name) {
 	edits := false
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		edits = edits || op.Kind.ChangesRecords()
-		if op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) == 0 {
+		makesPrimary := op.Kind == record.OpZoneSetting && op.Type == record.ZoneSecondary && len(op.Data) == 0
+		if makesPrimary || op.Kind == record.OpZoneUndelete {
 			zones = append(zones, op.Owner)
 		}
 	}
