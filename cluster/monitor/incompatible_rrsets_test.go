@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -73,6 +74,18 @@ func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
 		scanner.scan(s.View(), func() bool { return false })
 		if list, zones := scanner.results(); zones != i {
 			t.Errorf("with %d records, the scanner reports %v", i, list)
+		}
+	}
+}
+
+func TestAdviceForIncompatibleRRset(t *testing.T) {
+	for rrType, want := range map[string]string{"SOA": "`eider zone replace q.test. FILE`", "A": "correct or remove the record"} {
+		var problems problemList
+		var n NodeStatus
+		n.Unfit = []IncompatibleRRset{{Zone: "q.test.", Owner: "q.test.", Type: rrType}}
+		problems.addTransfers(&n)
+		if len(problems) != 1 || !strings.Contains(problems[0].Next, want) {
+			t.Errorf("%s: got %+v, want the advice %q", rrType, problems, want)
 		}
 	}
 }

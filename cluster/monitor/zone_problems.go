@@ -110,9 +110,14 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		if u.NoAddress {
 			cause = fmt.Sprintf("zone %s: %s", u.Zone, u.Why)
 		}
+		remedy := "correct or remove the record"
+		if u.Type == "SOA" {
+			remedy = fmt.Sprintf("if the zone was never transferred, load its records with `%s`, otherwise correct the record",
+				suggest.Command("eider zone replace %v FILE", u.Zone))
+		}
 		l.add(codeZoneIncompatible, Problem{
 			Zone: u.Zone, Cause: cause,
-			Next: fmt.Sprintf("correct or remove the record; `%s` shows it", suggest.Command("eider record show %v", u.Owner)),
+			Next: fmt.Sprintf("%s; `%s` shows it", remedy, suggest.Command("eider record show %v", u.Owner)),
 		})
 	}
 	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
