@@ -87,9 +87,11 @@ $(DIST)/share: $(NATIVE)
 	$(NATIVE)/eider completion zsh > $@/completion/_eider
 	$(NATIVE)/eider completion fish > $@/completion/eider.fish
 
+# The trial and the examples call bin/eider.
 archives: $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 	@set -e; for s in $(SYSTEMS); do d=eider-$(NUMBER)-$$s; rm -rf $(DIST)/$$d; mkdir $(DIST)/$$d; \
 	  cp -r $(DIST)/$$s/* $(DIST)/share/* $(DIST)/$$d/; \
+	  if [ -e $(DIST)/$$d/eider ]; then mkdir $(DIST)/$$d/bin; ln -s ../eider $(DIST)/$$d/bin/; fi; \
 	  git ls-files -z LICENSE README.md CHANGELOG.md cluster-config.json docs examples | xargs -0 cp --parents -t $(DIST)/$$d; \
 	  $(TAR) -C $(DIST) -cf - $$d | gzip -9n > $(DIST)/$$d.tar.gz; rm -rf $(DIST)/$$d; done
 

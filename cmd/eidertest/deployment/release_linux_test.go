@@ -47,6 +47,12 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 			t.Error("the binary is not static")
 		}
 		binary.Close()
+
+		trial := exec.Command("sh", "-ec", "tar xf eider-1.2.3-linux-*.tar.gz; cd eider-1.2.3-linux-*/; bin/eider version")
+		trial.Dir = filepath.Join(tree, "dist")
+		if out, err := trial.CombinedOutput(); err != nil {
+			t.Errorf("bin/eider in the archive: %v\n%s", err, out)
+		}
 	}
 	if checksums[0] != checksums[1] {
 		t.Errorf("releases built in two directories differ:\n%s\n%s", checksums[0], checksums[1])
