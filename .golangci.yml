@@ -17,6 +17,7 @@ linters:
       ignore-rules: [supermaster] # a word of PowerDNS's config
     sloglint:
       attr-only: true
+      forbidden-keys: [level, msg, time] # each line has them already
       static-msg: true
       msg-style: lowercased
     staticcheck:

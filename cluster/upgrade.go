@@ -164,7 +164,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		}
 		if err == nil && mark == nil {
 			n.log.Info("all nodes run a new release; new features are available when the upgrade is finished",
-				slog.Int("level", int(level)), slog.Int("to", int(common)), slog.Duration("after", n.config.UpgradeAfter))
+				slog.Int("from", int(level)), slog.Int("to", int(common)), slog.Duration("after", n.config.UpgradeAfter))
 		}
 	}
 	if err != nil {
