@@ -48,7 +48,7 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 	}{
 		{
 			"one node is not upgraded yet", 4,
-			"feature level 4: node 1 runs an older release, which supports up to 4; " +
+			"feature level 4: node 1 runs an older release (v0.2.0), which supports up to 4; " +
 				"features of level 5 are unavailable until it is upgraded",
 		},
 		{"one node was downgraded too late", 5, ""},

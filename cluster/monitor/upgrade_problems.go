@@ -30,11 +30,15 @@ func (l *problemList) addOlderNodes(nodes []NodeStatus) {
 	}
 	for i := range nodes {
 		if n := &nodes[i]; n.Role != RoleUnreachable && n.Level < newest {
+			release := "an older release"
+			if name := cluster.ReleaseName(n.Version, n.Level); name != "" {
+				release += " (" + name + ")"
+			}
 			l.add(codeOlderRelease, Problem{
 				Node: n.ID,
-				Cause: fmt.Sprintf("feature level %d: node %s runs an older release, which supports up to %d; "+
+				Cause: fmt.Sprintf("feature level %d: node %s runs %s, which supports up to %d; "+
 					"features of level %d are unavailable until it is upgraded",
-					max(n.ClusterLevel, 1), n.ID, max(n.Level, 1), newest),
+					max(n.ClusterLevel, 1), n.ID, release, max(n.Level, 1), newest),
 				Next: "install the new release on its host, then run `eider cluster upgrade`",
 			})
 		}
