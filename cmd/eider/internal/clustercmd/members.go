@@ -273,7 +273,12 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 	}
 	err = output.Outcome(c, memberOutcome{"OK", done}, "OK index=%d", done.Index)
 	for _, f := range done.FormerServers {
-		output.Notice(c, "%s", f)
+		if c.Command.Name != "leave" {
+			output.Notice(c, "%s", f)
+			continue
+		}
+		// Notice would add the options that select the node that has left.
+		fmt.Fprintf(c.App.ErrWriter, "eider: correct this at a remaining member: %s\n", f)
 	}
 	return err
 }
