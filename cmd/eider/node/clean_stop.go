@@ -2,10 +2,13 @@ package node
 
 import (
 	"encoding/json"
+	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -18,6 +21,27 @@ const cleanFile = "clean-stop"
 type fileState struct {
 	Size     int64     `json:"size"`
 	Modified time.Time `json:"modified"`
+	// Checksum covers the start of the files that identify the node, since those of all nodes have
+	// similar sizes. It is 0 for other files, and after the stop of an older release.
+	Checksum uint32 `json:"checksum,omitempty"`
+}
+
+// checksumBytes is the number of bytes that fileState.Checksum covers.
+const checksumBytes = 64 << 10
+
+// identityChecksum returns fileState.Checksum.
+func identityChecksum(path string) uint32 {
+	if name := filepath.Base(path); name != datadir.IdentityFile && name != raftlog.File {
+		return 0
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	sum := crc32.NewIEEE()
+	_, _ = io.CopyN(sum, f, checksumBytes) // a failed read changes the sum, so the files are verified
+	return sum.Sum32()
 }
 
 // fileStates returns the states of the store, the log and the identity file.
@@ -25,7 +49,7 @@ func fileStates(dir, raftDir string) map[string]fileState {
 	looks := map[string]fileState{}
 	for _, path := range append([]string{filepath.Join(dir, storeFile), filepath.Join(dir, "identity.json")}, raftlog.Files(raftDir)...) {
 		if info, err := os.Stat(path); err == nil {
-			looks[filepath.Base(path)] = fileState{info.Size(), info.ModTime().UTC()}
+			looks[filepath.Base(path)] = fileState{info.Size(), info.ModTime().UTC(), identityChecksum(path)}
 		}
 	}
 	return looks
@@ -58,7 +82,9 @@ func sameFiles(then, now map[string]fileState) bool {
 		return false
 	}
 	for name, look := range now {
-		if was := then[name]; was.Size != look.Size || !was.Modified.Equal(look.Modified) {
+		was := then[name]
+		hasOtherContent := was.Checksum != 0 && was.Checksum != look.Checksum
+		if hasOtherContent || was.Size != look.Size || !was.Modified.Equal(look.Modified) {
 			return false
 		}
 	}
