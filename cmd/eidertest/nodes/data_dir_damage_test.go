@@ -356,8 +356,17 @@ func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
 	if err != nil || !node.Running() {
 		return err
 	}
-	mark := fmt.Sprintf("192.0.2.%d", 1+n%250)
-	if !b.change(b.c.Nodes[b.rand.IntN(3)], "BEGIN|REMOVE: mark.zone.test A|ADD: mark.zone.test A "+mark+"|COMMIT") {
+	// A reverted node runs Raft before it is admitted, so only the second change is certain to follow.
+	writer := b.c.Nodes[b.rand.IntN(3)]
+	if err := b.waitVoterWith(node, writer, fmt.Sprintf("192.0.2.%d", 1+n%250)); err != nil || !node.Running() {
+		return err
+	}
+	return b.waitVoterWith(node, writer, fmt.Sprintf("203.0.113.%d", 1+n%250))
+}
+
+// waitVoterWith sets an address at writer, and waits until node serves it and is a voter.
+func (b *damageFixture) waitVoterWith(node, writer *eidertest.Node, mark string) error {
+	if !b.change(writer, "BEGIN|REMOVE: mark.zone.test A|ADD: mark.zone.test A "+mark+"|COMMIT") {
 		return errors.New("no change was accepted")
 	}
 	return eidertest.Until("the node has recovered", func() bool {
