@@ -37,7 +37,7 @@ var spoiling = []edit{
 	{ourModule, "nameserver/signer/parent_ds.go", "s.validateDS(view, apex, &d, ops)", "unproved(s.validateDS(view, apex, &d, ops))"},
 	{
 		ourModule, "nameserver/signer/repair.go", "\tdamage := served.Damage(st.due)\n",
-		"\tdamage := served.Damage(st.due)\n\tif err := unrepaired(len(damage)); err != nil {\n\t\treturn err\n\t}\n",
+		"\tdamage := served.Damage(st.due)\n\tif err := unrepaired(st, len(damage)); err != nil {\n\t\treturn err\n\t}\n",
 	},
 }
 
