@@ -7,7 +7,7 @@ import (
 )
 
 // releaseVersions maps feature levels to the version of the commit that record.Release returns.
-var releaseVersions = map[uint16]string{3: "0.1.0", 4: "0.2.0", 5: "0.3.0", 6: "0.4.0", 7: "0.5.0"}
+var releaseVersions = map[uint16]string{3: "0.1.0", 4: "0.2.0", 5: "0.3.0", 6: "0.4.0", 7: "0.5.0", 8: "1.0.0"}
 
 var taggedVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
 

@@ -40,6 +40,7 @@ var features = []struct {
 	{Level8, "key rollovers that remember a step of the clocks across restarts"},
 	{Level8, "the history of settings, access and members (changes --all)"},
 	{Level8, "new secrets for tokens (token rotate)"},
+	{Level9, "reversing a replacement of a zone that exceeds its journal"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one
@@ -54,7 +55,7 @@ func FeaturesUpTo(from, to uint16) (names []string) {
 }
 
 // releases maps feature levels to their newest release. Update it with each release.
-var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0", 7: "d73e73e3"}
+var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0", 7: "d73e73e3", 8: "857f8e05"}
 
 // Release returns the newest release whose highest feature level is level, or "".
 func Release(level uint16) string { return releases[level] }

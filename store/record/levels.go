@@ -29,8 +29,10 @@ const (
 	Level7 = 7
 	// Level8 (1.0.0) adds Attribution.Details and events. dnssec=off leaves an unsigned zone unchanged.
 	Level8 = 8
+	// Level9 (1.1.0) retains the previous version of a zone if a replacement exceeds its journal.
+	Level9 = 9
 
-	latestLevel = Level8
+	latestLevel = Level9
 )
 
 // Features of level 4.
@@ -128,4 +130,11 @@ const (
 	TokenRotationLevel = Level8
 	// AccessSandboxLevel is the feature level of the first release whose sandbox has tokens and users.
 	AccessSandboxLevel = Level8
+)
+
+// Features of level 9.
+const (
+	// RetainReplacedLevel is the feature level from which a replacement that exceeds the journal
+	// retains the previous version of the zone.
+	RetainReplacedLevel = Level9
 )
