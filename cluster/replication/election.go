@@ -23,7 +23,7 @@ func (t *Transport) StartElection() error {
 func (t *Transport) localTransport(timeout time.Duration) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:          t.stream.Loopback(),
-		MaxPool:         1,
+		MaxPool:         0, // Close leaves idle connections open
 		MaxRPCsInFlight: 1,
 		Timeout:         timeout,
 		Logger:          t.config.Logger,
