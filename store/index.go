@@ -1,6 +1,9 @@
 package store
 
-import "github.com/eider-dns/eider/store/names"
+import (
+	"github.com/eider-dns/eider/store/internal/threshold"
+	"github.com/eider-dns/eider/store/names"
+)
 
 // backgroundIndexMinKeys is the number of keys from which on the hash index of names is built in
 // the background after a start, so that changes do not wait. Indexing fewer takes at most 50 ms.
@@ -60,7 +63,7 @@ func (s *Store) useLargeIndex(l *names.Large) {
 func (s *Store) sweepIndex() (more bool) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
-	more = s.indexer.Sweep(sweepBuckets)
+	more = s.indexer.Sweep(threshold.Select(sweepBuckets, 8))
 	s.republish()
 	return more
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -26,9 +27,9 @@ func Open(path string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open store file %s: %w", path, err), f.Close())
 	}
-	s := &Store{path: path, options: o, file: f, applied: at, largeZoneMinPages: names.LargeFrom}
+	s := &Store{path: path, options: o, file: f, applied: at, largeZoneMinPages: threshold.Select(names.LargeFrom, 2)}
 	s.startLargeIndex = s.indexLarge
-	s.backgroundMinKeys, s.startFullIndex = backgroundIndexMinKeys, s.buildFullIndex
+	s.backgroundMinKeys, s.startFullIndex = threshold.Select(backgroundIndexMinKeys, 100), s.buildFullIndex
 	s.views.Attach, s.machine.Panicked = o.Attach, s.reportPanic
 	s.views.PublishFile(at.Applied(), from)
 	return s, nil

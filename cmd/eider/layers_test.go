@@ -17,8 +17,10 @@ const module = "github.com/eider-dns/eider/"
 var allowedImports = map[string][]string{
 	"store": {
 		"store/apply", "store/codec", "store/disk", "store/file", "store/journal", "store/layout", "store/names", "store/record",
-		"store/tree", "store/view",
+		"store/tree", "store/view", "store/internal/threshold",
 	},
+	"store/internal/threshold": {},
+
 	"store/addresses": {"store/layout", "store/record"},
 	"store/apply": {
 		"store/addresses", "store/codec", "store/dnssec", "store/dnssec/validator", "store/file", "store/journal", "store/layout",
@@ -35,16 +37,17 @@ var allowedImports = map[string][]string{
 	"store/draft":            {"store/dnssec/validator", "store/record"},
 	"store/file": {
 		"store/boltfile", "store/disk", "store/layout", "store/names", "store/newfile", "store/record", "store/tree", "go.etcd.io/bbolt",
+		"store/internal/threshold",
 		"golang.org/x/sys",
 	},
 	"store/journal":   {"store/layout", "store/names", "store/record", "store/scan", "store/tree"},
 	"store/layout":    {"store/record"},
-	"store/names":     {"store/layout", "store/record", "store/tree"},
+	"store/names":     {"store/internal/threshold", "store/layout", "store/record", "store/tree"},
 	"store/newfile":   {},
 	"store/record":    {},
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/slots":     {"store/record"},
-	"store/storetest": {"store", "store/dnssec", "store/record", "zonefile"},
+	"store/storetest": {"store", "store/dnssec", "store/internal/threshold", "store/record", "zonefile"},
 	"store/suggest":   {},
 	"store/tree":      {}, // knows only bytes
 	"store/view": {

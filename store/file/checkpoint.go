@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -171,7 +172,7 @@ func (f *checkpointRun) isLive(id uint32) bool {
 
 // purge deletes up to purgePerCheckpoint keys of garbage contents.
 func (f *checkpointRun) purge(data *bbolt.Bucket) error {
-	budget := purgePerCheckpoint
+	budget := threshold.Select(purgePerCheckpoint, 50)
 	for len(f.meta.garbage) > 0 {
 		id := f.meta.garbage[0]
 		for _, space := range layout.OfContent {

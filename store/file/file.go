@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -99,7 +100,7 @@ func Open(path string, o Options) (*File, error) {
 			return nil, err
 		}
 	}
-	f := &File{path: path, o: o, parallelKeys: parallelReadKeys}
+	f := &File{path: path, o: o, parallelKeys: uint64(threshold.Select(parallelReadKeys, 100))}
 	f.db.Store(db)
 	var at Meta
 	err = db.view(func(tx *bbolt.Tx) error {

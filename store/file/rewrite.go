@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/store/boltfile"
 	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -35,7 +36,7 @@ const (
 // of keys changed since the last checkpoint.
 func (f *File) shouldRewrite(to State) (keys int, worth bool) {
 	changed, all := to.Root.PagesSince(f.checkpointed)
-	if changed < rewriteMinPages || changed*rewriteShare < all {
+	if changed < threshold.Select(rewriteMinPages, 8) || changed*rewriteShare < all {
 		return 0, false
 	}
 	if info, err := os.Lstat(f.path); err != nil || !info.Mode().IsRegular() {

@@ -1,6 +1,7 @@
 package names
 
 import (
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -75,7 +76,7 @@ func (x *Indexer) deferWrites(root *tree.Node, w *Written) bool {
 	whole := x.wholeBuild
 	whole.addWrites(w)
 	w.Reset()
-	if len(whole.pending.ends) <= maxPendingWrites {
+	if len(whole.pending.ends) <= threshold.Select(maxPendingWrites, 64) {
 		return true
 	}
 	<-whole.built

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
@@ -133,7 +134,7 @@ func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
 // awaitLarge waits for the builds during which too many names were written.
 func (x *Indexer) awaitLarge(root *tree.Node) {
 	for _, l := range x.large {
-		if len(l.pending.ends) <= maxPendingNames {
+		if len(l.pending.ends) <= threshold.Select(maxPendingNames, 32) {
 			continue
 		}
 		<-l.built
