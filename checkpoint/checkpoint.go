@@ -90,7 +90,7 @@ type FSM struct {
 	stopped sync.WaitGroup
 	closing sync.Once
 
-	applying  applyLock // held while the state changes; taken before writeMu
+	applying  applyLock // held while the state changes; store/DESIGN.md has the order of the locks
 	recording atomic.Pointer[recording]
 
 	writeMu   sync.Mutex    // held while writing a checkpoint

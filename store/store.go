@@ -56,8 +56,8 @@ type Options struct {
 	// writes.
 	Disk disk.Disk
 	// Attach returns the value of Attached for a new View. It is called before the View is
-	// published, so both always match. It runs on the goroutine of the state machine. It may be
-	// nil.
+	// published, so both always match. It runs under the locks of the store, so it must neither block
+	// nor call the store. It may be nil.
 	Attach func(v *View) any
 	// Panicked is called when Apply refuses a change because of a panic, which is a bug. It runs on
 	// the goroutine of the state machine. It may be nil.
@@ -66,7 +66,7 @@ type Options struct {
 
 // Store is the state of a node. View may be called from any goroutine. Apply, SetConfiguration,
 // Advance, Load and Replace must be called from one goroutine, that of the state machine. Fold,
-// Snapshot and the other methods may run concurrently.
+// Snapshot and the other methods may run concurrently. DESIGN.md has the order of the locks.
 type Store struct {
 	path         string
 	options      Options

@@ -1,6 +1,8 @@
 package names
 
 import (
+	"sync"
+
 	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/tree"
@@ -10,15 +12,15 @@ import (
 // quarters of the startup time. Until it is ready, views use the tree, and writes are recorded.
 
 // maxPendingWrites is the number of names and zones that may be written during the build. Beyond
-// it, the state machine waits for the build.
+// it, the state machine finishes the build first.
 const maxPendingWrites = 1 << 20
 
 // Whole is a background build of the index of all zones.
 type Whole struct {
 	root    *tree.Node // the source of the build
 	pending Written    // writes during the build
-	built   chan struct{}
-	result  *Indexer // nil if the build was canceled
+	once    sync.Once  // runs the build
+	result  *Indexer   // nil if the build was canceled
 }
 
 // Later is like Of, but leaves the work to Whole.Build. The Indexer is empty until Take.
@@ -26,13 +28,15 @@ func Later(root *tree.Node) (*Indexer, *Whole) {
 	x := New()
 	x.zoneList, x.empty = nil, true
 	x.rebuildViewFilter(root)
-	x.wholeBuild = &Whole{root: root, built: make(chan struct{})}
+	x.wholeBuild = &Whole{root: root}
 	return x, x.wholeBuild
 }
 
 // Build builds the index. It may run on any goroutine, and returns soon after stop returns true.
-func (w *Whole) Build(stop func() bool) {
-	defer close(w.built)
+// Further calls wait for the first, so stop must not block.
+func (w *Whole) Build(stop func() bool) { w.once.Do(func() { w.build(stop) }) }
+
+func (w *Whole) build(stop func() bool) {
 	x := build(w.root, stop)
 	w.root = nil
 	if !stop() {
@@ -67,7 +71,7 @@ func (w *Whole) addWrites(o *Written) {
 }
 
 // deferWrites records the writes if a background build is pending, and reports whether it did. If
-// there are too many, it waits for the build and installs it.
+// there are too many, it finishes the build, like finishLarge, and installs it.
 func (x *Indexer) deferWrites(root *tree.Node, w *Written) bool {
 	if x.wholeBuild == nil {
 		return false
@@ -79,7 +83,7 @@ func (x *Indexer) deferWrites(root *tree.Node, w *Written) bool {
 	if len(whole.pending.ends) <= threshold.Select(maxPendingWrites, 64) {
 		return true
 	}
-	<-whole.built
+	whole.Build(func() bool { return false })
 	if !x.Take(root, whole) {
 		whole.pending.Reset() // the store is closed
 	}

@@ -209,7 +209,7 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 		}
 	}
 	x.updateViewFilter(root, w.inViews)
-	x.awaitLarge(root)
+	x.finishLarge(root)
 	if len(x.dead)+len(x.deadNext) > 0 {
 		x.collect(sweepStep + len(keys) + w.loaded) // a load pays for sweeping the content it replaced
 	}

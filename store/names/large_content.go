@@ -2,6 +2,7 @@ package names
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/store/internal/threshold"
@@ -19,7 +20,7 @@ const (
 	// Smaller contents are indexed within 30 ms.
 	LargeFrom = 1 << 10
 	// maxPendingNames is the number of names that may be written during the build. Beyond it, the
-	// state machine waits for the build.
+	// state machine finishes the build first.
 	maxPendingNames = 1 << 16
 )
 
@@ -32,8 +33,8 @@ type Large struct {
 	pending    Written    // names written during the build
 	canceled   atomic.Bool
 
-	built  chan struct{} // closed when the build has ended
-	result *Indexer      // nil if the build was canceled
+	once   sync.Once // runs the build
+	result *Indexer  // nil if the build was canceled
 }
 
 // isLarge reports whether a content is indexed in the background.
@@ -45,7 +46,7 @@ func (x *Indexer) isLarge(root *tree.Node, id uint32) bool {
 // startLarge starts the background build for a content.
 func (x *Indexer) startLarge(root *tree.Node, id uint32, apex []byte) {
 	x.contents[id] = contentInfo{apex: len(apex), depths: record.AnyDepths}
-	l := &Large{id: id, apex: slices.Clone(apex), root: root, extraBytes: x.size, built: make(chan struct{})}
+	l := &Large{id: id, apex: slices.Clone(apex), root: root, extraBytes: x.size}
 	if x.large == nil {
 		x.large = make(map[uint32]*Large)
 	}
@@ -62,9 +63,10 @@ func (x *Indexer) endLarge(id uint32) {
 }
 
 // Build builds the index. It may run on any goroutine, and returns soon after stop returns true or
-// the build is no longer needed.
-func (l *Large) Build(stop func() bool) {
-	defer close(l.built)
+// the build is no longer needed. Further calls wait for the first, so stop must not block.
+func (l *Large) Build(stop func() bool) { l.once.Do(func() { l.build(stop) }) }
+
+func (l *Large) build(stop func() bool) {
 	x := New()
 	x.contents[l.id] = contentInfo{apex: len(l.apex)}
 	ended := func() bool { return l.canceled.Load() || stop() }
@@ -80,7 +82,7 @@ func (l *Large) Build(stop func() bool) {
 }
 
 // Drop is called instead of Build if the index is no longer needed.
-func (l *Large) Drop() { close(l.built) }
+func (l *Large) Drop() { l.once.Do(func() {}) }
 
 // TakeBuilt merges a finished build into the main index, and reports whether it was still needed.
 // Call Sweep afterwards: packing all changed chunks at once could copy the whole index.
@@ -131,13 +133,14 @@ func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
 	x.updateZone(root, append([]byte{layout.Zone}, l.apex...)) // updates the depths
 }
 
-// awaitLarge waits for the builds during which too many names were written.
-func (x *Indexer) awaitLarge(root *tree.Node) {
+// finishLarge finishes the builds during which too many names were written. It runs those that have
+// not started, since their goroutines may be waiting for a lock of the caller.
+func (x *Indexer) finishLarge(root *tree.Node) {
 	for _, l := range x.large {
 		if len(l.pending.ends) <= threshold.Select(maxPendingNames, 32) {
 			continue
 		}
-		<-l.built
+		l.Build(func() bool { return false })
 		if l.result != nil {
 			x.mergeLarge(root, l)
 		} else { // the store is closed
