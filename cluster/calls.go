@@ -25,6 +25,7 @@ const (
 	callContent       port.Method = 'c' // take a step in the comparison of data
 	callExport        port.Method = 'x' // return a piece of the state that repairs the caller
 	callProbe         port.Method = 'g' // return a progress.Voter to a leader whose entries wait
+	callTarget        port.Method = 'e' // record the leaderTarget
 )
 
 // handleCall answers a call of another node.
@@ -78,6 +79,8 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 			return nil, n.state.notRunningError()
 		}
 		return r.onProbe(ctx, from.ID)
+	case callTarget:
+		return n.onTarget(from, payload)
 	case callLeaderSilence:
 		return n.onLeaderSilence()
 	case callTransfer:

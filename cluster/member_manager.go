@@ -65,7 +65,7 @@ func newMembers(n *Node) *memberManager {
 
 // leaderUpdate is sent by the leader when it queries the status of a node.
 type leaderUpdate struct {
-	Term  uint64                   `json:"term"`
+	leaderTarget
 	Safe  uint64                   `json:"safe"`
 	Nodes map[string]datadir.Token `json:"nodes"`
 	// Diverged contains the nodes with a different state. It is nil before the first comparison.
@@ -75,10 +75,6 @@ type leaderUpdate struct {
 	Voteless []string `json:"voteless,omitempty"`
 	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
 	Witnesses []string `json:"witnesses"`
-	// Target is the index that a current node has applied, unless NoQuorum is set. Older releases
-	// send neither.
-	Target   uint64 `json:"target,omitempty"`
-	NoQuorum bool   `json:"no_quorum,omitempty"`
 }
 
 // run polls all nodes while this node is the leader, and looks for a leader when there is none. It
@@ -215,14 +211,12 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 		}
 	}
 	return json.Marshal(leaderUpdate{
-		Term:      r.raft.CurrentTerm(),
-		Safe:      m.node.safe.Load(),
-		Nodes:     m.incarnations(),
-		Diverged:  diverged,
-		Voteless:  voteless,
-		Witnesses: witnesses,
-		Target:    r.position().Target(),
-		NoQuorum:  !r.leadsQuorum(),
+		leaderTarget: r.target(),
+		Safe:         m.node.safe.Load(),
+		Nodes:        m.incarnations(),
+		Diverged:     diverged,
+		Voteless:     voteless,
+		Witnesses:    witnesses,
 	})
 }
 

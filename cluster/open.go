@@ -114,7 +114,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)
 	}
-	n.calls, n.snapshotCalls, n.probeCalls = port.NewClientPool(n.port), port.NewClientPool(n.port), port.NewClientPool(n.port)
+	n.calls, n.smallCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
+	n.snapshotCalls, n.probeCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
 	n.members = newMembers(n)
 	n.port.Start()
 	n.retrying.Go(n.disk.retryWrites)

@@ -91,6 +91,7 @@ func (r *raftInstance) start() error {
 	r.wg.Go(func() { r.batcher.Run(r.raft, r.mayAppend) })
 	r.wg.Go(r.reads.run)
 	r.wg.Go(r.saveContactTimes)
+	r.wg.Go(r.sendTargets)
 	r.wg.Go(r.watchCommits)
 	r.wg.Go(r.runSnapshots)
 	r.wg.Go(r.runRepairs)

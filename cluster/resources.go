@@ -31,7 +31,8 @@ type resources struct {
 	port          *port.Port
 	calls         *port.ClientPool
 	snapshotCalls *port.ClientPool // sends snapshots on separate connections, so that other calls do not wait
-	probeCalls    *port.ClientPool // sends probes, which must neither wait behind other calls nor block them
+	probeCalls    *port.ClientPool // sends large probes, which must neither wait behind other calls nor block them
+	smallCalls    *port.ClientPool // only for requests and responses of one small packet, which pass a path with a wrong MTU
 
 	// Shutdown signals these in order. Between the first two, the node still works: it transfers
 	// leadership and takes a snapshot.

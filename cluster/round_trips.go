@@ -88,14 +88,19 @@ func (r *raftInstance) measureRoundTrips() {
 	}
 }
 
-// measurePeer measures the round trip to a node. It starts with two connections, since a new leader
-// needs two: one for Raft and one for calls. It then measures again, since the first message may
-// have waited for a connection.
+// measurePeer measures the round trip to a node. It first opens the connections that a new leader
+// needs, for Raft and for calls. It then measures again, since the first message may have waited
+// for a connection.
 func (r *raftInstance) measurePeer(s raft.Server) {
 	var calls sync.WaitGroup
 	sendAppend := func() { r.trans.Measure(s) }
 	calls.Go(sendAppend)
 	calls.Go(func() { r.callPeer(s, r.node.calls, 0, (*progress.Forwarding).RecordCall) })
+	calls.Go(func() {
+		ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
+		defer cancel()
+		_, _ = r.node.queryLeaderSilence(ctx, string(s.Address)) // opens the connection of smallCalls
+	})
 	r.ifLeader(s, func(f *progress.Forwarding) {
 		if f.NeedsProbe() { // on another connection, since a lost packet blocks the changes behind it
 			calls.Go(func() { r.callPeer(s, r.node.probeCalls, probeSize, (*progress.Forwarding).RecordProbe) })
@@ -175,7 +180,7 @@ func (n *Node) onLeaderSilence() ([]byte, error) {
 }
 
 func (n *Node) queryLeaderSilence(ctx context.Context, address string) (s leaderSilence, err error) {
-	answer, err := n.calls.Call(ctx, address, callLeaderSilence, nil)
+	answer, err := n.smallCalls.Call(ctx, address, callLeaderSilence, nil)
 	if err == nil {
 		err = json.Unmarshal(answer, &s)
 	}

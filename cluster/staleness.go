@@ -31,6 +31,8 @@ type progressTracker struct {
 	leader       progress.Leader
 	calledLeader string // the leader that forwarding refers to
 	forwarding   progress.Forwarding
+
+	olderLeaderTerm uint64 // term of a leader that sends targets only in polls; 0: none
 }
 
 // Staleness is equivalent to Status().Staleness() but much cheaper.
@@ -84,15 +86,23 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	if r.raft.State() == raft.Leader {
 		term = r.raft.CurrentTerm()
 	}
+	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
 	t.staleness.Observe(now, contact, position, t.node.state.haltedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
 }
 
-// expect records the target in a poll of the leader.
-func (t *progressTracker) expect(index uint64) {
+// expect records the target of the leader.
+func (t *progressTracker) expect(target leaderTarget) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.staleness.Expect(time.Now(), index)
+	t.olderLeaderTerm = 0
+	if target.IsWithheld {
+		return
+	}
+	t.staleness.Expect(time.Now(), target.Target)
+	if !target.IsSeparate {
+		t.olderLeaderTerm = target.Term
+	}
 }
 
 // withForwarding passes the state of the path to a leader to use. Another leader starts with a new state.

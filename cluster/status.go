@@ -225,10 +225,7 @@ func (n *Node) onStatus(from port.Hello, payload []byte) ([]byte, error) {
 // the information again with the next poll.
 func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	r := n.state.running.Load()
-	if r == nil || update.Term < r.raft.CurrentTerm() || len(update.Nodes) > config.MaxNodes {
-		return
-	}
-	if l, _ := n.state.knownLeader(); l.id != from.ID {
+	if r == nil || !r.isCurrentLeader(from.ID, update.Term) || len(update.Nodes) > config.MaxNodes {
 		return
 	}
 	n.safe.Store(update.Safe)
@@ -241,9 +238,7 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])
 	}
-	if !update.NoQuorum {
-		n.progress.expect(update.Target)
-	}
+	n.progress.expect(update.leaderTarget)
 	_ = errors.Join(n.identity.UpdatePeers(update.Nodes), n.identity.PrunePeers(r.servers())) // diskErrors reports it
 }
 

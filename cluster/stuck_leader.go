@@ -35,7 +35,7 @@ func (r *raftInstance) yieldIfStuck() {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*n.Patience(pollTimeout))
 	defer cancel()
 	responses := queryVoters(r, "", func(s raft.Server) (v progress.Voter, ok bool) {
-		answer, err := n.probeCalls.Call(ctx, string(s.Address), callProbe, nil)
+		answer, err := n.smallCalls.Call(ctx, string(s.Address), callProbe, nil)
 		ok = err == nil && json.Unmarshal(answer, &v) == nil && v.ID == string(s.ID)
 		v.Acknowledged = r.trans.Notifier.HasEntries(s.ID, r.raft.CurrentTerm(), v.LastIndex)
 		return v, ok

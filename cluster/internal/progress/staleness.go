@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// pollValidity is the time after a poll for which contact with the leader keeps a node current.
-	// Polls are too rare for the shortest stale_limit, and a membership change delays them.
-	pollValidity = 10 * time.Second
+	// targetValidity is the time after a target for which contact with the leader keeps a node
+	// current. Targets are too rare for the shortest stale_limit.
+	targetValidity = 10 * time.Second
 	// maxTargets limits the memory of a node that is behind.
 	maxTargets = 256
 )
@@ -55,6 +55,9 @@ type target struct {
 type Staleness struct {
 	// AsOf is that time, or zero if there is none. It may be set before the first use.
 	AsOf time.Time
+	// TrustsContact lifts targetValidity, for a leader whose targets may be lost while its entries
+	// arrive.
+	TrustsContact bool
 
 	pending  []target  // not applied yet, oldest first
 	reached  time.Time // time of the newest applied target
@@ -91,7 +94,10 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 	}
 	// Contact alone proves no progress, so it counts only for a while after an applied target, and
 	// never beyond a missing one.
-	asOf := earlier(contact, s.reached.Add(pollValidity))
+	asOf := contact
+	if !s.TrustsContact {
+		asOf = earlier(asOf, s.reached.Add(targetValidity))
+	}
 	if len(s.pending) > 0 {
 		next := s.pending[0]
 		asOf = earlier(asOf, next.at)

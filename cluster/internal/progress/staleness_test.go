@@ -123,3 +123,15 @@ func TestIdleNodeSavesAtATenthOfTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestContactWithAnOlderLeaderCountsUpToAMissingTarget(t *testing.T) {
+	for target, want := range map[uint64]time.Time{1: at(60), 2: at(1)} {
+		s := Staleness{TrustsContact: true}
+		s.Observe(at(0), at(0), appliedTo(1), true)
+		s.Expect(at(1), target)
+		s.Observe(at(60), at(60), appliedTo(1), true)
+		if !s.AsOf.Equal(want) {
+			t.Errorf("target %d: current as of %v, want %v", target, s.AsOf, want)
+		}
+	}
+}
