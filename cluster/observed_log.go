@@ -23,6 +23,7 @@ type observedLog struct {
 // onInstall is called when a snapshot was installed, before Raft removes the entries that it replaces.
 func (l *observedLog) onInstall(index uint64) error {
 	l.isInstalling.Store(true)
+	l.instance.stream.Furthest.Reset()
 	if terms := l.instance.node.guard.offered.Swap(nil); terms != nil {
 		l.KeepTerms(terms.UpTo(index)) // for the snapshots that this node sends
 	}
@@ -32,6 +33,7 @@ func (l *observedLog) onInstall(index uint64) error {
 func (l *observedLog) StoreLogs(entries []*raft.Log) error {
 	defer l.instance.node.latencies.recordSync(time.Now())
 	l.isInstalling.Store(false)
+	l.instance.stream.Furthest.Reset()
 	return l.Store.StoreLogs(entries)
 }
 

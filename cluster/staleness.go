@@ -119,7 +119,7 @@ func (t *progressTracker) withForwarding(leader string, use func(*progress.Forwa
 func (r *raftInstance) position() progress.Position {
 	return progress.Position{
 		Commit: r.raft.CommitIndex(), ToApply: r.logs.ToApply(), Applied: r.node.Applied(), Last: r.raft.LastIndex(),
-		Received: r.stream.BulkBytes(),
+		Received: r.stream.Furthest.Offset(),
 	}
 }
 

@@ -76,7 +76,7 @@ func (r *raftInstance) onProbe(ctx context.Context, leader string) ([]byte, erro
 	last := r.lastEntry()
 	return json.Marshal(progress.Voter{
 		ID: n.id, Witness: n.self.Witness, CanWrite: r.trans.CheckMayCampaign() == nil && n.divergedAt() == 0,
-		LastTerm: last.Term, LastIndex: last.Index, Received: r.stream.BulkBytes(), Reaches: reaches,
+		LastTerm: last.Term, LastIndex: last.Index, Received: r.stream.Furthest.Offset(), Reaches: reaches,
 	})
 }
 

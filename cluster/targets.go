@@ -29,7 +29,8 @@ type leaderTarget struct {
 
 // targetAnswer is the response of callTarget. It must fit into a small packet.
 type targetAnswer struct {
-	ID string `json:"id"`
+	ID        string `json:"id"`
+	BulkBytes uint64 `json:"bulk_bytes"` // of its port.Stream
 }
 
 // target returns the current target. A leader without a quorum withholds it.
@@ -77,6 +78,9 @@ func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer 
 		return previous
 	}
 	n.members.postponeCleanup(answer.ID)
+	if answer.BulkBytes > previous.BulkBytes {
+		r.trans.RenewTimeouts(s.Address)
+	}
 	return answer
 }
 
@@ -93,7 +97,7 @@ func (n *Node) onTarget(from port.Hello, payload []byte) ([]byte, error) {
 	if r.isCurrentLeader(from.ID, target.Term) {
 		n.progress.expect(target)
 	}
-	return json.Marshal(targetAnswer{ID: n.id})
+	return json.Marshal(targetAnswer{ID: n.id, BulkBytes: r.stream.BulkBytes()})
 }
 
 // isCurrentLeader reports whether this node follows the sender of a call in a term.

@@ -22,8 +22,9 @@ const (
 	// maxResponse is the maximum size of a response: the longest results of all changes in a
 	// request.
 	maxResponse = 8 << 20
-	// writeTimeout is the timeout for writing a frame to the socket.
+	// writeTimeout is the timeout for writing up to writeChunk bytes to the socket.
 	writeTimeout = 5 * time.Second
+	writeChunk   = 64 << 10
 )
 
 const (
@@ -88,11 +89,10 @@ func (f *frame) result() ([]byte, error) {
 // writeFrames writes the frames from out. It flushes when no more are waiting, so that concurrent
 // calls share system calls.
 func writeFrames(conn net.Conn, out <-chan frame, done <-chan struct{}) error {
-	w := bufio.NewWriterSize(conn, 32<<10)
+	w := bufio.NewWriterSize(chunkWriter{conn}, 32<<10)
 	for {
 		select {
 		case f := <-out:
-			conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 			if err := f.write(w); err != nil {
 				return err
 			}
@@ -108,4 +108,17 @@ func writeFrames(conn net.Conn, out <-chan frame, done <-chan struct{}) error {
 			return nil
 		}
 	}
+}
+
+// chunkWriter renews the deadline for each chunk, so that a large frame passes a slow link.
+type chunkWriter struct{ conn net.Conn }
+
+func (w chunkWriter) Write(b []byte) (written int, err error) {
+	for written < len(b) && err == nil {
+		var n int
+		w.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+		n, err = w.conn.Write(b[written:min(len(b), written+writeChunk)])
+		written += n
+	}
+	return written, err
 }

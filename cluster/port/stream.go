@@ -8,11 +8,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/internal/progress"
 )
 
 // Stream is the raft.StreamLayer of a Raft instance. Closing it closes its connections, but not the
 // port.
 type Stream struct {
+	Furthest progress.Furthest // of incoming messages; the owner of the log resets it
+
 	port   *Port
 	accept chan net.Conn
 	ctx    context.Context
@@ -67,7 +71,7 @@ func (s *Stream) deliver(c *trackedConn) bool {
 func (s *Stream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accept:
-		return &countingConn{Conn: c, bulk: &s.bulk}, nil
+		return &countingConn{Conn: c, stream: s}, nil
 	case <-s.ctx.Done():
 		return nil, net.ErrClosed
 	}
@@ -81,7 +85,7 @@ func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	if err != nil {
 		return nil, err
 	}
-	c := &trackedConn{Conn: conn, onClose: s.port.closeConn}
+	c := &trackedConn{Conn: conn, dialed: address, onClose: s.port.closeConn}
 	if !s.track(c) {
 		c.Close()
 		return nil, net.ErrClosed
@@ -115,6 +119,7 @@ func (a address) String() string { return string(a) }
 // trackedConn removes itself from the port when Raft closes it.
 type trackedConn struct {
 	net.Conn
+	dialed  raft.ServerAddress // "" for an incoming connection
 	onClose func(net.Conn)
 	once    sync.Once
 }
@@ -122,31 +127,4 @@ type trackedConn struct {
 func (c *trackedConn) Close() error {
 	c.once.Do(func() { c.onClose(c.Conn) })
 	return nil
-}
-
-// smallMessage exceeds the size of a heartbeat and of a packet, in bytes.
-const smallMessage = 10 << 10
-
-// BulkBytes returns a counter that grows while a large message or a snapshot arrives. Heartbeats do
-// not change it, nor do repeated attempts of which only the first packet arrives.
-func (s *Stream) BulkBytes() uint64 { return s.bulk.Load() }
-
-// countingConn counts the bytes of large requests.
-type countingConn struct {
-	net.Conn
-	bulk       *atomic.Uint64
-	unanswered atomic.Int64 // bytes read since the last response
-}
-
-func (c *countingConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if c.unanswered.Add(int64(n)) > smallMessage {
-		c.bulk.Add(uint64(n))
-	}
-	return n, err
-}
-
-func (c *countingConn) Write(b []byte) (int, error) {
-	c.unanswered.Store(0)
-	return c.Conn.Write(b)
 }

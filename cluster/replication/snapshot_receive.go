@@ -71,7 +71,11 @@ func (t *Transport) ReceiveSnapshot(ctx context.Context, payload []byte) ([]byte
 	case op != opPiece || len(payload) < 8:
 		return nil, fmt.Errorf("%w: truncated", errInvalidPiece)
 	}
-	return nil, receiver.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
+	err := receiver.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
+	if received := receiver.received(); received < receiver.size { // after the last piece, it may already have been reset
+		t.stream.Furthest.Reach(received) // the stream itself sees the snapshot only in steps of 256 KiB
+	}
+	return nil, err
 }
 
 // startReceiver returns the receiver of a snapshot. It starts a new one if necessary, and cancels
@@ -151,6 +155,13 @@ func (a *snapshotReceiver) addPiece(ctx context.Context, offset int64, data []by
 	if len(data) == 0 || offset < 0 || offset+int64(len(data)) > a.size {
 		return fmt.Errorf("%w: data beyond the end", errInvalidPiece)
 	}
+	select {
+	case <-a.done:
+		if a.err != nil { // further pieces would be in vain
+			return a.err
+		}
+	default:
+	}
 	for offset >= a.consumed+receiveWindow {
 		progress := a.progress
 		a.mu.Unlock()
@@ -200,6 +211,7 @@ func (a *snapshotReceiver) Read(buf []byte) (int, error) {
 		var err error
 		select {
 		case <-progress:
+			timeout.Reset(snapshotIdleTimeout) // pieces may overtake the next one
 		case <-a.ctx.Done():
 			err = context.Cause(a.ctx)
 		case <-timeout.C:

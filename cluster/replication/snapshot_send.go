@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -21,7 +22,8 @@ import (
 // The Raft library would send it as a single message, and all of it again when the connection
 // breaks.
 const (
-	pieceSize = 60 << 10
+	// minPieceSize and pieceSize are the initial and maximum sizes of a piece, in bytes.
+	minPieceSize, pieceSize = 2 << 10, 60 << 10
 	// initialSendWindow and maxSendWindow are the initial and maximum numbers of pieces in flight.
 	// The maximum is 15 MiB, which saturates 600 Mbit/s with a round trip of 200 ms.
 	initialSendWindow, maxSendWindow = 16, 256
@@ -30,7 +32,10 @@ const (
 	// maxQueueDelay is the time for which a piece may wait on the connection behind others. It also
 	// delays other traffic to the follower.
 	maxQueueDelay = 50 * time.Millisecond
-	// snapshotIdleTimeout is the time for which either side waits for the other to reconnect.
+	// slowQueueDelay is the delay from which pieces become smaller, since even minSendWindow full ones
+	// are too many for a slow link. It leaves time for the polls of the leader.
+	slowQueueDelay = 400 * time.Millisecond
+	// snapshotIdleTimeout is the time without any piece after which either side gives up.
 	snapshotIdleTimeout = 20 * time.Second
 	// sendRetryDelay is the pause between attempts.
 	sendRetryDelay = 250 * time.Millisecond
@@ -66,6 +71,9 @@ type snapshotSender struct {
 	read   int64           // number of bytes read from data
 	pieces []snapshotPiece // pieces read from data, starting with the first unacknowledged one; the data of acknowledged pieces is nil
 	window int             // maximum number of pieces in flight
+
+	nextSize     int64 // size of the next piece, unless it is below minPieceSize
+	acknowledged int   // number of pieces
 
 	minLatency    time.Duration // minimum response time
 	recentLatency time.Duration // minimum response time of the current samples
@@ -115,7 +123,7 @@ func (t *Transport) sendSnapshot(
 	}
 	var remote port.RemoteError
 	for lastProgress := time.Now(); ; {
-		readBefore := s.read
+		before := s.acknowledged
 		err := s.sendOnce(t.ctx, resp)
 		switch {
 		case err == nil:
@@ -124,12 +132,13 @@ func (t *Transport) sendSnapshot(
 			return errPiecesUnsupported
 		case errors.As(err, &remote):
 			return err
-		case s.read > readBefore:
+		case s.acknowledged > before:
 			lastProgress = time.Now()
 		}
 		if time.Since(lastProgress) > snapshotIdleTimeout || !t.IsReplicating(id, args.Term) {
 			return err
 		}
+		s.window = minSendWindow // the link may have become slower
 		t.Log.Info("resuming the transfer of a snapshot",
 			slog.String("to", string(id)), slog.Int64("bytes", s.read), slog.Int64("total", args.Size), slog.Any("err", err))
 		select {
@@ -173,6 +182,11 @@ func (s *snapshotSender) sendOnce(ctx context.Context, resp *raft.InstallSnapsho
 // sendPieces sends all pieces that the follower has not acknowledged.
 func (s *snapshotSender) sendPieces(ctx context.Context) error {
 	sent := make(chan snapshotPiece, maxSendWindow)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	// A single piece has no timeout, since it may wait behind others that do arrive.
+	idle := time.AfterFunc(snapshotIdleTimeout, func() { cancel(fmt.Errorf("no response for %v", snapshotIdleTimeout)) })
+	defer idle.Stop()
 	inFlight := 0
 	for next := 0; ; {
 		for inFlight < s.window {
@@ -181,7 +195,7 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 				continue
 			}
 			if next == len(s.pieces) {
-				data := make([]byte, min(pieceSize, s.args.Size-s.read))
+				data := make([]byte, min(max(s.nextSize, minPieceSize), s.args.Size-s.read))
 				if len(data) == 0 {
 					break
 				}
@@ -196,8 +210,6 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 			inFlight++
 			go func() {
 				piece.sent = time.Now()
-				ctx, cancel := context.WithTimeout(ctx, snapshotIdleTimeout)
-				defer cancel()
 				_, piece.err = s.call(ctx, opPiece,
 					append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset)), piece.data...))
 				sent <- piece
@@ -206,12 +218,16 @@ func (s *snapshotSender) sendPieces(ctx context.Context) error {
 		if inFlight == 0 {
 			return nil
 		}
-		piece := <-sent // the call has a timeout
+		piece := <-sent
 		inFlight--
 		if piece.err != nil {
-			return piece.err
+			return cmp.Or(context.Cause(ctx), piece.err)
 		}
-		s.adjustWindow(time.Since(piece.sent))
+		idle.Reset(snapshotIdleTimeout)
+		s.acknowledged++
+		latency := time.Since(piece.sent)
+		s.adjustWindow(latency)
+		s.adjustSize(int64(len(piece.data)), latency)
 		for i := range s.pieces {
 			if s.pieces[i].offset == piece.offset {
 				s.pieces[i].data = nil
@@ -241,4 +257,10 @@ func (s *snapshotSender) adjustWindow(latency time.Duration) {
 		s.window = max(s.window*4/5, minSendWindow)
 	}
 	s.samples, s.recentLatency = 0, time.Hour
+}
+
+// adjustSize derives the size of the next piece from an acknowledged one. It at most doubles.
+func (s *snapshotSender) adjustSize(size int64, latency time.Duration) {
+	queueDelay := max(latency-s.minLatency, slowQueueDelay/2)
+	s.nextSize = min(size*int64(slowQueueDelay)/int64(queueDelay), pieceSize)
 }

@@ -7,9 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -60,7 +63,7 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	failures := 0
 	for err := s.sendOnce(t.Context(), &resp); err != nil; err = s.sendOnce(t.Context(), &resp) {
 		failures++
-		if !errors.Is(err, errLost) || failures > size/pieceSize {
+		if !errors.Is(err, errLost) || failures > size/minPieceSize {
 			t.Fatal(err)
 		}
 	}
@@ -116,5 +119,48 @@ func TestSendWindowAdaptsToLatency(t *testing.T) {
 	}
 	if least, most := int(trip/each), int((trip+2*maxQueueDelay)/each); s.window < least || s.window > most {
 		t.Errorf("%d pieces in flight, want %d to %d", s.window, least, most)
+	}
+}
+
+func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
+	const size, roundTrip = 3 << 20, 50 * time.Millisecond
+	for _, kbits := range []time.Duration{32, 128, 512, 10_000, 1_000_000} {
+		synctest.Test(t, func(t *testing.T) {
+			transmit := func(n int) time.Duration { return time.Duration(n) * 8 * time.Millisecond / kbits }
+			follower := offlineTransport(t, Options{Applied: func() uint64 { return 0 }})
+			go func() {
+				rpc := <-follower.Consumer()
+				n, err := io.Copy(io.Discard, rpc.Reader)
+				rpc.Respond(&raft.InstallSnapshotResponse{Success: n == size}, err)
+			}()
+			var mu sync.Mutex
+			var queue time.Duration
+			start := time.Now()
+			free := start
+			leader := offlineTransport(t, Options{
+				Log: slog.New(slog.DiscardHandler), IsReplicating: func(raft.ServerID, uint64) bool { return false },
+				CallSnapshot: func(ctx context.Context, _ raft.ServerAddress, payload []byte) ([]byte, error) {
+					mu.Lock()
+					wait := max(time.Until(free), 0) + transmit(len(payload))
+					free = time.Now().Add(wait)
+					if payload[0] == opPiece {
+						queue = wait
+					}
+					mu.Unlock()
+					select {
+					case <-time.After(wait + roundTrip):
+						return follower.ReceiveSnapshot(ctx, payload)
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+				},
+			})
+			var resp raft.InstallSnapshotResponse
+			args := &raft.InstallSnapshotRequest{Size: size, LastLogIndex: 1}
+			must(t, leader.InstallSnapshot("b", "b", args, &resp, bytes.NewReader(make([]byte, size))))
+			if took := time.Since(start); !resp.Success || took > transmit(size)*5/4+time.Second || queue > transportTimeout {
+				t.Errorf("%d kbit/s: success %v after %v, with a queue of %v at the end", kbits, resp.Success, took, queue)
+			}
+		})
 	}
 }

@@ -190,8 +190,8 @@ func (t *Transport) AppendEntries(
 	return err
 }
 
-// maxMessageBytes limits the data of the entries in a message, which must arrive within
-// transportTimeout. It is the size of 64 full entries; only single large changes exceed these.
+// maxMessageBytes limits the data of the entries in a message. It is the size of 64 full entries;
+// only single large changes exceed these.
 const maxMessageBytes = 4 << 20
 
 // fittingEntries returns the first entries that fit into a message, and at least one.
@@ -204,6 +204,12 @@ func fittingEntries(entries []*raft.Log) []*raft.Log {
 		}
 	}
 	return entries
+}
+
+// RenewTimeouts is called when a follower reports that more of a large message has arrived. On a
+// slow link, the message would otherwise time out and start again forever.
+func (t *Transport) RenewTimeouts(follower raft.ServerAddress) {
+	t.stream.ExtendDeadlines(follower, time.Now().Add(transportTimeout))
 }
 
 // recordExchange records whether a node responded to a message.

@@ -232,7 +232,7 @@ var allowedImports = map[string][]string{
 	"cluster/oidc":     {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
 	"cluster/operator": {"cluster", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile"},
 	"cluster/pki":      {"store/newfile"},
-	"cluster/port":     {"cluster/config", "cluster/pki", "github.com/hashicorp/raft"},
+	"cluster/port":     {"cluster/config", "cluster/internal/progress", "cluster/pki", "github.com/hashicorp/raft"},
 	"cluster/raftlog": {
 		"cluster/config", "cluster/raftlog/segments", "store/boltfile", "store/disk", "store/newfile", "store/record",
 		"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt", "cluster/internal/progress",

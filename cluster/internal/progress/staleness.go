@@ -23,7 +23,7 @@ type Position struct {
 	ToApply  uint64 // last entry of the log that is meant for the state machine
 	Commit   uint64 // last entry of any type that is known to be committed
 	Last     uint64 // last entry of the log
-	Received uint64 // bytes of large messages and snapshots received, including incomplete ones
+	Received uint64 // see Furthest
 }
 
 // Target returns the index that a leader at this position expects all nodes to apply. It includes
