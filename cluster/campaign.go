@@ -60,9 +60,10 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 }
 
 // hasLostLeader reports whether this node is a follower and has not heard from a leader since
-// lastContact.
+// lastContact. A node that is writing cannot know: it is storing a leader's entries or a vote.
 func (r *raftInstance) hasLostLeader(lastContact time.Time) bool {
-	return r.ctx.Err() == nil && r.raft.State() == raft.Follower && !r.raft.LastContact().After(lastContact)
+	isListening := r.ctx.Err() == nil && r.raft.State() == raft.Follower && !r.logs.IsWriting()
+	return isListening && !r.raft.LastContact().After(lastContact)
 }
 
 func (r *raftInstance) sleep(d time.Duration) bool {

@@ -112,6 +112,7 @@ type Tuning struct {
 	Poll            time.Duration // interval at which the leader queries the status of all nodes
 	StallAfter      time.Duration // duration of a log write after which the leader steps down
 	Gather          time.Duration // time to wait for further nodes when a majority is ready to bootstrap
+	WriteDelay      time.Duration // added to each log write, to simulate a slow disk
 }
 
 // FeatureLevel is the highest level of entries that this release proposes. An entry has the highest

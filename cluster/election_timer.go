@@ -24,6 +24,9 @@ const (
 	// the maximum after repeated elections without a winner.
 	timeoutStep        = 100 * time.Millisecond
 	maxElectionTimeout = 10 * time.Second
+	// electionWrites is the number of consecutive writes in an election: one for the term and two for
+	// the vote, first at the candidate and then at a voter.
+	electionWrites = 6
 	// distantRoundTrip is the round trip above which the heartbeat timeout increases.
 	distantRoundTrip = 250 * time.Millisecond
 )
@@ -167,17 +170,20 @@ func (r *raftInstance) setTimeouts(heartbeat, election time.Duration, inElection
 type failedElections struct {
 	term  uint64 // term of the last one
 	count int
+	since time.Time // when a leader was last known
 }
 
-// timeout returns the timeout of the next election. It allows for the round trips of the votes, and
-// doubles with each election without a winner.
+// timeout returns the timeout of the next election. It allows for the round trips and the writes of
+// the votes, and doubles with each election without a winner. Writes from before the loss of the
+// leader do not count, since the disk may have recovered.
 func (e *failedElections) timeout(r *raftInstance, state raft.RaftState) time.Duration {
 	minimum := r.node.config.Timeouts.Election
-	if roundTrips := electionRoundTrips * r.quorumRoundTrip(); roundTrips > minimum {
-		minimum = roundUpTimeout(roundTrips)
+	writes := min(electionWrites*r.logs.VoteWriteTime(e.since), maxElectionTimeout)
+	if needed := electionRoundTrips*r.quorumRoundTrip() + writes; needed > minimum {
+		minimum = roundUpTimeout(needed)
 	}
 	if _, leader := r.raft.LeaderWithID(); leader != "" {
-		e.count, e.term = 0, r.trans.LastCampaignTerm()
+		e.count, e.term, e.since = 0, r.trans.LastCampaignTerm(), time.Now()
 	} else if term := r.trans.LastCampaignTerm(); term != e.term && state == raft.Candidate {
 		e.term = term
 		e.count++

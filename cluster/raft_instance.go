@@ -63,6 +63,7 @@ func (r *raftInstance) start() error {
 		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
 		Halted: func() bool { return n.state.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers,
 		Applied: applied, IsNonVoter: r.isNonVoter, Terms: r.logs.Terms, CheckSnapshot: n.guard.checkSnapshot,
+		WritingTerm: r.writingTerm,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
 			return n.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
@@ -208,6 +209,14 @@ func (r *raftInstance) isNonVoter(id raft.ServerID) bool {
 	return s != nil && s.Suffrage != raft.Voter
 }
 
+// writingTerm returns the current term while Raft waits for a write, and otherwise 0.
+func (r *raftInstance) writingTerm() uint64 {
+	if r.node.state.running.Load() != r || !r.logs.IsWriting() { // r.raft may not be set yet
+		return 0
+	}
+	return r.raft.CurrentTerm()
+}
+
 // openLog opens the log and returns a new Raft instance, which start runs.
 func (n *Node) openLog() (*raftInstance, error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -220,6 +229,7 @@ func (n *Node) openLog() (*raftInstance, error) {
 		HeldBytes:   n.tuning.HeldBytes,
 		CacheBytes:  n.tuning.CacheBytes,
 		StallAfter:  n.tuning.StallAfter,
+		WriteDelay:  n.tuning.WriteDelay,
 		Log:         n.log,
 		Safe:        n.content.trimLimit,
 		Snapshot:    n.lastSnapshot,

@@ -56,8 +56,10 @@ func (l *Store) SetUint64(key []byte, val uint64) error {
 func (l *Store) retryWrite(key []byte, write func() error) error {
 	for {
 		l.lastWriteToSegments.Store(false)
+		start := time.Now()
 		err := l.timeWrite(write)
 		if err == nil {
+			l.voteWrite.Store(&finishedWrite{start, time.Now()})
 			return nil
 		}
 		l.options.Log.Error("failed to store the term or vote; retrying", slog.String("key", string(key)), slog.Any("err", err))

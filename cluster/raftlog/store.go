@@ -55,6 +55,7 @@ type Options struct {
 	HeldBytes   int64         // size of the log up to which it keeps entries for lagging nodes; default: 1 GiB
 	CacheBytes  int           // size of the newest entries that are kept in memory; default: 8 MiB
 	StallAfter  time.Duration // duration after which a write counts as stalled
+	WriteDelay  time.Duration // added to each write, for tests
 	Log         *slog.Logger
 	// Safe returns the index up to which the checkpoints of all live nodes include the entries.
 	// nil: 0.
@@ -93,6 +94,7 @@ type Store struct {
 	termNotStored       atomic.Bool  // Raft is in a term that could not be stored
 	size                atomic.Int64 // estimated size of the log in bytes
 	slowest             atomic.Int64 // duration of the slowest StoreLogs, in nanoseconds
+	voteWrite           atomic.Pointer[finishedWrite]
 
 	// Copies of the log's extent for callers that must not wait for the disk: a stalled commit also
 	// blocks readers of bbolt.

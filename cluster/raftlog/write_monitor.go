@@ -6,6 +6,7 @@ import "time"
 func (l *Store) timeWrite(write func() error) error {
 	start := time.Now()
 	l.writeStart.Store(start.UnixNano())
+	time.Sleep(l.options.WriteDelay)
 	err := write()
 	l.writeStart.Store(0)
 	l.broken.Store(err != nil)
@@ -13,6 +14,20 @@ func (l *Store) timeWrite(write func() error) error {
 		l.slowest.Store(took)
 	}
 	return err
+}
+
+// IsWriting reports whether the main loop of Raft waits for a write.
+func (l *Store) IsWriting() bool { return l.writeStart.Load() != 0 }
+
+type finishedWrite struct{ start, end time.Time }
+
+// VoteWriteTime returns the duration of the last write of a term or vote, or 0 if none has ended
+// since the given time.
+func (l *Store) VoteWriteTime(since time.Time) time.Duration {
+	if w := l.voteWrite.Load(); w != nil && w.end.After(since) {
+		return w.end.Sub(w.start)
+	}
+	return 0
 }
 
 // Hanging returns the file whose current write exceeds StallAfter, and the start of the write.

@@ -53,6 +53,7 @@ type Options struct {
 	IsNonVoter    func(id raft.ServerID) bool              // reports whether a member has no vote; nil: never. It requires IsReplicating
 	Followers     func() []raft.Server                     // returns the other nodes if this one is the leader; may be nil
 	Applied       func() uint64                            // returns the index that Raft has applied
+	WritingTerm   func() uint64                            // returns the current term during a write to the log, otherwise 0; may be nil
 
 	// Terms returns the terms of the entries up to an index, which are sent with a snapshot.
 	// CheckSnapshot gets them, and may refuse the snapshot. Both may be nil.
@@ -76,6 +77,7 @@ type Transport struct {
 	ctx              context.Context // canceled when the Raft instance is closed
 	stream           *port.Stream
 	config           *raft.Config
+	incoming         chan raft.RPC // see Consumer
 	lastCampaignTerm atomic.Uint64 // latest term in which this node started an election
 
 	receiverMu sync.Mutex
@@ -112,6 +114,7 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 		ctx:               ctx,
 		stream:            s,
 		config:            c,
+		incoming:          make(chan raft.RPC),
 		heartbeatInterval: c.HeartbeatTimeout / heartbeatsPerTimeout,
 		lastExchange:      map[raft.ServerID]exchange{},
 		heartbeats:        map[raft.ServerID]*heartbeatState{},
@@ -127,10 +130,12 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 	})
 	header := raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: t.EncodePeer(c.LocalID, t.LocalAddr())}
 	t.Notifier = &CommitNotifier{trans: t, header: header, created: time.Now(), followers: map[raft.ServerID]*follower{}}
+	t.NetworkTransport.SetHeartbeatHandler(t.forwardHeartbeat)
+	go t.forwardMessages()
 	return t
 }
 
-// SetHeartbeatHandler intentionally does nothing. With a handler, heartbeats change the term and
+// SetHeartbeatHandler intentionally does nothing. With Raft's handler, heartbeats change the term and
 // state on the goroutine of a connection, concurrently with the main loop. An old leader could then
 // assign the term of the new leader to its clients' entries, and logs would silently diverge
 // (hashicorp/raft issue 695).
@@ -264,7 +269,12 @@ func (t *Transport) RequestVote(
 	}
 	t.lastCampaignTerm.Store(args.Term)
 	sent := time.Now()
-	err := retryStaleConns(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	send := func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) }
+	err := retryStaleConns(send)
+	// A vote takes three writes. A voter with a slow disk repeats its response when it has finished.
+	if err != nil && time.Since(sent) >= transportTimeout && t.LastCampaignTerm() == args.Term {
+		err = retryStaleConns(send)
+	}
 	if err == nil { // the new leader then has contact with the voter immediately
 		t.recordExchange(id, sent, nil)
 	}
