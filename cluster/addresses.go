@@ -1,32 +1,42 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
-// addressBook lists the other nodes, even while Raft is not running. It caches nothing, and is safe
-// for concurrent use.
+// addressBook lists the other nodes, even while Raft is not running. It is safe for
+// concurrent use.
 type addressBook struct {
 	*resources
 	state *nodeState
+
+	inviter atomic.Pointer[datadir.FormerPeer] // the last leader that called while this node was no member
 }
 
-// servers returns the nodes in Raft's configuration or, while Raft is not running, in that of the
-// newest checkpoint. It returns nil before the first start.
+// servers returns the nodes in Raft's configuration or, while Raft is not running, in the last one
+// that was applied. It returns nil before the first start.
 func (b *addressBook) servers() []raft.Server {
 	if r := b.state.running.Load(); r != nil {
 		return r.servers()
 	}
-	if latest := newestSnapshot(b.snaps); latest != nil {
-		return latest.Configuration.Servers
+	latest := cmp.Or(newestSnapshot(b.snaps), &raft.SnapshotMeta{})
+	if b.fsm != nil {
+		if entry := b.fsm.configEntry.Load(); entry != nil && entry.Index > latest.Index {
+			if c, err := datadir.DecodeConfiguration(entry.Data); err == nil {
+				return c.Servers
+			}
+		}
 	}
-	return nil
+	return latest.Configuration.Servers
 }
 
 // Alone reports whether this node is the only one of its cluster, so that no other node could
@@ -34,10 +44,15 @@ func (b *addressBook) servers() []raft.Server {
 func (n *Node) Alone() bool { return n.addresses.isAlone() }
 
 func (b *addressBook) isAlone() bool {
+	id := b.identity.Get()
+	// Only a leader certainly has the latest configuration.
+	if r := b.state.running.Load(); len(id.Nodes) > 0 && (r == nil || r.raft.State() != raft.Leader) {
+		return false
+	}
 	if s := b.servers(); len(s) > 0 {
 		return len(s) == 1 && string(s[0].ID) == b.id
 	}
-	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(b.identity.Get().PreRecoveryPeers) == 0
+	return len(b.config.Nodes) == 1 && len(b.config.Join) == 0 && len(id.PreRecoveryPeers) == 0
 }
 
 // members returns the address of each node by ID. Before the first start, the nodes are
@@ -67,6 +82,11 @@ func (b *addressBook) peers() map[string]string {
 		if node.ID != b.id {
 			out[node.RaftLoc] = node.ID
 		}
+	}
+	delete(out, b.self.RaftLoc)
+	// If the configuration names other nodes, the operator may have replaced the inviting cluster.
+	if leader := b.inviter.Load(); leader != nil && len(out) == 0 && !b.identity.Get().Admitted {
+		out[leader.Address] = leader.ID
 	}
 	for _, s := range b.servers() {
 		if string(s.ID) != b.id {

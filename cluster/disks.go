@@ -164,7 +164,7 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 }
 
 func (d *Disk) setConfiguration(encoded []byte) error {
-	c, err := decodeConfiguration(encoded)
+	c, err := datadir.DecodeConfiguration(encoded)
 	if err != nil {
 		return err
 	}
@@ -172,19 +172,6 @@ func (d *Disk) setConfiguration(encoded []byte) error {
 	server := findServer(c, d.ID)
 	d.Voter = server != nil && server.Suffrage == raft.Voter
 	return nil
-}
-
-// decodeConfiguration decodes a Raft configuration. The Raft library panics if it is invalid.
-func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("invalid Raft configuration: %v", p)
-		}
-	}()
-	if len(b) == 0 {
-		return c, nil
-	}
-	return raft.DecodeConfiguration(b), nil
 }
 
 func readIdentityOf(dir string) (id datadir.Identity, err error) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"container/heap"
 	"context"
 	"fmt"
@@ -36,6 +37,8 @@ type fsm struct {
 	// GetConfiguration().Index() always returns 0 in version 1.7.3, which silently disables its
 	// compare-and-set.
 	configIndex atomic.Uint64
+	// configEntry is the latest configuration applied from the log, or nil. A snapshot may be newer.
+	configEntry atomic.Pointer[raft.Log]
 
 	// votelessAt is configIndex+1 at the time when a leader reported that this node is a non-voter:
 	// the local configuration may be older. Otherwise, it is 0.
@@ -70,6 +73,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
 			m.configIndex.Store(max(m.configIndex.Load(), l.Index))
+			m.configEntry.Store(&raft.Log{Index: l.Index, Data: bytes.Clone(l.Data)})
 		}
 	}
 	if applied < last.Index {

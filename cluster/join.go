@@ -108,6 +108,10 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 		}
 		j.state.set(stateJoining, reason)
 		return false, nil
+	case j.config.Voters() == 1 && len(j.identity.Get().Nodes) > 0:
+		j.state.set(stateJoining, "this node has lost its data, and waits for the leader of its cluster; "+
+			"add \"join\" with the addresses of other members, or empty its data directory to found a new cluster")
+		return false, nil
 	}
 	return j.bootstrapper.tryConfigured(r, local, answers, start)
 }
@@ -197,6 +201,10 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
 		i.Nodes[leader.ID] = leader.Incarnation
 		i.NeedsAdmission, i.PreRecoveryPeers = false, nil
+		i.AdmittedAt = 0
+		for _, span := range leader.History.Applied {
+			i.AdmittedAt = span.Last
+		}
 	})
 }
 

@@ -75,7 +75,7 @@ func (g *historyGuard) summary() progress.History {
 func (g *historyGuard) judge(answers map[string]peerInfo) error {
 	n := g.node
 	local, servers := n.peers.localInfo(), n.addresses.servers()
-	if len(servers) == 0 { // no checkpoint yet
+	if len(servers) == 0 { // nothing was applied yet
 		for _, node := range n.config.Nodes {
 			servers = append(servers, newServer(node.ID, node.RaftLoc, node.Voter))
 		}

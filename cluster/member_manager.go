@@ -149,7 +149,13 @@ func (m *memberManager) poll(r *raftInstance) {
 		}
 		calls.Go(func() {
 			st, err := n.queryStatus(ctx, string(s.Address), update)
-			if err != nil || st.ID != string(s.ID) {
+			if err != nil {
+				if failure, _ := describeFailure(err); failure == FailureHandshake {
+					n.former.invite(ctx, string(s.Address))
+				}
+				return
+			}
+			if st.ID != string(s.ID) {
 				return
 			}
 			n.witnesses.set(st.ID, st.Witness)

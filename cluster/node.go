@@ -38,6 +38,7 @@ type Node struct {
 	content  *contentMember
 	progress progressTracker
 	guard    historyGuard
+	former   formerCluster
 
 	// Callbacks from Options. All but agreedTime may be nil.
 	report       func() []byte
@@ -66,7 +67,7 @@ type Node struct {
 // connectParts creates the parts of the node. Each comes after those that it uses.
 func (n *Node) connectParts() {
 	res := &n.resources
-	n.witnesses.self = n.self
+	n.witnesses.self, n.former.node = n.self, n
 	n.state = &nodeState{
 		resources: res, name: stateStarting, leaderChanged: make(chan struct{}),
 		haltRequests: make(chan error, 1), restartRequired: make(chan struct{}),

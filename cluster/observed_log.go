@@ -61,7 +61,7 @@ func (l *observedLog) newRaft(c *raft.Config, snaps raft.SnapshotStore) (started
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		started, err = raft.NewRaft(c, l.instance.node.fsm, l, l.Store, snaps, l.instance.trans)
+		started, err = raft.NewRaft(c, l.instance.node.fsm, l, voteStore{l.Store, l.instance.node}, snaps, l.instance.trans)
 	}()
 	<-done
 	if started == nil && err == nil {

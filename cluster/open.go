@@ -109,6 +109,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			log:       n.log,
 			isFenced:  func(t datadir.Token) bool { table := n.settings.table(); return table != nil && table.table.fenced(t) },
 			onConnect: n.requestMeasurement,
+			checkID:   n.former.rejectStranger,
 		},
 	})
 	if o.Keys != nil {

@@ -172,7 +172,7 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 	return logID, l.identity.Change(func(i *datadir.Identity) {
 		i.LogID = logID
 		if lost {
-			i.Admitted, i.Incarnation = false, datadir.NewToken()
+			i.Admitted, i.AdmittedAt, i.Incarnation = false, 0, datadir.NewToken()
 		}
 	})
 }

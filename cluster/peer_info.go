@@ -51,9 +51,10 @@ type peerInfo struct {
 	Leader        string `json:"leader,omitempty"`
 	LeaderAddress string `json:"leader_address,omitempty"`
 	Leads         bool   `json:"leads,omitempty"`
-	Known         bool   `json:"known,omitempty"`   // the responder is the leader, and the caller is a member with this incarnation
-	YourAddress   string `json:"yours,omitempty"`   // address of the caller in the cluster configuration
-	Removed       bool   `json:"removed,omitempty"` // the caller's disk was permanently removed from the cluster
+	Known         bool   `json:"known,omitempty"`    // the responder is the leader, and the caller is a member with this incarnation
+	YourAddress   string `json:"yours,omitempty"`    // address of the caller in the cluster configuration
+	Expected      bool   `json:"expected,omitempty"` // the table of members lists the caller
+	Removed       bool   `json:"removed,omitempty"`  // the caller's disk was permanently removed from the cluster
 }
 
 // isMember reports whether the node has bootstrapped or joined a cluster and still has its log.
@@ -110,12 +111,17 @@ func (f *peerFinder) localInfo() peerInfo {
 // queryAll sends callHello to all other nodes and returns the responses by node ID. Nodes that do
 // not respond in time are missing.
 func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]peerInfo {
+	return f.query(f.addresses.peers(), local, timeout)
+}
+
+// query is queryAll for the given addresses, each with the expected node ID or "".
+func (f *peerFinder) query(addresses map[string]string, local peerInfo, timeout time.Duration) map[string]peerInfo {
 	ctx, cancel := context.WithTimeout(f.ctx, timeout)
 	defer cancel()
 	var mu sync.Mutex
 	answers := map[string]peerInfo{}
 	var calls sync.WaitGroup
-	for address, id := range f.addresses.peers() {
+	for address, id := range addresses {
 		calls.Go(func() {
 			for _, address := range resolveAddress(ctx, address, id) {
 				calls.Go(func() {
@@ -160,8 +166,10 @@ func (n *Node) onHello(peer peerInfo) peerInfo {
 	n.members.observeOlderRelease(peer)
 	n.guard.observeHello(peer)
 	answer := n.peers.localInfo()
+	n.former.observeHello(answer, peer)
 	if t := n.settings.table(); t != nil {
 		answer.Removed = t.table.fenced(peer.Incarnation)
+		_, answer.Expected = t.table.Nodes[peer.ID]
 	}
 	for _, s := range n.addresses.servers() {
 		if string(s.ID) == peer.ID {

@@ -48,7 +48,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 	}
-	return n.proposer.proposeEncoded(ctx, encoded)
+	return n.former.changes.pass(ctx, changes, func() ([]record.Result, error) { return n.proposer.proposeEncoded(ctx, encoded) })
 }
 
 // proposer takes encoded changes to the leader, and accepts those that other nodes forward. It

@@ -83,6 +83,7 @@ func (r *raftInstance) start() error {
 	r.comparer.raft, r.repairs = r, make(chan func())
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
+	n.former.changes.startIndex.CompareAndSwap(0, r.raft.LastIndex())
 	n.port.Attach(r.stream)
 	// This publishes the fields of r. Raft's goroutines are already running, so callbacks such as
 	// followers check running before they use r.raft.
@@ -97,6 +98,7 @@ func (r *raftInstance) start() error {
 	r.wg.Go(r.runSnapshots)
 	r.wg.Go(r.runRepairs)
 	r.wg.Go(func() { n.guard.run(r) })
+	r.wg.Go(func() { n.former.run(r) })
 	r.wg.Go(r.runElectionTimer)
 	r.wg.Go(r.measureRoundTrips)
 	r.wg.Go(func() { n.members.run(r) })

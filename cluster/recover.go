@@ -89,7 +89,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 	if err != nil {
 		return err
 	}
-	c, err := decodeConfiguration(config)
+	c, err := datadir.DecodeConfiguration(config)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
 			formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
-		i.RecoveryPoint, i.LostFrom = &point, 0
+		i.RecoveryPoint, i.LostFrom, i.AdmittedAt = &point, 0, 0
 	})
 	if err != nil {
 		return err

@@ -166,7 +166,8 @@ func (j *rejoiner) tryRejoin() *raftInstance {
 		return nil // retry with the next leader, or the same one later
 	}
 	if peer.Reason != "" {
-		j.discardState(leader, peer.Reason)
+		j.discardState(leader,
+			fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, peer.Reason))
 		return nil
 	}
 	// The leader has only confirmed the applied state. Later entries of the log may conflict with
@@ -194,20 +195,20 @@ func (j *rejoiner) tryRejoin() *raftInstance {
 	return r
 }
 
-// discardState requests a restart that moves the log and checkpoint to quarantine.
-func (j *rejoiner) discardState(leader peerInfo, reason string) {
+// discardState requests a restart that moves the log and checkpoint to quarantine, and waits for
+// the shutdown. text is the reason.
+func (j *rejoiner) discardState(leader peerInfo, text string) {
 	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
 	for _, s := range j.addresses.servers() {
 		if string(s.ID) != j.id && string(s.ID) != leader.ID {
 			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: string(s.Address)})
 		}
 	}
-	text := fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, reason)
 	if err := j.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
-		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
 		return
 	}
-	j.log.Error("restarting with an empty disk to rejoin the recovered cluster; the log and checkpoint are moved to quarantine",
+	j.log.Error("restarting with an empty disk to rejoin the cluster; the log and checkpoint are moved to quarantine",
 		slog.String("leader", leader.ID), slog.String("err", text))
 	j.state.set(stateFailed, text)
 	close(j.state.restartRequired)

@@ -79,6 +79,9 @@ type Status struct {
 
 	HoldsLostChanges bool `json:"holds_lost_changes,omitempty"` // it has diverged since it keeps changes that the leader has lost
 
+	SecondCluster string `json:"second_cluster,omitempty"` // describes another cluster that counts it as a member
+	LacksJoin     bool   `json:"lacks_join,omitempty"`     // with an empty disk, it would found a second cluster
+
 	Content ContentStatus `json:"content,omitzero"`
 
 	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
@@ -167,6 +170,7 @@ func (n *Node) Status() Status {
 	s.FirstIndex, _ = r.logs.Ends()
 	c := r.raft.GetConfiguration().Configuration()
 	s.Voters, s.Left = countVoters(c.Servers), n.settings.formerNodes(c.Servers)
+	s.SecondCluster, s.LacksJoin = n.former.report(), n.lacksJoin(c.Servers)
 	s.NonVoters = len(c.Servers) - s.Voters
 	if at := findServer(c, n.id); at != nil {
 		s.Voter = at.Suffrage == raft.Voter && (state == raft.Leader || !n.fsm.isVoteless())

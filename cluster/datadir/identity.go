@@ -48,6 +48,8 @@ type Identity struct {
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
 	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
 	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
+	// Index that the leader had applied when it admitted this disk; 0 after a bootstrap or recovery.
+	AdmittedAt uint64 `json:"admitted_at,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.
 	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was

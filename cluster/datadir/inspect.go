@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -31,6 +32,7 @@ type Inspection struct {
 	Discard string   // why the checkpoint must be discarded as well; "" if it can be kept
 	// ReadOnly is the result of ReadOnlyDir. If it is set, only the identity was checked.
 	ReadOnly string
+	IsAlone  bool // no other node could replace the store
 }
 
 // Inspect checks the files of this package in a data directory before they are used. It moves files
@@ -45,10 +47,15 @@ type Inspection struct {
 // clean means that the node was shut down cleanly. In this case, Inspect does not read the whole
 // log.
 func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger) (*Inspection, error) {
+	return InspectWith(dir, id, c, clean, log, func() (Token, []byte) { return Token{}, nil })
+}
+
+// InspectWith is like Inspect, but prefers the members in the checkpoint to the configured ones.
+func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger, stored StoredMembership) (*Inspection, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	in := &inspector{dir: dir, raftDir: dir, id: id, config: c, log: log}
+	in := &inspector{dir: dir, raftDir: dir, id: id, config: c, log: log, stored: sync.OnceValues(stored)}
 	if self, err := c.Node(id); err == nil {
 		in.raftDir = self.LogDir(dir)
 		if clean && self.LogEngine() == config.LogWAL { // the file is small, and rot keeps its size and time
@@ -66,6 +73,7 @@ type inspector struct {
 	raftDir     string // directory of the log
 	config      *config.Config
 	log         *slog.Logger
+	stored      StoredMembership
 	hasMetPeers bool // this disk has had contact with other nodes, whatever the configuration says
 	result      Inspection
 }
@@ -83,6 +91,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 		return id.removedError(in.dir) // before the node answers queries from its state
 	}
 	in.hasMetPeers = idErr == nil && len(id.Nodes) > 0
+	in.result.IsAlone = id.isAlone(in.config)
 	if idErr == nil && id.DiscardReason != "" {
 		return in.quarantineSuperseded(id.DiscardReason)
 	}
@@ -113,7 +122,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 		return idErr // all files belong to another node
 	}
 	unconfirmed := logErr != nil || logRead && !facts.There || facts.There && id.LogID != (Token{}) && facts.ID != id.LogID
-	if idErr == nil && unconfirmed && !in.isOnlyNode() && len(in.config.Join) == 0 && id.Cluster != ClusterToken(in.config) {
+	if idErr == nil && unconfirmed && !in.isOnlyNode() && len(in.config.Join) == 0 && id.Cluster != in.presumedCluster() {
 		// Without a matching log, the identity itself may be the foreign file. The node must be
 		// readmitted in any case.
 		idErr = fmt.Errorf("no matching %s, and its cluster differs from that of the configuration", raftlog.File)
@@ -148,7 +157,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 		return err
 	}
 	if idErr != nil && !in.isOnlyNode() {
-		in.result.Cluster = ClusterToken(in.config) // do not trust the state of any other cluster
+		in.result.Cluster = in.presumedCluster() // do not trust the state of any other cluster
 	}
 	return in.checkHint(id)
 }
@@ -207,12 +216,6 @@ func (in *inspector) quarantineSuperseded(reason string) error {
 	}
 	in.result.Discard = reason
 	return nil
-}
-
-// isOnlyNode reports whether the cluster has no other nodes, as far as the configuration and the
-// identity show.
-func (in *inspector) isOnlyNode() bool {
-	return len(in.config.Nodes) == 1 && len(in.config.Join) == 0 && !in.hasMetPeers
 }
 
 // checkHint moves an unusable commit hint to quarantine.

@@ -57,6 +57,8 @@ var (
 	codeDataInDoubt        = declare("data_in_doubt", Critical)
 	codeChangesLost        = declare("changes_lost", Critical)
 	codeNodeLeftBehind     = declare("node_left_behind", Critical)
+	codeSecondCluster      = declare("second_cluster", Critical)
+	codeJoinMissing        = declare("join_missing", Notice)
 	codeJoinRequest        = declare("join_request", Warning)
 	codeEvenVoters         = declare("even_voters", Notice)
 	codeOlderRelease       = declare("older_release", Notice)

@@ -42,6 +42,15 @@ func (l *problemList) addNode(n *NodeStatus) {
 		return
 	}
 	l.addReplication(n)
+	if n.SecondCluster != "" {
+		l.addAtNode(codeSecondCluster, n, n.SecondCluster,
+			"decide which cluster to keep; on each host of the other one, run `sudo eider backup second.backup`, stop the node, "+
+				"move its data directory away, and start it with the address of a remaining node in \"join\"")
+	}
+	if n.LacksJoin {
+		l.addAtNode(codeJoinMissing, n, "its configuration names no other member, so it would found a second cluster after losing its disk",
+			"on its host, add \"join\" with the raft_loc of other members to the configuration, and run `sudo systemctl restart eider`")
+	}
 	for _, a := range n.Asking {
 		l.add(codeJoinRequest, Problem{
 			Cause: fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),

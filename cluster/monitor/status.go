@@ -60,6 +60,9 @@ type NodeStatus struct {
 
 	HoldsLostChanges bool `json:"holds_lost_changes,omitempty"` // it has diverged since it keeps changes that the leader has lost
 
+	SecondCluster string `json:"second_cluster,omitempty"` // describes another cluster that counts it as a member
+	LacksJoin     bool   `json:"lacks_join,omitempty"`     // with an empty disk, it would found a second cluster
+
 	Delays  cluster.Delays        `json:"delays,omitzero"`
 	Content cluster.ContentStatus `json:"content,omitzero"` // zero: not compared since the start
 
@@ -233,6 +236,7 @@ func StatusOf(st cluster.Status) NodeStatus {
 		Asking:         st.Asking,
 	}
 	out.HoldsLostChanges = st.HoldsLostChanges
+	out.SecondCluster, out.LacksJoin = st.SecondCluster, st.LacksJoin
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()
 	}

@@ -121,7 +121,7 @@ func complete(v View) store.Reader {
 // served by all nodes.
 func viewIndex(view View) uint64 { return max(complete(view).Index(), 1) }
 
-// Options are the dependencies of a Sender. Served, Own, Leader and Log are optional.
+// Options are the dependencies of a Sender. Served, Own, IsOwn, Leader and Log are optional.
 type Options struct {
 	View    func() View
 	Access  func() *access.Snapshot
@@ -130,6 +130,8 @@ type Options struct {
 	// done. A secondary may contact any of them. It is nil if there is no other node.
 	Served func(ctx context.Context, index uint64)
 	Own    []netip.AddrPort // addresses of the cluster's nodes, which get no NOTIFYs
+	// IsOwn is like Own, for nodes that join and leave.
+	IsOwn func(netip.AddrPort) bool
 	// Leader passes a query to Sender.HandleLeaderQuery on the leader. It is nil if this node is
 	// always the leader.
 	Leader func(ctx context.Context, question []byte) ([]byte, error)

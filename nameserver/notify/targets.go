@@ -216,7 +216,8 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 // isExcluded reports whether an address from an NS record gets no NOTIFYs: those of the cluster's
 // nodes, and those that cannot belong to a name server.
 func (s *Sender) isExcluded(a netip.AddrPort) bool {
-	return slices.Contains(s.options.Own, a) || !a.Addr().IsGlobalUnicast() && !a.Addr().IsLoopback() ||
+	isOwn := slices.Contains(s.options.Own, a) || s.options.IsOwn != nil && s.options.IsOwn(a)
+	return isOwn || !a.Addr().IsGlobalUnicast() && !a.Addr().IsLoopback() ||
 		slices.ContainsFunc(documentationPrefixes, func(p netip.Prefix) bool { return p.Contains(a.Addr()) })
 }
 

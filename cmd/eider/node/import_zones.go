@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
@@ -62,7 +63,7 @@ func (n *Node) importZones(ctx context.Context) error {
 		},
 	}
 	told := importLog{log: n.log}
-	err = loader.Load(ctx, sources, told.record)
+	err = loader.Load(cluster.AsStartupImport(ctx), sources, told.record)
 	told.finish()
 	if ctx.Err() != nil {
 		return nil

@@ -109,6 +109,8 @@ type Node struct {
 	inspection        *datadir.Inspection // result of the inspection of the data directory
 	stopSystemdStatus func()              // stops the status reports to systemd
 
+	unlistedMembers atomic.Pointer[[]config.Node] // see findUnlistedMembers
+
 	conditions  monitor.Sampler[monitor.Conditions]
 	credentials tokens.Store // read-only, for conditions
 }

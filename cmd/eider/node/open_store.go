@@ -31,7 +31,11 @@ func (n *Node) openFiles() (err error) {
 	dir := n.settings.Node.DataDir
 	clean := takeCleanStop(dir, n.settings.Node.LogDir(dir))
 	before := n.inspection
-	if n.inspection, err = datadir.Inspect(dir, n.settings.Node.ID, n.settings.Config, clean, n.log); err != nil {
+	stored := func() (datadir.Token, []byte) {
+		at, of, _, _ := checkStore(dir) // store.Open reports errors
+		return of, at.Configuration
+	}
+	if n.inspection, err = datadir.InspectWith(dir, n.settings.Node.ID, n.settings.Config, clean, n.log, stored); err != nil {
 		return err
 	}
 	if before != nil {
@@ -206,10 +210,8 @@ func clientViews(v nameserver.View) *views.Table { return attachmentOf(v).views 
 // isReadOnly reports whether the node has started on a read-only disk.
 func (n *Node) isReadOnly() bool { return n.inspection.ReadOnly != "" }
 
-// isOnlyNode reports whether this is a single-node cluster according to the configuration.
-func (n *Node) isOnlyNode() bool {
-	return len(n.settings.Config.Nodes) == 1 && len(n.settings.Config.Join) == 0
-}
+// isOnlyNode reports whether this was a single-node cluster at the start.
+func (n *Node) isOnlyNode() bool { return n.inspection.IsAlone }
 
 var errOnlyStore = errors.New("this is the only node of its cluster, so no other node can restore the data")
 

@@ -53,17 +53,17 @@ func (o *ownAddresses) get() checks.NodeAddresses {
 
 // start updates the addresses periodically until close. locs returns the host:port pairs of all
 // nodes. IP addresses are known when start returns, host names later.
-func (o *ownAddresses) start(locs func() []string) {
+func (o *ownAddresses) start(locs func(context.Context) []string) {
 	var ctx context.Context
 	ctx, o.cancel = context.WithCancel(context.Background())
 	o.done = make(chan struct{})
-	o.current.Store(parseOwnAddresses(locs(), func(string) []netip.Addr { return nil }))
+	o.current.Store(parseOwnAddresses(locs(ctx), func(string) []netip.Addr { return nil }))
 	go func() {
 		defer close(o.done)
 		tick := time.NewTicker(ownAddressInterval)
 		defer tick.Stop()
 		for {
-			o.current.Store(parseOwnAddresses(locs(), func(host string) []netip.Addr {
+			o.current.Store(parseOwnAddresses(locs(ctx), func(host string) []netip.Addr {
 				found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a host without an address adds none
 				return found
 			}))
@@ -122,8 +122,9 @@ func parseOwnAddresses(locs []string, lookup func(host string) []netip.Addr) *ch
 }
 
 // clusterAddresses returns all known host:port pairs at which nodes of the cluster listen.
-func (n *Node) clusterAddresses() (locs []string) {
-	for _, node := range n.settings.Config.Nodes {
+func (n *Node) clusterAddresses(ctx context.Context) (locs []string) {
+	n.findUnlistedMembers(ctx)
+	for _, node := range n.knownNodes() {
 		locs = append(locs, node.RaftLoc, node.RaftListen, node.AdminLoc, node.OperatorLoc, node.HTTPLoc, node.DynDNSLoc)
 		locs = slices.Concat(locs, node.QueryLoc, node.QueryTLSLoc, node.QueryQUICLoc, node.QueryHTTPSLoc)
 	}

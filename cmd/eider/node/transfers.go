@@ -114,7 +114,7 @@ func (n *Node) newNotifies() *notify.Sender {
 	return notify.New(notify.Options{
 		View: func() notify.View { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
-		Own:    queryAddresses(n.settings.Config.Nodes), Leader: n.requestFromLeader, Log: n.log,
+		IsOwn:  n.isMemberAddress, Leader: n.requestFromLeader, Log: n.log,
 	})
 }
 

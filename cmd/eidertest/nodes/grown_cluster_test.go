@@ -1,0 +1,42 @@
+package nodes_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// The first node lists only itself, and imports a zone file whenever it lacks the zone.
+func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	first := c.Nodes[0]
+	for _, id := range []string{"1", "2"} {
+		AddNode(t, c, id, nil, first)
+		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(first))
+	}
+	WantLine(t, first, "ADD: later.zone.test A 192.0.2.7", "OK")
+	if out, _ := c.Run("cluster", "health", SocketOption(first)); !strings.Contains(out, "NOTICE join_missing: node 0") {
+		t.Errorf("health does not ask for join: %s", out)
+	}
+	for _, damaged := range []string{"identity.json", "store.db", ""} {
+		RunEider(t, c, "cluster", "wait", "--all", SocketOption(first))
+		RunEider(t, c, "backup", filepath.Join(t.TempDir(), "backup"), SocketOption(first)) // writes a checkpoint
+		first.Kill()
+		if damaged == "" {
+			Must(t, os.RemoveAll(first.DataDir))
+		} else {
+			Must(t, os.WriteFile(filepath.Join(first.DataDir, damaged), []byte(strings.Repeat("x", 1<<16)), 0o600))
+		}
+		Must(t, first.Start("-z", ZoneFile(c)))
+		WaitData(t, first, "later.zone.test.", dns.TypeA, "192.0.2.7")
+		Must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(first))) == 3 }))
+	}
+}
