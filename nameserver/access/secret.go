@@ -15,7 +15,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 
@@ -117,13 +116,6 @@ func (s *Secret) load() error {
 		return fmt.Errorf("%w: %w", ErrNoSecret, err)
 	}
 	s.bytes, s.file = b, info
-	return nil
-}
-
-func checkPrivate(path string, info os.FileInfo) error {
-	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("other users can read %s; run chmod 600 on it", path)
-	}
 	return nil
 }
 

@@ -1,0 +1,25 @@
+//go:build unix
+
+package access
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+)
+
+// checkPrivate returns an error if a file is open to more than its owner and a group of this process.
+// In Kubernetes, mounted secrets belong to root, and a pod reads them through its fsGroup.
+func checkPrivate(path string, info os.FileInfo) error {
+	if info.Mode().Perm()&0o007 != 0 {
+		return fmt.Errorf("other users can read %s; run chmod 600 on it", path)
+	}
+	group := int(info.Sys().(*syscall.Stat_t).Gid)
+	own, _ := os.Getgroups() // after an error, only the primary group is accepted
+	if info.Mode().Perm()&0o070 != 0 && group != os.Getegid() && !slices.Contains(own, group) {
+		return fmt.Errorf("other users can read %s, since this process is not in its group %d; "+
+			"run chmod 600 on it, or on a copy if a node needs the group", path, group)
+	}
+	return nil
+}
