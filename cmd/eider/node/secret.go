@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// prepareSecret creates the secret file of a single node without a configuration. It creates none
+// prepareSecret creates the secret file of a single node in its data directory. It creates none
 // for a member of a larger cluster or for existing keys, which need the original file.
 func (n *Node) prepareSecret(status cluster.Status) {
 	s := n.settings

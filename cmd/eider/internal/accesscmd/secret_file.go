@@ -48,7 +48,7 @@ func initSecret(c *cli.Context) error {
 			`For a node without configuration, select its data directory: -d %s`,
 			path, config.DefaultDataDir)
 	}
-	nodeCreatesIt := path == "" && cmdline.FileExists(filepath.Join(filepath.Dir(conf.SecretFile), datadir.IdentityFile))
+	nodeCreatesIt := len(conf.Nodes) == 1 && cmdline.FileExists(filepath.Join(filepath.Dir(conf.SecretFile), datadir.IdentityFile))
 	if _, err := os.Lstat(conf.SecretFile); errors.Is(err, fs.ErrNotExist) {
 		if err := checkNoKeys(c, conf.SecretFile); err != nil {
 			return err

@@ -214,7 +214,7 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 		}
 		s.File = path
 	} else {
-		s.Config.Nodes[0].HTTPLoc, s.CreateSecret = freeWebLoc(), true
+		s.Config.Nodes[0].HTTPLoc = freeWebLoc()
 	}
 	if err := addJoinAddresses(c, s.Config); err != nil {
 		return s, cmdline.NewError("node", err)
@@ -242,6 +242,8 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 			s.Config.SecretFile = filepath.Join(dir, config.SecretFileName)
 		}
 	}
+	// Elsewhere, the file is the operator's: it may be copied or mounted later.
+	s.CreateSecret = filepath.Clean(s.Config.SecretFile) == filepath.Join(s.Node.DataDir, config.SecretFileName)
 	if s.Node.Witness && len(s.Config.Nodes) == 1 && len(s.Config.Join) == 0 {
 		// It would bootstrap a cluster.
 		if _, err := os.Stat(filepath.Join(s.Node.DataDir, datadir.IdentityFile)); errors.Is(err, fs.ErrNotExist) {
