@@ -36,18 +36,25 @@
     group: eider
     mode: preserve
     directory_mode: "0700"
-  register: eider_config
 
-- name: Reload the configuration
-  ansible.builtin.command: eider config reload --json
+# The next tasks depend on the state of the host, so that they also finish the work of a run that failed.
+- name: Finish an upgrade that rejected the previous configuration
+  ansible.builtin.shell: if dpkg-query -s eider | grep -qE '^Status:.* (unpacked|half-configured)'; then dpkg --configure eider; fi
+  register: eider_upgrade
+  changed_when: eider_upgrade.stdout | length > 0
+  when: eider_runs.rc == 0
+
+- name: Reload the configuration once the node has started
+  ansible.builtin.shell: eider cluster wait --timeout 2m > /dev/null && eider config reload --json
   register: eider_reload
-  when: eider_runs.rc == 0 and eider_config is changed
+  changed_when: eider_reload.rc == 0 and (eider_reload.stdout | from_json).changed | length > 0
+  when: eider_runs.rc == 0
 
 - name: Restart the node if a change requires it
   ansible.builtin.systemd:
     name: eider
     state: restarted
-  when: eider_reload is not skipped and (eider_reload.stdout | from_json).waits
+  when: eider_reload is not skipped and (eider_reload.stdout | from_json).waits | length > 0
 
 - name: Enable and start the node
   ansible.builtin.systemd:
