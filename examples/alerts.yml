@@ -2,6 +2,7 @@
 #
 # docs/monitoring.md shows how Prometheus reaches the nodes.
 # Most alerts do not mean an outage: "page" means that responses or changes are at risk.
+# "unless ... eider_problems" drops an alert if the node finds no such problem, since a lifetime is short by design, or a failure is over.
 groups:
   - name: eider
     rules:
@@ -38,6 +39,7 @@ groups:
         annotations: {summary: "{{ $labels.instance }} has diverged from the cluster; see eider cluster health"}
       - alert: EiderDisk
         expr: eider_disk_troubles > 0 or increase(eider_checkpoint_folds_total{outcome="error"}[10m]) > 0
+          unless on (job, instance) eider_problems{code="disk_error"} == 0
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} cannot write to its disk; it still answers queries"}
@@ -73,6 +75,7 @@ groups:
         annotations: {summary: "a query caused a panic on {{ $labels.instance }}; report it with the log"}
       - alert: EiderZonesExpired
         expr: eider_secondary_zones_expired > 0
+          unless on (job, instance) eider_problems{code="zone_expired"} == 0
         for: 5m
         labels: {severity: page}
         annotations:
@@ -125,6 +128,7 @@ groups:
         annotations: {summary: "a catalog zone is not processed, or only partly; see eider zone show CATALOG"}
       - alert: EiderSignaturesEnd
         expr: eider_dnssec_expiry_seconds < 10 * 86400
+          unless on (job, instance) eider_problems{code="signatures_expiring"} == 0
         for: 15m
         labels: {severity: page}
         annotations:
@@ -189,6 +193,7 @@ groups:
             status
       - alert: EiderSecondariesSilent
         expr: increase(eider_notify_outcomes_total{outcome="failed"}[15m]) > 0
+          unless on (job, instance) eider_problems{code="secondary_behind"} == 0
         for: 30m
         labels: {severity: warn}
         annotations: {summary: "secondaries are not responding to NOTIFY messages from {{ $labels.instance }}"}
@@ -198,9 +203,10 @@ groups:
         labels: {severity: warn}
         annotations: {summary: "{{ $value }} zones are outdated on a secondary ({{ $labels.cause }}); see eider cluster health"}
       - alert: EiderCertificateEnds
-        expr: eider_tls_certificate_expires_seconds{of!="query"} - time() < 14 * 86400 or
+        expr: (eider_tls_certificate_expires_seconds{of!="query"} - time() < 14 * 86400 or
           eider_tls_certificate_expires_seconds{of="query"} - time() < 2 * 86400 or
-          increase(eider_tls_reload_failures_total[1d]) > 0
+          increase(eider_tls_reload_failures_total[1d]) > 0)
+          unless on (job, instance) sum by (job, instance) (eider_problems{code=~"certificate_.*"}) == 0
         labels: {severity: page}
         annotations:
           summary: >-
@@ -208,6 +214,7 @@ groups:
             it expires, other nodes or TLS clients cannot connect
       - alert: EiderNoBackup
         expr: increase(eider_backup_failures_total[1d]) > 0
+          unless on (job, instance) eider_problems{code="backup_failed"} == 0
         labels: {severity: warn}
         annotations: {summary: "a scheduled backup of {{ $labels.instance }} failed"}
       - alert: EiderAliasMissing
@@ -218,21 +225,20 @@ groups:
           summary: >-
             {{ $value }} ALIAS targets have no address, so their aliases keep the previous addresses; see eider cluster
             health
-      # The problems of `eider cluster health` for which there is no rule above.
+      # Pods without an address are not targets, so EiderDown misses them. With several clusters, copy this rule for each job.
+      - alert: EiderHealthUnknown
+        expr: absent(eider_problems)
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "no node reports the health of the cluster to Prometheus"}
+      # All problems of `eider cluster health`, including those of nodes that Prometheus does not know.
       - alert: EiderCriticalProblem
-        expr: max by (job, code) (eider_problems{severity="critical",
-          code!~"addresses_outdated|certificate_expired|change_panicked|checks_paused|disk_error|dnssec_invalid",
-          code!~"no_connection|no_leader|no_quorum|node_diverged|node_left_behind|node_stale|node_unreachable",
-          code!~"pool_down|replication_stopped|signatures_expiring|wrong_ds|zone_expired"}) > 0
+        expr: max by (job, code) (eider_problems{severity="critical"}) > 0
         for: 1m
         labels: {severity: page}
         annotations: {summary: "the cluster has the problem {{ $labels.code }}; see eider cluster health"}
       - alert: EiderProblem
-        expr: max by (job, code) (eider_problems{severity="warning",
-          code!~"alias_unresolved|backup_failed|catalog_blocked|certificate_expiring|certificate_not_loaded",
-          code!~"checks_disagree|config_differs|dnssec_version_refused|dnstap_disconnected|leases_overdue",
-          code!~"node_behind|pool_last_group|queries_dropped|query_panicked|rollover_waiting|secondary_behind",
-          code!~"secret_wrong|transfer_failed"}) > 0
+        expr: max by (job, code) (eider_problems{severity="warning"}) > 0
         for: 15m
         labels: {severity: warn}
         annotations: {summary: "the cluster has the problem {{ $labels.code }}; see eider cluster health"}

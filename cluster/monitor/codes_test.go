@@ -1,10 +1,8 @@
 package monitor
 
 import (
-	"maps"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -35,8 +33,7 @@ func TestManualHasEveryCodeWithItsSeverity(t *testing.T) {
 	}
 }
 
-// Each alert corresponds to a problem, and each problem except a notice triggers either its own
-// alerts or a generic one.
+// Each alert except the generic ones corresponds to a problem.
 func TestAlertsAndCodesCorrespond(t *testing.T) {
 	t.Parallel()
 	codesOf := map[string][]string{}
@@ -45,14 +42,9 @@ func TestAlertsAndCodesCorrespond(t *testing.T) {
 			codesOf[row[1]] = append(codesOf[row[1]], link[1])
 		}
 	}
-	hasOwnAlert, excluded := map[string]bool{}, map[Severity][]string{}
 	for _, rule := range findInFile(t, "examples/alerts.yml", `(?s)alert: (\w+)\n(.*?)labels: \{severity: (\w+)`) {
 		alert, expression, isPage := rule[1], rule[2], rule[3] == "page"
-		if generic := regexp.MustCompile(`eider_problems\{severity="(\w+)"`).FindStringSubmatch(expression); generic != nil {
-			severity := Severity(generic[1])
-			for _, m := range regexp.MustCompile(`code!~"([^"]*)"`).FindAllStringSubmatch(expression, -1) {
-				excluded[severity] = append(excluded[severity], strings.Split(m[1], "|")...)
-			}
+		if strings.Contains(expression, "eider_problems{severity=") {
 			continue
 		}
 		isCritical := false
@@ -60,17 +52,11 @@ func TestAlertsAndCodesCorrespond(t *testing.T) {
 			if _, ok := severities[code]; !ok {
 				t.Errorf("docs/alerts.md has the unknown code %s", code)
 			}
-			hasOwnAlert[code], isCritical = true, isCritical || severities[code] == Critical
+			isCritical = isCritical || severities[code] == Critical
 		}
 		if len(codesOf[alert]) == 0 || isPage != isCritical {
 			t.Errorf("docs/alerts.md must link %s to its problems, with a critical one exactly if it pages; it has %v",
 				alert, codesOf[alert])
-		}
-	}
-	for _, severity := range []Severity{Critical, Warning} {
-		want := slices.DeleteFunc(slices.Sorted(maps.Keys(hasOwnAlert)), func(code string) bool { return severities[code] != severity })
-		if got := slices.Sorted(slices.Values(excluded[severity])); !slices.Equal(got, want) {
-			t.Errorf("the generic alert for the severity %s excludes %v, want the codes with their own alert: %v", severity, got, want)
 		}
 	}
 }

@@ -26,7 +26,7 @@ type alertChecker struct {
 // waitAlert waits until an alert fires or resolves. It ignores the alert's "for" duration.
 func (a alertChecker) waitAlert(alert string, fires bool) {
 	a.Helper()
-	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: ((?:.+(?: or|,)\n)*.+)$`).FindStringSubmatch(a.rules)
+	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: (.+(?:\n {10}.+)*)$`).FindStringSubmatch(a.rules)
 	if expr == nil {
 		a.Fatalf("unknown alert %s", alert)
 	}
@@ -70,6 +70,7 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderNoBackup", true)
 	Must(t, os.Remove(backupDir))
 	Must(t, eidertest.Until("a backup exists", hasBackup))
+	a.waitAlert("EiderNoBackup", false)
 
 	advice := ManualRow(t, "alerts", "`EiderCertificateEnds`")
 	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
@@ -118,6 +119,8 @@ func TestManualAlerts(t *testing.T) {
 	ManualRow(t, "alerts", "`EiderDown`")
 	node.Kill()
 	a.waitAlert("EiderDown", true)
+	a.waitAlert("EiderHealthUnknown", true)
 	Must(t, node.Start())
 	a.waitAlert("EiderDown", false)
+	a.waitAlert("EiderHealthUnknown", false)
 }

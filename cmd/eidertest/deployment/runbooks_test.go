@@ -89,6 +89,7 @@ var runbooks = map[string]string{
 	"members: a node has a new address":           "TestNodeChangesAddress",
 	"members: more than half of the nodes":        "TestManualQuorumLoss",
 	"alerts: `EiderDown`":                         "TestManualAlerts",
+	"alerts: `EiderHealthUnknown`":                "TestManualAlerts",
 	"alerts: `EiderNoLeader`":                     "TestKillTwoOfThree",
 	"alerts: `EiderStale`":                        "TestStaleLimit",
 	"alerts: `EiderBehind`":                       "TestWipedAndLaggingNodes",
