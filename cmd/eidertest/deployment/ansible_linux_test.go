@@ -37,13 +37,13 @@ func TestManualAnsible(t *testing.T) {
 
 // ansibleEnv returns the environment for Ansible, which writes its own files to home.
 func ansibleEnv(home string) []string {
-	return append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"), "HOME="+home,
+	return append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"), "HOME="+home, "LC_ALL=C.UTF-8",
 		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 }
 
 // The role in examples/ansible sets up nodes with the commands of docs/install.md. A second run
-// deploys a changed configuration and restarts nodes if a key requires it. An invalid configuration
-// reaches no host.
+// deploys a changed configuration and restarts nodes if a key requires it, also after a failed run.
+// An invalid configuration reaches no host.
 func TestLongManualAnsible(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
@@ -74,9 +74,14 @@ func TestLongManualAnsible(t *testing.T) {
 		"export EIDER_SOCKET=192.0.2.1:8053 EIDER_CA=$PWD/prod/tls/ca.pem EIDER_CERT=$PWD/prod/tls/operator-admin.pem",
 		"eider zone create example.org", "eider record add www.example.org A 192.0.2.10",
 		"eider cluster wait --all --zone example.org", fmt.Sprintf("echo answer: $(dig @192.0.2.%d +short www.example.org A)", len(nodes)),
-		`sed -i 's/"cluster"/"auto_zone": true, "limits": {"workers": 1}, &/' prod/cluster-config.json`, play,
+		`sed -i 's/"cluster"/"auto_zone": true, "limits": {"workers": 1}, &/' prod/cluster-config.json`,
+		// An earlier run has stopped after it copied the files to ns2, and during an upgrade of ns3.
+		"ssh ns2 'cat > /etc/eider/cluster-config.json' < prod/cluster-config.json",
+		`ssh ns3 "echo invalid > /etc/eider/cluster-config.json; ! dpkg -i /var/cache/eider.deb"`, play,
+		"ssh ns3 dpkg-query -s eider",
 		`sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, "! " + play,
 		fmt.Sprintf("for n in $(seq %d); do echo starts: $(ssh 192.0.2.$n grep -c msg=answering /var/log/eider.log); done", len(nodes)),
+		tour(t, packagedNode),
 	}, "\n"))
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -84,6 +89,7 @@ func TestLongManualAnsible(t *testing.T) {
 	for want, times := range map[string]int{
 		"\nanswer: 192.0.2.10\n":     1,
 		"\nstarts: 2\n":              len(nodes),
+		"install ok installed":       1,
 		"auto_zoen: unknown key":     1,
 		"unreachable=0    failed=1 ": 1,
 	} {

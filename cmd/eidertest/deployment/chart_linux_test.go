@@ -300,6 +300,10 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
 	script := strings.Join([]string{
 		block("start"), block("first zone"),
+		tour(t, shippedNode{
+			exec: "kubectl -n dns exec eider-0 --", query: "10.99.0.10:10053", secret: "/etc/eider/tls/secret.key",
+			restart: "kubelet stop eider-0; kubelet start eider-0 /run/chart",
+		}),
 		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n" +
 			"' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
 		block("certificates"),

@@ -39,9 +39,16 @@ func TestLongManualContainers(t *testing.T) {
 	script := strings.Join([]string{
 		// Another node serves a change a moment after it was acknowledged.
 		`dig() { for _ in $(seq 600); do answer=$(command dig "$@") && [ -n "$answer" ] && break; sleep 0.2; done; echo "$answer"; }`,
-		load, singleNode, "podman rm -f ns",
+		load, singleNode,
+		tour(t, shippedNode{
+			exec: "podman exec ns", query: "127.0.0.1:53", secret: "/var/lib/eider/secret.key", restart: "podman restart ns",
+		}),
+		"podman rm -f ns",
 		files, podman, change, "podman rm -f ns1 ns2 ns3", "podman volume rm ns1 ns2 ns3",
 		compose, change,
+		tour(t, shippedNode{
+			exec: "podman exec ns1", query: "127.0.0.1:5301", secret: "/etc/eider/secret.key", restart: "podman restart ns1",
+		}),
 		"volumes=$(podman volume inspect eider-ca --format '{{.Mountpoint}}' | sed 's,/eider-ca/.*,,')",
 		"echo keys of the CA: $(cd $volumes && find . -name ca.key)",
 		strings.ReplaceAll(load, "1.0.0", "1.0.1"),

@@ -117,6 +117,7 @@ func TestManualInstall(t *testing.T) {
 	load.WaitAckedBy(c.Nodes...)
 	stopQueries()
 	load.StopAndVerify(c.Nodes...)
+	run(sameShell, tour(t, packagedNode))
 
 	addHost := ManualBlocks(t, "one more machine:")
 	conf := filepath.Join(dist, "prod", "cluster-config.json")
@@ -137,7 +138,7 @@ func TestManualInstall(t *testing.T) {
 		"echo removed $(dig @192.0.2.2 +short more.example.org A)",
 	}, "\n"))
 	for _, want := range []string{
-		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 3", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
+		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 4", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
 		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db", "removed 192.0.2.78",
 	} {
 		if !strings.Contains(out, "\n"+want+"\n") {

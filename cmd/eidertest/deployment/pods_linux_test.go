@@ -63,7 +63,8 @@ func newPods(t *testing.T, archive string) *pods {
 		nodes = append(nodes, "--node", fmt.Sprintf("eider-%d=eider-%d.%s:4321:%d", i, i, headlessService, 10053+i))
 	}
 	RunEider(t, p.c, nodes...)
-	p.run("chown", "-R", fmt.Sprint(imageUID), p.path("init"))
+	p.run("chgrp", "-R", fmt.Sprint(imageUID), p.path("init")) // as fsGroup sets it
+	p.run("chmod", "-R", "g+rX", p.path("init"))
 	return p
 }
 

@@ -15,6 +15,8 @@ start_pod() {
 	local dir=/run/mounts/$pod
 	mkdir -p $dir/nodes $dir/tls
 	jq -r '.spec.containers[0].args[]' <<< "$spec" > $dir/args
+	jq .spec.securityContext.fsGroup <<< "$spec" > $dir/group
+	printf %o "$(jq '.spec.volumes[] | select(.name == "tls").secret.defaultMode' <<< "$spec")" > $dir/mode
 	api configmaps/eider | jq -r ".data[\"$pod.json\"]" > $dir/nodes/$pod.json
 	api secrets/eider-nodes | jq -r '.data | to_entries[] | .key + " " + .value' |
 		while read -r name data; do base64 -d <<< $data > $dir/tls/$name; done

@@ -11,7 +11,9 @@ ip addr add 10.99.0.254/24 dev switch
 ip link set switch up
 ln -s "$EIDER" /run/tools/eider
 
-# kubelet start POD DIR: DIR contains the file args, one argument per line, and the directories nodes and tls
+# kubelet start POD DIR: DIR contains the directories nodes and tls, and the files args (one argument per line), group (the fsGroup)
+#   and mode (the defaultMode of tls, in octal)
+# kubelet sync POD DIR: update the ConfigMap and the Secret of a running pod
 # kubelet stop POD
 # kubelet clear POD: delete the volume of the pod
 cat > /run/tools/kubelet <<'END'
@@ -28,20 +30,37 @@ network() {
 	ip -n $pod link set eth0 up
 	echo "10.99.0.1${pod##*-} $pod.eider-nodes.dns.svc eider-nodes.dns.svc" >> /run/hosts
 }
+# project DIR MODE: replace the files of a volume atomically. They belong to root and the fsGroup, which can always read them.
+project() {
+	local volume=$top/${1##*/} group=$(cat $top/group) files file
+	install -d -g $group -m 3777 $volume
+	files=$(mktemp -d $volume/..XXXXXX)
+	chmod 2755 $files
+	install -g $group -m $(printf %o $((0$2 | 0440))) -t $files $1/*
+	ln -s ${files##*/} $volume/..data_tmp
+	mv -T $volume/..data_tmp $volume/..data
+	for file in $(ls $1); do [ -L $volume/$file ] || ln -s ..data/$file $volume/; done
+	find $volume -maxdepth 1 -xtype l -delete
+}
+sync() {
+	project $1/nodes 644
+	project $1/tls $(cat $1/mode)
+}
 start() {
 	if [ ! -d $top ]; then
-		mkdir -p $root/usr/bin $root/etc/eider $root/proc $root/dev $root/tmp $root/var/lib/eider/lost+found
+		mkdir -p $root/usr/bin $root/etc/eider/{nodes,tls} $top/{nodes,tls} $root/proc $root/dev $root/var/lib
 		cp -L "$EIDER" $root/usr/bin/eider
 		ln /run/hosts $root/etc/hosts
 		mount -t proc proc $root/proc
 		ln -s /proc/self/fd/0 $root/dev/stdin
-		chown 65532 $root/tmp $root/var/lib/eider
+		for volume in nodes tls; do mount --bind -o ro $top/$volume $root/etc/eider/$volume; done
+		cp $1/group $top/
+		install -d -g $(cat $top/group) -m 2777 $root/tmp
+		install -d -g $(cat $top/group) -m 2775 $root/var/lib/eider
+		install -d -g $(cat $top/group) -m 2770 $root/var/lib/eider/lost+found
 		[ -e /run/netns/$pod ] || network
 	fi
-	rm -rf $root/etc/eider/*
-	cp -r $1/nodes $1/tls $root/etc/eider/
-	chgrp 65532 $root/etc/eider/tls/*
-	chmod 440 $root/etc/eider/tls/*
+	sync $1
 	mapfile -t args < <(sed "s/\$(POD)/$pod/g" $1/args)
 	setsid within $pod "${args[@]}" < /dev/null >> $top/log 2>&1 &
 	echo $! > $top/pid
@@ -52,7 +71,7 @@ stop() {
 	rm $top/pid
 }
 clear() {
-	umount $root/proc
+	umount $root/proc $root/etc/eider/{nodes,tls}
 	rm -r $top
 }
 verb=$1; shift 2
@@ -65,7 +84,7 @@ cat > /run/tools/within <<'END'
 pod=$1; shift
 [ ! -p /dev/stdin ] || chown 65532 /dev/stdin
 exec env -i PATH=/usr/bin EIDER_SOCKET=/var/lib/eider/admin.sock nsenter --net=/run/netns/$pod setpriv --no-new-privs \
-	/usr/sbin/chroot --userspec=65532:65532 --groups= /run/pods/$pod/root /usr/bin/eider "$@"
+	/usr/sbin/chroot --userspec=65532:65532 --groups=$(cat /run/pods/$pod/group) /run/pods/$pod/root /usr/bin/eider "$@"
 END
 chmod +x /run/tools/*
 export PATH=/run/tools:$PATH

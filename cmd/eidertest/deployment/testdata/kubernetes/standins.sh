@@ -16,12 +16,7 @@ case "$*" in
 	rm /run/secrets/eider-nodes/*
 	cp $files /run/secrets/eider-nodes/
 	cp $files /run/chart/tls/
-	for tls in /run/pods/*/root/etc/eider/tls; do
-		install -D -g 65532 -m 440 -t $tls.new $files
-		mv $tls $tls.old
-		mv $tls.new $tls
-		rm -r $tls.old
-	done ;;
+	for pod in $(ls /run/pods); do kubelet sync $pod /run/chart; done ;;
 "create secret generic "*)
 	mkdir /run/secrets/$4
 	for file in "${@:5}"; do cp "${file#--from-file=}" /run/secrets/$4/; done ;;
@@ -50,6 +45,8 @@ mkdir -p $new/nodes
 "$HELM" template "${@:2}" --kube-version 1.30.0 > $new/objects
 sed -n '/^ *args:$/,/^ *env:$/s/^ *- //p' $new/objects > $new/args
 sed -n 's/^ *checksum\/config: //p' $new/objects > $new/checksum
+sed -n 's/^ *fsGroup: //p' $new/objects > $new/group
+sed -n '/^ *- name: tls$/{n; s/.*defaultMode: \([0-7]*\).*/\1/p}' $new/objects > $new/mode
 cp -r "/run/secrets/$(sed -n 's/^ *secret: {secretName: "\([^"]*\)",.*/\1/p' $new/objects | head -1)" $new/tls
 awk -v to=$new/nodes/ '/^  [^ ]*\.json: \|$/ { file = to substr($1, 1, length($1) - 1); next } /^    / && file { print > file; next } { file = "" }' $new/objects
 for file in $(ls -r $new/nodes); do # like a StatefulSet: start new pods at once, restart changed ones in reverse order
@@ -59,7 +56,7 @@ for file in $(ls -r $new/nodes); do # like a StatefulSet: start new pods at once
 		kubelet stop $pod
 		kubelet start $pod $new
 		until ready $pod; do sleep 0.1; done
-	else cp $new/nodes/* /run/pods/$pod/root/etc/eider/nodes/
+	else kubelet sync $pod $new
 	fi
 done
 for pod in $(ls /run/pods); do
