@@ -53,7 +53,7 @@ func OutcomeOf(err error) Outcome {
 	switch {
 	case errors.Is(err, ErrUnknown):
 		return Unknown
-	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy):
+	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy), errors.Is(err, record.ErrContended):
 		return NotDone
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Unknown

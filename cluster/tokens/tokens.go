@@ -158,6 +158,7 @@ type Store struct {
 	Secret  Sealer                // encrypts second factors; nil: they are disabled
 
 	index slots.Index // of the tokens
+	queue record.EditQueue
 
 	listMu  sync.Mutex
 	decoder slots.Decoder[Token] // for List
@@ -171,7 +172,7 @@ func (s *Store) now() time.Time {
 }
 
 func (s *Store) cluster() slots.Cluster {
-	return slots.Cluster{View: func() slots.View { return s.View() }, Propose: s.Propose, CatchUp: s.CatchUp}
+	return slots.Cluster{View: func() slots.View { return s.View() }, Propose: s.Propose, CatchUp: s.CatchUp, Queue: &s.queue}
 }
 
 // unchanged returns the precondition that the token or user with this name keeps its value. If there

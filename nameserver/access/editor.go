@@ -35,6 +35,7 @@ type Editor struct {
 	Uses func(key record.Name) []string
 
 	keyIndex slots.Index
+	queue    record.EditQueue
 }
 
 // NotFoundError is returned if a key or rule does not exist.
@@ -44,7 +45,8 @@ func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
 // edit proposes the writes of build to keys and rules.
 func (e *Editor) edit(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
-	return keyList.Update(ctx, slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp}, build)
+	cluster := slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp, Queue: &e.queue}
+	return keyList.Update(ctx, cluster, build)
 }
 
 // KeyInfo is a key without its secret.

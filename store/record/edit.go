@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 )
+
+// ErrContended means that a change was not applied because others kept coming first. It may be repeated.
+var ErrContended = errors.New("too many concurrent changes; try again")
 
 // Edit changes settings with optimistic concurrency. It proposes the change that plan returns,
 // which must use PreSettingIs, and calls plan again after a lost race. what names the settings in
@@ -34,9 +38,43 @@ func Edit(
 	})
 	switch {
 	case res.LostRace(BasisSettings):
-		return Result{}, fmt.Errorf("cannot change %s: too many concurrent changes; try again", what)
+		return Result{}, fmt.Errorf("cannot change %s: %w", what, ErrContended)
 	case res.Status == Refused:
 		return res, errors.New(res.Reason)
 	}
 	return res, err
+}
+
+// EditQueue lets the edits of one node that have lost a race continue one at a time, in order.
+// Otherwise only one of them would succeed in each round. The zero value is ready for use.
+type EditQueue struct {
+	once sync.Once
+	turn chan struct{}
+}
+
+// Edit is like the function Edit. If q is nil, it does not wait for other edits.
+func (q *EditQueue) Edit(
+	ctx context.Context, what string, propose func(context.Context, []Change) ([]Result, error),
+	catchUp func(context.Context), plan func() (Change, error),
+) (Result, error) {
+	hasTurn := false
+	defer func() {
+		if hasTurn {
+			<-q.turn
+		}
+	}()
+	return Edit(ctx, what, func(ctx context.Context, changes []Change) ([]Result, error) {
+		results, err := propose(ctx, changes)
+		if lost := err == nil && results[0].LostRace(BasisSettings); !lost || hasTurn || q == nil {
+			return results, err
+		}
+		q.once.Do(func() { q.turn = make(chan struct{}, 1) })
+		select {
+		case q.turn <- struct{}{}:
+			hasTurn = true
+			return results, nil
+		case <-ctx.Done():
+			return nil, fmt.Errorf("cannot change %s: %w", what, ErrContended)
+		}
+	}, catchUp, plan)
 }

@@ -206,11 +206,12 @@ type Cluster struct {
 	View    func() View // returns nil before the first data is loaded
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 	CatchUp func(context.Context)
+	Queue   *record.EditQueue // may be nil
 }
 
 // Update proposes the writes of build. If another change comes first, it calls build again.
 func (k *Kind) Update(ctx context.Context, c Cluster, build func(*Edit) error) (record.Result, error) {
-	return record.Edit(ctx, k.Plural, c.Propose, c.CatchUp, func() (record.Change, error) {
+	return c.Queue.Edit(ctx, k.Plural, c.Propose, c.CatchUp, func() (record.Change, error) {
 		view, err := OrEmpty(c.View())
 		defer view.Close()
 		e := k.Edit(view)

@@ -23,6 +23,7 @@ type Error struct {
 	current   *currentState // with status 412
 	code      string        // empty: that of the status
 	field     string        // the parameter or member that is wrong; may be empty
+	cause     record.Cause  // of a refusal with status 412
 	problems  Problems
 	overrides []effects.Override
 	preview   *ChangeResult
@@ -212,7 +213,7 @@ func RefusalError(res record.Result) error {
 		return &Error{Status: http.StatusConflict, Text: res.Reason, code: codeOverrideRequired}
 	}
 	if res.LostRace(handlerBasis) { // or a precondition of the client on the same state has failed
-		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
+		return &Error{Status: http.StatusPreconditionFailed, Text: res.Reason, cause: res.Cause}
 	}
 	return Invalidf("%s", res.Reason)
 }

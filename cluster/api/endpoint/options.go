@@ -107,6 +107,8 @@ type Env struct {
 	*Options
 	Backend Backend
 	Admin   *admin.Server // the server that Backend is or embeds; nil if there is none
+
+	edits *record.EditQueue
 }
 
 // NewEnv returns the Env of a server.
@@ -114,7 +116,7 @@ func NewEnv(o *Options) *Env {
 	if o.Rules == nil {
 		o.Rules = access.NewCache(access.NewSecret("")).At
 	}
-	env := &Env{Options: o, Backend: o.Door}
+	env := &Env{Options: o, Backend: o.Door, edits: new(record.EditQueue)}
 	if backend, ok := o.Door.(interface{ AdminServer() *admin.Server }); ok {
 		env.Admin = backend.AdminServer()
 	}

@@ -28,7 +28,14 @@ const maxHandlerAttempts = 17
 // not identify the precondition that failed.
 func (c *Call) Retry(isConditional bool, submit func() error) error {
 	for ; ; c.Attempt++ {
-		if err := submit(); isConditional || !c.ShouldRetry(err) {
+		var e *Error
+		switch err := submit(); {
+		case isConditional:
+			return err
+		case c.ShouldRetry(err):
+		case errors.As(err, &e) && e.cause == record.CauseSetting && c.R.Header.Get("Idempotency-Key") == "":
+			return ChangeError(record.ErrContended) // with a key, a repetition would only find the stored refusals
+		default:
 			return err
 		}
 	}

@@ -238,7 +238,7 @@ func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operat
 		res, err := c.Backend.Do(ctx, c.Caller, changes[0])
 		return []record.Result{res}, err
 	}
-	_, err := record.Edit(ctx, kind, propose, nil, func() (record.Change, error) {
+	_, err := c.edits.Edit(ctx, kind, propose, nil, func() (record.Change, error) {
 		view, err := c.OpenView()
 		if err != nil {
 			return record.Change{}, err
