@@ -57,7 +57,7 @@ func handleAction[In, Out any](r route.Route, action func(context.Context, *endp
 	if r.Status != http.StatusNoContent {
 		r.Out = *new(Out)
 	}
-	return endpoint.Handle(&r, func(c *endpoint.Call) error {
+	handled := endpoint.Handle(&r, func(c *endpoint.Call) error {
 		var in In
 		if r.In != nil && c.R.ContentLength != 0 {
 			if err := c.ReadJSON(&in); err != nil {
@@ -85,6 +85,10 @@ func handleAction[In, Out any](r route.Route, action func(context.Context, *endp
 		}
 		return c.WriteJSON(r.Status, out)
 	})
+	if r.Method == http.MethodGet {
+		return handled
+	}
+	return handled.Once(replayFor(r.Out))
 }
 
 // previewedRoute is actionRoute with the parameter dry_run, which runs action in a sandbox.

@@ -75,8 +75,9 @@ func finalResult(ctx context.Context, p Proposer) (record.Result, error) {
 // attemptIDs is the sequence of IDs under which the change of an attempt is proposed. A node may
 // build the change again after a refusal, whose result is final for its ID.
 type attemptIDs struct {
-	mu   sync.Mutex
-	next record.RequestID // zero after a change that was not refused
+	mu      sync.Mutex
+	next    record.RequestID     // zero after a change that was not refused
+	applied func(*record.Change) // may be nil
 }
 
 type attemptKey struct{}
@@ -84,7 +85,13 @@ type attemptKey struct{}
 // WithRequest returns a context whose change belongs to a request. See WithRequestIDs.
 func WithRequest(ctx context.Context, r Request) context.Context {
 	sum := sha256.Sum256([]byte(r.String()))
-	return context.WithValue(ctx, attemptKey{}, &attemptIDs{next: record.RequestID(sum[:len(r.ID)])})
+	return WithChangeID(ctx, record.RequestID(sum[:len(r.ID)]), nil)
+}
+
+// WithChangeID returns a context whose change gets an ID, and after each refusal the NextRequestID.
+// Unless applied is nil, it is called when the change gets another result, which may be a stored one.
+func WithChangeID(ctx context.Context, id record.RequestID, applied func(*record.Change)) context.Context {
+	return context.WithValue(ctx, attemptKey{}, &attemptIDs{next: id, applied: applied})
 }
 
 // WithoutRequest returns a context for work in several changes, none of which shows that the request
@@ -115,7 +122,10 @@ func (p requestProposer) Propose(ctx context.Context, changes []record.Change) (
 	switch {
 	case len(results) == 0:
 	case results[0].Status != record.Refused:
-		ids.next = record.RequestID{}
+		if ids.applied != nil {
+			ids.applied(&change)
+		}
+		ids.next, ids.applied = record.RequestID{}, nil
 	case results[0].Index != 0 && results[0].Cause != record.CauseSigning: // the refusal is stored
 		ids.next = NextRequestID(ids.next)
 	}

@@ -173,7 +173,8 @@ var allowedImports = map[string][]string{
 	"cluster/api/endpoint": {
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/effects", "cluster/history", "cluster/inspect",
 		"cluster/internal/parameters", "cluster/monitor", "cluster/oidc", "cluster/operator", "cluster/route", "cluster/tokens",
-		"cluster/zoneconfig", "nameserver/access", "store", "store/draft", "store/record", "zonefile", "zonefile/wire",
+		"cluster/zoneconfig", "nameserver/access", "store", "store/draft", "store/record", "store/slots", "zonefile", "zonefile/wire",
+		"cluster/internal/timeline",
 	},
 	"cluster/api/powerdns": {
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",

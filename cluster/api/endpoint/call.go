@@ -57,6 +57,7 @@ type Call struct {
 
 	expected          []expectedVersion // see ExpectVersion
 	wholeZoneAttempts int               // number of calls of Backend.DoWhole
+	isRepeated        bool              // see errRepeated
 
 	// SkipsAliases makes an ALIAS that the rules of a limited caller do not allow a conflict of its
 	// name, so that the other names of the change are applied.
@@ -76,6 +77,9 @@ func (env *Env) AgreedTime() time.Time {
 
 // WriteJSON sends v as the response.
 func (c *Call) WriteJSON(status int, v any) error {
+	if c.isRepeated {
+		return errRepeated
+	}
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err

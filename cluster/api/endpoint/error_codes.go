@@ -12,6 +12,7 @@ import (
 const (
 	codeSecondFactor     = "second_factor"
 	codeExists           = "exists"
+	codeAlreadyApplied   = "already_applied"
 	codeOthersRecords    = "others_records"
 	codeOverrideRequired = "override_required"
 	codeTooLarge         = "too_large"

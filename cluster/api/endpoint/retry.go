@@ -33,7 +33,7 @@ func (c *Call) Retry(isConditional bool, submit func() error) error {
 		case isConditional:
 			return err
 		case c.ShouldRetry(err):
-		case errors.As(err, &e) && e.cause == record.CauseSetting && c.R.Header.Get("Idempotency-Key") == "":
+		case errors.As(err, &e) && e.cause == record.CauseSetting && c.R.Header.Get(idempotencyHeader) == "":
 			return ChangeError(record.ErrContended) // with a key, a repetition would only find the stored refusals
 		default:
 			return err

@@ -32,6 +32,9 @@ type Route struct {
 	anyQuery     bool         // unknown query parameters are ignored
 	repeatable   string       // the query parameter that may occur several times
 	checkVariant variantCheck // nil: the route does not accept IDs of zone variants
+
+	isOnce bool // see Once
+	replay func(*Call, record.Result) error
 }
 
 // Parameter is a query parameter.
@@ -165,7 +168,7 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 			return ChangeError(err)
 		}
 	}
-	err := r.handle(&Call{
+	err := r.handleOnce(&Call{
 		Env: env, W: w, R: req.WithContext(callContext(req, caller)), Received: req, Caller: caller,
 		bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody),
 	})

@@ -21,9 +21,6 @@ import (
 // MaxServedWait is the time that a change with wait=all waits for the other nodes.
 const MaxServedWait = 2 * time.Second
 
-// maxHeaderValue is the maximum length of Idempotency-Key in bytes.
-const maxHeaderValue = 255
-
 // ChangeParameters contains the parameters of all changes.
 var ChangeParameters = parameters.Change
 
@@ -51,11 +48,9 @@ func (c *Call) SubmitForZone(apex record.Name, change record.Change) (record.Res
 // Submit submits a change with the options of the request. It returns an error unless the change
 // was applied, or changed nothing.
 func (c *Call) Submit(change record.Change) (record.Result, error) {
-	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
-		if len(key) > maxHeaderValue {
-			return record.Result{}, Errorf(http.StatusBadRequest, "Idempotency-Key: at most %d bytes", maxHeaderValue)
-		}
-		change.ID = c.RequestID(key)
+	var err error
+	if change.ID, err = c.changeID(change.ID); err != nil {
+		return record.Result{}, err
 	}
 	options, err := c.ChangeOptions()
 	if err != nil {

@@ -25,6 +25,10 @@ type kind struct {
 	describe func(value []byte) (name, text string)
 }
 
+func (k kind) isVisibleTo(role tokens.Role) bool {
+	return role == tokens.Admin || role == tokens.Read && k.isPublic
+}
+
 // kinds is indexed by the first setting of a list.
 var kinds = map[record.Setting]kind{
 	record.SettingRules:      {"rule", false, describeRule},
@@ -43,9 +47,8 @@ var kinds = map[record.Setting]kind{
 func List(view history.View, f history.Filter, role tokens.Role) (iter.Seq[history.ChangeEntry], error) {
 	return history.Timeline(view, f, func(e *store.Event) *history.Event {
 		k, known := kindOf(e)
-		isVisible := role == tokens.Admin || role == tokens.Read && k.isPublic
 		matches := concerns(e, f.Zone) && concerns(e, f.Name)
-		if !known || !isVisible || !matches {
+		if !known || !k.isVisibleTo(role) || !matches {
 			return nil
 		}
 		return k.event(e)
