@@ -6,7 +6,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/url"
+	"strings"
 
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -35,23 +38,40 @@ func (s *Server) AddRule(ctx context.Context, rule access.Rule) (id int, res rec
 
 // RemoveRule removes the access rule with an ID.
 func (s *Server) RemoveRule(ctx context.Context, id int) (record.Result, error) {
-	if s.access == nil {
-		return record.Result{}, errNoKeys
-	}
-	return s.access.RemoveRule(ctx, id)
+	return s.RemoveRuleWith(ctx, id, nil)
 }
 
 // RemoveRuleZone removes a zone, in text form, from the access rule with an ID, and the rule with its
 // last zone.
 func (s *Server) RemoveRuleZone(ctx context.Context, id int, zone string) (record.Result, error) {
+	return s.RemoveRuleWith(ctx, id, url.Values{"zone": {zone}})
+}
+
+// RemoveRuleWith is RemoveRule with the optional parameters zone and expect of a request.
+func (s *Server) RemoveRuleWith(ctx context.Context, id int, q url.Values) (res record.Result, err error) {
 	if s.access == nil {
-		return record.Result{}, errNoKeys
+		return res, errNoKeys
 	}
-	apex, err := record.ParseName(zone)
-	if err != nil {
-		return record.Result{}, fmt.Errorf("zone: %w", err)
+	var apex *record.Name
+	if q.Has("zone") {
+		zone, err := record.ParseName(q.Get("zone"))
+		if err != nil {
+			return res, fmt.Errorf("zone: %w", err)
+		}
+		apex = &zone
 	}
-	return s.access.RemoveRuleZone(ctx, id, apex)
+	if !q.Has("expect") {
+		return s.access.RemoveRuleIf(ctx, id, apex, nil)
+	}
+	expected := strings.TrimSpace(q.Get("expect"))
+	if !strings.HasPrefix(expected, "--") {
+		var rule access.Rule
+		if err := rule.UnmarshalJSON([]byte(expected)); err != nil {
+			return res, fmt.Errorf("expect: invalid rule: %w; specify it as it is listed, as JSON or as the text after its number", err)
+		}
+		expected = audit.RuleText(&rule)
+	}
+	return s.access.RemoveRuleIf(ctx, id, apex, func(r *access.Rule) bool { return audit.RuleText(r) == expected })
 }
 
 var errNoKeys = errors.New("this node does not store keys and access rules")

@@ -96,10 +96,11 @@ func (s *Server) postRemoveRule(r *request) (any, error) {
 	if err != nil {
 		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
 	}
-	if r.query.Has("zone") {
-		return changedResponse(s.RemoveRuleZone(r.Context(), id, r.query.Get("zone")))
+	res, err := s.RemoveRuleWith(r.Context(), id, r.query)
+	if errors.Is(err, access.ErrOtherRule) {
+		err = withStatus(http.StatusPreconditionFailed, err)
 	}
-	return changedResponse(s.RemoveRule(r.Context(), id))
+	return changedResponse(res, err)
 }
 
 func (s *Server) getTokens(*request) (any, error) { return s.Tokens() }

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -134,19 +135,33 @@ func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 	return noBody{}, err
 }
 
+func removeRuleRoute(path, summary string) *endpoint.Route {
+	r := previewedRoute(http.MethodDelete, endpoint.EiderPath+path, summary, http.StatusNoContent, removeRule)
+	r.Query = append(r.Query, parameters.ExpectedRule)
+	return r
+}
+
 func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	id, err := strconv.Atoi(c.R.PathValue("id"))
 	if err != nil {
 		return noBody{}, endpoint.NotFoundf("invalid rule ID %.40q; it must be a number", c.R.PathValue("id"))
 	}
+	q := c.R.URL.Query()
 	if zone := c.R.PathValue("zone"); zone != "" {
 		apex, err := endpoint.ParseZoneID(zone)
-		if err == nil {
-			_, err = c.Admin.RemoveRuleZone(ctx, id, apex.String())
+		if err != nil {
+			return noBody{}, err
 		}
-		return noBody{}, err
+		q.Set("zone", apex.String())
 	}
-	_, err = c.Backend.RemoveRule(ctx, id)
+	switch {
+	case !q.Has("zone") && !q.Has("expect"):
+		_, err = c.Backend.RemoveRule(ctx, id)
+	case c.Admin == nil:
+		err = endpoint.InvalidField("expect", "the backend of this node does not support it")
+	default:
+		_, err = c.Admin.RemoveRuleWith(ctx, id, q)
+	}
 	return noBody{}, err
 }
 

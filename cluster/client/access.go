@@ -61,6 +61,16 @@ func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (
 	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {apex.String()}}, NoBody{})
 }
 
+// RemoveExpectedRule is RemoveRuleZone, or RemoveRule if apex is empty. It fails unless the rule is the
+// expected one, which is its JSON or its text in `eider acl list`.
+func (c *Client) RemoveExpectedRule(ctx context.Context, id int, apex record.Name, expected string) (Changed, error) {
+	q := url.Values{"id": {strconv.Itoa(id)}, "expect": {expected}}
+	if apex != "" {
+		q.Set("zone", apex.String())
+	}
+	return v1RemoveRule.call(ctx, c, q, NoBody{})
+}
+
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
 	return v1Rules.call(ctx, c, nil, NoBody{})

@@ -50,6 +50,8 @@ func requestRequirement(method, path string) requirement {
 	}
 	q := u.Query() // the node reports invalid parameters
 	switch {
+	case q.Has("expect"):
+		return requirement{"an expected rule", record.Level9}
 	case !isRead(method):
 		options, _ := operator.ParseChangeOptions(q)
 		return optionsRequirement(options)

@@ -6,6 +6,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
@@ -107,7 +108,8 @@ var (
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
 		query{timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
 	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
-		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, timeoutParam}).oneChange("")
+		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, parameters.ExpectedRule, timeoutParam},
+	).oneChange("")
 
 	v1Tokens   = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)
 	v1AddToken = postJSON[accounts.NewToken, accounts.NewToken]("/v1/tokens",

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -220,24 +221,39 @@ func (e *Editor) hasKey(view Reader, name record.Name) bool {
 
 // RemoveRuleZone removes a zone from the rule with this ID, and the rule with its last zone.
 func (e *Editor) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (record.Result, error) {
-	return e.edit(ctx, func(edit *slots.Edit) error {
-		if id >= 1 && id <= ruleList.Used(edit) {
-			r, ok := ruleList.Decode(edit.Setting(ruleList.Setting(id - 1)))
-			if ok && removeZones(edit, id-1, r, apex.Equal) {
-				return nil
-			}
-		}
-		return &NotFoundError{fmt.Sprintf("rule %d that names the zone %v", id, apex)}
-	})
+	return e.RemoveRuleIf(ctx, id, &apex, nil)
 }
 
 // RemoveRule removes the rule with this ID.
 func (e *Editor) RemoveRule(ctx context.Context, id int) (record.Result, error) {
+	return e.RemoveRuleIf(ctx, id, nil, nil)
+}
+
+// ErrOtherRule is returned if a rule is not the one that its removal expects.
+var ErrOtherRule = errors.New("it differs from the expected rule, so nothing was removed; list the rules again")
+
+// RemoveRuleIf is RemoveRuleZone, or RemoveRule if apex is nil. Unless isExpected is nil, it must accept
+// the rule that has the ID when the change is applied.
+func (e *Editor) RemoveRuleIf(ctx context.Context, id int, apex *record.Name, isExpected func(*Rule) bool) (record.Result, error) {
 	return e.edit(ctx, func(edit *slots.Edit) error {
-		if id < 1 || id > ruleList.Used(edit) || edit.Setting(ruleList.Setting(id-1)) == nil {
-			return &NotFoundError{fmt.Sprintf("rule %d", id)}
+		var value []byte
+		if id >= 1 && id <= ruleList.Used(edit) {
+			value = edit.Setting(ruleList.Setting(id - 1))
 		}
-		edit.Write(ruleList.Setting(id-1), nil)
+		r, isValid := ruleList.Decode(value)
+		matches := isExpected == nil || isValid && isExpected(&r)
+		switch {
+		case value != nil && !matches:
+			return fmt.Errorf("cannot remove rule %d: %w", id, ErrOtherRule)
+		case apex != nil:
+			if !isValid || !removeZones(edit, id-1, r, apex.Equal) {
+				return &NotFoundError{fmt.Sprintf("rule %d that names the zone %v", id, *apex)}
+			}
+		case value == nil:
+			return &NotFoundError{fmt.Sprintf("rule %d", id)}
+		default:
+			edit.Write(ruleList.Setting(id-1), nil)
+		}
 		return nil
 	})
 }

@@ -229,6 +229,9 @@ func AccessError(err error) error {
 	if errors.As(err, &noToken) || errors.As(err, &noUser) {
 		return NotFoundf("%v", err)
 	}
+	if errors.Is(err, access.ErrOtherRule) {
+		return Errorf(http.StatusPreconditionFailed, "%v", err)
+	}
 	return KeyError(err)
 }
 

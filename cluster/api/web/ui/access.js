@@ -28,15 +28,17 @@ import { formatDate, t, formatTime } from './text.js';
 
 /** @typedef {import('./access_lists.js').Kind} Kind */
 
-/** @param {Kind} kind @param {string | number} id @param {string} name */
-const remove = (kind, id, name) =>
+/** @param {Kind} kind @param {string | number} id @param {string} name @param {object} entry as its row shows it */
+function remove(kind, id, name, entry) {
+  const query = kind === 'rules' ? `?expect=${encodeURIComponent(JSON.stringify(entry))}` : ''; // numbers are reused
+  if (query) load(); // replaces a stale row
   confirmAction({
     title: t.removeOne(name),
     text: t.removeText[kind],
     button: t.removeButton,
     danger: true,
     method: 'DELETE',
-    path: `/eider/v1/${kind}/${encodeURIComponent(id)}`,
+    path: `/eider/v1/${kind}/${encodeURIComponent(id)}${query}`,
     preview: true,
     brief: true,
     done: () => {
@@ -44,6 +46,7 @@ const remove = (kind, id, name) =>
       load();
     },
   });
+}
 
 /** @param {string} name */
 const removeFactor = (name) =>
@@ -185,7 +188,7 @@ function section(kind) {
               'div.do',
               null,
               more,
-              iconButton('remove', t.remove(name), () => remove(kind, id, name), { key: 'remove' }),
+              iconButton('remove', t.remove(name), () => remove(kind, id, name, one), { key: 'remove' }),
             ),
           );
         }),

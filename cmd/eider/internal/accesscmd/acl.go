@@ -44,8 +44,9 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 
 // removeRule removes an access rule, or only the zones of --zone from it.
 func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int) error {
+	expected := c.String("expect")
 	if !c.IsSet("zone") {
-		return command.RunChange((*client.Client).RemoveRule)(ctx, c, node, id)
+		return sendRuleRemoval(ctx, c, node, id, "", expected)
 	}
 	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
 	if err != nil {
@@ -67,13 +68,31 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 	if len(zones) == 0 {
 		return cmdline.Errorf(c, "--zone is empty; to remove the whole rule, omit it")
 	}
+	i := slices.IndexFunc(rules, func(r access.Rule) bool { return r.ID == id })
 	for _, apex := range zones {
-		done, err := node.RemoveRuleZone(ctx, id, apex)
-		if err := output.Changed(c, done, err); err != nil {
+		if err := sendRuleRemoval(ctx, c, node, id, apex, expected); err != nil {
 			return err
+		}
+		if expected != "" && i >= 0 { // the next removal expects the rest of the rule
+			rules[i] = rules[i].WithZones(slices.DeleteFunc(rules[i].Apexes(), apex.Equal)...)
+			expected = audit.RuleText(&rules[i])
 		}
 	}
 	return nil
+}
+
+// sendRuleRemoval makes one change and prints its result. apex and expected may be empty.
+func sendRuleRemoval(ctx context.Context, c *cli.Context, node *client.Client, id int, apex record.Name, expected string) (err error) {
+	var done client.Changed
+	switch {
+	case expected != "":
+		done, err = node.RemoveExpectedRule(ctx, id, apex, expected)
+	case apex != "":
+		done, err = node.RemoveRuleZone(ctx, id, apex)
+	default:
+		done, err = node.RemoveRule(ctx, id)
+	}
+	return output.Changed(c, done, err)
 }
 
 func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, audit.RuleText(r)) }

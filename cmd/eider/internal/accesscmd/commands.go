@@ -139,9 +139,11 @@ func ACL() *cli.Command {
 			command.Help("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
 			option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, command.PrintList((*client.Client).Rules, "", formatRule)),
 		command.Client(command.ChangesAccess, "remove", "remove an access rule", "NUMBER",
-			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number.",
-				"eider acl remove 3", "eider acl remove 3 --zone example.net"),
-			option.RequestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"}),
+			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.",
+				"eider acl remove 3", "eider acl remove 3 --zone example.net",
+				"eider acl remove 3 --expect='--zone example.net. --key dhcp. --allow update'"),
+			option.RequestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"},
+				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"}),
 			ruleNumberArg, removeRule))
 }
 

@@ -23,7 +23,7 @@ var neverEmpty = []string{
 	// They select a zone or its source.
 	option.Zone, "as", "serial", "transfer", "zone-file", "file", "plan",
 	// Without them, a change would concern other records, be permanent or be applied, or a check would be omitted.
-	"owner", "expires", "out", "ds",
+	"owner", "expires", "out", "ds", "expect",
 }
 
 // limitingFlags lists the flags that limit an access rule or the records that a command changes.
