@@ -38,6 +38,7 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 	}
 
 	noteLostKeys := to.signatures.watchKeys(changes)
+	noteMembers := watchCatalogMembers(to.view, changes)
 	reportWarnings := n.watchWarnings(ctx, to, changes)
 	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
 	if err == nil {
@@ -49,7 +50,7 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 	results = operator.CorrectedReasons(noteLostKeys(to.signatures.addNotes(results)))
 	results = n.noteRestoredZones(to.view, changes, results)
 	results = noteEmptyPrimaries(to.view, changes, results)
-	results = noteCatalogEdits(to.view, changes, results)
+	results = noteMembers(noteCatalogEdits(to.view, changes, results))
 	reportWarnings(results)
 	if !to.isDryRun {
 		n.audit.LogChanges(ctx, changes, results, err)

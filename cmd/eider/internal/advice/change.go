@@ -101,6 +101,7 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 			warnRemainingDelegation(ctx, s.View, op.Owner)
 		}
 	}
+	c.warnCatalogMembers(ctx, s)
 	for _, identity := range c.identities {
 		identity.warn(ctx, s)
 	}

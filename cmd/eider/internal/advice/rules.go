@@ -3,6 +3,7 @@ package advice
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 
 // AddedRule warns about a new access rule, which has its ID.
 func AddedRule(ctx context.Context, s State, added *access.Rule) {
+	warnOpenRule(ctx, added)
 	warnLimitedRules(ctx, s, added)
 	warnMatchingTokens(ctx, s, added)
 	if added.UsesKerberos() && !s.HasRealm(added.KerberosRealm()) {
@@ -43,6 +45,19 @@ func AddedRule(ctx context.Context, s State, added *access.Rule) {
 	default:
 		warnf(ctx, "the rule applies to these zones once they exist; `%s` removes one: %s",
 			suggest.Command("eider acl remove %v --zone ZONE", added.ID), listSome(missing))
+	}
+}
+
+// maxOpenBits is the length up to which a prefix stands for the whole internet, as 2000::/3 does.
+const maxOpenBits = 3
+
+// warnOpenRule warns of a rule that lets every address change records without a credential.
+func warnOpenRule(ctx context.Context, r *access.Rule) {
+	needsCredential := r.Key != "" || r.OverHTTP() || r.UsesKerberos()
+	i := slices.IndexFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Bits() <= maxOpenBits })
+	if r.Allow&access.Update != 0 && !needsCredential && i >= 0 {
+		warnf(ctx, "rule %d lets every address in %s change records without a key; require a key, or name only your own networks",
+			r.ID, r.Prefixes[i])
 	}
 }
 
