@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -126,6 +127,7 @@ func (p *Preview) DryRun() effects.DryRun {
 	return effects.DryRun{
 		Before: p.view, After: p.View(), Request: p.request, Diffs: diffs, Entries: history.PreviewEntries(p.view, diffs),
 		Notes: slices.Clip(p.notes), Violations: p.Violations(), AutomaticPTRs: p.automaticPTRs(),
+		Events: timeline.Previewed(p.View(), p.view.Index(), p.caller.Role),
 	}
 }
 

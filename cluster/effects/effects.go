@@ -21,6 +21,7 @@ type Report struct {
 	Effects   []SideEffect     `json:"effects,omitempty"`
 	Warnings  []Warning        `json:"warnings,omitempty"`
 	Overrides []Override       `json:"overrides,omitempty"`
+	Events    []history.Event  `json:"events,omitempty"` // changes outside of zones, such as access rules and views
 }
 
 // ResultingRRset is a changed RRset as it will be. It has no records if it is removed.
@@ -69,6 +70,7 @@ type DryRun struct {
 	Notes         []string              // of the results
 	Violations    []store.Violation
 	AutomaticPTRs []record.Op // that follow the commit
+	Events        []history.Event
 }
 
 // maxRRsets is the maximum number of RRsets that a Report describes.
@@ -77,6 +79,7 @@ const maxRRsets = 10_000
 // Report describes the dry run.
 func (d *DryRun) Report() Report {
 	r := reporter{DryRun: d, described: map[rrsetID]bool{}, warned: map[string]bool{}}
+	r.out.Events = d.Events
 	for i := range d.Diffs {
 		r.describeDiff(&d.Diffs[i])
 	}

@@ -87,16 +87,15 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 			"remove %d from the cluster", list.Plural, excess)
 	}
 	for _, e := range missing {
-		slot := e.slot
-		if w.slots[slot] != nil {
-			slot = w.findSlot(list.First, nil)
-		}
-		w.set(slot, e)
+		w.set(w.freeSlot(list, e.slot), e)
 		w.endStep()
 	}
 	for _, e := range deferred {
 		w.set(e.slot, nil)
 		w.endStep()
+	}
+	if list == &keyList.Kind { // the history would show a key that moves as changed
+		return nil
 	}
 	// The slot of a rule is its ID, so entries return to their slots. The first one takes
 	// precedence.
@@ -110,6 +109,23 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		isFinal[e.slot] = true
 	}
 	return nil
+}
+
+// freeSlot returns a free slot, if possible the preferred one. A key avoids the slots that the same
+// change frees, so that the history shows a removal and an addition.
+func (w *slotWriter) freeSlot(list *slots.Kind, preferred record.Setting) record.Setting {
+	isFree := func(slot record.Setting) bool {
+		return w.slots[slot] == nil && (list != &keyList.Kind || w.edit.Setting(slot) == nil)
+	}
+	if isFree(preferred) {
+		return preferred
+	}
+	for i := range list.Capacity(w.edit) {
+		if isFree(list.Setting(i)) {
+			return list.Setting(i)
+		}
+	}
+	return w.findSlot(list.First, nil)
 }
 
 // findSlot returns the slot of an entry, or a free one for nil. Such a slot must exist.

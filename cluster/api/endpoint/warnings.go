@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -48,7 +49,7 @@ func (r *Route) WithSandbox() *Route {
 	return r
 }
 
-// PreviewInSandbox runs action on a private copy of the state, and responds with its warnings.
+// PreviewInSandbox runs action on a private copy of the state, and responds with its events and warnings.
 func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 	if c.Admin == nil {
 		return errUnsupported
@@ -68,6 +69,6 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 		return err
 	}
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
-	out.Warnings = c.Warnings()
+	out.Warnings, out.Events = c.Warnings(), timeline.Previewed(server.Here(), view.Index(), c.Caller.Role)
 	return c.WriteJSON(http.StatusOK, out)
 }

@@ -114,7 +114,8 @@ func (d *dryRun) writeEffect(c *cli.Context, effect *client.Effect) error {
 	return errors.Join(d.release(c), EncodeJSON(Unescaped(c.App.Writer), object))
 }
 
-// printDifferences prints the removed and added zones, records, attributes and settings.
+// printDifferences prints the removed and added zones, records, attributes, settings and
+// entries of lists.
 func printDifferences(c *cli.Context, effect *client.Effect) {
 	for i := range effect.Diff {
 		e := &effect.Diff[i]
@@ -130,6 +131,15 @@ func printDifferences(c *cli.Context, effect *client.Effect) {
 		}
 		if e.Partial {
 			Line(c, "... and further differences in %s", e.Zone)
+		}
+	}
+	for _, e := range effect.Events {
+		subject := strings.TrimSpace(e.Kind + " " + e.Name)
+		if e.Action != "added" {
+			Line(c, "- %s", strings.TrimSpace(subject+" "+e.Before))
+		}
+		if e.Action != "removed" {
+			Line(c, "+ %s", strings.TrimSpace(subject+" "+e.After))
 		}
 	}
 	for _, s := range effect.Settings {
