@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"log/slog"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +17,9 @@ const (
 	// maxTrackedWarnings is the maximum number of different warnings that are tracked within
 	// repeatInterval. Additional ones are always logged.
 	maxTrackedWarnings = 512
+	// maxErrorsPerWarning is the number of different errors with which a warning is logged within
+	// repeatInterval. Clients can influence their texts.
+	maxErrorsPerWarning = 8
 )
 
 // ignoredAttributes may differ between repetitions of the same warning.
@@ -23,12 +28,16 @@ var ignoredAttributes = map[string]bool{
 	"last-leader-addr": true, "last-leader-id": true, "from": true,
 }
 
+// incidentalNumbers matches the ports, indexes and durations in the text of an error.
+var incidentalNumbers = regexp.MustCompile(`[\d.]+[nµm]?s\b|\d{4,}`)
+
 // repeatFilter is a slog.Handler that logs each warning or error once, then at most once per
-// repeatInterval with the number of suppressed ones (attribute "repeated"). It does not affect
-// lower levels. It is safe for concurrent use.
+// repeatInterval with the number of suppressed ones (attribute "repeated"). A warning with a new
+// error is logged at once. It does not affect lower levels. It is safe for concurrent use.
 type repeatFilter struct {
 	next   slog.Handler
 	prefix string // attributes added by With
+	isRaft bool   // the errors of the Raft library vary while one node is down
 	seen   *warningCounts
 }
 
@@ -39,7 +48,8 @@ type warningCounts struct {
 
 type warningCount struct {
 	lastLogged time.Time
-	suppressed int // suppressed since lastLogged
+	suppressed int      // since the last line
+	errors     []string // logged since lastLogged
 }
 
 func newRepeatFilter(next slog.Handler) *repeatFilter {
@@ -54,11 +64,15 @@ func (q *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 	}
 	var key strings.Builder
 	key.WriteString(q.prefix + r.Level.String() + "\x00" + r.Message)
+	var errText string
 	r.Attrs(func(a slog.Attr) bool {
+		if a.Key == "err" && !q.isRaft {
+			errText = incidentalNumbers.ReplaceAllString(a.Value.String(), "")
+		}
 		addKey(&key, a)
 		return true
 	})
-	count, say := q.seen.shouldLog(key.String(), r.Time)
+	count, say := q.seen.shouldLog(key.String(), errText, r.Time)
 	if !say {
 		return nil
 	}
@@ -76,11 +90,15 @@ func addKey(key *strings.Builder, a slog.Attr) {
 }
 
 // shouldLog reports whether to log a record now, and the number of suppressed repetitions.
-func (s *warningCounts) shouldLog(key string, now time.Time) (count int, say bool) {
+func (s *warningCounts) shouldLog(key, errText string, now time.Time) (count int, say bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, ok := s.last[key]
 	if ok && now.Sub(at.lastLogged) < repeatInterval {
+		if len(at.errors) < maxErrorsPerWarning && !slices.Contains(at.errors, errText) {
+			s.last[key] = warningCount{lastLogged: at.lastLogged, errors: append(at.errors, errText)}
+			return at.suppressed, true
+		}
 		at.suppressed++
 		s.last[key] = at
 		return 0, false
@@ -95,7 +113,7 @@ func (s *warningCounts) shouldLog(key string, now time.Time) (count int, say boo
 			return 0, true
 		}
 	}
-	s.last[key] = warningCount{lastLogged: now}
+	s.last[key] = warningCount{lastLogged: now, errors: []string{errText}}
 	return at.suppressed, true
 }
 
@@ -105,9 +123,10 @@ func (q *repeatFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		addKey(&key, a)
 	}
-	return &repeatFilter{next: q.next.WithAttrs(attrs), prefix: key.String(), seen: q.seen}
+	isRaft := q.isRaft || slices.ContainsFunc(attrs, slog.String("part", "raft").Equal)
+	return &repeatFilter{next: q.next.WithAttrs(attrs), isRaft: isRaft, prefix: key.String(), seen: q.seen}
 }
 
 func (q *repeatFilter) WithGroup(name string) slog.Handler {
-	return &repeatFilter{next: q.next.WithGroup(name), prefix: q.prefix + "\x00" + name, seen: q.seen}
+	return &repeatFilter{next: q.next.WithGroup(name), isRaft: q.isRaft, prefix: q.prefix + "\x00" + name, seen: q.seen}
 }

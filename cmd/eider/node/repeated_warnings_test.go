@@ -56,3 +56,18 @@ func TestRepeatsAreBounded(t *testing.T) {
 		t.Errorf("%d lines, want %d: all are different", n, 3*maxTrackedWarnings)
 	}
 }
+
+func TestWarningWithANewErrorIsLogged(t *testing.T) {
+	for format, want := range map[string]int{"status 4%02d": maxErrorsPerWarning, "read 127.0.0.1:500%02d": 1, "timeout after 1.%ds": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			var out bytes.Buffer
+			log := slog.New(newRepeatFilter(slog.NewTextHandler(&out, nil)))
+			for i := range 100 {
+				log.Warn("failed to sign in", slog.Any("err", fmt.Errorf(format, i/2)))
+			}
+			if got := strings.Count(out.String(), "\n"); got != want {
+				t.Errorf("%s: %d lines, want %d", format, got, want)
+			}
+		})
+	}
+}
