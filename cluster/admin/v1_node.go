@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
 )
@@ -96,6 +97,7 @@ func (s *Server) getTail(r *request) (any, error) {
 func (s *Server) getOpenAPI(r *request) (any, error) {
 	_, _ = r.stream("application/json").Write(route.OpenAPI(route.DocumentInfo{ // errors mean that the client has disconnected
 		Text: "API of the admin socket and operator_loc, used by the commands.", Version: s.version, Failure: apiError{},
+		Headers: routeHeaders,
 		Security: route.Object{
 			"bearer":      route.Object{"type": "http", "scheme": "bearer"},
 			"certificate": route.Object{"type": "mutualTLS"},
@@ -121,4 +123,18 @@ func (s *Server) postReload(r *request) (any, error) {
 		s.audit.LogAction(r.Context(), "config reload", 0, err)
 	}
 	return result, withStatus(http.StatusConflict, err)
+}
+
+// routeHeaders implements route.DocumentInfo.Headers.
+func routeHeaders(r *route.Route) (request, response []route.Parameter) {
+	if r.Method != http.MethodGet {
+		request = []route.Parameter{
+			{client.ReasonHeader, "one line of UTF-8 for the history"},
+			{operator.WarningsHeader, "any value: send warnings"},
+		}
+		response = []route.Parameter{{operator.WarningsHeader, "warnings as a JSON array of strings"}}
+	} else if r.HasParameter("consistency") {
+		response = []route.Parameter{{client.IndexHeader, "log index at which the data was read"}}
+	}
+	return request, response
 }

@@ -25,8 +25,10 @@ const eiderZonePath = endpoint.EiderPath + "/zones/{zone}"
 func (s *Server) allRoutes() []*endpoint.Route {
 	const get, open = http.MethodGet, route.NoAuth
 	return slices.Concat(s.eiderRoutes(), signin.Routes(), accessRoutes(), inspectionRoutes(), powerdns.Routes(), []*endpoint.Route{
-		endpoint.NewRoute(get, "/api/docs", open, "this description in OpenAPI 3.1 format", nil, nil, nil, 200, s.getOpenAPI),
-		endpoint.NewRoute(get, "/eider/v1/openapi.json", open, "this description in OpenAPI 3.1 format", nil, nil, nil, 200, s.getOpenAPI),
+		endpoint.NewRoute(get, "/api/docs", open, "this description in OpenAPI 3.1 format",
+			nil, nil, route.Body{}, 200, s.getOpenAPI),
+		endpoint.NewRoute(get, "/eider/v1/openapi.json", open, "this description in OpenAPI 3.1 format",
+			nil, nil, route.Body{}, 200, s.getOpenAPI),
 	})
 }
 
@@ -52,7 +54,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteOwners.Route, endpoint.OnView(getOwners)).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/owners", readRole, "count the records of each owner in a zone", nil,
 			nil, []client.OwnerCount{}, 200, endpoint.OnZone(getZoneOwners)).AllowRules(),
-		endpoint.Handle(client.RouteChangeOwner.Route, postOwners),
+		endpoint.Handle(client.RouteChangeOwner.Route, postOwners).WithHeader(endpoint.IdempotencyKey),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/types", readRole, "list record types with the fields of their data",
 			nil, nil, []zonefile.Written{}, 200, func(c *endpoint.Call) error {
@@ -144,7 +146,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteChangeMembers.Route, postMembers),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/watch", readRole,
 			"stream server-sent events: change (as in /changes), nodes every second (as in /cluster), and gap after missing changes",
-			[]endpoint.Parameter{{"after", "start after this log index, like Last-Event-ID"}}, nil, nil, 200, s.getWatch).AllowRules(),
+			[]endpoint.Parameter{{"after", "start after this log index, like Last-Event-ID"}}, nil, route.Body{Type: "text/event-stream"},
+			200, s.getWatch).AllowRules().WithHeader(endpoint.Parameter{"Last-Event-ID", "ID of the last event that was received"}),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/cluster", readRole,
 			"show the status of all nodes, as seen by this one", nil, nil, clusterBody{}, 200, getCluster).AllowRules(),
 	}

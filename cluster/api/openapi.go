@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/route"
@@ -14,6 +16,9 @@ func (s *Server) buildOpenAPI() []byte {
 	}
 	return route.OpenAPI(route.DocumentInfo{
 		Text: "The PowerDNS API v1 and the Eider API, on every node of a cluster.", Version: s.Version, Failure: endpoint.ErrorBody{},
+		Headers: func(r *route.Route) (request, response []route.Parameter) {
+			return s.routes[slices.Index(routes, r)].Headers()
+		},
 		Security: route.Object{
 			"key":    route.Object{"type": "apiKey", "in": "header", "name": "X-API-Key"},
 			"bearer": route.Object{"type": "http", "scheme": "bearer"},

@@ -153,7 +153,7 @@ var (
 
 	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)
 	v1Tail   = getStream[tail.Query]("/v1/tail", adminRole,
-		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters)
+		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters).endingWith(tailSummary{})
 	_               = getFile("/v1/openapi.json", readRole, "description of these routes (OpenAPI 3.1)", "application/json", nil)
 	v1RotateCookies = postJSON[NoBody, Rotated]("/v1/rotate-cookies", "replace the secrets of DNS Cookies",
 		query{timeoutParam}).oneChange("")

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -75,8 +76,19 @@ func getStream[Item any](path string, role tokens.Role, summary string, q query)
 		Role:   role,
 		Sum:    summary,
 		Query:  q,
-		Out:    route.Body{Of: *new(Item), Lines: true},
+		Out:    route.Body{Of: *new(Item), Lines: true, Last: StreamEnd{}},
 	})}
+}
+
+// endingWith declares another last line than StreamEnd.
+func (a streamRoute[Item]) endingWith(last any) streamRoute[Item] {
+	a.Out = route.Body{Of: *new(Item), Lines: true, Last: last}
+	return a
+}
+
+// tailSummary describes the lines of v1Tail that are not queries.
+type tailSummary struct {
+	Summary tail.Summary `json:"summary"`
 }
 
 // call passes each item to emit. It returns the index at which the items were read.

@@ -22,6 +22,9 @@ type DocumentInfo struct {
 	Text, Version string
 	Failure       any    // value of the type of all error responses
 	Security      Object // OpenAPI security schemes by name; nil: no authentication
+
+	// Headers returns the optional headers of the request and the response of a route. It may be nil.
+	Headers func(*Route) (request, response []Parameter)
 }
 
 // OpenAPI returns an OpenAPI 3.1 document for routes and the types of their bodies.
@@ -38,6 +41,10 @@ func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 			paths[r.Path] = methods
 		}
 		op := s.operation(r)
+		if info.Headers != nil {
+			request, response := info.Headers(r)
+			addHeaders(op, request, response)
+		}
 		op["responses"].(Object)["default"] = failure
 		if info.Security != nil && r.Role == NoAuth {
 			op["security"] = []any{}
@@ -108,10 +115,39 @@ func (s schemas) content(v any, direction Direction) Object {
 	if b.Lines {
 		kind = typeJSONLines
 	}
-	if b.Of == nil {
-		return Object{cmp.Or(b.Type, kind): Object{}}
+	kind = cmp.Or(b.Type, kind)
+	var schema Object
+	switch {
+	case b.Last != nil:
+		schema = Object{"anyOf": []any{s.value(b.Of, direction), s.value(b.Last, direction)}}
+	case b.Of != nil:
+		schema = s.value(b.Of, direction)
+	case kind == typeJSON:
+		schema = Object{"type": "object"}
+	case strings.HasPrefix(kind, "text/"):
+		schema = Object{"type": "string"}
+	default:
+		schema = Object{"type": "string", "format": "binary"}
 	}
-	return Object{cmp.Or(b.Type, kind): Object{"schema": s.value(b.Of, direction)}}
+	out := Object{kind: Object{"schema": schema}}
+	if b.JSON != nil {
+		out[typeJSON] = Object{"schema": s.value(b.JSON, direction)}
+	}
+	return out
+}
+
+// addHeaders adds headers to an operation and its responses.
+func addHeaders(op Object, request, response []Parameter) {
+	text, headers := Object{"type": "string"}, Object{}
+	for _, h := range request {
+		op["parameters"] = append(op["parameters"].([]any), Object{"name": h[0], "in": "header", "description": h[1], "schema": text})
+	}
+	for _, h := range response {
+		headers[h[0]] = Object{"description": h[1], "schema": text}
+	}
+	for _, r := range op["responses"].(Object) {
+		r.(Object)["headers"] = headers
+	}
 }
 
 // describeRoles names the tokens that have one of the roles.

@@ -55,7 +55,7 @@ func (r *Route) LeaderCheck() LeaderCheck {
 	return r.Confirm
 }
 
-// Parameter is a query parameter: its name and description.
+// Parameter is a query parameter or a header: its name and description.
 type Parameter [2]string
 
 // Body describes a body with more properties than its type.
@@ -64,6 +64,8 @@ type Body struct {
 	Type  string // Content-Type; empty: JSON
 	Lines bool   // JSON Lines: one value per line
 	Max   int64  // maximum length in bytes; 0: the default limit
+	Last  any    // with Lines: value of the type of the last line, if it differs
+	JSON  any    // with Type: value of the body type for Accept: application/json
 }
 
 // Pattern returns the route in the syntax of http.ServeMux.

@@ -32,6 +32,7 @@ type Route struct {
 	anyQuery     bool         // unknown query parameters are ignored
 	repeatable   string       // the query parameter that may occur several times
 	checkVariant variantCheck // nil: the route does not accept IDs of zone variants
+	headers      []Parameter  // see WithHeader
 
 	isOnce bool // see Once
 	replay func(*Call, record.Result) error

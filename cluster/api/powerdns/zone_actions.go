@@ -55,6 +55,11 @@ func putRectify(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, result{"Rectified"})
 }
 
+// zoneExport describes the JSON object that getExport streams.
+type zoneExport struct {
+	Zone string `json:"zone"`
+}
+
 // getExport responds with a zone file, either as text or in a JSON object.
 func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	var err error
