@@ -92,9 +92,27 @@ func (m *Manager) VerifyToken(text, from string) (operator.Caller, error) {
 	return caller, nil
 }
 
-// Redeem is like VerifyToken, but counts invalid tokens in Refused.
+// AuthenticateToken is VerifyToken for the start of a request. It refuses an unknown token only if this
+// node is current; otherwise the error is tokens.ErrUnconfirmed.
+func (m *Manager) AuthenticateToken(text, from string) (operator.Caller, error) {
+	return withCurrentData(m, func() (operator.Caller, error) { return m.VerifyToken(text, from) })
+}
+
+// withCurrentData calls verify. If that does not find its token or user, it catches up and tries again.
+func withCurrentData[T any](m *Manager, verify func() (T, error)) (T, error) {
+	out, err := verify()
+	if isUnknown := errors.Is(err, ErrInvalidToken) || errors.Is(err, errSessionInvalid); !isUnknown || m.opts.Tokens == nil {
+		return out, err
+	}
+	if err := m.opts.Tokens.AwaitCurrent(); err != nil {
+		return out, err
+	}
+	return verify()
+}
+
+// Redeem is like AuthenticateToken, but counts invalid tokens in Refused.
 func (m *Manager) Redeem(text, from string) (operator.Caller, error) {
-	c, err := m.VerifyToken(text, from)
+	c, err := m.AuthenticateToken(text, from)
 	if err != nil {
 		m.CountRefusal()
 	}

@@ -17,8 +17,6 @@ const (
 	sessionLifetime = 12 * time.Hour
 	// linkLifetime is the lifetime of a sign-in link, which may remain visible on a screen.
 	linkLifetime = 10 * time.Minute
-	// catchUpTimeout limits the time that an invalid session waits for this node to catch up.
-	catchUpTimeout = time.Second
 	// nonceSize is the length of the Nonce of a session in bytes.
 	nonceSize = 8
 	// signInPath is the page for sign-in links. Browsers do not send the part after #, so it does
@@ -92,7 +90,7 @@ func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, 
 	case in.Link != "":
 		return m.opts.Sessions.Verify(tokens.ForLink, in.Link, m.now())
 	case in.Token != "":
-		t, err := m.findToken(in.Token)
+		t, err := withCurrentData(m, func() (tokens.Token, error) { return m.findToken(in.Token) })
 		return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, err
 	case in.Invite != "" && m.users != nil:
 		secret, err := tokens.Parse(in.Invite)
@@ -124,14 +122,7 @@ func userSession(user tokens.User, err error) (tokens.Session, error) {
 // or user still exists. If a session seems invalid, this node may lack a recent change, so it
 // catches up and tries again.
 func (m *Manager) Resume(text, from string) (SignedIn, error) {
-	out, err := m.resume(text, from)
-	if (errors.Is(err, errSessionInvalid) || errors.Is(err, ErrInvalidToken)) && m.opts.Tokens != nil && m.opts.Tokens.CatchUp != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
-		defer cancel()
-		m.opts.Tokens.CatchUp(ctx)
-		out, err = m.resume(text, from)
-	}
-	return out, err
+	return withCurrentData(m, func() (SignedIn, error) { return m.resume(text, from) })
 }
 
 func (m *Manager) resume(text, from string) (SignedIn, error) {

@@ -38,7 +38,7 @@ func (s *Server) authenticate(r *http.Request) (operator.Caller, error) {
 	if !ok {
 		return c, accounts.ErrNoCredentials
 	}
-	return s.VerifyToken(text, c.From)
+	return s.AuthenticateToken(text, c.From)
 }
 
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
@@ -66,6 +66,10 @@ const bearerChallenge = `Bearer realm="eider"`
 // failure, it sends the response.
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := s.authenticate(r)
+	if errors.Is(err, tokens.ErrUnconfirmed) {
+		reject(w, http.StatusServiceUnavailable, err)
+		return r, false
+	}
 	if err != nil {
 		s.CountRefusal()
 		w.Header().Set("WWW-Authenticate", bearerChallenge)
@@ -122,7 +126,7 @@ func (s *Server) readAuthLine(c *adminConn) (operator.Caller, error) {
 	if !strings.EqualFold(strings.TrimSuffix(verb, ":"), "AUTH") {
 		return operator.Caller{}, errors.New("expected the first line AUTH: TOKEN")
 	}
-	found, err := s.VerifyToken(text, c.caller.From)
+	found, err := s.AuthenticateToken(text, c.caller.From)
 	if err != nil {
 		return operator.Caller{}, err
 	}

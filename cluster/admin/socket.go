@@ -248,7 +248,11 @@ func (s *Server) serveConn(c *adminConn) {
 		if err != nil {
 			s.logRejected(c, err)
 			setDeadline(c.SetWriteDeadline, rejectTimeout)
-			_, _ = fmt.Fprintf(c, "ERROR: %s\n", operator.Sanitize(err.Error()))
+			status := "ERROR"
+			if operator.OutcomeOf(err) == operator.NotDone {
+				status = "UNAVAILABLE"
+			}
+			_, _ = fmt.Fprintf(c, "%s: %s\n", status, operator.Sanitize(err.Error()))
 			_ = c.Close()
 			return
 		}

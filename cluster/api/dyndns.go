@@ -117,14 +117,17 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	if !ok {
 		return none, errNoPassword
 	}
-	if _, err := tokens.Parse(strings.TrimSpace(password)); err == nil {
-		// Clients stop after badauth or nohost, so these must not result from replication lag.
+	// Clients stop after badauth or nohost, so these must not result from replication lag.
+	caller, err := s.env.Backend.Redeem(password, from)
+	if err == nil {
 		if err := s.catchUp(r.Context()); err != nil {
 			return none, err
 		}
+		err = caller.Verify()
 	}
-	caller, err := s.env.Backend.Redeem(password, from)
 	switch {
+	case errors.Is(err, tokens.ErrUnconfirmed):
+		return none, err
 	case err != nil:
 		return none, dynDNSErrorf(replyBadAuth, "%v", err)
 	case caller.Role != tokens.Rules && caller.Role != tokens.Admin:

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -53,7 +54,8 @@ func OutcomeOf(err error) Outcome {
 	switch {
 	case errors.Is(err, ErrUnknown):
 		return Unknown
-	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy), errors.Is(err, record.ErrContended):
+	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy), errors.Is(err, record.ErrContended),
+		errors.Is(err, tokens.ErrUnconfirmed):
 		return NotDone
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Unknown

@@ -157,6 +157,10 @@ type Store struct {
 	Now     func() time.Time      // time.Now if nil
 	Secret  Sealer                // encrypts second factors; nil: they are disabled
 
+	// Confirm is CatchUp for callers that are not authenticated, and reports whether it has succeeded. It
+	// must limit the requests to the leader. If it is nil, CatchUp is used.
+	Confirm func(context.Context) bool
+
 	index slots.Index // of the tokens
 	queue record.EditQueue
 

@@ -270,8 +270,10 @@ func (s *UserStore) SetPassword(ctx context.Context, secret Secret, password str
 // SetPasswordWithCode is like SetPassword, with a code of the second factor.
 func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, password, code string) (out User, err error) {
 	matches, ok := s.invitedUser(secret)
-	if !ok && s.store.CatchUp != nil { // the user may have been added on another node a moment ago
-		s.store.CatchUp(ctx)
+	if !ok { // the user may have been added on another node a moment ago
+		if err := s.store.AwaitCurrent(); err != nil {
+			return out, err
+		}
 		matches, ok = s.invitedUser(secret)
 	}
 	if !ok {
@@ -323,6 +325,9 @@ func (s *UserStore) ChangePasswordWithCode(ctx context.Context, name, old, passw
 // factors; SignIn checks them. Errors are ErrTooManyAttempts, or do not reveal whether the name or
 // the password was wrong.
 func (s *UserStore) CheckPassword(ctx context.Context, name, password string) (User, error) {
+	if err := s.awaitUsers(); err != nil {
+		return User{}, err
+	}
 	found, _ := s.find(userFilter{name: name})
 	if err := s.attempts.verify(ctx, name, found.PasswordHash, password, s.store.now()); err != nil {
 		return User{}, err

@@ -147,7 +147,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/admin/metrics": {
 		"checkpoint", "cluster", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver",
-		"nameserver/alias", "nameserver/catalog",
+		"cluster/tokens", "nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary",
 		"nameserver/signer", "nameserver/transfer", "nameserver/update",
 		"nameserver/validation", "github.com/prometheus/client_golang", "nameserver/reverse",

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -116,7 +118,11 @@ func (g *Guard) wrap(next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/health" && r.URL.Path != "/ready" {
-			if err := g.Allow(r); err != nil {
+			switch err := g.Allow(r); {
+			case errors.Is(err, tokens.ErrUnconfirmed):
+				writeText(w, http.StatusServiceUnavailable, err.Error())
+				return
+			case err != nil:
 				w.Header().Set("WWW-Authenticate", `Bearer realm="eider"`) // RFC 6750 section 3
 				writeText(w, http.StatusUnauthorized, err.Error())
 				return

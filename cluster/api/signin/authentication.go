@@ -80,7 +80,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 	}
 	caller, err := env.Backend.Redeem(key, r.RemoteAddr)
 	if err != nil {
-		return caller, endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
+		return caller, signInError(err)
 	}
 	return caller, nil
 }

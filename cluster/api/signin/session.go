@@ -65,7 +65,7 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 	}
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
 	if err != nil {
-		return session, endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
+		return session, signInError(err)
 	}
 	return session, nil
 }
@@ -168,7 +168,7 @@ func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	registerSession(c, session)
 }
 
-// signInError returns the HTTP error for a failed sign-in.
+// signInError returns the HTTP error for a failed sign-in or authentication.
 func signInError(err error) error {
 	retryable, outcomeKnown := operator.Retryable(err)
 	switch {

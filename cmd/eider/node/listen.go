@@ -123,7 +123,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Backup:        n.writeBackup,
 		Tokens: &tokens.Store{
 			View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Secret: n.secret,
-			Now: n.clock.Time,
+			Now: n.clock.Time, Confirm: n.updates.CatchUp,
 		},
 		Sessions:      tokens.NewSigner(n.secret.Derive),
 		Keys:          n.keys,
