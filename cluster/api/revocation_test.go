@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -59,13 +60,17 @@ func noError(t *testing.T, err error) {
 func newLaggingNode(t *testing.T) *laggingNode {
 	n := &laggingNode{t: t, store: storetest.Open(t)}
 	proposer := proposerFunc(func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-		return operator.ProposeAsCaller(ctx, n, changes)
+		return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(n), operator.WithDefaultAuthor(ctx, changes))
 	})
 	var err error
 	n.admin, err = admin.New(admin.Options{
 		Proposer: proposer, Reader: n.view, ReadIndex: n.readIndex, WebURL: "http://localhost",
-		Local:     func() monitor.NodeStatus { return monitor.NodeStatus{Leader: n.leader} },
-		Tokens:    &tokens.Store{View: func() tokens.Reader { return n.view() }, Propose: proposer},
+		Local: func() monitor.NodeStatus { return monitor.NodeStatus{Leader: n.leader} },
+		Tokens: &tokens.Store{
+			View: func() tokens.Reader { return n.view() }, Propose: proposer,
+			Confirm: func(ctx context.Context) bool { _, err := n.readIndex(ctx); return err == nil },
+		},
+		Access:    &access.Editor{Secret: access.NewSecret(""), View: func() access.View { return n.view() }, Propose: proposer},
 		Sessions:  tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
 		Elsewhere: func([]string) (tokens.Role, []string, time.Duration) { return tokens.Admin, nil, time.Hour },
 		Backup:    func(io.Writer) error { return nil },

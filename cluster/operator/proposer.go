@@ -54,8 +54,9 @@ func OutcomeOf(err error) Outcome {
 	switch {
 	case errors.Is(err, ErrUnknown):
 		return Unknown
-	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy), errors.Is(err, record.ErrContended),
-		errors.Is(err, tokens.ErrUnconfirmed):
+	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy):
+		return NotDone
+	case errors.Is(err, record.ErrContended), errors.Is(err, tokens.ErrUnconfirmed):
 		return NotDone
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Unknown

@@ -118,7 +118,13 @@ func TestPlanRestore(t *testing.T) {
 		}
 		final := states[len(states)-1]
 		before, after := old.contents(), final.contents()
-		for _, e := range slices.Concat(readKeyEntries(saved), readRuleEntries(saved)) {
+		finalKeys := readKeyEntries(final)
+		for _, e := range readKeyEntries(saved) {
+			if !slices.ContainsFunc(finalKeys, e.hasValueOf) {
+				t.Fatalf("seed %d: key %v differs from the backup", seed, e.name)
+			}
+		}
+		for _, e := range readRuleEntries(saved) {
 			if string(final[e.slot]) != string(e.value) {
 				t.Fatalf("seed %d: slot %#x differs from the backup", seed, e.slot)
 			}

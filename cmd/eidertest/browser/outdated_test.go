@@ -49,6 +49,16 @@ func TestLongOutdatedReviews(t *testing.T) {
 		p.commit()
 		p.waitServed(c.Nodes, "ps.zone.test.", "192.0.2.7")
 	})
+	run("acl", "add", "--zone", "other.test", "--prefix", "10.1.0.0/16", "--allow", "transfer")
+	p.step("a removal covers only the rule of its row", "#/access", func() {
+		p.click("Remove 10.1.0.0/16")
+		p.wait(`document.querySelector('dialog #commit') && !document.querySelector('dialog p.checked')`)
+		run("acl", "remove", "1")
+		run("acl", "add", "--zone", "other.test", "--prefix", "10.2.0.0/16", "--allow", "query")
+		eval[any](p, `void document.querySelector('dialog #commit').requestSubmit()`)
+		p.waitForText("differs from the expected rule")
+		p.click("Cancel")
+	})
 	p.step("an override covers only the guards of the review", home, func() {
 		run("record", "add", "g.zone.test", "A", "192.0.2.60")
 		run("record", "add", "c.zone.test", "A", "192.0.2.61")

@@ -140,8 +140,7 @@ func ACL() *cli.Command {
 			option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, command.PrintList((*client.Client).Rules, "", formatRule)),
 		command.Client(command.ChangesAccess, "remove", "remove an access rule", "NUMBER",
 			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.",
-				"eider acl remove 3", "eider acl remove 3 --zone example.net",
-				"eider acl remove 3 --expect='--zone example.net. --key dhcp. --allow update'"),
+				"eider acl remove 3", "eider acl remove 3 --zone example.net", `eider acl remove 3 --expect="$rule"`),
 			option.RequestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"},
 				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"}),
 			ruleNumberArg, removeRule))

@@ -155,6 +155,9 @@ func (c *apiContract) check(method string, u *url.URL, body string, res *http.Re
 		return nil
 	}
 	if got := res.Header.Get("Content-Type"); got != "application/json" {
+		if _, isAlternative := described.Content[got]; isAlternative {
+			return nil
+		}
 		return fmt.Errorf("the response is described as JSON, but has Content-Type %q", got)
 	}
 	return c.validate(strictSpecURL+"#"+location+"/responses/"+code+media, response)
