@@ -31,7 +31,7 @@ type Content struct {
 	Until           time.Time // earliest signature expiration
 	fromText        bool      // read from plan.Zone.Text, not from the file
 	dnskeys         [][]byte  // RDATA of the DNSKEY records
-	hasSigningState bool      // contains records of typeSigning
+	hasSigningState bool      // contains records of record.TypeBINDSigning
 	keys            []client.ZoneKey
 	err             error
 
@@ -82,16 +82,13 @@ func readOptions(z *plan.Zone, content io.ReaderAt, lenient bool) zonefile.Optio
 func stripDNSSEC(src zoneload.Source, z *plan.Zone, content io.ReaderAt, lenient bool) (zoneload.Source, error) {
 	var b []byte
 	_, err := zonefile.ReadFile(src.Path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
-		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != typeSigning {
+		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning {
 			b = append(zonefile.AppendRR(b, rr), '\n')
 		}
 		return nil
 	})
 	return zoneload.TextSource(z.Source(), z.Apex, bytes.NewReader(b)), err
 }
-
-// typeSigning is the private type in which BIND stores its signing state.
-const typeSigning record.Type = 65534
 
 // rrsigExpires is the offset of the expiration field in an RRSIG (RFC 4034 section 3.1).
 const rrsigExpires = 8
@@ -165,7 +162,7 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 			if rr.Owner.Equal(z.Apex) {
 				c.dnskeys = append(c.dnskeys, rr.Data)
 			}
-		case typeSigning:
+		case record.TypeBINDSigning:
 			c.hasSigningState = true
 		case record.TypeRRSIG:
 			if len(rr.Data) >= rrsigExpires+4 {

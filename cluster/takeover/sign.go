@@ -35,7 +35,7 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 		}
 	}
 	if err == nil && task.hasSigningState {
-		err = propose(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: typeSigning})
+		err = propose(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: record.TypeBINDSigning})
 	}
 	if ctx.Err() != nil {
 		return err

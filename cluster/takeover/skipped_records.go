@@ -102,7 +102,7 @@ func readRecords(ctx context.Context, task *task, lenient bool) (records []zonef
 		return nil
 	}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if !z.Unsigned || !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != typeSigning {
+		if !z.Unsigned || !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning {
 			records = append(records, rr)
 		}
 		return nil
@@ -121,7 +121,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		switch {
 		case rr.Type == record.TypeSOA, rr.Type == record.TypeNS && atApex:
 			apex = append(zonefile.AppendRR(apex, *rr), '\n')
-		case rr.Type == record.TypeRRSIG, rr.Type == typeSigning, record.MadeBySigning(rr.Type, atApex):
+		case rr.Type == record.TypeRRSIG, rr.Type == record.TypeBINDSigning, record.MadeBySigning(rr.Type, atApex):
 		case rr.Type == record.TypeNS:
 			order[0] = append(order[0], i)
 		case rr.Type.IsAddressSource():

@@ -133,7 +133,7 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 		if soa, ok := record.ParseSOA(rr.Data); ok && rr.Type == record.TypeSOA {
 			c.soa, c.serial = rr.Data, soa.Serial
 		}
-		if rr.Type == record.TypeSOA || rr.Type == typeSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
+		if rr.Type == record.TypeSOA || rr.Type == record.TypeBINDSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
 			return nil
 		}
 		owner := rr.Owner.Lower()

@@ -16,5 +16,8 @@ func (t Type) IsSignerOutput() bool {
 // Some of their records may belong to other signers (RFC 8901).
 func (t Type) IsKey() bool { return t == TypeDNSKEY || t == TypeCDS || t == TypeCDNSKEY }
 
+// TypeBINDSigning is the private type in which BIND stores its signing state at the apex.
+const TypeBINDSigning Type = 65534
+
 // MadeBySigning reports whether an RRset of type t results from signing the zone.
 func MadeBySigning(t Type, atApex bool) bool { return t.IsSignerOutput() || atApex && t.IsKey() }

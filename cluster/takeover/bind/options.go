@@ -20,7 +20,7 @@ const supportedNames = `options directory recursion type file zone view include 
 	remote-servers tls template allow-query allow-transfer allow-update update-policy allow-notify also-notify notify
 	blackhole match-clients in-view masterfile-format masterfile-style journal serial-update-method catalog-zones
 	allow-new-zones new-zones-directory dnssec-policy auto-dnssec inline-signing key-directory empty-zones-enable
-	disable-empty-zone empty-server empty-contact rrset-order minimal-responses minimal-any auth-nxdomain answer-cookie
+	disable-empty-zone empty-server empty-contact minimal-responses minimal-any auth-nxdomain answer-cookie
 	cookie-algorithm cookie-secret send-cookie nocookie-udp-size require-server-cookie keep-response-order
 	message-compression no-case-compress glue-cache transfer-format transfer-message-size provide-ixfr request-ixfr
 	request-expire request-nsid try-tcp-refresh notify-delay notify-defer version hostname server-id reuseport
@@ -71,9 +71,10 @@ var unrestrictiveNames = map[string]string{
 	plan.HintDnstap: `querylog responselog dnstap dnstap-output dnstap-identity dnstap-version ` +
 		`fstrm-set-buffer-hint fstrm-set-flush-timeout fstrm-set-input-queue-size fstrm-set-output-notify-threshold ` +
 		`fstrm-set-output-queue-model fstrm-set-output-queue-size fstrm-set-reopen-interval`,
-	hintLoad: `database`,
+	hintLoad:       `database`,
+	plan.HintOrder: `rrset-order sortlist`,
 
-	"":                            "sortlist send-report-channel log-report-channel",
+	"":                            "send-report-channel log-report-channel",
 	"primaries are tried in turn": "multi-master",
 	"`eider zone replace ZONE FILE`, which applies the difference": "ixfr-from-differences",
 	"`eider zone set ZONE notify=ADDR`":                            "notify-to-soa notify-cfg",

@@ -58,12 +58,13 @@ var sectionOptions = plan.NewOptionTable(`server zone template acl key remote re
 var serverOptions = plan.NewOptionTable(`automatic-acl comment version rundir user pidfile udp-workers tcp-workers
 	background-workers async-start tcp-idle-timeout tcp-io-timeout tcp-remote-io-timeout tcp-reuseport tcp-fastopen
 	quic-max-clients quic-outbuf-max-size quic-idle-close-timeout tls-io-timeout remote-pool-limit remote-pool-timeout
-	remote-retry-delay socket-affinity edns-client-subnet answer-rotation dbus-event dbus-init-delay ca-file tls-ca
+	remote-retry-delay socket-affinity edns-client-subnet dbus-event dbus-init-delay ca-file tls-ca
 	workers max-conn-idle max-conn-handshake max-conn-reply max-tcp-clients tcp-handshake-timeout tcp-reply-timeout
 	max-udp-payload max-ipv4-udp-payload max-ipv6-udp-payload rate-limit rate-limit-slip rate-limit-table-size
 	rate-limit-whitelist`,
 	map[string]string{
 		plan.HintListen: "listen",
+		plan.HintOrder:  "answer-rotation",
 		plan.HintLimits: "tcp-max-clients udp-max-payload udp-max-payload-ipv4 udp-max-payload-ipv6",
 		plan.HintProxy:  "proxy-allowlist",
 		"`query_xdp` of each node in the configuration":       "listen-xdp",
@@ -83,6 +84,9 @@ func (r *reader) checkGlobalOptions() {
 	}
 	for _, it := range r.items["server"] {
 		for _, l := range it.lines {
+			if l.key == "answer-rotation" && (slices.Contains(l.values, "off") || slices.Contains(l.values, "false")) {
+				continue
+			}
 			r.closed |= r.plan.CheckOption(l.at, serverOptions, l.key, "server")
 		}
 	}

@@ -25,12 +25,13 @@ var zoneOptions = plan.NewOptionTable(`name zonefile request-xfr provide-xfr all
 
 // serverOptions are the attributes of the server section.
 var serverOptions = plan.NewOptionTable(`zonesdir zonelistfile hide-version hide-identity minimal-responses refuse-any
-	round-robin drop-updates confine-to-zone answer-cookie reuseport ip-transparent ip-freebind debug-mode database
+	drop-updates confine-to-zone answer-cookie reuseport ip-transparent ip-freebind debug-mode database
 	difffile chroot username pidfile xfrdfile xfrdir zonefiles-check zonefiles-write xfrd-reload-timeout server-count
 	cpu-affinity xfrd-cpu-affinity use-systemd reload-config send-buffer-size receive-buffer-size tcp-mss
 	outgoing-tcp-mss rrl-size xdp-interface xdp-program-path xdp-program-load xdp-bpffs-path xdp-force-copy`,
 	map[string]string{
 		plan.HintListen: "ip-address interface port do-ip4 do-ip6 ip4-only ip6-only",
+		plan.HintOrder:  "round-robin",
 		"`query_tls_loc`, `query_cert_file` and `query_key_file` of each node in the configuration": "tls-service-key tls-service-pem " +
 			"tls-service-ocsp tls-port",
 		plan.HintLimits: "tcp-count tcp-listen-queue tcp-query-count tcp-timeout tcp-reject-overflow ipv4-edns-size ipv6-edns-size " +
@@ -59,7 +60,7 @@ func (r *reader) checkOptions(attrs []attribute, options plan.OptionTable, secti
 		if strings.HasPrefix(name, "server-") && strings.HasSuffix(name, "-cpu-affinity") {
 			name = "cpu-affinity"
 		}
-		if a.value(0) == "no" && name == "tls-auth-xfr-only" {
+		if a.value(0) == "no" && (name == "tls-auth-xfr-only" || name == "round-robin") {
 			continue
 		}
 		closed |= r.plan.CheckOption(a.at, options, name, section)

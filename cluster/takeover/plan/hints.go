@@ -13,6 +13,7 @@ const (
 	HintSigning    = "`eider zone set ZONE dnssec=...`"
 	HintJournal    = "`eider zone set ZONE journal=...`"
 	HintChecks     = "`eider zone check FILE`"
+	HintOrder      = "records have a fixed order; a `POOL` with weights distributes clients among addresses"
 	HintTimers     = "the timers in the SOA record"
 	HintSource     = "the operating system selects the source address"
 	HintForwarding = "send updates to the primary; secondary zones refuse them"

@@ -27,6 +27,7 @@ var scriptOptions = plan.OptionTable{
 // configOptions are the settings of pdns.conf.
 var configOptions = plan.NewOptionTable(convertedSettings+" "+internalSettings, map[string]string{
 	plan.HintListen:     "local-address local-port local-ipv6",
+	plan.HintOrder:      "no-shuffle",
 	hintNotify:          "allow-notify-from trusted-notification-proxy",
 	hintCatalog:         "autosecondary",
 	plan.HintForwarding: "forward-dnsupdate",
@@ -66,7 +67,7 @@ const internalSettings = `any-to-tcp api-key axfr-fetch-timeout axfr-lower-seria
 	lua-health-checks-expire-delay lua-health-checks-interval lua-records-exec-limit lua-records-insert-whitespace
 	max-cache-entries max-ent-entries max-generate-steps max-include-depth max-nsec3-iterations max-packet-cache-entries
 	max-queue-length max-signature-cache-entries max-tcp-connection-duration max-tcp-connections-per-client
-	max-tcp-transactions-per-conn module-dir negquery-cache-ttl no-config no-shuffle non-local-bind
+	max-tcp-transactions-per-conn module-dir negquery-cache-ttl no-config non-local-bind
 	out-of-zone-additional-processing overload-queue-length prevent-self-notification proxy-protocol-maximum-size
 	query-cache-ttl query-local-address query-local-address6 query-logging queue-limit receiver-threads
 	recursive-cache-ttl retrieval-threads reuseport rng secondary-check-signature-freshness security-poll-suffix setgid
@@ -101,8 +102,9 @@ func (r *reader) checkSettings(fromAPI bool) {
 	for _, name := range slices.Sorted(maps.Keys(r.settings)) {
 		_, known := configOptions[name]
 		_, closes := scriptOptions[name]
+		isOff := !r.isOn(name) && name != "no-shuffle" // neither of its values selects the order of Eider
 		switch {
-		case r.settings[name].fromAPI != fromAPI, (known || fromAPI) && !r.isOn(name), fromAPI && known && !closes:
+		case r.settings[name].fromAPI != fromAPI, (known || fromAPI) && isOff, fromAPI && known && !closes:
 		case !known && (slices.Contains(ignored, name) || isBackendSetting(name)):
 		default:
 			r.closed |= r.plan.CheckOption(r.settings[name].at, configOptions, name, "pdns.conf")

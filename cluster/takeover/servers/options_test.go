@@ -2,6 +2,7 @@ package servers
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,5 +69,30 @@ func TestHarmlessOptions(t *testing.T) {
 				t.Error(text)
 			}
 		})
+	}
+}
+
+func TestOptionsForTheOrderOfRecordsAreReported(t *testing.T) {
+	const zone = `zone "z.test" { type secondary; file "z"; masters { 192.0.2.1; }; };`
+	for _, tt := range []struct {
+		file, text string
+		want       bool
+	}{
+		{"named.conf", "options { rrset-order { order cyclic; }; };" + zone, true},
+		{"named.conf", "view v { rrset-order { order fixed; }; " + zone + " };", true},
+		{"knot.conf", "server:\n  answer-rotation: on\n", true},
+		{"knot.conf", "server:\n  answer-rotation: off\n", false},
+		{"nsd.conf", "server:\n  round-robin: yes\n", true},
+		{"nsd.conf", "server:\n  round-robin: no\n", false},
+		{"pdns.conf", "launch=bind\nbind-config=DIR/zones\nno-shuffle=off\n", true},
+	} {
+		dir := plantest.Write(t, map[string]string{tt.file: tt.text, "zones": zone})
+		p, err := Read(filepath.Join(dir, tt.file), "", plan.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if slices.ContainsFunc(p.Remarks, func(r plan.Remark) bool { return r.Instead == plan.HintOrder }) != tt.want {
+			t.Errorf("%s: remarks %+v", tt.text, p.Remarks)
+		}
 	}
 }
