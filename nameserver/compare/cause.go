@@ -76,7 +76,7 @@ var Meanings = []Meaning{
 	{Serial, true, "NEW has a lower serial, so secondaries of OLD would not update from it"},
 
 	{SerialAhead, false, "NEW has a higher serial"},
-	{OwnSignatures, false, "each server signs independently: different keys, times, NSEC or NSEC3"},
+	{OwnSignatures, false, "each server signs independently: different keys, times, CDS, NSEC or NSEC3"},
 	{AliasFollowed, false, "one server follows an alias into another of its zones; resolvers do the same"},
 	{Loop, false, "an alias loop is followed a different number of times"},
 	{PartialAny, false, "ANY may be answered partially (RFC 8482)"},

@@ -85,7 +85,7 @@ func (p *replyPair) equivalent() result {
 		return p.final(AliasFollowed)
 	case p.q.Type == dns.TypeANY && a.Rcode == b.Rcode && bothAnswer && sameSets(a, b):
 		return p.final(PartialAny)
-	case isSigningType(p.q.Type) && a.Rcode == b.Rcode:
+	case isSigningType(p.q.Type) && a.Rcode == b.Rcode, p.onlyOneHasSignerRecords():
 		return p.final(OwnSignatures)
 	}
 	return result{}
@@ -203,18 +203,17 @@ func (p *replyPair) referral() result {
 // answer compares the answer sections.
 func (p *replyPair) answer() result {
 	a, b := p.a.Sections[reply.Answer], p.b.Sections[reply.Answer]
-	cause := Answer
 	switch p.q.Type {
 	case dns.TypeDNSKEY, dns.TypeCDS, dns.TypeCDNSKEY:
 		if len(a) > 0 && len(b) > 0 {
-			cause = Keys
+			return compareKeys(a, b)
 		}
 	case dns.TypeSOA:
 		if v := compareSerials(a, b); v.cause != "" {
 			return v
 		}
 	}
-	return compareSets(a, b, cause)
+	return compareSets(a, b, Answer)
 }
 
 // denial compares the SOA records of negative answers, which determine how long these are cached.

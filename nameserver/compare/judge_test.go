@@ -68,6 +68,10 @@ func signed(by string) string {
 
 func TestJudge(t *testing.T) {
 	const www = "NOERROR aa\nwww.example. 60 A 192.0.2.1"
+	const atApex, nsec3 = "NOERROR aa do\nexample. ", "NSEC3 1 0 0 - AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "
+	optOut := strings.Replace(nsec3, "1 0", "1 1", 1)
+	apexDenial := func(denial string) string { return nothingSigned("1", "example. 60 "+denial) }
+	noData := strings.Replace(apexDenial("NSEC z. SOA"), "NXDOMAIN", "NOERROR", 1)
 	for _, tt := range []struct {
 		rule     string
 		qtype    uint16
@@ -167,6 +171,19 @@ func TestJudge(t *testing.T) {
 			"the same keys with different NSEC records", 1, nothingSigned("1", "b.example. 60 NSEC z.example. A"),
 			nothingSigned("1", "a.example. 60 NSEC z.example. A"), DenialRecords,
 		},
+		{"optional types in the NSEC of the apex", 1, apexDenial("NSEC z. SOA TYPE65534"), apexDenial("NSEC z. SOA CDS"), OwnSignatures},
+		{"other types in the NSEC of the apex", 1, apexDenial("NSEC z. SOA MX"), apexDenial("NSEC z. SOA CDS"), DenialRecords},
+		{"optional types in NSEC3", 1, apexDenial(nsec3 + "SOA TYPE65534"), apexDenial(nsec3 + "SOA"), OwnSignatures},
+		{"such types below the apex", 1, apexDenial(nsec3 + "A TYPE65534"), apexDenial(nsec3 + "A"), DenialRecords},
+		{"another salt", 1, apexDenial(strings.Replace(nsec3, "-", "AB", 1) + "A"), apexDenial(nsec3 + "MX"), OwnSignatures},
+		{"opt-out", 1, apexDenial(optOut + "A"), apexDenial(strings.Replace(optOut, "A", "B", 1) + "A"), OwnSignatures},
+		{"only NEW has a CDS", dns.TypeCDS, noData, atApex + "60 CDS 1 13 2 AB", OwnSignatures},
+		{"RFC 8078: only NEW deletes the DS", dns.TypeCDS, noData, atApex + "60 CDS 0 0 0 00", Answer},
+		{"RFC 8078: likewise with CDNSKEY", dns.TypeCDNSKEY, noData, atApex + "60 CDNSKEY 0 3 0 AA==", Answer},
+		{"another digest type", dns.TypeCDS, atApex + "60 CDS 1 13 4 CD", atApex + "60 CDS 1 13 2 AB", OwnSignatures},
+		{"another digest", dns.TypeCDS, atApex + "60 CDS 1 13 2 CD", atApex + "60 CDS 1 13 2 AB", Keys},
+		{"the signing state of BIND", 65534, atApex + `0 TYPE65534 \# 1 00`, noData, OwnSignatures},
+		{"another TTL of keys", dns.TypeDNSKEY, atApex + "60 DNSKEY 257 3 13 AAAA", atApex + "9 DNSKEY 257 3 13 AAAA", OwnSignatures},
 	} {
 		q := DNSSECQuestion(record.MustName("www.example."), tt.qtype)
 		if got := judge(&q, parseReply(t, tt.old), parseReply(t, tt.new), now); got.cause != tt.want {

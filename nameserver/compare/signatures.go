@@ -31,7 +31,7 @@ func (p *replyPair) signatures() result {
 		case slices.Equal(p, q):
 		case len(p) == 0 || len(q) == 0:
 			return result{cause: Signatures}
-		case slices.Equal(x.keys, y.keys):
+		case slices.Equal(x.keys, y.keys) && contradict(a, b):
 			return result{cause: DenialRecords}
 		default:
 			own.cause = OwnSignatures
