@@ -80,6 +80,8 @@ type Client struct {
 	// Roots returns the CAs for primaries that are authenticated by name over TLS; nil selects
 	// those of the system.
 	Roots func() (*x509.CertPool, error)
+	// Warn, unless it is nil, is called after a transfer in which records were skipped.
+	Warn func(apex record.Name, text string)
 
 	memory *reservation // nil disables the shared memory limit
 }
@@ -264,17 +266,38 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 // SOA queries the SOA of a zone. expire is the remaining lifetime of the primary's copy in seconds,
 // from the EXPIRE option (RFC 7314) or the SOA.
 func (c *Client) SOA(ctx context.Context, apex record.Name) (soa []byte, expire uint32, err error) {
-	defer func() { err = c.wrapError(err, "SOA of %v", apex) }()
-	soa, expire, err = c.soa(ctx, apex, true)
-	var code rcodeError
-	if errors.As(err, &code) && (code == 1 || code == 4) { // FORMERR or NOTIMP: the primary does not support EDNS (RFC 6891 section 7)
-		return c.soa(ctx, apex, false)
-	}
-	return soa, expire, err
+	return c.firstSOA(ctx, apex, record.TypeSOA, nil)
 }
 
-func (c *Client) soa(ctx context.Context, apex record.Name, edns bool) (soa []byte, expire uint32, err error) {
-	x, err := c.query(ctx, apex, record.TypeSOA, nil, edns, soaTimeout)
+// latestSOA is like SOA. If the primary refuses queries, it reads the start of a transfer instead.
+// IXFR comes first: if the SOA current is still the latest, the response is a single record.
+func (c *Client) latestSOA(ctx context.Context, apex record.Name, current []byte) (soa []byte, expire uint32, err error) {
+	soa, expire, refusal := c.SOA(ctx, apex)
+	if !hasRcode(refusal, rcodeRefused, rcodeNotAuth, rcodeNotImp) {
+		return soa, expire, refusal
+	}
+	for _, t := range [...]record.Type{record.TypeIXFR, record.TypeAXFR} {
+		if soa, expire, err = c.firstSOA(ctx, apex, t, current); err == nil {
+			return soa, expire, nil
+		}
+		current = nil
+	}
+	return nil, 0, fmt.Errorf("%w; %w", refusal, err)
+}
+
+// firstSOA returns the SOA in the first response to a query of type t. IXFR needs the current SOA.
+func (c *Client) firstSOA(ctx context.Context, apex record.Name, t record.Type, current []byte) (soa []byte, expire uint32, err error) {
+	soa, expire, err = c.soa(ctx, apex, t, current, true)
+	if hasRcode(err, rcodeFormErr, rcodeNotImp) { // the primary does not support EDNS (RFC 6891 section 7)
+		soa, expire, err = c.soa(ctx, apex, t, current, false)
+	}
+	return soa, expire, c.wrapError(err, "%v of %v", t, apex)
+}
+
+func (c *Client) soa(
+	ctx context.Context, apex record.Name, t record.Type, current []byte, edns bool,
+) (soa []byte, expire uint32, err error) {
+	x, err := c.query(ctx, apex, t, current, edns, soaTimeout)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -294,7 +317,7 @@ func (c *Client) soa(ctx context.Context, apex record.Name, edns bool) (soa []by
 		case !ok:
 			return nil, 0, fmt.Errorf("%w: no SOA; the primary does not have the zone", errMessage)
 		case r.t == record.TypeSOA && r.owner.Equal(apex):
-			if !x.reply.aa {
+			if !x.reply.aa && t == record.TypeSOA {
 				return nil, 0, fmt.Errorf("%w: not authoritative; the zone may have expired on the primary", errMessage)
 			}
 			numbers, _ := record.ParseSOA(r.data)
@@ -311,7 +334,7 @@ func (c *Client) soa(ctx context.Context, apex record.Name, edns bool) (soa []by
 func (c *Client) AXFR(ctx context.Context, apex record.Name) (content *draft.Content, err error) {
 	defer func() { err = c.wrapError(err, "AXFR of %v", apex) }()
 	t := transferReader{apex: apex, bounds: c.Limits.Bounds, reserve: c.reserveMemory(ctx)}
-	if err := c.receive(ctx, apex, record.TypeAXFR, nil, t.add); err != nil {
+	if err := c.receive(ctx, apex, record.TypeAXFR, nil, &t); err != nil {
 		return nil, err
 	}
 	return t.content, checkContent(t.content)
@@ -348,7 +371,7 @@ func (c *Client) IXFR(ctx context.Context, apex record.Name, soa []byte) (steps 
 		incremental:   true,
 		currentSerial: numbers.Serial,
 	}
-	if err := c.receive(ctx, apex, record.TypeIXFR, soa, t.add); err != nil {
+	if err := c.receive(ctx, apex, record.TypeIXFR, soa, &t); err != nil {
 		if t.content == nil && ctx.Err() == nil && !errors.Is(err, errMemory) && !unreachable(err) && !errors.Is(err, ErrIncrement) {
 			err = fmt.Errorf("%w: %w", ErrIncrement, err)
 		}
@@ -366,7 +389,7 @@ func unreachable(err error) bool {
 	return errors.Is(err, errTLS) || errors.As(err, &op) && op.Op == "dial"
 }
 
-func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, soa []byte, add func(*rr) (bool, error)) error {
+func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {
 	limit := c.Limits.Time
 	if limit <= 0 {
 		limit = DefaultTime
@@ -377,7 +400,11 @@ func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, s
 	}
 	defer x.close()
 	defer context.AfterFunc(ctx, x.close)()
-	return x.readRecords(add)
+	err = x.readRecords(reader.add)
+	if err == nil && reader.skipped > 0 && c.Warn != nil {
+		c.Warn(apex, fmt.Sprintf("records outside the zone %v are skipped: %d, the first at %v", apex, reader.skipped, reader.firstSkipped))
+	}
+	return err
 }
 
 func (c *Client) wrapError(err error, format string, args ...any) error {

@@ -66,7 +66,7 @@ func (h *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
 // change converts an IXFR step to one change, so that the zone's own secondaries see the same
 // serials. Signatures are removed first and added last, since they belong to an RRset.
 func (s *Step) change(h *zoneState, by string, pre []record.Precondition, more ...record.Op) (record.Change, error) {
-	removed, soa, added := h.primaryRecords(s.Removed), h.primaryRecords([]rr{s.SOA}), h.primaryRecords(s.Added)
+	removed, soa, added := h.primaryRecords(s.Removed), []rr{h.primarySOA(s)}, h.primaryRecords(s.Added)
 	ops := slices.Concat(
 		s.ops(record.OpRemove, h.zone.Apex, removed, true), s.ops(record.OpRemove, h.zone.Apex, removed, false),
 		s.ops(record.OpAdd, h.zone.Apex, soa, false),
@@ -158,7 +158,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 	if err := memory.markComplete(); err != nil {
 		return err
 	}
-	if err := h.checkSignatures(content); err != nil {
+	if err := p.checkSignatures(h, content); err != nil {
 		return err
 	}
 	next := draft.Draft{
@@ -169,7 +169,8 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		By:    now.author(),
 	}
 	var d *draft.Diff
-	if h.transferred || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
+	hasContent := h.transferred || h.wasPrimary && h.isSigned
+	if hasContent || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
 		var err error
 		switch d, err = p.diff(h, content); {
 		case err != nil:
@@ -210,6 +211,7 @@ func (p *Puller) diff(h *zoneState, content *draft.Content) (*draft.Diff, error)
 	if !ok || z.ID != h.zone.ID || z.Serial != h.zone.Serial && !h.ownSerials { // with own serials, new signatures may have increased it
 		return nil, errChanged
 	}
+	h.zone.Serial = z.Serial
 	return draft.Compare(z.Apex, h.primaryRRsets(view.RRsets(z.ID, z.Apex)), h.primaryRRsets(content.RRsets()), transferFlags, true), nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
@@ -27,6 +28,12 @@ var errMessage = errors.New("invalid response")
 
 // rcodeError is the rcode of an error response.
 type rcodeError uint8
+
+// hasRcode reports whether err is a response with one of the rcodes.
+func hasRcode(err error, codes ...rcodeError) bool {
+	var code rcodeError
+	return errors.As(err, &code) && slices.Contains(codes, code)
+}
 
 var rcodeNames = map[rcodeError]string{1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH"}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Rcodes of responses to NOTIFY.
+// Rcodes of responses.
 const (
 	rcodeNoError = message.NoError
 	rcodeFormErr = message.FormErr

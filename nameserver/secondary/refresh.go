@@ -169,6 +169,10 @@ func (p *Puller) recordReachability(primary Primary, err error) {
 // newClient returns a client for a primary, with the required TSIG key.
 func (p *Puller) newClient(primary Primary) (*Client, error) {
 	c := &Client{Primary: primary, Limits: p.options.Limits, Now: p.options.Now, Roots: p.options.Roots}
+	c.Warn = func(apex record.Name, text string) {
+		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "skipped records of a transfer",
+			slog.String("zone", apex.String()), slog.String("primary", primary.String()), slog.String("why", text))
+	}
 	if primary.Key == "" {
 		return c, nil
 	}
@@ -212,7 +216,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	}
 	// The lifetime starts before the query, so that a slow response or transfer does not extend it.
 	queriedAt := p.options.AgreedTime()
-	soa, expire, err := c.SOA(ctx, z.apex)
+	soa, expire, err := c.latestSOA(ctx, z.apex, p.currentSOA(h))
 	if ctx.Err() == nil {
 		p.recordReachability(c.Primary, err)
 	}

@@ -233,12 +233,12 @@ func TestHostilePrimary(t *testing.T) {
 			err: errMessage, says: "after the last SOA",
 		},
 		{
-			rule: "a name outside of the zone", axfr: true,
-			reply: [][]string{{"SOA 6", ns, "www.bank.example. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone",
+			rule: "the SOA of another zone", axfr: true,
+			reply: [][]string{{"SOA 6", ns, "xz.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}}, err: errMessage, says: "not in the zone",
 		},
 		{
-			rule: "a name with the same end as the apex", axfr: true,
-			reply: [][]string{{"SOA 6", ns, "xz.test. 60 A 192.0.2.1", "SOA 6"}}, err: errMessage, says: "not in the zone",
+			rule: "a name outside of the zone before the SOA", axfr: true,
+			reply: [][]string{{"xz.test. 60 A 192.0.2.1", "SOA 6", ns, "SOA 6"}}, err: errMessage, says: "not in the zone",
 		},
 		{
 			rule: "an SOA below the apex", axfr: true,
@@ -287,10 +287,6 @@ func TestHostilePrimary(t *testing.T) {
 		{rule: "IXFR back in time", reply: [][]string{{"SOA 8", "SOA 5", "SOA 4", "SOA 4", "SOA 8", "SOA 8"}}, err: ErrIncrement},
 		{rule: "IXFR beyond its end", reply: [][]string{{"SOA 6", "SOA 5", "SOA 9", "SOA 6"}}, err: ErrIncrement},
 		{rule: "IXFR to another SOA", reply: [][]string{{"SOA 6", "SOA 5", "z.test. 60 SOA x. y. 6 1 1 1 1", "SOA 6"}}, err: ErrIncrement},
-		{
-			rule:  "IXFR of a name outside",
-			reply: [][]string{{"SOA 6", "SOA 5", "www.bank.example. 60 A 192.0.2.1", "SOA 6", "SOA 6"}}, err: ErrIncrement,
-		},
 		{
 			rule:  "IXFR of a meta-type",
 			reply: [][]string{{"SOA 6", "SOA 5", `a.z.test. 60 TYPE255 \# 0`, "SOA 6", "SOA 6"}}, err: ErrIncrement,

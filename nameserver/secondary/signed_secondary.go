@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -15,17 +16,28 @@ import (
 // when the zone is compared with the primary's version.
 
 // checkSignatures refuses a signed zone if its signatures would have to be served, but cannot be.
-func (h *zoneState) checkSignatures(content *draft.Content) error {
-	switch {
-	case !h.ownSerials || h.leavesSigning || h.isSigned && h.transferred || !hasDNSKEY(content):
+// Those of the cluster can replace them if it publishes the same keys, as after an import.
+func (p *Puller) checkSignatures(h *zoneState, content *draft.Content) error {
+	if !h.ownSerials || h.leavesSigning || h.isSigned && h.transferred {
 		return nil
-	case h.isSigned:
-		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: "+
-			"run `%s` to serve it unchanged, or configure the primary to send it unsigned",
-			h.zone.Apex, suggest.Command("eider zone set %v dnssec=off", h.zone.Apex))
 	}
-	return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
-		h.zone.Apex, content.Serial(), h.zone.Serial)
+	apex := h.zone.Apex
+	theirs := dnskeys(apex, content.RRsets())
+	if len(theirs) > 0 && !h.isSigned {
+		return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
+			apex, content.Serial(), h.zone.Serial)
+	}
+	view := p.options.View()
+	defer view.Close()
+	ours := dnskeys(apex, view.RRsets(h.zone.ID, ""))
+	if slices.ContainsFunc(theirs, func(key []byte) bool { return !record.HasRData(record.TypeDNSKEY, ours, key) }) {
+		// Ending the signing is no remedy: it asks the parent zone to delete the DS record.
+		return fmt.Errorf("the primary signs %v with keys that the cluster does not publish, and resolvers may expect them: "+
+			"configure the primary to send the zone unsigned; or, if no resolver uses the cluster for it, run `%s`, "+
+			"and import it again or create it as a secondary zone",
+			apex, suggest.Command("eider zone delete %v --force", apex))
+	}
+	return nil
 }
 
 // primarySerial returns the primary's serial of the current content; nil if it is the zone's own
@@ -58,9 +70,10 @@ func (h *zoneState) serialOps(serial uint32) []record.Op {
 	return []record.Op{op}
 }
 
-// isGenerated reports whether the signer creates an RRset.
+// isGenerated reports whether a signer creates an RRset.
 func (h *zoneState) isGenerated(owner record.Name, t record.Type) bool {
-	return record.MadeBySigning(t, owner.Equal(h.zone.Apex))
+	atApex := owner.Equal(h.zone.Apex)
+	return record.MadeBySigning(t, atApex) || atApex && t == record.TypeBINDSigning
 }
 
 // primaryRecords returns the records that are taken from the primary.
@@ -70,15 +83,20 @@ func (h *zoneState) primaryRecords(list []rr) []rr {
 	}
 	var out []rr
 	for _, r := range list {
-		if h.isGenerated(r.owner, r.t) {
-			continue
+		if !h.isGenerated(r.owner, r.t) {
+			out = append(out, r)
 		}
-		if r.t == record.TypeSOA {
-			r.data = record.WithSerial(r.data, h.zone.Serial)
-		}
-		out = append(out, r)
 	}
 	return out
+}
+
+// primarySOA returns the SOA record that is taken from a step.
+func (h *zoneState) primarySOA(s *Step) rr {
+	soa := s.SOA
+	if h.ownSerials && !h.leavesSigning {
+		soa.data = h.localSOA(soa.data, slices.ContainsFunc(s.Added, func(r rr) bool { return r.t == record.TypeRRSIG }))
+	}
+	return soa
 }
 
 // primaryRRsets returns the RRsets that are taken from the primary.
@@ -88,13 +106,13 @@ func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.R
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			set.Sigs = nil
 			if len(set.Data) == 0 || h.isGenerated(set.Owner, set.Type) {
 				continue
 			}
 			if set.Type == record.TypeSOA {
-				set.Data = [][]byte{record.WithSerial(set.Data[0], h.zone.Serial)}
+				set.Data = [][]byte{h.localSOA(set.Data[0], len(set.Sigs) > 0)}
 			}
+			set.Sigs = nil
 			if !yield(set) {
 				return
 			}
@@ -102,17 +120,26 @@ func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.R
 	}
 }
 
-// hasDNSKEY reports whether a zone has a DNSKEY RRset.
-func hasDNSKEY(content *draft.Content) bool {
-	for set := range content.RRsets() {
+// localSOA returns SOA rdata with the local serial, which the state machine then increases. A
+// later serial of a signing primary stays: that server may have secondaries which move to the cluster.
+func (h *zoneState) localSOA(data []byte, isSigned bool) []byte {
+	if soa, _ := record.ParseSOA(data); isSigned && h.isSigned && record.SerialLess(h.zone.Serial, soa.Serial) {
+		return data
+	}
+	return record.WithSerial(data, h.zone.Serial)
+}
+
+// dnskeys returns the DNSKEY records of a zone, whose RRsets start with those of the apex.
+func dnskeys(apex record.Name, sets iter.Seq[record.RRset]) [][]byte {
+	for set := range sets {
 		switch {
-		case !set.Owner.Equal(content.Apex()):
-			return false
-		case set.Type == record.TypeDNSKEY && len(set.Data) > 0:
-			return true
+		case !set.Owner.Equal(apex):
+			return nil
+		case set.Type == record.TypeDNSKEY:
+			return set.Data
 		}
 	}
-	return false
+	return nil
 }
 
 // rejectZONEMD refuses an IXFR for a zone with a ZONEMD record. Its digest covers records that are

@@ -33,6 +33,9 @@ type transferReader struct {
 	steps     []Step
 	adding    bool // the last step is past its new SOA
 	isFull    bool // the records are a whole zone
+
+	skipped      int // number of records outside the zone, which count includes
+	firstSkipped record.Name
 }
 
 // add processes the next record; done reports whether it was the last one.
@@ -44,6 +47,12 @@ func (t *transferReader) add(r *rr) (done bool, err error) {
 		}
 	}
 	switch {
+	case !r.owner.In(t.apex) && t.count > 0 && r.t != record.TypeSOA: // such as the glue that Windows DNS sends
+		if t.skipped == 0 {
+			t.firstSkipped = r.owner
+		}
+		t.skipped++
+		return false, nil
 	case !r.owner.In(t.apex):
 		return false, t.errorf("%v is not in the zone", r.owner)
 	case r.t.Meta():
@@ -52,7 +61,7 @@ func (t *transferReader) add(r *rr) (done bool, err error) {
 		return false, t.errorf("SOA below the apex at %v", r.owner)
 	case t.count == 0:
 		return t.addFirst(r)
-	case t.count == 1 && !t.detectFormat(r):
+	case t.count-t.skipped == 1 && !t.detectFormat(r):
 		return false, t.errorf("wrong initial serial, expected %d, or no records between the SOAs", t.currentSerial)
 	}
 	if t.isFull {

@@ -35,12 +35,7 @@ func TestManualMigration(t *testing.T) {
 	}
 	CheckShownOutput(t, "moving", out)
 
-	Run(t, c, "key", "add", "xfr-key", "--secret", UpdateSecret)
-	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "xfr-key", "--allow", "transfer")
-	Run(t, c, "record", "add", "moved.example.org", "A", "192.0.2.77")
-	node := strings.Replace(c.Nodes[0].Query, ":", " port ", 1)
-	m.restartBIND(strings.NewReplacer("192.0.2.53", node, "192.0.2.54", node, "192.0.2.55", node).
-		Replace(ManualBlock(t, "bind as secondary:")))
+	m.makeBINDSecondary()
 
 	m.run(ManualBlock(t, "return to bind:"))
 	m.restartBIND(`zone "example.org" { type primary; file "db.example.org"; allow-transfer { 127.0.0.1; }; };`)
@@ -113,6 +108,18 @@ func (m *manualMigration) runScript(script string) string {
 		m.t.Fatalf("%v\n%s", err, out)
 	}
 	return out
+}
+
+// makeBINDSecondary adds a record in the cluster, and lets the old server transfer the zone.
+func (m *manualMigration) makeBINDSecondary() {
+	t, c := m.t, m.cluster
+	t.Helper()
+	Run(t, c, "key", "add", "xfr-key", "--secret", UpdateSecret)
+	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "xfr-key", "--allow", "transfer")
+	Run(t, c, "record", "add", "moved.example.org", "A", "192.0.2.77")
+	node := strings.Replace(c.Nodes[0].Query, ":", " port ", 1)
+	m.restartBIND(strings.NewReplacer("192.0.2.53", node, "192.0.2.54", node, "192.0.2.55", node).
+		Replace(ManualBlock(t, "bind as secondary:")))
 }
 
 // restartBIND starts the old server with another zone statement, and waits until it serves the

@@ -38,6 +38,7 @@ func loadFromPrimary(c *cli.Context) error {
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 		start := time.Now()
 		conn := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
+		conn.Warn = func(_ record.Name, text string) { output.Warning(c, "%s", text) }
 		if primary.Key != "" {
 			if conn.Key, err = connect.FetchKey(ctx, node, primary.Key); err != nil {
 				return err
