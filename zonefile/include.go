@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -28,11 +27,11 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	}
 	origin := r.origin
 	if len(args) == 2 {
-		name, err := appendName(nil, args[1], r.origin, false, "the name of an origin")
+		name, err := r.parseOrigin(src, args[1])
 		if err != nil {
 			return err
 		}
-		origin = record.Name(name)
+		origin = name
 	}
 	f, path, parseErr := r.openInclude(src, args[0])
 	if parseErr != nil {

@@ -26,7 +26,7 @@ func LikelyMistake(zone, owner record.Name, t record.Type, data []byte, exists f
 	names := Targets(t, data)
 	if t == record.TypeSOA && len(names) == 2 {
 		if text := names[1].String(); strings.Contains(text, "@") {
-			return fmt.Sprintf("the SOA mailbox is %s; write a dot instead of the @", text)
+			return fmt.Sprintf(`the SOA mailbox is %s; write a dot instead of the @, and \. for each dot before it`, text)
 		}
 		names = names[:1]
 	}

@@ -29,6 +29,7 @@ type masterReader struct {
 	view        string      // view of that owner; empty for all clients
 	ownerText   []byte      // text of that owner under ownerOrigin, to avoid parsing it again; may be empty
 	ownerOrigin record.Name
+	omitsDots   bool // an earlier origin was fully qualified without its final dot
 
 	fileTTL, lastTTL       uint32 // from $TTL or the SOA MINIMUM; the last explicit TTL
 	hasFileTTL, hasLastTTL bool
@@ -348,11 +349,11 @@ func (r *masterReader) parseDirective(src *source, at token, args []token) error
 		if len(args) != 1 {
 			return at.errorf("expected one name after $ORIGIN, got %d words; for example: $ORIGIN example.org.", len(args))
 		}
-		name, err := appendName(nil, args[0], r.origin, false, "the name of an origin")
+		name, err := r.parseOrigin(src, args[0])
 		if err != nil {
 			return err
 		}
-		r.origin = record.Name(name)
+		r.origin = name
 		return nil
 	case at.is("$TTL"):
 		if len(args) != 1 {
