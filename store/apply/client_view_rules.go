@@ -19,9 +19,10 @@ import (
 // viewRules checks the records of views against the rest of their zone after the last op.
 type viewRules struct {
 	*transaction
-	ch        *changeState
-	rrsets    *rrsetStore
-	generator *rrsetGenerator
+	ch         *changeState
+	rrsets     *rrsetStore
+	generator  *rrsetGenerator
+	attributes *attributeStore
 }
 
 // checkAndAdapt refuses invalid records in views of a zone, and adapts the others to the
@@ -159,10 +160,12 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 	if vr.level >= record.Level6 {
 		space = layout.Maker // includes VIEW records that currently generate nothing
 	}
-	if !z.isLive() || vr.ch.signing || !vr.clusterSigns(z.apexKey) || !scan.HasSets(vr.tree.Root, space, z.id) {
+	ended := z.signing.ended && vr.level >= record.Level9 // withheld records are served again
+	if !z.isLive() || vr.ch.signing || !ended && !vr.clusterSigns(z.apexKey) || !scan.HasSets(vr.tree.Root, space, z.id) {
 		return nil
 	}
-	if z.isNew() || z.signing.started {
+	if z.isNew() || z.signing.started || ended {
+		isChecked := vr.clusterSigns(z.apexKey) && !vr.restoresSignedZone(z)
 		var names [][]byte
 		for key := range scan.SetsIn(vr.tree.Freeze(), layout.Maker, z.id) {
 			if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
@@ -170,7 +173,7 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 			}
 		}
 		for _, name := range names {
-			if err := vr.adaptName(z, name, z.signing.started); err != nil {
+			if err := vr.adaptName(z, name, isChecked && z.signing.started, isChecked); err != nil {
 				return err
 			}
 		}
@@ -186,7 +189,7 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 			}
 			sources, writes = sources || t.Local() || t.Address(), writes[1:]
 		}
-		if err := vr.adaptName(z, name, sources && !vr.ch.maintenance); err != nil {
+		if err := vr.adaptName(z, name, sources && !vr.ch.maintenance, !vr.ch.maintenance); err != nil {
 			return err
 		}
 	}
@@ -194,8 +197,8 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undo) error {
 }
 
 // adaptName is like adaptViews for a single name. sources reports whether the change affects the
-// sources of its addresses.
-func (vr *viewRules) adaptName(z *zoneState, name []byte, sources bool) error {
+// sources of its addresses. Unless strict is set, any record of a view may be withheld.
+func (vr *viewRules) adaptName(z *zoneState, name []byte, sources, strict bool) error {
 	set, had, _ := vr.rrsets.find(z, name, record.TypeView)
 	if !had {
 		return nil
@@ -206,7 +209,15 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, sources bool) error {
 			return err
 		}
 	}
+	if strict && vr.level >= record.Level9 {
+		if err := vr.checkWithheld(z, owner, name, cloneRData(set)); err != nil {
+			return err
+		}
+	}
 	vr.generator.generateInViews(z, owner, name)
+	if !vr.clusterSigns(z.apexKey) {
+		return nil
+	}
 	prefix := layout.AppendInView(nil, z.id, name, "")
 	var c tree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {

@@ -249,6 +249,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
 			case sameTypes && rg.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
+			case sameTypes && rg.level >= record.Level9 && names.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
 			default:
 				put(&v, v.Type, data)
 			}

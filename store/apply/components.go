@@ -76,7 +76,7 @@ func (b *batchState) connect() {
 	b.automatic = automaticRecords{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
 	b.preconditions = preconditionRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
 	b.zoneRules = zoneRules{transaction: tx, ch: ch, serials: &b.serials, signed: &b.signed}
-	b.views = viewRules{transaction: tx, ch: ch, rrsets: &b.rrsets, generator: &b.generator}
+	b.views = viewRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, generator: &b.generator}
 	b.guards = guardRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
 	b.records = recordOps{
 		transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, generator: &b.generator,
