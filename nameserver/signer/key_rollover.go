@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const (
 	proposeTimeout = 30 * time.Second
 	// unusedKeyRetention is how long the signer keeps a key after resolvers stopped needing it.
 	unusedKeyRetention = 30 * day
+	// spareKeys is the number of new keys for which unused ones are removed early.
+	spareKeys = 4
 )
 
 // errConcurrentChange is returned if another change modified the signing state in the meantime.
@@ -84,14 +87,16 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
 	change := record.Change{Pre: cfg.stateUnchanged()}
-	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
-		if change.Ops, err = s.replaceZSKs(cfg, &st, now); err != nil {
-			return false, err
-		}
-	}
 	st.removeUnusedKeys(now, func(id uint8) {
 		change.Ops = append(change.Ops, settingOp(cfg.zone.Apex, record.ZoneKey+record.ZoneSetting(id), nil))
 	})
+	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
+		newKeys, err := s.replaceZSKs(cfg, &st, now)
+		if err != nil {
+			return false, err
+		}
+		change.Ops = append(change.Ops, newKeys...)
+	}
 	if string(st.encode()) == string(cfg.state.encode()) {
 		p.nextRolloverCheck = time.Now().Add(checkInterval)
 		return false, nil
@@ -158,18 +163,17 @@ func (s *Signer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (ops 
 	return ops, nil
 }
 
-// removeUnusedKeys removes keys that have been unused for unusedKeyRetention, and calls each for
-// their IDs.
+// removeUnusedKeys removes keys that have been unused for unusedKeyRetention, and further unused
+// ones, oldest first, until there is room for spareKeys. It calls each for their IDs.
 func (s *State) removeUnusedKeys(now time.Time, each func(id uint8)) {
-	var kept []rollover.Key
-	for _, k := range s.Roll.Keys {
-		if k.Unused != 0 && now.Sub(time.Unix(k.Unused, 0)) > unusedKeyRetention {
+	byAge := func(a, b rollover.Key) int { return cmp.Compare(a.Unused, b.Unused) }
+	for _, k := range slices.SortedStableFunc(slices.Values(s.Roll.Keys), byAge) {
+		needsRoom := len(s.Roll.Keys) > rollover.MaxKeys-spareKeys
+		if k.Unused != 0 && (needsRoom || now.Sub(time.Unix(k.Unused, 0)) > unusedKeyRetention) {
 			each(k.ID)
-			continue
+			s.Roll.Keys = slices.DeleteFunc(slices.Clone(s.Roll.Keys), func(other rollover.Key) bool { return other.ID == k.ID })
 		}
-		kept = append(kept, k)
 	}
-	s.Roll.Keys = kept
 }
 
 // propose proposes one change.

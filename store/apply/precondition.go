@@ -215,7 +215,7 @@ func changesOnlySerial(d *journal.Diff) bool {
 
 // checkSetting evaluates PreSettingIs.
 func (pr *preconditionRules) checkSetting(p *record.Precondition) error {
-	want, err := settingValue(p.Data)
+	want, err := settingValue(p.Data, record.MaxSetting)
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (pr *preconditionRules) checkSetting(p *record.Precondition) error {
 
 // checkZoneSettingIs evaluates PreZoneSettingIs.
 func (pr *preconditionRules) checkZoneSettingIs(p *record.Precondition, z *zoneState) error {
-	want, err := settingValue(p.Data)
+	want, err := settingValue(p.Data, pr.maxZoneSetting(p.Type))
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	if op.Type == record.SettingCluster {
 		return refuse(record.ReasonSetCluster)
 	}
-	value, err := settingValue(op.Data)
+	value, err := settingValue(op.Data, record.MaxSetting)
 	if err != nil {
 		return err
 	}

@@ -15,16 +15,24 @@ import (
 // replaced and are deleted with the zone. The state machine only interprets those that it uses.
 
 // settingValue returns the value in the Data of an op or a precondition, or nil.
-func settingValue(data [][]byte) ([]byte, error) {
+func settingValue(data [][]byte, limit int) ([]byte, error) {
 	switch {
 	case len(data) == 0:
 		return nil, nil
 	case len(data) > 1:
 		return nil, refuse(record.ReasonSettingValues, len(data))
-	case len(data[0]) == 0 || len(data[0]) > record.MaxSetting:
-		return nil, refuse(record.ReasonSettingSize, len(data[0]), record.MaxSetting)
+	case len(data[0]) == 0 || len(data[0]) > limit:
+		return nil, refuse(record.ReasonSettingSize, len(data[0]), limit)
 	}
 	return data[0], nil
+}
+
+// maxZoneSetting returns the maximum size of a zone setting in bytes.
+func (tx *transaction) maxZoneSetting(n record.ZoneSetting) int {
+	if tx.level < record.Level9 {
+		return record.MaxSetting
+	}
+	return codec.MaxZoneSetting(n)
 }
 
 // setForZone applies OpZoneSetting.
@@ -32,7 +40,7 @@ func (so *settingOps) setForZone(op *record.Op) error {
 	if op.Zone != "" || op.TTL != 0 || op.Flags&^record.OpSigner != 0 || op.Type == 0 {
 		return refuse(record.ReasonBadZoneSetting, op.Kind)
 	}
-	value, err := settingValue(op.Data)
+	value, err := settingValue(op.Data, so.maxZoneSetting(op.Type))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/eider-dns/eider/store/file"
@@ -75,7 +76,8 @@ func Check(key, val []byte) error {
 	case space == layout.Setting:
 		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSetting
 	case space == layout.ZoneSetting:
-		ok = len(key) >= zoneSettingKeyLen && key[len(key)-3] == 0 && len(val) > 0 && len(val) <= record.MaxSetting
+		ok = len(key) >= zoneSettingKeyLen && key[len(key)-3] == 0 && len(val) > 0 &&
+			len(val) <= MaxZoneSetting(record.ZoneSetting(binary.BigEndian.Uint16(key[len(key)-2:])))
 	case space == layout.Order:
 		ok = len(key) == 1+8 && len(val) == 4
 	case space == layout.Kept:
@@ -112,4 +114,15 @@ func ContentInUse(root *tree.Node) map[uint32]bool {
 		}
 	}
 	return used
+}
+
+// maxSigningState leaves room for the cached versions of all keys that a zone can have, in bytes.
+const maxSigningState = 4 * record.MaxSetting
+
+// MaxZoneSetting returns the maximum size of a zone setting in bytes, from feature level 9 on.
+func MaxZoneSetting(n record.ZoneSetting) int {
+	if n == record.ZoneSigning {
+		return maxSigningState
+	}
+	return record.MaxSetting
 }

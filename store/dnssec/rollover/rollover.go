@@ -22,8 +22,7 @@ import (
 // of its TTL. No common resolver caches longer by default (RFC 8767 section 4).
 const LongestTTL = 7 * 86400
 
-// MaxKeys is the maximum number of keys of a zone, including future keys and those retired within
-// the last month.
+// MaxKeys is the maximum number of keys of a zone, including future keys and retired ones.
 const MaxKeys = 16
 
 // Set is a set of keys. Bit i represents the key with ID i.
@@ -151,7 +150,7 @@ func (s State) SignedBy(now int64, keys Set) State {
 }
 
 // ErrFull is returned by Add if the zone has MaxKeys keys.
-var ErrFull = errors.New("the zone already has 16 keys; unused keys are deleted after 30 days")
+var ErrFull = errors.New("the zone already has 16 keys; try again when the oldest ones have expired from the caches of resolvers")
 
 // Add adds a key and returns its ID. It does not change Want.
 func (s *State) Add(k Key) (uint8, error) {
