@@ -91,7 +91,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	b.ch.by, b.ch.independent = attributionOf(c), c.Each
+	ch.by, ch.independent, ch.irreversible = attributionOf(c), c.Each, false
 	if c.Each {
 		return b.applyIndependent(c)
 	}

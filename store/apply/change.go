@@ -29,6 +29,7 @@ type changeState struct {
 	// reset keeps the following fields, since it also runs between the diffs of independent ops.
 	by              attribution
 	independent     bool           // record.Change.Each
+	irreversible    bool           // neither a diff nor a retained version leads back
 	signing         bool           // it is a signing change
 	enablesDisabled bool           // the current op has record.OpNoted, so it enables the disabled records that it adds
 	violations      *violationList // collects the overridden owners and guards; nil except in previews

@@ -80,6 +80,9 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
 	db.fillDiff(d, z, writes, soaKey)
 	db.addWrittenAttributes(d, z)
+	if db.needsPreviousVersion(z) {
+		db.retainModified(z, append(slices.Clip(writes), undo{key: soaKey, old: oldSOA, had: true}))
+	}
 	z.serial, z.effect.newVersion, ch.changed = serial, true, true
 	db.serials.writeZone(z)
 	db.journals.appendDiff(z, db.journals.numberPart(d, z.id, db.counters.NextDiff))
@@ -166,7 +169,7 @@ func (db *diffBuilder) finishSigning(m *signedZoneChange) error {
 	*d = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
 	db.ch.stamp(d)
 	db.fillDiff(d, z, writes, nil)
-	db.journals.appendDiff(z, d)
+	db.journals.appendSigningDiff(z, d)
 	ch.changed = true
 	return nil
 }

@@ -63,5 +63,6 @@ func (b *batchState) finish() error {
 			}
 		}
 	}
+	ch.warnIfIrreversible()
 	return nil
 }

@@ -18,7 +18,7 @@ const (
 	// MaxZoneDiffs is the default number of diffs in the journal of a zone.
 	MaxZoneDiffs = 1000
 	// MaxZoneJournal is the default size of the journal of a zone in bytes. A larger single diff
-	// empties the journal.
+	// is not stored.
 	MaxZoneJournal = 1 << 20
 	// MaxSignedDiffs and MaxSignedJournal are the defaults for a zone that the cluster signs.
 	MaxSignedDiffs   = 10_000

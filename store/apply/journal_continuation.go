@@ -3,7 +3,6 @@ package apply
 import (
 	"bytes"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -47,14 +46,10 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 	db.journals.appendDiff(z, db.journals.numberPart(db.ch.stamp(d), z.id, db.counters.NextDiff))
 	switch {
 	case !z.previous.wasCurrent:
-	case comparable, z.writes.has(primaryRecords): // the journal or the primary has the previous content
+	case comparable && !db.needsPreviousVersion(z), z.writes.has(primaryRecords): // the journal or the primary has the previous content
 		db.retained.dropContent(z.previous.id)
-	default:
-		k := codec.Retained{ID: z.previous.id, Serial: z.previous.serial, Signed: db.signed.hasClusterSignatures(z.apexKey), Apex: z.apex}
-		if db.level >= record.Level7 {
-			k.Settings = db.attributes.copyAttributes(previous)
-		}
-		db.retained.retain(z.apexKey, k)
+	case !db.retainPrevious(z, z.previous, previous):
+		db.previousLost(comparable)
 	}
 }
 
@@ -63,7 +58,7 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 func (db *diffBuilder) compareAttributes(previous journal.AttributeSource, z *zoneState) bool {
 	current := journal.AttributeSource{Root: db.tree.Freeze(), ID: db.attributes.idOf(z)}
 	return previous.ID|current.ID == 0 ||
-		db.diff.CompareAttributes(previous, current, int(db.journals.bounds(z.apexKey).Bytes), db.ch.restoring)
+		db.diff.CompareAttributes(previous, current, db.roomIn(db.journals.bounds(z.apexKey)), db.ch.restoring)
 }
 
 // diffSinceRollback adds the effects of this change on restored content to db.diff. If they exceed
@@ -88,7 +83,7 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 	}
 	record.Set(before).SetSerial(z.restoredSerial)
 	d.AddRRset(soaKey, before, soa, true, true)
-	maxBytes := int(db.journals.bounds(z.apexKey).Bytes)
+	maxBytes := db.roomIn(db.journals.bounds(z.apexKey))
 	for i := range writes {
 		if u := &writes[i]; !bytes.Equal(u.key, soaKey) {
 			val, has := db.tree.Get(u.key)
@@ -109,7 +104,7 @@ func (db *diffBuilder) compareContents(z *zoneState) bool {
 		Root:       db.tree.Root,
 		PreviousID: z.previous.id,
 		CurrentID:  z.id,
-		MaxBytes:   int(db.journals.bounds(z.apexKey).Bytes),
+		MaxBytes:   db.roomIn(db.journals.bounds(z.apexKey)),
 		MaxRRsets:  maxCompared,
 		Diff:       &db.diff,
 	}

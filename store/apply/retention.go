@@ -55,30 +55,40 @@ func (rv *retainedVersions) bounds() record.KeptBounds {
 	return bounds
 }
 
+// capacity returns the maximum size of a version in bytes.
+func (rv *retainedVersions) capacity() uint64 {
+	if bounds := rv.bounds(); bounds.Age > 0 {
+		return bounds.Octets
+	}
+	return 0
+}
+
+// reportLoss records that the change has removed content that was not retained.
+func (rv *retainedVersions) reportLoss() {
+	rv.ch.contentLost = true
+	if rv.bounds().Age > 0 && rv.ch.warning == nil {
+		rv.ch.warning = record.NewReason(record.ReasonNoteNotStored)
+	}
+}
+
 // retain stores a version that no zone refers to any more. It drops the oldest versions to meet the
 // limits. If the version itself exceeds them, it is dropped. Call savepoint before, unless nothing
 // can fail any more.
-func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) {
-	bounds := rv.bounds()
+func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) (fits bool) {
+	bounds, maxBytes := rv.bounds(), rv.capacity()
 	k.Index, k.Time, k.By, k.Attribution = rv.index, rv.time, rv.ch.by.text, rv.ch.by.fields
-	maxBytes := uint64(0)
-	if bounds.Age > 0 {
-		maxBytes = bounds.Octets
+	if rv.level >= record.RetainReplacedLevel { // otherwise the next entry may drop it
+		maxBytes -= min(maxBytes, uint64(versionOverhead+len(k.Settings)))
 	}
-	var fits bool
-	k.Records, k.Bytes, fits = rv.measureContent(k.ID, maxBytes)
+	k.Records, k.Bytes, fits = rv.measureContent(rv.tree.Root, k.ID, maxBytes)
 	if fits && k.NotesID() != 0 {
 		var commentBytes uint64
-		_, commentBytes, fits = rv.measureContent(k.NotesID(), maxBytes-k.Bytes)
+		_, commentBytes, fits = rv.measureContent(rv.tree.Root, k.NotesID(), maxBytes-k.Bytes)
 		k.Bytes += commentBytes
 	}
 	if !fits {
-		rv.ch.contentLost = true
-		if bounds.Age > 0 && rv.ch.warning == nil {
-			rv.ch.warning = record.NewReason(record.ReasonNoteNotStored)
-		}
 		rv.dropContents(&k)
-		return
+		return false
 	}
 	k.Bytes += uint64(versionOverhead + len(k.Settings))
 	for list := rv.versionsOf(apexKey); len(list) >= maxVersions; list = list[1:] {
@@ -93,18 +103,19 @@ func (rv *retainedVersions) retain(apexKey []byte, k codec.Retained) {
 	rv.tree.Put(codec.AppendAgeKey(nil, k.Index, k.ID), apexKey)
 	rv.setTotal(codec.RetainedTotal{Count: s.Count + 1, Bytes: s.Bytes + k.Bytes})
 	rv.tree.written.Move(k.ID, apexKey)
+	return true
 }
 
 // measureContent counts the records of some content and the bytes of its keys and values. complete
 // is false if there are more than maxBytes.
-func (rv *retainedVersions) measureContent(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
+func (rv *retainedVersions) measureContent(root *tree.Node, id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
 		if space == layout.Journal || space == layout.AttributeJournal {
 			continue
 		}
 		prefix := layout.AppendID(rv.key[:0], space, id)
 		var c tree.Cursor
-		for ok := c.Seek(rv.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 			if layout.HoldsSet(space) {
 				set := record.Set(c.Val())
 				records += uint64(set.Count() + set.SigCount())

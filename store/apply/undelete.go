@@ -38,7 +38,9 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 	zo.restoreContent(k.ID)
 	deletion := zo.ch.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true})
 	zo.journals.appendDiffTo(k.ID, bounds, zo.journals.numberPart(deletion, k.ID, zo.counters.NextDiff))
-	zo.retained.retain(z.apexKey, k)
+	if !zo.retained.retain(z.apexKey, k) {
+		zo.retained.reportLoss()
+	}
 }
 
 // encodeSettings encodes the settings of a zone for a retained version. It omits a pending serial

@@ -306,4 +306,6 @@ const (
 	ReasonTokenReplayed
 	ReasonContextExists
 	ReasonContexts
+	ReasonNoteIrreversible
+	ReasonNotes
 )

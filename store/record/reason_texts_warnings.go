@@ -47,4 +47,10 @@ var warningTexts = map[ReasonNumber]reasonText{
 		CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set",
 	},
 	ReasonNoteEnabledLease: {CauseNone, nil, "%v %v was disabled and keeps its lease; to make it permanent, add it again"},
+	ReasonNoteIrreversible: {
+		CauseNone, nil,
+		"the change cannot be undone, and the old content cannot be restored: it is too large for the journal, " +
+			"and is not retained; see the zone setting journal, limits.deleted_for and limits.deleted_memory",
+	},
+	ReasonNotes: {CauseNone, nil, "%v; %v"},
 }

@@ -1,0 +1,167 @@
+package apply
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// A small change can remove much. From record.RetainReplacedLevel on, the version before any change
+// is retained if its diff does not suffice to reverse it.
+
+const (
+	// maxUndoneDiff is the size in bytes up to which the undo of a diff fits into one change.
+	maxUndoneDiff = record.MaxValidatedChange / 3
+	// maxCopyRatio limits the size of a copied zone to a multiple of the modified RRsets, unless the
+	// diff exceeds maxUndoneDiff. With a tiny journal, every change would otherwise copy a large zone.
+	maxCopyRatio = 1000
+	// copiedRun is the number of keys that are copied at once.
+	copiedRun = 4096
+)
+
+// roomIn returns the largest journal.Writer.Size with which a diff of the current change fits into a
+// journal. Earlier levels ignore its header.
+func (db *diffBuilder) roomIn(bounds record.JournalBounds) int {
+	if db.level < record.RetainReplacedLevel {
+		return int(bounds.Bytes)
+	}
+	db.val = db.ch.stamp(&journal.Writer{Like: 1, Part: math.MaxUint32}).Append(db.val[:0])
+	return int(bounds.Bytes) - len(db.val) - binary.MaxVarintLen32
+}
+
+// needsPreviousVersion reports whether db.diff is too large to reverse the change of z. It ignores the
+// higher limits for unconfirmed changes, which end with the confirmation.
+func (db *diffBuilder) needsPreviousVersion(z *zoneState) bool {
+	return db.level >= record.RetainReplacedLevel && db.diff.Size() > min(maxUndoneDiff, db.roomIn(db.journals.bounds(z.apexKey)))
+}
+
+// retainModified retains the version of a zone before some writes. If db.diff exceeds the journal, it
+// becomes a start, so that the earlier diffs stay.
+func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
+	d, maxBytes := &db.diff, db.retained.capacity()
+	if d.Size() <= maxUndoneDiff {
+		modified := 0
+		for _, u := range writes {
+			modified += len(u.key) + len(u.old)
+		}
+		maxBytes = min(maxBytes, maxCopyRatio*uint64(max(modified, d.Size())))
+	}
+	hasDiff := d.Size() <= db.roomIn(db.journals.extendIfUnconfirmed(db.journals.bounds(z.apexKey)))
+	if !hasDiff {
+		d.Removed, d.Added, d.Attributes, d.Start, d.Like = d.Removed[:0], d.Added[:0], nil, true, 0
+	}
+	if z.writes.has(primaryRecords) { // the primary has the previous content
+		return
+	}
+	state := tree.Fork(db.stateBefore(), db.tree.Entries)
+	for _, u := range writes { // the serial and the digest have bypassed the undo log
+		if u.had {
+			state.Put(u.key, u.old)
+		} else {
+			state.Delete(u.key)
+		}
+	}
+	before := attributesOf(state.Freeze(), z.apexKey)
+	before.ID = cmp.Or(before.ID, db.attributes.idOf(z)) // the change may have undeleted the zone
+	id, ok := db.copyContent(before.Root, z.id, maxBytes)
+	if !ok || !db.retainPrevious(z, previousContent{id: id, serial: z.serial}, before) {
+		db.previousLost(hasDiff)
+	}
+}
+
+// copyContent stores the RRsets that some content has in root under a new id, unless they exceed maxBytes.
+func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64) (id uint32, ok bool) {
+	if _, _, fits := db.retained.measureContent(root, from, maxBytes); !fits {
+		return 0, false
+	}
+	id, err := db.newContentID()
+	if err != nil {
+		return 0, false
+	}
+	for _, space := range layout.OfContent {
+		if !layout.HoldsSet(space) && space != layout.InView {
+			continue
+		}
+		prefix := layout.AppendID(nil, space, id)
+		var run []tree.Item
+		for key, val := range (scan.Reader{Root: root}).Prefix(layout.AppendID(nil, space, from)) {
+			if space == layout.InView { // the index of names tracks these keys, even of retained versions
+				db.tree.Put(slices.Concat(prefix, key[layout.IDLen:]), val)
+				continue
+			}
+			if len(run) == copiedRun {
+				db.tree.PutRun(run)
+				run = run[:0]
+			}
+			run = append(run, tree.Item{Prefix: prefix, Suffix: slices.Clone(key[layout.IDLen:]), Val: val})
+		}
+		if len(run) > 0 {
+			db.tree.PutRun(run)
+		}
+	}
+	return id, true
+}
+
+// retainPrevious retains the previous content of z with its attributes, and reports whether it fits.
+func (db *diffBuilder) retainPrevious(z *zoneState, previous previousContent, attributes journal.AttributeSource) bool {
+	k := codec.Retained{ID: previous.id, Serial: previous.serial, Signed: db.signed.hasClusterSignatures(z.apexKey), Apex: z.apex}
+	if db.level >= record.Level7 {
+		k.Settings = db.attributes.copyAttributes(attributes)
+	}
+	return db.retained.retain(z.apexKey, k)
+}
+
+// previousLost records that the version before the change was not retained. hasDiff reports whether
+// the journal has db.diff, with which an undo may still succeed.
+func (db *diffBuilder) previousLost(hasDiff bool) {
+	switch {
+	case db.level < record.RetainReplacedLevel:
+		db.retained.reportLoss()
+	case !hasDiff || len(db.diff.Removed) > record.MaxValidatedChange:
+		db.ch.contentLost, db.ch.irreversible = true, true
+	}
+}
+
+// warnIfIrreversible adds the warning about a lost version to any other one.
+func (ch *changeState) warnIfIrreversible() {
+	if !ch.irreversible {
+		return
+	}
+	lost := record.NewReason(record.ReasonNoteIrreversible)
+	if ch.hasWarning(record.ReasonNoteSerial) {
+		lost = record.NewReason(record.ReasonNotes, lost, ch.warning)
+	}
+	ch.warning = lost
+}
+
+// appendSigningDiff appends the diff of a signing change. It never displaces the diffs that it signs.
+func (js *journalStore) appendSigningDiff(z *zoneState, d *journal.Writer) {
+	bounds := js.bounds(z.apexKey)
+	if js.level >= record.RetainReplacedLevel {
+		js.val = d.Append(js.val[:0])
+		size := len(js.val)
+		js.key = layout.AppendJournal(js.key[:0], z.id, math.MaxUint64)
+		var c tree.Cursor
+		c.Seek(js.tree.Root, js.key)
+		for c.Prev() && c.HasPrefix(js.key[:layout.IDLen]) && c.KeyLen() > layout.IDLen {
+			earlier := journal.Encoded(c.Val())
+			if earlier.Index() != js.index {
+				break
+			}
+			if earlier.IsStart() {
+				return // no IXFR leads through this entry
+			}
+			size += len(earlier)
+			bounds.Bytes = max(bounds.Bytes, uint32(size))
+		}
+	}
+	js.appendDiffTo(z.id, bounds, d)
+}
