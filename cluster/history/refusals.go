@@ -70,7 +70,7 @@ func (z *zoneRestore) addRelatedNames(names nameSet) {
 	for _, name := range slices.Collect(maps.Keys(names)) {
 		names.addAbove(name, z.current.zone.Apex)
 		if z.current.at(name).has(record.TypeDNAME) && !z.past.at(name).has(record.TypeDNAME) {
-			names.addBelow(name, z.start)
+			names.addBelow(name, z.past)
 		}
 	}
 }

@@ -13,6 +13,15 @@ import (
 // stay as they are. The caller adds the owner and the override to the change.
 func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
 	s := versionsOf(r.View, zone)
+	plan, err := r.planRollback(s, serial, owner, force)
+	if errors.Is(err, errTooLarge) && s.preferRetained() {
+		return r.planRollback(s, serial, owner, force)
+	}
+	return plan, err
+}
+
+func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
+	zone := s.zone
 	at, err := s.find(serial)
 	if err != nil {
 		return Plan{}, err

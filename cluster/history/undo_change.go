@@ -64,13 +64,15 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 }
 
 // effects returns the effects of the change on each zone. The history has no settings.
-func (c *Change) effects() (zones []record.TrialZone) {
+func (c *Change) effects(view View) (zones []record.TrialZone) {
 	for _, part := range c.Parts {
 		d, _ := part.Diff()
 		at := slices.IndexFunc(zones, func(z record.TrialZone) bool { return z.Zone == part.Zone.String() })
 		if at < 0 {
 			at = len(zones)
-			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: part.Again || d.Start && d.From == 0})
+			isReplaced := func(k store.ZoneVersion) bool { return !k.Deleted && k.Serial == 0 && k.Index == part.Index }
+			isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(part.Zone), isReplaced) // 0 is also a serial
+			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: part.Again || isFirst})
 		}
 		zones[at].To, zones[at].Deleted = d.To, d.Deleted
 	}
@@ -86,7 +88,7 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	}
 	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
 		plan := Plan{Omissions: Omissions{owner: c.Attribution.Owner}}
-		for _, effects := range c.effects() {
+		for _, effects := range c.effects(r.View) {
 			u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: plan.owner, limited: c.Limited, nameServers: nameServers}
 			u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
 			if err := u.run(); err != nil {

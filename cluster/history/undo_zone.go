@@ -20,6 +20,7 @@ type zoneUndo struct {
 
 	limited          bool        // the owner is limited to its own records
 	direct           bool        // do not return to a retained version
+	directTooLarge   bool        // a plan without such a return did not fit into a change
 	unconfirmed      bool        // the change waits for confirmation
 	contentDone      bool        // an earlier step has restored the records
 	laterUnconfirmed []OpenTrial // later unconfirmed changes
@@ -183,7 +184,12 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	// this zone does not overwrite what the first one has appended.
 	empty := Plan{u.plan.Change, u.plan.clipped()}
 	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
-	err := u.planContent(zone)
+	s := versionsOf(u.View, zone)
+	err := u.planContent(s)
+	if err == nil && !u.fits(u.plan.Change.Ops) && (s.preferRetained() || u.direct) {
+		*u.plan, u.direct, u.directTooLarge = empty, false, true
+		err = u.planContent(s)
+	}
 	var refused *refusedZoneError
 	isRefused := errors.As(err, &refused)
 	added := u.plan.Change.Ops[len(empty.Change.Ops):]
@@ -191,7 +197,7 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	if isRefused && refused.viaBase || returns && u.plan.Change.Size() > record.MaxChange {
 		viaBase := *u.plan
 		*u.plan, u.direct = empty, true
-		if u.planContent(zone) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
+		if u.planContent(s) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
 			return nil
 		}
 		*u.plan = viaBase
@@ -203,8 +209,8 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	return u.leave(omission{Zone: u.effects.Zone, Subject: "the records of " + u.effects.Zone, refusal: refused.reason})
 }
 
-func (u *zoneUndo) planContent(zone record.Zone) error {
-	s := versionsOf(u.View, zone)
+func (u *zoneUndo) planContent(s *versions) error {
+	zone := s.zone
 	first, last, err := u.versionsAround(s)
 	if err != nil {
 		return err
@@ -226,6 +232,11 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 			names.addDiff(&d)
 		}
 	case c.after.base.ID == zone.ID && !u.direct: // a large load: return to the version before, and keep the later changes
+		if loaded := c.namesIfMostlyChanged(); loaded != nil {
+			u.direct = true
+			maps.Copy(names, loaded)
+			break
+		}
 		c.restore.returnTo(names)
 		names.addChanged(c.before)
 		names.addChanged(c.after)
@@ -239,6 +250,21 @@ func (u *zoneUndo) planContent(zone record.Zone) error {
 	}
 	c.restore.addToPlan(true)
 	return nil
+}
+
+// manyLaterNames is the number of names from which planning them costs more than comparing two versions.
+const manyLaterNames = 1000
+
+// namesIfMostlyChanged returns the names that a large load affected, if later changes concern at least
+// half of them, or else nil. A return to the version before would probably be planned in vain.
+func (c *contentUndo) namesIfMostlyChanged() nameSet {
+	later, loaded := nameSet{}, nameSet{}
+	later.addChanged(c.after)
+	c.restore.addRelatedNames(later)
+	if c.directTooLarge || len(later) < manyLaterNames || loaded.addDifference(c.before, c.after) != nil || len(loaded) > 2*len(later) {
+		return nil
+	}
+	return loaded
 }
 
 // addDifference adds the names that may differ between two versions with different bases.

@@ -76,6 +76,17 @@ func versionsOf(view View, zone record.Zone) *versions {
 	return s
 }
 
+// preferRetained ignores the diffs that follow retained versions, so that earlier states are derived
+// from these versions. It reports whether there were any. Such a diff may be too large to be reverted.
+func (s *versions) preferRetained() (found bool) {
+	for i := 1; i < len(s.list); i++ {
+		if s.list[i-1].id != 0 && s.list[i].diff != nil {
+			s.list[i].diff, found = nil, true
+		}
+	}
+	return found
+}
+
 // indexOf returns the index of the latest version with a serial, or -1.
 func (s *versions) indexOf(serial uint32) int {
 	for i, v := range slices.Backward(s.list) {

@@ -1,0 +1,129 @@
+package history_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// addTexts adds TXT records of 25 KB, and returns the ops that remove them.
+func (z *sharedZone) addTexts(count int) (removals []record.Op) {
+	data := [][]byte{[]byte(strings.Repeat("\xfa"+strings.Repeat("x", 250), 100))}
+	for i := range count {
+		name := z.apex.Below(fmt.Sprint("t", i))
+		z.mustApply(record.Op{Kind: record.OpAdd, Owner: name, Type: record.TypeTXT, TTL: 60, Data: data})
+		removals = append(removals, record.Op{Kind: record.OpRemoveRRset, Owner: name, Type: record.TypeTXT})
+	}
+	return removals
+}
+
+func TestLargeRemovalsCanBeReversed(t *testing.T) {
+	for _, tt := range []struct {
+		rule            string
+		journal         uint32
+		texts           int
+		byLoad, hasDiff bool
+	}{
+		{"more than the journal", 64 << 10, 4, false, false},
+		{"more than an undo", 16 << 20, 130, false, true},
+		{"more than an undo, by a load", 16 << 20, 130, true, true},
+	} {
+		for _, way := range []string{"undo", "rollback"} {
+			z := newSharedZoneAt(t, record.RetainReplacedLevel)
+			z.limitJournal(z.apex, record.JournalBounds{Bytes: tt.journal})
+			removals := z.addTexts(tt.texts)
+			z.run("add "+a1+"; owner=git; lease=999", "comment www rack 7", "add app 60 POOL 192.0.2.7*2 192.0.2.8*1")
+			before, entries := z.content(), len(z.history())
+			if tt.byLoad {
+				z.loadText(apexData)
+			} else {
+				z.mustApply(append(removals, z.change("remove "+a1+"; force").Ops...)...)
+			}
+			list := z.history()
+			if len(list) != entries+1 || list[0].Start == tt.hasDiff {
+				t.Fatalf("%s: after %d entries, the history is %+v", tt.rule, entries, list)
+			}
+			z.run("add zz 60 A 192.0.2.9")
+			var err error
+			if way == "undo" {
+				_, err = z.undo(list[0].Change, "force")
+				before += ", zz 60 192.0.2.9"
+			} else {
+				_, err = z.rollback(list[0].From, "force")
+			}
+			if err != nil || z.content() != before {
+				t.Errorf("%s: the %s does not restore the content: %v", tt.rule, way, err)
+			}
+		}
+	}
+}
+
+func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
+	for _, tt := range []struct {
+		rule  string
+		level uint16
+		kept  record.KeptBounds
+	}{
+		{"too little memory", record.Level9, record.KeptBounds{Age: 3600, Octets: 50 << 10}},
+		{"no retention", record.Level9, record.KeptBounds{Octets: 1 << 30}},
+		{"earlier levels empty the journal silently", record.Level8, record.DefaultKept},
+	} {
+		z := newSharedZoneAt(t, tt.level)
+		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{tt.kept.Append(nil)}})
+		res := z.apply(record.Change{Ops: append(z.addTexts(4), z.ops("+app.z.test. 3600 POOL 192.0.2.7 check=tcp:80")...)})
+		warns := strings.Contains(res.Reason, "cannot be undone")
+		if res.Change != 0 || warns != (tt.level == record.Level9) || !strings.Contains(res.Reason, "clients cache") {
+			t.Errorf("%s: %+v", tt.rule, res)
+		}
+		if entries := len(z.history()); warns != (entries > 0) {
+			t.Errorf("%s: the history has %d entries", tt.rule, entries)
+		}
+	}
+}
+
+func TestNoJournalSizeLosesALoad(t *testing.T) {
+	z := newSharedZoneAt(t, record.RetainReplacedLevel)
+	z.run("add www 60 TXT " + strings.Repeat("x", 250))
+	for size := uint32(350); size < 650; size += 10 {
+		z.limitJournal(z.apex, record.JournalBounds{Bytes: size})
+		z.loadText(apexData)
+		if len(z.history()) == 0 {
+			t.Fatalf("a journal of %d bytes is empty", size)
+		}
+		if _, err := z.undo(z.history()[0].Change, ""); err != nil || z.content() == "" {
+			t.Fatalf("with a journal of %d bytes: %v", size, err)
+		}
+	}
+}
+
+func TestRefusedUndoOfALargeLoadIsPlannedOnce(t *testing.T) {
+	const names = 1200
+	z := newSharedZoneAt(t, record.Level9)
+	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+	parent := strings.Repeat(strings.Repeat("x", 55)+".", 4) + "z.test."
+	var ops []record.Op
+	for i := range names {
+		ops = append(ops, z.ops(fmt.Sprintf("+h%d.%s 60 A 192.0.2.1", i, parent))...)
+	}
+	for part := range slices.Chunk(ops, 100) {
+		z.mustApply(part...)
+	}
+	z.loadText(apexData)
+	z.mustApply(z.ops("+" + parent + " 60 DNAME other.")...)
+	probes := 0
+	_, err := z.restore("", func(r *history.Restorer) (history.Plan, error) {
+		r.Check = func(*store.Preview, record.Change) error { probes++; return nil }
+		load, _ := history.FindChange(r.View, z.history()[1].Change)
+		return r.UndoChange(&load)
+	})
+	if !errors.Is(err, history.ErrConflict) || probes > 4*names {
+		t.Errorf("%d probes for %d names: %.200v", probes, names, err)
+	}
+}
