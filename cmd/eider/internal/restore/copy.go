@@ -88,6 +88,7 @@ func (r *Restorer) restrictCopy(ctx context.Context) error {
 	for i := range r.copyRules {
 		rule := &r.copyRules[i]
 		err := r.retryWithoutLeader(ctx, func() error {
+			r.changedMore = true
 			_, err := r.node.AddRule(ctx, *rule)
 			return err
 		})

@@ -20,6 +20,7 @@ func (r *Restorer) restoreGeoIP(ctx context.Context) error {
 				return err
 			}
 		}
+		r.changedMore = true
 		_, err := client.RouteSetGeoIP.Call(ctx, r.node, nil, packed)
 		return err
 	})

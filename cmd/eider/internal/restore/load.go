@@ -66,6 +66,9 @@ func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
 		More: append(r.settingsForContent(zone.Apex), r.leasesForContent(zone)...),
 		Done: func(z *draft.Zone) error {
 			o := zoneload.LoadedZone(zoneload.Source{Path: r.path}, z)
+			if !r.mayBeOneChange(zone) {
+				o.Change = 0
+			}
 			if o.Err != nil {
 				r.failures++
 				r.failedZones[zone.Apex.Lower()] = true
@@ -79,12 +82,30 @@ func (r *Restorer) draftZone(zone *savedZone) *draft.Zone {
 			case r.isTest:
 			case o.Err == nil && r.isCatalogProducer(zone):
 				r.loadedCatalogs[zone.Apex.Lower()] = o
+			case o.Change != 0:
+				r.onlyLoad = &o
 			default:
 				r.out.Loaded(o)
 			}
 			return nil
 		},
 	}
+}
+
+// mayBeOneChange reports whether the load of a zone may be all that the restore changes.
+func (r *Restorer) mayBeOneChange(zone *savedZone) bool {
+	return !r.isWhole && len(r.zones)+len(r.failedZones) == 1 && !r.isCatalogProducer(zone)
+}
+
+// printOnlyLoad prints the load of a single zone. It has a number only if its undo reverses the restore.
+func (r *Restorer) printOnlyLoad() {
+	if r.onlyLoad == nil {
+		return
+	}
+	if r.changedMore {
+		r.onlyLoad.Change = 0
+	}
+	r.out.Loaded(*r.onlyLoad)
 }
 
 // createSecondary restores a secondary zone that was never transferred, and reports it like a load.

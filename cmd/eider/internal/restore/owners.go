@@ -143,6 +143,7 @@ func (r *Restorer) restoreZoneOwners(ctx context.Context, zone *savedZone) error
 		return err
 	}
 	return changes.Apply(func(list []record.Change) (results []record.Result, err error) {
+		r.changedMore = true
 		err = r.retryWithoutLeader(ctx, func() (err error) {
 			results, err = r.forceProposer().Propose(ctx, list)
 			return err

@@ -50,6 +50,7 @@ func (r *Restorer) proposeChange(ctx context.Context, change record.Change) (rec
 	case len(results) != 1:
 		return record.Result{}, operator.ErrNoResult
 	}
+	r.changedMore = r.changedMore || results[0].Status == record.OK
 	return results[0], nil
 }
 

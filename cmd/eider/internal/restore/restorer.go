@@ -62,6 +62,8 @@ type Restorer struct {
 	leaseEnds        map[recordID]int64              // see findLeaseEnds
 	deferredLeases   map[recordID]bool               // see leasesForContent
 	loadedCatalogs   map[record.Name]zoneload.Loaded // see printCatalog
+	onlyLoad         *zoneload.Loaded                // see printOnlyLoad
+	changedMore      bool                            // a step other than a load has changed something
 	isAccessDeferred bool                            // finishAccess has keys or access rules to remove
 
 	// The cache of currentState. Both are set, or neither.

@@ -46,6 +46,7 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 
 // runSteps changes the cluster. Failures that do not end the restore are printed and counted.
 func (r *Restorer) runSteps(ctx context.Context) error {
+	defer r.printOnlyLoad()
 	const early = true // see checkAccessLimits
 	whole, exact, hasEarlyZones := r.isWhole, r.opts.Exact, len(r.earlyZones) > 0
 	for _, step := range []struct {

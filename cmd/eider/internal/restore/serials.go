@@ -163,7 +163,7 @@ func (r *Restorer) printCatalog(ctx context.Context, zone *savedZone) {
 		return
 	}
 	if now, err := r.node.Zone(ctx, zone.Apex); err == nil {
-		loaded.Serial, loaded.Index, loaded.Change = now.Serial, now.Index, 0
+		loaded.Serial, loaded.Index = now.Serial, now.Index
 	}
 	r.out.Loaded(loaded)
 }

@@ -90,6 +90,7 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 			loaded.Zone, permanent)
 	}
 	return changes.Apply(func(list []record.Change) ([]record.Result, error) {
+		loaded.Change = 0 // no single undo reverses both the load and these changes
 		return option.OfChange(c).WrapProposer(node).Propose(ctx, list)
 	})
 }
