@@ -105,8 +105,8 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (
 		if text == "" || bye != "" && out.sentQuit.Load() {
 			continue
 		}
-		status := output.ParseAnswer(text).Status
-		good = good && !isFailure(status)
+		answer := output.ParseAnswer(text)
+		good = good && !isFailure(answer.Status)
 		if typed {
 			text = trimLineNumber(text)
 		}
@@ -114,7 +114,7 @@ func printAnswers(c *cli.Context, conn io.Reader, out *lineSender, typed bool) (
 		if typed {
 			fmt.Fprint(c.App.ErrWriter, prompt)
 		}
-		out.answered(status)
+		out.answered(answer)
 	}
 	return good, bye, err
 }

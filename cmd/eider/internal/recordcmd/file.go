@@ -172,20 +172,14 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 			i--
 			continue
 		}
-		if isFailure(output.ParseAnswer(reply).Status) {
-			not := make([]int, 0, len(part))
-			for _, part := range parts[i:] {
-				for _, a := range part {
-					not = append(not, a.line)
-				}
-			}
-			fmt.Fprintf(c.App.ErrWriter, "%s, %d not added: %s\n", formatAdded(done, changed), len(not), lineList(slices.Compact(not)))
+		answer := output.ParseAnswer(reply)
+		if isFailure(answer.Status) {
+			fmt.Fprintln(c.App.ErrWriter, formatFailure(done, changed, answer, parts[i:]))
 			return withPartialCount(printAnswer(c, reply), done)
 		}
 		if err := printAnswer(c, reply); err != nil {
 			return err
 		}
-		answer := output.ParseAnswer(reply)
 		done, changed = done+len(part), changed || answer.Status == "OK"
 		last = slices.Concat(answer.Zones, slices.DeleteFunc(last, func(z output.ZoneSerial) bool {
 			return slices.ContainsFunc(answer.Zones, func(newer output.ZoneSerial) bool { return newer.Zone == z.Zone })
@@ -193,6 +187,32 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 	}
 	fmt.Fprintln(c.App.ErrWriter, formatAdded(done, changed))
 	return command.WaitForSecondaries(c, node, last...)
+}
+
+// formatFailure returns the summary after a failure of the first of the remaining parts.
+func formatFailure(accepted int, changed bool, failure output.Answer, remaining [][]addition) string {
+	var counts []string
+	count := func(what string, records []addition) {
+		lines := make([]int, len(records))
+		for i, a := range records {
+			lines[i] = a.line
+		}
+		counts = append(counts, fmt.Sprintf("%d %s: %s", len(records), what, lineList(slices.Compact(lines))))
+	}
+	switch {
+	case !isUnknown(failure) || changed:
+		counts = append(counts, formatAdded(accepted, changed))
+	case accepted > 0:
+		counts = append(counts, fmt.Sprintf("%d already present", accepted))
+	}
+	if isUnknown(failure) {
+		count("with an unknown outcome", remaining[0])
+		remaining = remaining[1:]
+	}
+	if len(remaining) > 0 {
+		count("not added", slices.Concat(remaining...))
+	}
+	return strings.Join(counts, ", ")
 }
 
 // formatAdded formats the number of accepted records. The answer to a change does not say which of

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -34,10 +35,10 @@ func newLineSender(conn net.Conn, typed, stop bool) *lineSender {
 }
 
 // answered records the answer to the oldest unanswered line.
-func (s *lineSender) answered(status string) {
-	s.tally.answered(status)
+func (s *lineSender) answered(a output.Answer) {
+	s.tally.answered(a)
 	select {
-	case s.answers <- status: // never blocks: only one line is unanswered at a time
+	case s.answers <- a.Status: // never blocks: only one line is unanswered at a time
 	default:
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 // lineTally counts the results of the lines of a file. Lines of a transaction are counted when
@@ -15,6 +17,7 @@ type lineTally struct {
 	queued   []int      // lines of the open transaction
 	done     int
 	failed   []int
+	unknown  []int // they may have been applied
 	notFound []int // there was nothing to remove or change
 }
 
@@ -31,7 +34,7 @@ func (t *lineTally) sent(number int, verb string) {
 }
 
 // answered records the answer to the oldest unanswered line.
-func (t *lineTally) answered(status string) {
+func (t *lineTally) answered(a output.Answer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.waiting) == 0 {
@@ -39,19 +42,22 @@ func (t *lineTally) answered(status string) {
 	}
 	l := t.waiting[0]
 	t.waiting = t.waiting[1:]
-	bad := isFailure(status)
+	status, bad, failed := a.Status, isFailure(a.Status), &t.failed
+	if isUnknown(a) {
+		failed = &t.unknown
+	}
 	switch {
 	case status == "QUEUED":
 		t.queued = append(t.queued, l.number)
 	case l.verb == "COMMIT" && len(t.queued) > 0:
 		if bad {
-			t.failed = append(t.failed, t.queued...)
+			*failed = append(*failed, t.queued...)
 		} else {
 			t.done += len(t.queued)
 		}
 		t.queued = nil
 	case bad:
-		t.failed = append(t.failed, l.number)
+		*failed = append(*failed, l.number)
 	case status == "NOT-FOUND":
 		t.notFound = append(t.notFound, l.number)
 	case l.verb == "ABORT":
@@ -72,6 +78,9 @@ func (t *lineTally) String() string {
 	}
 	if len(not) > 0 {
 		text += fmt.Sprintf(", %d failed: %s", len(not), lineList(not))
+	}
+	if len(t.unknown) > 0 {
+		text += fmt.Sprintf(", %d with an unknown outcome: %s", len(t.unknown), lineList(t.unknown))
 	}
 	if len(t.waiting) > 0 { // the node closed the connection, or a QUIT preceded these lines
 		var left []int

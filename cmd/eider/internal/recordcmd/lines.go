@@ -89,6 +89,11 @@ func isFailure(status string) bool {
 	return status == "REFUSED" || status == "ERROR" || status == "UNAVAILABLE"
 }
 
+// isUnknown reports whether a failed change may have been applied. Response lines have no field for that.
+func isUnknown(a output.Answer) bool {
+	return a.Status == "UNAVAILABLE" && strings.HasPrefix(a.Reason, operator.Unknown.Message(""))
+}
+
 var lineNumberSuffix = regexp.MustCompile(` \(lines? [0-9][0-9, andmore]*\)(\s*)$`)
 
 // trimLineNumber removes the line number from an error. It is redundant if the user sees the line.
