@@ -52,7 +52,7 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 // loads the whole zone, which secondaries must then transfer completely; whole reports this. A
 // refusal is returned as a result, not an error.
 func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whole bool, err error) {
-	steps := false
+	steps := (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
 	if d.Diff != nil {
 		change, ok := d.Diff.Change(d.Pre, d.More...)
 		change.By, change.ID = d.By, d.ID

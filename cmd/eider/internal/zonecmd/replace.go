@@ -1,10 +1,12 @@
 package zonecmd
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -51,7 +53,19 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 		Warn:       output.WarningPrinter(c),
 		IncludeAny: true,
 	}
+	var transfer []byte
+	if c.Bool(flagFromTransfer) { // read only once, since it may be a pipe
+		var err error
+		if transfer, err = os.ReadFile(path); err != nil {
+			return nil, err
+		}
+		o.Content = bytes.NewReader(transfer)
+	}
+	lastRecord := 0
 	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
+		if r.File == path {
+			lastRecord = max(lastRecord, r.Line)
+		}
 		if r.IsAutomatic() {
 			out.MarkAutomatic(r.Owner, r.Data)
 		}
@@ -60,6 +74,14 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 		}
 		return nil
 	})
+	if err == nil && transfer != nil {
+		switch isCertain, err := checkTransferEnd(transfer, lastRecord); {
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", path, err)
+		case !isCertain:
+			output.Warning(c, "%s has no final SOA record; if its transfer was incomplete, the missing records are removed", path)
+		}
+	}
 	for _, r := range sum.Synthesized {
 		if r.Type == record.TypeSOA {
 			return nil, zoneload.NoSOA(path, r.Owner)
@@ -107,7 +129,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		output.Warning(c, "%s", zonefile.AutomaticSkipped)
 	}
 	if c.Bool(flagFromTransfer) {
-		if d.More, err = inheritOwnership(ctx, node, d.Diff); err != nil {
+		if d.More, err = inheritOwnership(ctx, c, node, d.Diff); err != nil {
 			return err
 		}
 	}
@@ -124,7 +146,20 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		out.Status = "UNCHANGED"
 		return printReplaced(c, out)
 	}
+	if exceedsChange(d.More) { // a refusal of the owners would come too late
+		_, err := connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
+			_, _, err := commitReplacement(ctx, c, sandbox, d)
+			return err
+		})
+		if err != nil && !client.CannotPreview(err) {
+			return err
+		}
+	}
 	res, whole, err := commitReplacement(ctx, c, node, d)
+	if err != nil && res.Status == record.OK {
+		return fmt.Errorf("zone %s was replaced, but some records may lack their owners and leases: %w; run `%s`, and repeat the command",
+			apex, err, suggest.Command("eider zone rollback --force %v %v", apex, held.Serial()))
+	}
 	if err != nil {
 		return err
 	}
@@ -141,14 +176,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 // warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
 // this note to changes, but a file that differs only by an earlier serial causes no change.
 func warnInvalidSOASignature(c *cli.Context, zone *draft.Content) {
-	atApex := map[record.Type]record.RRset{}
-	for set := range zone.RRsets() {
-		if !set.Owner.Equal(zone.Apex()) {
-			break // the apex sorts first
-		}
-		atApex[set.Type] = set
-	}
-	soa, keys := atApex[record.TypeSOA], atApex[record.TypeDNSKEY]
+	soa, keys := apexRRset(zone, record.TypeSOA), apexRRset(zone, record.TypeDNSKEY)
 	if len(soa.Sigs) > 0 && len(keys.Data) > 0 && !zonefile.SOASignatureValid(soa, keys) {
 		output.Warning(c, "the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: "+
 			"sign the zone again where its keys are, with a later serial, and load it", zone.Apex(), zone.Serial())
@@ -157,6 +185,9 @@ func warnInvalidSOASignature(c *cli.Context, zone *draft.Content) {
 
 // commitReplacement commits a difference. A refusal is an error.
 func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) (record.Result, bool, error) {
+	if exceedsChange(d.More) {
+		return commitBeforeOwners(ctx, c, node, *d)
+	}
 	d.Signing = output.SigningProgress(c)
 	res, whole, err := d.Commit(ctx, option.OfChange(c).WrapProposer(node))
 	switch {

@@ -2,18 +2,13 @@ package zonecmd
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -87,7 +82,7 @@ func warnRemovedLocalRRsets(c *cli.Context, held, next *draft.Content) {
 		what string
 	}{{record.TypePool, "POOL records"}, {record.TypeAlias, "ALIAS records"}, {record.TypeView, "records of views"}} {
 		if list := names[kind.t]; len(list) > 0 {
-			output.Warning(c, "the file removes the %s at %s%s", kind.what, joinNames(list), advice)
+			output.Warning(c, "the file removes the %s at %s%s", kind.what, joinNames(c, list), advice)
 		}
 	}
 }
@@ -102,9 +97,17 @@ func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated d
 		}
 	}
 	kept.removeDisplaced(c, held, transfer, generated.Signatures)
+	var served draft.RecordSet
+	for set := range held.RRsets() {
+		if _, ok := kept.source(set.Owner); ok && set.Type.Address() {
+			for _, data := range set.Data {
+				served.Add(set.Owner, set.Type, data)
+			}
+		}
+	}
 	for set := range generated.WithoutAutomaticPTRs(transfer.RRsets()) {
 		if source, ok := kept.source(set.Owner); ok && set.Type.Address() {
-			warnOtherAddresses(c, source, set)
+			warnOtherAddresses(c, source, set, &served)
 		} else if err := addRRset(next, set); err != nil {
 			return nil, err
 		}
@@ -116,7 +119,7 @@ func completeTransfer(c *cli.Context, held, transfer *draft.Content, generated d
 			}
 		}
 	}
-	return next, nil
+	return adaptSignatures(c, held, next, generated)
 }
 
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
@@ -158,7 +161,7 @@ func (l localRRsets) removeDisplaced(c *cli.Context, held, transfer *draft.Conte
 	if len(changed) > 0 {
 		output.Warning(c, "the file removes records of views at %s, "+
 			"since the transfer lacks their default records or has a DNAME record above",
-			joinNames(changed))
+			joinNames(c, changed))
 	}
 }
 
@@ -175,9 +178,13 @@ func hasDefaultFor(t record.Type, types []record.Type, hasSource bool) bool {
 	return slices.Contains(types, t) || t.Address() && hasSource
 }
 
-// joinNames sorts names, and returns the first ones for a warning.
-func joinNames(names []string) string {
+// joinNames sorts names, and returns the first ones for a warning. For a transfer it returns all, since
+// the user cannot find them in the file.
+func joinNames(c *cli.Context, names []string) string {
 	slices.Sort(names)
+	if c.Bool(flagFromTransfer) {
+		return strings.Join(names, " ")
+	}
 	return joinFirst(names[:min(len(names), maxListedNames)], len(names))
 }
 
@@ -192,110 +199,21 @@ func addRRset(to *draft.Content, set record.RRset) (err error) {
 }
 
 // warnOtherAddresses prints a warning if a transfer has addresses that the POOL of their name does
-// not list, since the POOL was then probably changed.
-func warnOtherAddresses(c *cli.Context, source, addresses record.RRset) {
-	if source.Type != record.TypePool {
-		return
+// not list, or that its ALIAS does not serve, since that record may have been changed.
+func warnOtherAddresses(c *cli.Context, source, addresses record.RRset, served *draft.RecordSet) {
+	var listed []netip.Addr
+	if source.Type == record.TypePool {
+		pool, _ := record.ParsePool(string(source.Data[0])) // the node has accepted it
+		listed = slices.Concat(pool.Groups...)
 	}
-	pool, _ := record.ParsePool(string(source.Data[0])) // the node has accepted it
-	listed := slices.Concat(pool.Groups...)
 	var others []string
 	for _, data := range addresses.Data {
-		if address, _ := netip.AddrFromSlice(data); !slices.Contains(listed, address) {
+		if address, _ := netip.AddrFromSlice(data); !slices.Contains(listed, address) && !served.Has(source.Owner, addresses.Type, data) {
 			others = append(others, address.String())
 		}
 	}
 	if len(others) > 0 {
-		output.Warning(c, "%s keeps its POOL record, which lacks these addresses of the transfer: %s; `%s` shows it",
-			source.Owner, strings.Join(others, ", "), suggest.Command("eider record show %v", source.Owner))
+		output.Warning(c, "%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
+			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "), suggest.Command("eider record show %v", source.Owner))
 	}
-}
-
-// rrsetKey identifies an RRset by its lower-case name and the text of its type.
-type rrsetKey struct {
-	name   record.Name
-	rrtype string
-}
-
-// replacedRecords are the records that a difference removes from an RRset, and those that it adds.
-type replacedRecords struct {
-	set        record.RRset // has the added records
-	removed    [][]byte
-	ownerships []record.Claim // of the removed records
-}
-
-// replacementsIn returns the RRsets in which a difference both removes and adds records.
-func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
-	keyOf := func(set *record.RRset) rrsetKey { return rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)} }
-	previous, replaced := map[rrsetKey][][]byte{}, map[rrsetKey]*replacedRecords{}
-	for i := range d.Removed {
-		previous[keyOf(&d.Removed[i])] = d.Removed[i].Data
-	}
-	for _, set := range d.Added {
-		old := previous[keyOf(&set)] // both lists have the unchanged records if the TTL changes
-		removed := record.WithoutRDataFold(set.Type, old, set.Data)
-		set.Data = record.WithoutRDataFold(set.Type, set.Data, old)
-		if len(removed) > 0 && len(set.Data) > 0 && record.Claimable(set.Type, set.Owner.Equal(d.Apex)) {
-			replaced[keyOf(&set)] = &replacedRecords{set: set, removed: removed}
-		}
-	}
-	return replaced
-}
-
-// inheritedOwnership returns the owner and the latest lease end of the removed records. ok is false
-// if they have none, or different owners.
-func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool) {
-	for i, c := range r.ownerships {
-		if i == 0 {
-			ownership = c
-		} else if !c.SameTerms(ownership) {
-			return ownership, false
-		} else if ownership.Expires != 0 {
-			ownership.Expires = c.Restored(ownership).Expires // a permanent record makes the successors permanent
-		}
-	}
-	return ownership, ownership.Owner != record.OwnerReverse && (ownership.Owner != "" || ownership.Expires != 0)
-}
-
-// inheritOwnership returns the ops that give new records the owner and the lease of the records
-// that they replace. Without them, the program that wrote a record could not change it again.
-func inheritOwnership(ctx context.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
-	replaced := replacementsIn(d)
-	if len(replaced) == 0 {
-		return nil, nil
-	}
-	var listed []*replacedRecords // in the order of the zone
-	_, err = node.Records(ctx, client.Filter{Zone: d.Apex}, func(rec history.Record) error {
-		name, _ := record.ParseName(rec.Owner) // was formatted from a name
-		r := replaced[rrsetKey{name.Lower(), rec.Type}]
-		isRecord := func(data []byte) bool { return zonefile.FormatRData(r.set.Type, data) == rec.RData }
-		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
-			return nil
-		}
-		if len(r.ownerships) == 0 {
-			listed = append(listed, r)
-		}
-		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list the owners of the replaced records: %w", err)
-	}
-	for _, r := range listed {
-		if ownership, ok := r.inheritedOwnership(); ok {
-			for _, ownership.RData = range r.set.Data {
-				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, ownership))
-			}
-		}
-	}
-	if len(ops) == 0 {
-		return nil, nil
-	}
-	level, err := node.FeatureLevel(ctx)
-	if err == nil && level < record.AttributesLevel {
-		err = fmt.Errorf("cannot keep the owner or the lease of the changed record %s %s below feature level %d; "+
-			"finish the upgrade first: eider cluster upgrade finish",
-			ops[0].Owner, zonefile.TypeString(ops[0].Type), record.AttributesLevel)
-	}
-	return ops, err
 }

@@ -1,0 +1,151 @@
+package zonecmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/restore"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// rrsetKey identifies an RRset by its lower-case name and the text of its type.
+type rrsetKey struct {
+	name   record.Name
+	rrtype string
+}
+
+// replacedRecords are the records that a difference removes from an RRset, and those that it adds.
+type replacedRecords struct {
+	set        record.RRset // has the added records
+	removed    [][]byte
+	ownerships []record.Claim // of the removed records
+}
+
+// replacementsIn returns the RRsets in which a difference both removes and adds records.
+func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
+	keyOf := func(set *record.RRset) rrsetKey { return rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)} }
+	previous, replaced := map[rrsetKey][][]byte{}, map[rrsetKey]*replacedRecords{}
+	for i := range d.Removed {
+		previous[keyOf(&d.Removed[i])] = d.Removed[i].Data
+	}
+	for _, set := range d.Added {
+		old := previous[keyOf(&set)] // both lists have the unchanged records if the TTL changes
+		removed := record.WithoutRDataFold(set.Type, old, set.Data)
+		set.Data = record.WithoutRDataFold(set.Type, set.Data, old)
+		if len(removed) > 0 && len(set.Data) > 0 && record.Claimable(set.Type, set.Owner.Equal(d.Apex)) {
+			replaced[keyOf(&set)] = &replacedRecords{set: set, removed: removed}
+		}
+	}
+	return replaced
+}
+
+// inheritedOwnership returns the owner and the latest lease end of the removed records. ok is false
+// if they have none, or different owners.
+func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool) {
+	for i, c := range r.ownerships {
+		if i == 0 {
+			ownership = c
+		} else if !c.SameTerms(ownership) {
+			return ownership, false
+		} else if ownership.Expires != 0 {
+			ownership.Expires = c.Restored(ownership).Expires // a permanent record makes the successors permanent
+		}
+	}
+	return ownership, ownership.Owner != record.OwnerReverse && (ownership.Owner != "" || ownership.Expires != 0)
+}
+
+// inheritOwnership returns the ops that give new records the owner and the lease of the records
+// that they replace. Without them, the program that wrote a record could not change it again.
+func inheritOwnership(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
+	replaced := replacementsIn(d)
+	if len(replaced) == 0 {
+		return nil, nil
+	}
+	var listed []*replacedRecords // in the order of the zone
+	_, err = node.Records(ctx, client.Filter{Zone: d.Apex}, func(rec history.Record) error {
+		name, _ := record.ParseName(rec.Owner) // was formatted from a name
+		r := replaced[rrsetKey{name.Lower(), rec.Type}]
+		isRecord := func(data []byte) bool { return zonefile.FormatRData(r.set.Type, data) == rec.RData }
+		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
+			return nil
+		}
+		if len(r.ownerships) == 0 {
+			listed = append(listed, r)
+		}
+		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the owners of the replaced records: %w", err)
+	}
+	var unowned []string
+	for _, r := range listed {
+		if ownership, ok := r.inheritedOwnership(); ok {
+			for _, ownership.RData = range r.set.Data {
+				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, ownership))
+			}
+		} else if slices.ContainsFunc(r.ownerships, func(o record.Claim) bool { return !o.SameTerms(ownership) }) {
+			unowned = append(unowned, r.set.Owner.String()+" "+zonefile.TypeString(r.set.Type))
+		}
+	}
+	if len(unowned) > 0 {
+		output.Warning(c, "the new records of %s inherit no owner or lease, since the replaced ones differ in these; see `eider owner set`",
+			strings.Join(unowned, ", "))
+	}
+	if len(ops) == 0 {
+		return nil, nil
+	}
+	level, err := node.FeatureLevel(ctx)
+	if err == nil && level < record.AttributesLevel {
+		err = fmt.Errorf("cannot keep the owner or the lease of the changed record %s %s below feature level %d; "+
+			"finish the upgrade first: eider cluster upgrade finish",
+			ops[0].Owner, zonefile.TypeString(ops[0].Type), record.AttributesLevel)
+	}
+	return ops, err
+}
+
+// exceedsChange reports whether ops leave no room in a change for its options and the credential of
+// the caller.
+func exceedsChange(ops []record.Op) bool {
+	return (&record.Change{Ops: ops}).TooLarge(2 * record.MaxSetting)
+}
+
+// commitBeforeOwners is commitReplacement for a draft with too many owners for one change. It sets them
+// afterwards. If only that fails, the result is record.OK.
+func commitBeforeOwners(ctx context.Context, c *cli.Context, node *client.Client, d draft.Draft) (record.Result, bool, error) {
+	ops, options := d.More, option.OfChange(c)
+	if options.Confirm != 0 {
+		return record.Result{}, false, fmt.Errorf("the owners and leases of %d records need several changes, which --confirm cannot undo; "+
+			"omit it, and use `eider zone rollback --force` if necessary", len(ops))
+	}
+	d.More = nil
+	res, whole, err := commitReplacement(ctx, c, node, &d)
+	res.Change = 0 // no single undo reverses all changes
+	sender := draft.Sender{Proposer: options.WrapProposer(node), Patience: draft.DefaultTimeout}
+	for n := len(ops); err == nil && len(ops) > 0; ops = ops[n:] {
+		n = min(n, len(ops))
+		for exceedsChange(ops[:n]) {
+			n /= 2
+		}
+		var results []record.Result
+		if results, err = sender.Propose(ctx, []record.Change{{ID: operator.NewRequestID(), Ops: ops[:n:n]}}); err != nil {
+			break
+		}
+		res.Index = results[0].Index
+		if results[0].Status == record.Refused {
+			err = fmt.Errorf("refused: %s", results[0].Reason)
+		}
+	}
+	return res, whole, err
+}
