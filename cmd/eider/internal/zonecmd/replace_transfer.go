@@ -214,6 +214,7 @@ func warnOtherAddresses(c *cli.Context, source, addresses record.RRset, served *
 	}
 	if len(others) > 0 {
 		output.Warning(c, "%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
-			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "), suggest.Command("eider record show %v", source.Owner))
+			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "),
+			suggest.Command("eider record show %v", source.Owner))
 	}
 }
