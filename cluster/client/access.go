@@ -32,7 +32,7 @@ func (c *Client) AddKey(ctx context.Context, k Key) (Changed, error) {
 
 // RemoveKey removes a TSIG key that is not in use.
 func (c *Client) RemoveKey(ctx context.Context, name record.Name) (Changed, error) {
-	return v1RemoveKey.call(ctx, c, nameQuery(name.String()), NoBody{})
+	return v1RemoveKey.call(ctx, c, nameQuery(nameText(name)), NoBody{})
 }
 
 // Keys lists the TSIG keys without their secrets.
@@ -42,7 +42,7 @@ func (c *Client) Keys(ctx context.Context) ([]access.KeyInfo, error) {
 
 // Key returns a TSIG key with its secret.
 func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
-	return v1Key.call(ctx, c, nameQuery(name.String()), NoBody{})
+	return v1Key.call(ctx, c, nameQuery(nameText(name)), NoBody{})
 }
 
 // AddRule adds an access rule.
@@ -58,7 +58,7 @@ func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
 // RemoveRuleZone removes a zone from an access rule, and the rule with its last zone. A node of an
 // earlier release ignores the zone.
 func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (Changed, error) {
-	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {apex.String()}}, NoBody{})
+	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {nameText(apex)}}, NoBody{})
 }
 
 // RemoveExpectedRule is RemoveRuleZone, or RemoveRule if apex is empty. It fails unless the rule is the

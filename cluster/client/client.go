@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -73,7 +74,8 @@ func New(addr string) *Client {
 }
 
 // NewRemote returns a client for a node's operator_loc. It authenticates with the certificate
-// in conf, or with a token, unless that is empty.
+// in conf, or with a token, unless that is empty. If conf is nil, the connection is not encrypted, and
+// a client with a token connects only to a Unix socket or a loopback address.
 func NewRemote(addr string, conf *tls.Config, token string) *Client {
 	return newClient(addr, conf, token)
 }
@@ -108,9 +110,16 @@ func SplitAddr(addr string) (network, address string) {
 	return "tcp", addr
 }
 
+func (c *Client) dialer() *net.Dialer {
+	d := &net.Dialer{Timeout: connectTimeout}
+	if c.tls == nil && c.token != "" && c.network == "tcp" {
+		d.Control = requireLoopback
+	}
+	return d
+}
+
 func (c *Client) dial(ctx context.Context) (net.Conn, error) {
-	d := net.Dialer{Timeout: connectTimeout}
-	conn, err := d.DialContext(ctx, c.network, c.address)
+	conn, err := c.dialer().DialContext(ctx, c.network, c.address)
 	if err != nil || c.tls == nil {
 		return conn, err
 	}
@@ -123,6 +132,17 @@ func (c *Client) dial(ctx context.Context) (net.Conn, error) {
 	}
 	conn.SetDeadline(time.Time{})
 	return secured, nil
+}
+
+var errTokenNeedsTLS = errors.New("the token would leave this host unencrypted; pass a TLS configuration to NewRemote")
+
+// requireLoopback refuses a connection to another host. The dialer calls it after resolving names.
+func requireLoopback(_, address string, _ syscall.RawConn) error {
+	host, _, err := net.SplitHostPort(address)
+	if ip := net.ParseIP(host); host != "" && !ip.IsLoopback() && !ip.IsUnspecified() {
+		return errTokenNeedsTLS
+	}
+	return err
 }
 
 // RoundTrip adds the token and the reason to a request and sends it.
@@ -165,8 +185,8 @@ func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	if c.token != "" {
-		err = sendSetupLine(conn, "AUTH: "+c.token)
+	if node.token != "" {
+		err = sendSetupLine(conn, "AUTH: "+node.token)
 	}
 	if err == nil && c.sandbox != "" {
 		err = sendSetupLine(conn, SandboxLine+c.sandbox)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,17 @@ type failover struct {
 }
 
 // WithFailover returns a client that uses the selected node, and continues on another of nodes if
-// that one fails or hangs. The nodes must belong to one cluster. Closing the client closes all.
+// that one fails or hangs. The nodes must belong to one cluster. Closing the client closes all. If no
+// node has responded, requests return errors until one does.
 func (s Selection) WithFailover(ctx context.Context, nodes []*Client) *Client {
+	switch {
+	case s.Node == nil && len(nodes) == 0:
+		return New(os.DevNull) // no socket, so all requests fail
+	case s.Node == nil:
+		s.Node = nodes[0]
+	case !slices.Contains(nodes, s.Node):
+		nodes = append(slices.Clip(nodes), s.Node)
+	}
 	f := &failover{nodes: nodes, hasRequestIDs: s.Status.ClusterLevel >= record.FirstStatedLevel}
 	f.current.Store(s.Node)
 	if s.Node != nodes[0] { // the previous command may have used the first one

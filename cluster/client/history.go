@@ -24,10 +24,10 @@ func filterQuery(f history.Filter) url.Values {
 		q.Set("until", f.Until.UTC().Format(time.RFC3339Nano))
 	}
 	if f.Zone != "" {
-		q.Set("zone", f.Zone.String())
+		q.Set("zone", nameText(f.Zone))
 	}
 	if f.Name != "" {
-		q.Set("name", f.Name.String())
+		q.Set("name", nameText(f.Name))
 	}
 	if f.Type != 0 {
 		q.Set("type", zonefile.TypeString(f.Type))
@@ -88,14 +88,14 @@ func (c *Client) Changes(ctx context.Context, f history.Filter, each func(histor
 func (c *Client) History(
 	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
 ) (index uint64, err error) {
-	return c.history(ctx, url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}}, apex, each)
+	return c.history(ctx, url.Values{"zone": {nameText(apex)}, "limit": {strconv.FormatUint(uint64(limit), 10)}}, apex, each)
 }
 
 // SignedHistory is like History, but includes changes made by signing.
 func (c *Client) SignedHistory(
 	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
 ) (index uint64, err error) {
-	q := url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}, "dnssec": {"1"}}
+	q := url.Values{"zone": {nameText(apex)}, "limit": {strconv.FormatUint(uint64(limit), 10)}, "dnssec": {"1"}}
 	return c.history(ctx, q, apex, each)
 }
 
@@ -104,7 +104,7 @@ func (c *Client) history(
 ) (index uint64, err error) {
 	return v1History.call(ctx, c, q, func(e history.ChangeEntry) error {
 		if e.Zone == "" { // older releases return only the records
-			e.Zone = apex.String()
+			e.Zone = nameText(apex)
 			e.Summarize()
 		}
 		return each(e)
@@ -116,7 +116,7 @@ func (c *Client) history(
 func (c *Client) Diff(
 	ctx context.Context, apex record.Name, from uint32, to *uint32, each func(history.DiffLine) error,
 ) (index uint64, err error) {
-	q := url.Values{"zone": {apex.String()}, "from": {strconv.FormatUint(uint64(from), 10)}}
+	q := url.Values{"zone": {nameText(apex)}, "from": {strconv.FormatUint(uint64(from), 10)}}
 	if to != nil {
 		q.Set("to", strconv.FormatUint(uint64(*to), 10))
 	}
@@ -156,7 +156,7 @@ func (c *Client) Rollback(ctx context.Context, apex record.Name, serial uint32) 
 func (c *Client) RollbackWithOptions(
 	ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions,
 ) (ChangeResult, error) {
-	q := url.Values{"zone": {apex.String()}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
+	q := url.Values{"zone": {nameText(apex)}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
 	options.SetParams(q)
 	return v1Rollback.call(ctx, c, q, NoBody{})
 }

@@ -56,7 +56,7 @@ func (c *Client) Wait(ctx context.Context, f WaitFor) (monitor.ClusterStatus, er
 		q.Set("all", "1")
 	}
 	if f.Zone != "" {
-		q.Set("zone", f.Zone.String())
+		q.Set("zone", nameText(f.Zone))
 	}
 	return v1Wait.call(ctx, c, q, NoBody{})
 }

@@ -49,7 +49,7 @@ type OwnerChangeResult struct {
 func (c *Client) Owners(ctx context.Context, apex record.Name) ([]OwnerCount, error) {
 	q := url.Values{}
 	if apex != "" {
-		q.Set("zone", apex.String())
+		q.Set("zone", nameText(apex))
 	}
 	return RouteOwners.Call(ctx, c, q, NoBody{})
 }

@@ -35,8 +35,13 @@ func (c *Client) Zones(ctx context.Context, each func(ZoneInfo) error) (index ui
 // ZonesAfter is like Zones, but starts after a name in canonical order, which need not be a zone.
 // It stops at the first error of each.
 func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(ZoneInfo) error) (index uint64, err error) {
+	if after != "" && !after.Valid() {
+		if after, err = zonefile.ParseName(string(after)); err != nil {
+			return 0, err
+		}
+	}
 	from := after.Key()
-	return v1Zones.call(ctx, c, url.Values{"after": {after.String()}}, func(z ZoneInfo) error {
+	return v1Zones.call(ctx, c, url.Values{"after": {nameText(after)}}, func(z ZoneInfo) error {
 		if apex, err := record.ParseName(z.Zone); err == nil && bytes.Compare(apex.Key(), from) <= 0 {
 			return nil // older releases return all zones
 		}
@@ -108,7 +113,7 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 // Refresh makes the leader check the primaries of a secondary zone. If force is set, it transfers
 // the whole zone.
 func (c *Client) Refresh(ctx context.Context, apex record.Name, force bool) error {
-	q := url.Values{"zone": {apex.String()}}
+	q := url.Values{"zone": {nameText(apex)}}
 	if force {
 		q.Set("force", "1")
 	}
@@ -118,7 +123,7 @@ func (c *Client) Refresh(ctx context.Context, apex record.Name, force bool) erro
 
 // Dump writes the zone file of a zone to w.
 func (c *Client) Dump(ctx context.Context, apex record.Name, w io.Writer) (index uint64, err error) {
-	return c.copyBody(ctx, v1Dump, zoneQuery(apex), "zone "+apex.String(), w)
+	return c.copyBody(ctx, v1Dump, zoneQuery(apex), "zone "+nameText(apex), w)
 }
 
 // DeletedZones passes each deleted zone that can be restored to each.
@@ -126,10 +131,19 @@ func (c *Client) DeletedZones(ctx context.Context, each func(history.DeletedZone
 	return v1Deleted.call(ctx, c, nil, each)
 }
 
+// nameText returns a name for a request. A constant like "example.org." compiles as a record.Name, but
+// is not in wire format. Its String would be empty and select everything, so the node parses it as it is.
+func nameText(name record.Name) string {
+	if name != "" && !name.Valid() {
+		return string(name)
+	}
+	return name.String()
+}
+
 func zoneQuery(apex record.Name) url.Values {
 	q := url.Values{}
 	if apex != "" {
-		q.Set("zone", apex.String())
+		q.Set("zone", nameText(apex))
 	}
 	return q
 }
@@ -147,10 +161,10 @@ type Filter struct {
 func (f Filter) params() url.Values {
 	q := url.Values{}
 	if f.Zone != "" {
-		q.Set("zone", f.Zone.String())
+		q.Set("zone", nameText(f.Zone))
 	}
 	if f.Owner != "" {
-		q.Set("owner", f.Owner.String())
+		q.Set("owner", nameText(f.Owner))
 	}
 	if f.OwnerID != "" {
 		q.Set("owned_by", string(f.OwnerID))

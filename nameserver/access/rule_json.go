@@ -39,6 +39,11 @@ type ruleJSON struct {
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
+	for _, name := range append([]record.Name{r.Zone, r.Key, r.Owner}, r.Zones...) {
+		if name != "" && !name.Valid() { // its text would be empty, and the rule would allow more
+			return nil, fmt.Errorf("the name %q is not in wire format; use record.ParseName", string(name))
+		}
+	}
 	j := ruleJSON{
 		ID:       r.ID,
 		Token:    r.Token,

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
+	var query atomic.Value
+	c := fakeNode(t, record.Level8, new(atomic.Bool), func(_ http.ResponseWriter, r *http.Request) { query.Store(r.URL.RawQuery) })
+	const name = "www.a.test."
+	ctx := t.Context()
+	for rule, call := range map[string]func(){
+		"records of a name": func() { c.Records(ctx, Filter{Owner: name}, nil) },
+		"records of a zone": func() { c.Records(ctx, Filter{Zone: name}, nil) },
+		"changes of a name": func() { c.Changes(ctx, history.Filter{Name: name}, nil) },
+		"changes of a zone": func() { c.Changes(ctx, history.Filter{Zone: name}, nil) },
+		"owners":            func() { c.Owners(ctx, name) },
+		"signing status":    func() { c.DNSSEC(ctx, name) },
+		"waiting":           func() { c.Wait(ctx, WaitFor{Zone: name}) },
+		"later zones":       func() { c.ZonesAfter(ctx, name, nil) },
+		"zone of a rule":    func() { c.RemoveRuleZone(ctx, 1, name) },
+	} {
+		query.Store("")
+		call()
+		if got := query.Load().(string); !strings.Contains(got, "="+name) {
+			t.Errorf("%s: sent %q", rule, got)
+		}
+	}
+	for _, rule := range []access.Rule{{Zone: name}, {Key: name}, {Owner: name}} {
+		if _, err := c.AddRule(ctx, rule); err == nil || !strings.Contains(err.Error(), "record.ParseName") {
+			t.Errorf("%+v: %v", rule, err)
+		}
+	}
+}
+
+func TestTokenWithoutTLSStaysOnLoopback(t *testing.T) {
+	for address, isRefused := range map[string]bool{
+		"192.0.2.1:1": true, "[2001:db8::1]:1": true, "[fe80::1%eth0]:1": true, "127.0.0.2:1": false, "[::1]:1": false, ":1": false,
+	} {
+		if err := NewRemote(address, nil, "token").dialer().Control("tcp", address, nil); errors.Is(err, errTokenNeedsTLS) != isRefused {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+	node := fakeNode(t, record.Level8, new(atomic.Bool), nil)
+	if _, err := NewRemote(node.Addr(), nil, "token").Status(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
+	down := func() *Client { return New(filepath.Join(t.TempDir(), "socket")) }
+	arguments := map[reflect.Type]any{
+		reflect.TypeFor[context.Context](): t.Context(),
+		reflect.TypeFor[*draft.Content]():  new(draft.Content),
+		reflect.TypeFor[io.Writer]():       io.Discard,
+		reflect.TypeFor[record.Name]():     record.Root,
+		reflect.TypeFor[[]record.Change](): []record.Change{{}},
+		reflect.TypeFor[func(context.Context, *Client) error](): func(ctx context.Context, c *Client) error {
+			_, err := c.Status(ctx)
+			return err
+		},
+	}
+	nodes := []*Client{down(), down()}
+	for _, c := range []*Client{
+		Select(t.Context(), nodes, KnowsLeader).WithFailover(t.Context(), nodes),
+		Select(t.Context(), nil, KnowsLeader).WithFailover(t.Context(), nil),
+		Selection{Node: down()}.WithFailover(t.Context(), nodes),
+	} {
+		for i := range reflect.TypeOf(c).NumMethod() {
+			method := reflect.ValueOf(c).Method(i)
+			signature := method.Type()
+			if signature.NumIn() == 0 || signature.In(0) != reflect.TypeFor[context.Context]() {
+				continue
+			}
+			in := make([]reflect.Value, signature.NumIn())
+			for j := range in {
+				in[j] = reflect.Zero(signature.In(j))
+				if value, ok := arguments[signature.In(j)]; ok {
+					in[j] = reflect.ValueOf(value)
+				}
+			}
+			if out := method.Call(in); out[len(out)-1].Interface() == nil {
+				t.Errorf("%s returned no error", reflect.TypeOf(c).Method(i).Name)
+			}
+		}
+		c.Close()
+	}
+}
