@@ -138,7 +138,7 @@ groups:
       - alert: EiderZoneKeysClosed
         expr: eider_dnssec_zones_closed > 0
         for: 15m
-        labels: {severity: warn}
+        labels: {severity: page}
         annotations:
           summary: >-
             {{ $labels.instance }} cannot decrypt the keys of {{ $value }} signed zones: copy the cluster's secret_file

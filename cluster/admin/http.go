@@ -52,6 +52,8 @@ func connContext(ctx context.Context, conn net.Conn) context.Context {
 	ctx = operator.WithCaller(ctx, c.caller)
 	if c.keys != nil {
 		ctx = context.WithValue(ctx, connKey{}, c)
+	} else if uid, ok := peerUID(c.raw); ok {
+		ctx = context.WithValue(ctx, peerUIDKey{}, uid)
 	}
 	return ctx
 }

@@ -14,7 +14,9 @@ import (
 
 // The role "read" can neither read secrets nor make changes.
 func TestRoutesAllowedForReadRole(t *testing.T) {
-	secrets := []string{"/v1/backup", "/v1/dnssec/keys/export", "/v1/keys/export", "/v1/people", "/v1/tail", "/v1/tokens"}
+	secrets := []string{
+		"/v1/backup", "/v1/dnssec/keys/export", "/v1/keys/export", "/v1/people", "/v1/secret/export", "/v1/tail", "/v1/tokens",
+	}
 	reader := operator.Caller{Who: "token r", Role: tokens.Read}
 	for _, r := range client.Routes() {
 		req, err := http.NewRequestWithContext(t.Context(), r.Method, "http://eider"+r.Path, nil)

@@ -60,6 +60,8 @@ var handlers = map[string]handler{
 	"GET /v1/keys":               withAccess((*Server).getKeys),
 	"POST /v1/keys":              withAccess((*Server).postKey),
 	"POST /v1/keys/remove":       withAccess((*Server).postRemoveKey),
+	"GET /v1/secret/export":      withAccess((*Server).getSecret),
+	"POST /v1/secret/adopt":      withAccess((*Server).postAdoptSecret),
 	"GET /v1/keys/export":        withAccess((*Server).getKey),
 	"GET /v1/rules":              withAccess((*Server).getRules),
 	"POST /v1/rules":             withAccess((*Server).postRule),

@@ -127,6 +127,7 @@ var settingNames = map[record.Setting]string{
 	record.SettingUpgrade: "end of the upgrade",
 	record.SettingGrace:   "grace period for leases",
 	record.SettingMap:     "GeoIP database",
+	record.SettingSecret:  "adopted secret",
 
 	record.SettingClockGaps: "steps of the agreed time",
 }

@@ -104,6 +104,11 @@ var (
 		query{{"name", "name of the key"}, timeoutParam}).oneChange("")
 	v1Key = getJSON[Key]("/v1/keys/export", adminRole, "a TSIG key with its secret", query{{"name", "name of the key"}})
 
+	v1ExportSecret = getJSON[SecretFile]("/v1/secret/export", adminRole,
+		"the secret that decrypts the stored keys; only on the Unix socket, for root and the user of the node", nil)
+	v1AdoptSecret = postJSON[NoBody, Changed]("/v1/secret/adopt", "use the secret_file of the nodes in place of a lost one",
+		query{timeoutParam}).oneChange("")
+
 	v1Rules   = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules", nil)
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
 		query{timeoutParam}).oneChange("`eider acl list` shows the number of the rule")

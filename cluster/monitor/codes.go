@@ -36,7 +36,10 @@ func declare(name string, severity Severity) code {
 	return code{name, severity}
 }
 
-// Codes returns the code of every type of problem, with its severity.
+// asWarning returns c for a case that does no harm yet.
+func (c code) asWarning() code { return code{c.name, Warning} }
+
+// Codes returns the code of every type of problem, with its highest severity.
 func Codes() map[string]Severity { return maps.Clone(severities) }
 
 // Each code has an entry in docs/problems.md.
@@ -84,8 +87,8 @@ var (
 	codeTokenExpiring        = declare("token_expiring", Warning)
 	codeTokenExpired         = declare("token_expired", Warning)
 	codeRuleUnmatchable      = declare("rule_unmatchable", Warning)
-	codeSecretMissing        = declare("secret_missing", Warning)
-	codeSecretWrong          = declare("secret_wrong", Warning)
+	codeSecretMissing        = declare("secret_missing", Critical)
+	codeSecretWrong          = declare("secret_wrong", Critical)
 	codeKerberosRefused      = declare("kerberos_refused", Notice)
 
 	codePoolDown          = declare("pool_down", Critical)

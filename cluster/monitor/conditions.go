@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 )
 
@@ -22,6 +23,8 @@ type Conditions struct {
 	Operators map[string]time.Time `json:"operators,omitempty"`
 
 	UnmatchableRules []UnmatchableRule `json:"unmatchable_rules,omitempty"`
+
+	Secret access.SecretState `json:"secret_file,omitzero"`
 
 	UndecryptableKeytabs int                 `json:"undecryptable_keytabs,omitempty"` // number of entries
 	KerberosFailures     []gss.RefusedClient `json:"kerberos_failures,omitempty"`

@@ -105,41 +105,6 @@ func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 	}
 }
 
-// noSecretID is the SecretID of a node without a secret_file.
-const noSecretID = "none"
-
-// addSecretMismatches adds each node whose secret_file differs from that of most nodes, or of the
-// leader in case of a tie. Such nodes cannot decrypt TSIG keys and signing keys.
-func (l *problemList) addSecretMismatches(st ClusterStatus) {
-	nodes, common, source := make(map[string]int), "", ""
-	for i := range st.Nodes {
-		id := st.Nodes[i].SecretID
-		if id == "" || id == noSecretID {
-			continue
-		}
-		nodes[id]++
-		if nodes[id] > nodes[common] || nodes[id] == nodes[common] && st.Nodes[i].ID == st.Leader() {
-			common, source = id, st.Nodes[i].ID
-		}
-	}
-	next := fmt.Sprintf("do not create a new secret; copy `/etc/eider/secret.key` (the secret_file) from node %s, "+
-		"with the command in problems.md#secret_missing", source)
-	for i := range st.Nodes {
-		switch n := &st.Nodes[i]; {
-		case common != "" && n.SecretID == noSecretID:
-			l.addAtNode(codeSecretMissing, n, "no secret_file that it can use, so it cannot decrypt keys", next)
-		case n.SecretID != "" && n.SecretID != common && n.SecretID != noSecretID:
-			l.addAtNode(codeSecretWrong, n, "its secret_file differs from that of the other nodes, so it cannot decrypt keys", next)
-		case n.KeysClosed > 0:
-			l.addAtNode(codeSecretWrong, n, fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed),
-				"do not create a new secret; copy the secret_file that encrypted them to every node")
-		case n.Conditions.UndecryptableKeytabs > 0:
-			l.addAtNode(codeSecretWrong, n, "cannot decrypt keytab entries, so it refuses the Kerberos tickets for them",
-				"`eider keytab list` marks them; copy the secret_file that encrypted them to every node, or remove them with --kvno")
-		}
-	}
-}
-
 // addKerberosFailures adds the latest client that a node has refused for each cause.
 func (l *problemList) addKerberosFailures(n *NodeStatus) {
 	for _, f := range n.Conditions.KerberosFailures {

@@ -17,6 +17,7 @@ import (
 	"github.com/pquerna/otp/hotp"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // A second factor is a secret shared with an authenticator app, which generates a new code from it
@@ -69,6 +70,20 @@ type secondFactor struct {
 
 // sealContext binds an encrypted secret to its user, so that it is invalid for others.
 func sealContext(name string) []byte { return []byte("eider second factor\n" + name) }
+
+// EachSealed passes the encrypted part of each second factor to yield. It stops and returns false if
+// yield does. The labels name no users, since only administrators may list them.
+func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
+	for _, u := range userList.All(view) {
+		if u.Factor == nil {
+			continue
+		}
+		if !yield(slots.Sealed{Label: "a second factor", AdditionalData: sealContext(u.Name), Ciphertext: u.Factor.Sealed}) {
+			return false
+		}
+	}
+	return true
+}
 
 // Enrolment is a new second factor that is not stored yet.
 type Enrolment struct {

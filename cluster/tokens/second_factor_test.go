@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/pquerna/otp/hotp"
+
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // testSealer is a Sealer with a trivial cipher.
@@ -84,6 +86,16 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 	after, paper, err := p.SetFactor(t.Context(), "alice", longEnough, enrolment.Secret, code())
 	if err != nil || len(paper) != recoveryCodeCount || !after.Factor || after.Mark == before.Mark {
 		t.Fatalf("%+v, %q, %v", after, paper, err)
+	}
+	var listed []byte
+	view := k.View()
+	EachSealed(view, func(v slots.Sealed) bool {
+		listed, err = k.Secret.Open(v.AdditionalData, v.Ciphertext)
+		return true
+	})
+	view.Close()
+	if secretEncoding.EncodeToString(listed) != enrolment.Secret {
+		t.Errorf("the factor is not among the encrypted values: %v", err)
 	}
 	for id, v := range s.values {
 		if strings.Contains(v, enrolment.Secret) || strings.Contains(v, strings.ReplaceAll(paper[0], "-", "")) {

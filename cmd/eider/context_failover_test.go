@@ -138,8 +138,10 @@ var commandTour = []tourStep{
 // outsideTour lists the commands with --context that need more than a quorum, or no node.
 var outsideTour = []string{
 	"cluster leave", "cluster demote", "cluster promote", "cluster replace", // they change the voters
-	"cluster recover", // it needs the loss of the quorum
-	"compare",         // it queries two nameservers
+	"key adopt-secret",  // it needs all nodes
+	"key export-secret", // it needs the Unix socket
+	"cluster recover",   // it needs the loss of the quorum
+	"compare",           // it queries two nameservers
 }
 
 func TestTourContainsAllCommandsWithContext(t *testing.T) {

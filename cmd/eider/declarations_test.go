@@ -70,7 +70,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 	declared := []record.Setting{
 		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingLeap,
 		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingTrials,
-		record.SettingPartlyUndone, record.SettingClockGaps,
+		record.SettingPartlyUndone, record.SettingClockGaps, record.SettingSecret,
 	}
 	for kind := range slots.Kinds() {
 		declared = append(declared, kind.First, kind.Counter.Setting)

@@ -107,7 +107,7 @@ var allowedImports = map[string][]string{
 	},
 	"nameserver/signer": {
 		"nameserver/access", "nameserver/parent", "nameserver/resolver", "nameserver/scheduling", "store", "store/dnssec",
-		"store/dnssec/rollover", "store/dnssec/validator", "store/record", "store/zonemd",
+		"store/dnssec/rollover", "store/dnssec/validator", "store/record", "store/slots", "store/zonemd",
 	},
 	"nameserver/tap":      {"nameserver/access", "nameserver/message", "store/record"},
 	"nameserver/transfer": {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record"},
@@ -137,7 +137,7 @@ var allowedImports = map[string][]string{
 	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/admin": {
 		"cluster/internal/timeline",
-		"nameserver/gss",
+		"nameserver/gss", "zonefile/wire",
 		"cluster/effects",
 		"cluster", "cluster/accounts", "cluster/audit", "cluster/checks", "cluster/client", "cluster/console", "cluster/diagnose",
 		"cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens",
@@ -225,7 +225,7 @@ var allowedImports = map[string][]string{
 	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
 		"cluster/internal/comparison",
-		"nameserver/gss",
+		"nameserver/access", "nameserver/gss",
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
 		"zonefile", "zonefile/wire", "nameserver/reverse", "cluster/tokens",

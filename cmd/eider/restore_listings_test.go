@@ -69,13 +69,13 @@ var listings = []listing{
 // notListings contains the other commands, except for those with --dry-run.
 var notListings = []string{
 	// They change something.
-	"template set", "template remove", "key init-secret", "certificate revoke", "keytab import", "keytab remove",
+	"template set", "template remove", "key init-secret", "key adopt-secret", "certificate revoke", "keytab import", "keytab remove",
 	"session end", "web", "node", "config reload", "cluster join", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
 	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
 	// They use local files.
 	"zone check", "dnssec export", "backup", "backup verify", "verify", "version", "completion", "man", "config check", "config show",
 	"cluster init", "cluster files", "certificate init", "certificate node", "certificate operator", "certificate rotate-ca",
-	"certificate retire-ca", "certificate show", "context add", "context use", "context list", "context remove",
+	"certificate retire-ca", "certificate show", "context add", "context use", "context list", "context remove", "key export-secret",
 	// They show queries, other servers, or the data of a listing.
 	"query", "compare", "tail", "api", "zone propagation", "dnssec check", "zone diff", "cluster wait",
 }

@@ -30,7 +30,6 @@ type decoders struct {
 type cachedKey struct {
 	sealed sealedKey
 	opened *tsig.Key // nil if it could not be decrypted
-	secret []byte    // that decrypted it
 }
 
 // NewCache returns a Cache that decrypts keys with secret.
@@ -79,14 +78,12 @@ func (c *Cache) readKeys(view Reader, s *Snapshot) {
 		if k == nil {
 			continue
 		}
-		secret, _ := c.secret.read() // open reports the error
-		if k.opened == nil || !bytes.Equal(k.secret, secret) {
+		if k.opened == nil {
 			var err error
 			if k.opened, err = c.secret.open(k.sealed); err != nil {
 				k.opened, s.undecryptableKeys[k.sealed.name] = nil, struct{}{}
 				continue
 			}
-			k.secret = secret
 		}
 		s.keys[k.opened.Name] = k.opened
 	}

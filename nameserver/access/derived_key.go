@@ -10,9 +10,9 @@ import (
 // for other purposes. If the file was replaced, the next call uses the new one. An error wraps
 // ErrNoSecret.
 func (s *Secret) Derive(purpose string) ([]byte, error) {
-	secret, err := s.read()
+	known, err := s.reload()
 	if err != nil {
 		return nil, err
 	}
-	return hkdf.Key(sha256.New, s.reload(secret), nil, purpose, sha256.Size)
+	return hkdf.Key(sha256.New, known[0], nil, purpose, sha256.Size)
 }

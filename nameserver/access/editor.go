@@ -57,7 +57,7 @@ type KeyInfo struct {
 	Usable    bool   `json:"usable"` // on the node that was queried
 }
 
-// AddKey adds a key.
+// AddKey adds a key. After AdoptSecret, it replaces a key of that name whose secret is lost.
 func (e *Editor) AddKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
 	return e.storeKey(ctx, k, false)
 }
@@ -83,11 +83,15 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 	}
 	ownFingerprint := fingerprint(secret)
 	return e.edit(ctx, func(edit *slots.Edit) error {
-		switch _, slot, exists := keyList.Lookup(&e.keyIndex, edit, sealed.Name); {
-		case exists && !replace:
+		previous, slot, exists := keyList.Lookup(&e.keyIndex, edit, sealed.Name)
+		adopted := isAdopted(edit, secret)
+		isLost := exists && adopted && !opens(secret, previous.value())
+		isForeign := !adopted && [8]byte(edit.Extra()) != ownFingerprint
+		switch {
+		case exists && !replace && !isLost:
 			return &ExistsError{sealed.Name}
-		case [8]byte(edit.Extra()) != ownFingerprint && (replace || hasKeys(edit)):
-			return fmt.Errorf("the keys of the cluster are %w; %s", errOtherSecret, e.Secret.copyHint())
+		case isForeign && (replace || hasKeys(edit)):
+			return e.Secret.wrongSecretError()
 		case exists:
 			keyList.Set(edit, slot, sealed)
 		case replace:
@@ -100,24 +104,14 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 	})
 }
 
-// sealingSecret returns the secret for encrypting a new key. It reads a replaced file again, unless
-// the keys of the cluster are encrypted with the previous one.
+// sealingSecret returns the secret for encrypting a new key.
 func (e *Editor) sealingSecret() ([]byte, error) {
 	view, err := slots.OrEmpty(e.View())
 	defer view.Close()
 	if err != nil {
 		return nil, err
 	}
-	secret, err := e.Secret.read()
-	switch {
-	case err != nil && hasKeys(view):
-		return nil, fmt.Errorf("%w; %s", err, e.Secret.copyHint())
-	case err != nil:
-		return nil, fmt.Errorf("%w; run `eider key init-secret` and copy the file to all nodes", err)
-	case !hasKeys(view) || [8]byte(keyList.Edit(view).Extra()) != fingerprint(secret):
-		secret = e.Secret.reload(secret)
-	}
-	return secret, nil
+	return e.Secret.forSealing(view)
 }
 
 // maxListedUses is the maximum number of settings in the message about a key that is still in use.

@@ -1,20 +1,25 @@
 package access
 
 import (
-	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
 )
 
-// Seal encrypts text with the secret (AES-256-GCM). additionalData is authenticated as well: Open
-// needs the same value. An error wraps ErrNoSecret.
+// Seal encrypts text with the secret of the cluster (AES-256-GCM). additionalData is authenticated as
+// well: Open needs the same value. An error wraps ErrNoSecret.
 func (s *Secret) Seal(additionalData, text []byte) ([]byte, error) {
-	secret, err := s.read()
+	view := s.view()
+	defer view.Close()
+	secret, err := s.forSealing(view)
 	if err != nil {
 		return nil, err
 	}
-	gcm, err := newGCM(s.reload(secret)) // new ciphertexts use the current file
+	return encrypt(secret, additionalData, text)
+}
+
+func encrypt(secret, additionalData, text []byte) ([]byte, error) {
+	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}
@@ -23,23 +28,21 @@ func (s *Secret) Seal(additionalData, text []byte) ([]byte, error) {
 	return gcm.Seal(nonce, nonce, text, additionalData), nil
 }
 
-// Open decrypts the result of Seal. If that fails, it reads the secret file again if it has
-// changed.
+// Open decrypts the result of Seal with any known secret. If that fails, it reads the secret file
+// again if it has changed.
 func (s *Secret) Open(additionalData, sealed []byte) ([]byte, error) {
-	secret, err := s.read()
-	if err != nil {
-		return nil, fmt.Errorf("%w; %s", err, s.copyHint())
-	}
-	text, err := unseal(secret, additionalData, sealed)
-	if errors.Is(err, errOtherSecret) {
-		if reloaded := s.reload(secret); !bytes.Equal(reloaded, secret) {
-			text, err = unseal(reloaded, additionalData, sealed)
+	for _, read := range []func() ([][]byte, error){s.read, s.reload} {
+		known, err := read()
+		if err != nil {
+			return nil, fmt.Errorf("%w; %s", err, s.copyHint())
+		}
+		for _, secret := range known {
+			if text, err := unseal(secret, additionalData, sealed); !errors.Is(err, errOtherSecret) {
+				return text, err
+			}
 		}
 	}
-	if errors.Is(err, errOtherSecret) {
-		return nil, fmt.Errorf("%w; %s", err, s.copyHint())
-	}
-	return text, err
+	return nil, fmt.Errorf("%w; %s", errOtherSecret, s.copyHint())
 }
 
 func unseal(secret, additionalData, sealed []byte) ([]byte, error) {

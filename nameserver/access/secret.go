@@ -15,12 +15,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // ErrNoSecret is wrapped by all errors of a node without a usable secret file.
@@ -29,16 +31,16 @@ var ErrNoSecret = errors.New("this node has no secret for encrypting keys")
 // secretSize is the length of the secret in bytes: an AES-256 key.
 const secretSize = 32
 
-// Secret is the secret file, whose content encrypts TSIG keys in the log and in checkpoints
-// (AES-256-GCM). It is the same on all nodes. The file is read on first use, so it may be created
-// after the node has started. If a key cannot be decrypted, a changed file is read again, so a
-// wrong file can be replaced without a restart.
+// Secret is the secret file, whose content encrypts keys in the log and in checkpoints (AES-256-GCM).
+// It is the same on all nodes. The file may be created or replaced while the node runs. Secret never
+// forgets a content that it has read, since stored keys may need it.
 type Secret struct {
-	path string
+	path    string
+	cluster *SecretCluster // nil: the file is not compared with stored keys
 
 	mu    sync.Mutex
-	bytes []byte      // nil until the file was read
-	file  os.FileInfo // the file that was read
+	known [][]byte    // the contents of the file, the latest first; replaced, never modified
+	file  os.FileInfo // the file that was read last
 }
 
 // NewSecret returns the Secret for the file at path. An empty path disables it.
@@ -72,34 +74,43 @@ func writeSecret(path string, b []byte) error {
 	return err
 }
 
-// read returns the secret. It reads the file only on first use.
-func (s *Secret) read() ([]byte, error) {
+// read returns the known secrets, at least one. It reads the file only if there is none.
+func (s *Secret) read() ([][]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.bytes == nil {
+	if s.known == nil {
 		if err := s.load(); err != nil {
 			return nil, err
 		}
 	}
-	return s.bytes, nil
+	return s.known, nil
 }
 
-// reload reads the file again if it has changed, and returns the current secret. previous is the
-// result of read; it remains valid if the file cannot be read.
-func (s *Secret) reload(previous []byte) []byte {
+// reload is like read, but also reads a file that has changed.
+func (s *Secret) reload() ([][]byte, error) {
+	if _, err := s.read(); err != nil {
+		return nil, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !bytes.Equal(s.bytes, previous) {
-		return s.bytes // another goroutine has already read the file
-	}
 	info, err := os.Stat(s.path)
 	if err == nil && !(os.SameFile(info, s.file) && info.ModTime().Equal(s.file.ModTime()) && info.Size() == s.file.Size()) {
 		s.load() //nolint:errcheck // the file may be incomplete while it is copied; the next call reads it again
 	}
-	return s.bytes
+	return s.known, nil
 }
 
-// load reads the file. If it fails, the previous secret is kept.
+// readAsAtStart returns the known secrets, and the error that the file would cause after a restart.
+func (s *Secret) readAsAtStart() (known [][]byte, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.file == nil || s.file.Mode().IsRegular() { // a pipe delivers its content only once
+		err = s.load()
+	}
+	return s.known, err
+}
+
+// load reads the file, and makes its content the first known secret.
 func (s *Secret) load() error {
 	if s.path == "" {
 		return fmt.Errorf("%w: \"secret_file\" is missing in the config; add it, for example \"secret.key\"", ErrNoSecret)
@@ -115,7 +126,8 @@ func (s *Secret) load() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNoSecret, err)
 	}
-	s.bytes, s.file = b, info
+	earlier := slices.DeleteFunc(slices.Clone(s.known), func(other []byte) bool { return bytes.Equal(other, b) })
+	s.known, s.file = append([][]byte{b}, earlier...), info
 	return nil
 }
 
@@ -166,13 +178,17 @@ func (s *Secret) copyHint() string {
 // NoSecret is the Fingerprint of a node without a secret.
 const NoSecret = "none"
 
-// Fingerprint identifies the secret of this node without revealing it.
+// Fingerprint identifies the latest valid content of the file without revealing it.
 func (s *Secret) Fingerprint() string {
-	secret, err := s.read()
+	known, err := s.reload()
 	if err != nil {
 		return NoSecret
 	}
-	f := fingerprint(s.reload(secret))
+	return fingerprintText(known[0])
+}
+
+func fingerprintText(secret []byte) string {
+	f := fingerprint(secret)
 	return hex.EncodeToString(f[:])
 }
 
@@ -213,52 +229,30 @@ type sealedKey struct {
 // for another key.
 func (k *sealedKey) sealContext() []byte { return []byte("eider key\n" + k.Name + "\n" + k.Algorithm) }
 
+func (k *sealedKey) value() slots.Sealed {
+	ciphertext, _ := base64.StdEncoding.DecodeString(k.Sealed) // the decryption detects damage
+	return slots.Sealed{Label: "TSIG key " + k.Name, AdditionalData: k.sealContext(), Ciphertext: ciphertext}
+}
+
 func seal(secret []byte, k *tsig.Key) (sealedKey, error) {
-	gcm, err := newGCM(secret)
-	if err != nil {
-		return sealedKey{}, err
-	}
 	out := sealedKey{Name: k.Name.Lower().String(), Algorithm: k.AlgorithmText()}
-	nonce := make([]byte, gcm.NonceSize())
-	rand.Read(nonce) //nolint:errcheck // never returns an error
-	out.Sealed = base64.StdEncoding.EncodeToString(gcm.Seal(nonce, nonce, k.Secret, out.sealContext()))
-	return out, nil
+	ciphertext, err := encrypt(secret, out.sealContext(), k.Secret)
+	out.Sealed = base64.StdEncoding.EncodeToString(ciphertext)
+	return out, err
 }
 
 // errOtherSecret is returned if a key is encrypted with another secret.
 var errOtherSecret = errors.New("encrypted with another secret than this node has")
 
-// open decrypts a key. If that fails, it reads the secret file again if it has changed.
+// open decrypts a key.
 func (s *Secret) open(k sealedKey) (*tsig.Key, error) {
-	secret, err := s.read()
-	if err != nil {
-		return nil, fmt.Errorf("key %s is encrypted, but %w; %s", k.Name, err, s.copyHint())
-	}
-	key, err := k.open(secret)
-	if errors.Is(err, errOtherSecret) {
-		if reloaded := s.reload(secret); !bytes.Equal(reloaded, secret) {
-			key, err = k.open(reloaded)
-		}
-	}
-	if errors.Is(err, errOtherSecret) {
-		return nil, fmt.Errorf("%w; %s", err, s.copyHint())
-	}
-	return key, err
-}
-
-func (k *sealedKey) open(secret []byte) (*tsig.Key, error) {
-	gcm, err := newGCM(secret)
-	if err != nil {
-		return nil, err
-	}
-	sealed, err := base64.StdEncoding.DecodeString(k.Sealed)
-	if err != nil || len(sealed) < gcm.NonceSize() {
-		return nil, fmt.Errorf("key %s: the ciphertext is damaged", k.Name)
-	}
-	n := gcm.NonceSize()
-	text, err := gcm.Open(nil, sealed[:n], sealed[n:], k.sealContext())
-	if err != nil {
-		return nil, fmt.Errorf("key %s was %w", k.Name, errOtherSecret)
+	v := k.value()
+	text, err := s.Open(v.AdditionalData, v.Ciphertext)
+	switch {
+	case errors.Is(err, errOtherSecret):
+		return nil, fmt.Errorf("key %s was %w", k.Name, err)
+	case err != nil:
+		return nil, fmt.Errorf("key %s is encrypted, but %w", k.Name, err)
 	}
 	out := &tsig.Key{Name: k.name, Secret: text}
 	if out.Algorithm, out.MinMAC, err = tsig.ParseAlgorithm(k.Algorithm); err != nil {

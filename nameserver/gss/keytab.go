@@ -95,6 +95,17 @@ func HasKeytab(view slots.Reader) bool {
 	return false
 }
 
+// EachSealed passes the encrypted part of each keytab entry to yield. It stops and returns false if
+// yield does.
+func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
+	for _, e := range keytabList.All(view) {
+		if !yield(slots.Sealed{Label: "keytab entry " + e.key(), AdditionalData: e.sealContext(), Ciphertext: e.Sealed}) {
+			return false
+		}
+	}
+	return true
+}
+
 // keytabsUnchanged returns a precondition that fails after the next change of the keytab entries.
 func keytabsUnchanged(view slots.Reader) record.Precondition {
 	return slots.SettingIs(record.SettingKeytabs, view.Setting(record.SettingKeytabs))
@@ -169,9 +180,6 @@ func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err
 	}
 	res, err := keytabList.Update(ctx, e.cluster, func(edit *slots.Edit) error {
 		out.Entries = nil
-		if err := e.checkSecret(edit); err != nil {
-			return err
-		}
 		for _, keys := range groups {
 			entry, err := e.seal(keys)
 			if err != nil {
@@ -183,22 +191,6 @@ func (e *Editor) Import(ctx context.Context, file []byte) (out ImportResult, err
 	})
 	out.Index, out.Skipped = res.Index, skipped
 	return out, err
-}
-
-// checkSecret returns an error unless this node has the secret of the existing keys.
-func (e *Editor) checkSecret(view slots.Reader) error {
-	own, ofKeys := e.secret.Fingerprint(), access.KeysFingerprint(view)
-	isUsable := func(entry KeytabEntry) bool { return entry.Usable }
-	switch {
-	case ofKeys != "" && ofKeys != own:
-		return errors.New("this node lacks the secret that encrypts the TSIG keys; copy the secret_file from another node")
-	case ofKeys == "" && HasKeytab(view) && !slices.ContainsFunc(Keytabs(view, e.secret), isUsable):
-		return errors.New("this node lacks the secret that encrypts the keytab entries; copy the secret_file from another node, " +
-			"or if it is lost, remove the entries first")
-	case own == access.NoSecret:
-		return fmt.Errorf("%w; run `eider key init-secret` and copy the file to all nodes", access.ErrNoSecret)
-	}
-	return nil
 }
 
 // seal returns the entry for the keys of one principal and version.

@@ -14,7 +14,8 @@ import (
 )
 
 // Import stores keys that a zone is signed with on another server, so that the cluster can continue
-// with them once signing is enabled. It replaces keys that were imported earlier.
+// with them once signing is enabled. It replaces keys that were imported earlier, and keys whose
+// secret is lost.
 func (s *Signer) Import(ctx context.Context, apex record.Name, list []dnssec.Key) error {
 	view := s.options.View()
 	defer view.Close()
@@ -27,6 +28,13 @@ func (s *Signer) Import(ctx context.Context, apex record.Name, list []dnssec.Key
 	case err != nil && !errors.Is(err, errNoKeys):
 		return err
 	case view.ZoneSetting(apex, record.ZoneDNSSEC) != nil || err == nil && !state.Imported:
+		repair, err := s.keyring.replaceLostKeys(view, apex, list)
+		if err != nil {
+			return refusalf("%v", err)
+		}
+		if len(repair.Ops) > 0 {
+			return s.propose(ctx, repair)
+		}
 		return refusalf("the cluster already signs %v with its own keys", apex)
 	}
 	now := s.now()

@@ -99,8 +99,7 @@ func (s *Signer) initialState(z *store.PreviewedZone, policy Policy, imported *S
 		}
 		_, bit, op, err := s.keyring.generate(z.Apex, &state, k, settingsAfter(z.ZoneSetting, ops))
 		if errors.Is(err, access.ErrNoSecret) {
-			return state, nil,
-				refusalf("%v; it encrypts the keys of zones: create it with `eider key init-secret`, then copy it to all nodes", err)
+			return state, nil, refusalf("%v", err)
 		}
 		if err != nil {
 			return state, nil, err

@@ -292,6 +292,9 @@ const (
 	// SettingClockGaps lists the periods that steps of the agreed time have skipped, as encoded by
 	// nameserver/signer.
 	SettingClockGaps Setting = 16
+	// SettingSecret is the fingerprint of the secret that an operator has adopted in place of a lost
+	// one (nameserver/access).
+	SettingSecret Setting = 17
 	// SettingKeys is the first of MaxCredentials settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000

@@ -41,6 +41,7 @@ var features = []struct {
 	{Level8, "the history of settings, access and members (changes --all)"},
 	{Level8, "new secrets for tokens (token rotate)"},
 	{Level9, "reversing a replacement of a zone that exceeds its journal"},
+	{Level9, "a new secret in place of a lost one (key adopt-secret)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -137,4 +137,6 @@ const (
 	// RetainReplacedLevel is the feature level from which a replacement that exceeds the journal
 	// retains the previous version of the zone.
 	RetainReplacedLevel = Level9
+	// AdoptSecretLevel is the feature level from which all nodes follow SettingSecret.
+	AdoptSecretLevel = Level9
 )

@@ -427,12 +427,15 @@ func (s sink) problems(list []monitor.Problem) {
 	if list == nil {
 		return
 	}
-	counts := map[string]int{}
-	for i := range list {
-		counts[list[i].Code]++
-	}
+	counts := map[[2]string]int{}
 	for code, severity := range monitor.Codes() {
-		s.gauge(problemsDesc, float64(counts[code]), code, string(severity))
+		counts[[2]string{code, string(severity)}] = 0
+	}
+	for i := range list {
+		counts[[2]string{list[i].Code, string(list[i].Severity)}]++
+	}
+	for labels, count := range counts {
+		s.gauge(problemsDesc, float64(count), labels[:]...)
 	}
 }
 

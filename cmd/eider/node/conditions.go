@@ -63,6 +63,7 @@ func (n *Node) collectConditions() monitor.Conditions {
 	}
 	c.UnmatchableRules = n.unmatchableRules()
 	n.addKerberosConditions(&c)
+	c.Secret = n.secret.Check()
 	if n.isLeader() {
 		c.OverdueLeases = n.expirer.Stats().Overdue
 	}

@@ -116,15 +116,14 @@ type Node struct {
 }
 
 func newNode(s *Settings) *Node {
-	secret := access.NewSecret(s.Config.SecretFile)
 	n := &Node{
 		settings:          s,
 		stopSystemdStatus: func() {},
 		proposer:          newDeferredProposer(),
 		log:               s.Log.With(slog.String("node", s.Node.ID)),
-		secret:            secret,
-		access:            access.NewCache(secret),
 	}
+	n.secret = n.newSecret()
+	n.access = access.NewCache(n.secret)
 	n.active.Store(&activeConfig{s.Config, s.Node})
 	n.conditions.Compute, n.conditions.MaxAge = n.collectConditions, conditionsMaxAge
 	n.credentials.View = func() tokens.Reader { return n.store.View() }

@@ -63,8 +63,23 @@ func Key() *cli.Command {
 				"Keys from a backup can only be decrypted with the file of the cluster that created them.",
 				"eider key init-secret -c cluster-config.json",
 				"eider key init-secret"),
-			[]cli.Flag{option.ConfigFlag(), option.DataDirFlag(), option.JSONFlag()},
-			initSecret))
+			[]cli.Flag{
+				option.ConfigFlag(), option.DataDirFlag(), option.JSONFlag(),
+				option.BoolFlag("force", "create the file although the cluster has keys, whose secret is lost; never overwrites a file"),
+			},
+			initSecret),
+		command.Client(command.Reads, "export-secret", "print the secret that a running node uses", "",
+			command.Help("Use it to repair a secret_file that was deleted or replaced, before the node restarts.\n"+
+				"It works only on the Unix socket of a node on Linux, for root and the user of the node. The audit log records it.",
+				"eider key export-secret", "eider key export-secret -c cluster-config.json -n 1"),
+			option.RequestFlags(), cmdline.NoArgs, exportSecret),
+		command.Client(command.Changes, "adopt-secret", "accept a new secret_file in place of a lost one", "",
+			command.Help("A node encrypts nothing while its secret_file does not decrypt the stored keys. "+
+				"If the right file is lost everywhere,\ncreate one with `eider key init-secret --force`, "+
+				"copy it to all nodes, and run this command. It deletes nothing:\n"+
+				"`eider cluster health` lists the keys that you must replace.",
+				"eider key adopt-secret", "eider key adopt-secret -c cluster-config.json"),
+			option.RequestFlags(), cmdline.NoArgs, adoptSecret))
 }
 
 func ACL() *cli.Command {

@@ -67,6 +67,9 @@ func initSecret(c *cli.Context) error {
 // checkNoKeys returns an error if the cluster already has keys, which a new secret could not
 // decrypt. If no node responds, the cluster has probably not been started yet.
 func checkNoKeys(c *cli.Context, path string) error {
+	if c.Bool("force") {
+		return nil
+	}
 	places, err := connect.NodeAddresses(c, false)
 	if err != nil {
 		return err
@@ -82,10 +85,28 @@ func checkNoKeys(c *cli.Context, path string) error {
 		}
 		if len(keys) > 0 {
 			return fmt.Errorf("the cluster already has %s encrypted with another secret; "+
-				"copy the original secret_file to %s. If that file is lost, remove the keys first: eider key list",
+				"copy the original secret_file to %s; a node that has run since its loss prints it with `eider key export-secret`. "+
+				"If that file is lost, add --force, and then run `eider key adopt-secret`",
 				operator.Count(len(keys), "TSIG key"), path)
 		}
 		return nil
 	}
 	return nil
+}
+
+func exportSecret(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+	file, err := node.ExportSecret(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Bool("json") {
+		return output.JSON(c, file)
+	}
+	_, err = fmt.Fprintln(c.App.Writer, file.Secret)
+	return err
+}
+
+func adoptSecret(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+	done, err := node.AdoptSecret(ctx)
+	return output.Changed(c, done, err)
 }

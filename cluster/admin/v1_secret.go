@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// peerUIDKey is the context key of the user ID of a client of the Unix socket.
+type peerUIDKey struct{}
+
+// getSecret returns the secret only to users who could also read it from the memory of the process.
+func (s *Server) getSecret(r *request) (any, error) {
+	uid, ok := r.Context().Value(peerUIDKey{}).(uint32)
+	isOwner := ok && (uid == 0 || int(uid) == os.Geteuid())
+	if !isOwner || s.audit == nil { // a sandbox has no audit log
+		return nil, &StatusError{
+			http.StatusForbidden,
+			"a node returns its secret only on its Unix socket on Linux, to root or its own user; run the command on its host with sudo",
+		}
+	}
+	secret, err := s.access.Secret.Export()
+	if err != nil {
+		return nil, withStatus(http.StatusConflict, err)
+	}
+	s.audit.LogAction(r.Context(), "secret of the cluster read", s.appliedIndex(), nil)
+	s.log.Warn("secret exported", slog.String("by", r.caller().Who)) // the log level may hide audit lines
+	return client.SecretFile{Secret: secret}, nil
+}
+
+func (s *Server) postAdoptSecret(r *request) (any, error) {
+	st := s.Cluster(r.Context())
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if n.ID == st.Asked {
+			n.Conditions.Secret = s.access.Secret.Check() // the status may be some seconds old
+		}
+		if err := checkSecretIsLost(n, s.access.Secret.Fingerprint()); err != nil {
+			return nil, withStatus(http.StatusConflict, err)
+		}
+	}
+	return changedResponse(s.access.AdoptSecret(r.Context()))
+}
+
+// checkSecretIsLost returns an error if a node may have another secret than the one to adopt.
+func checkSecretIsLost(n *monitor.NodeStatus, adopted string) error {
+	switch {
+	case n.Role == monitor.RoleUnreachable:
+		return fmt.Errorf("node %s is unreachable, and may still have the secret; start it, or remove it from the cluster", n.ID)
+	case n.Conditions.Secret.Remembered > 0:
+		return fmt.Errorf("the secret is not lost: node %s has it in memory; on its host, `%s` prints it",
+			n.ID, suggest.Command("eider key export-secret -n %v", n.ID))
+	case n.SecretID != adopted && n.SecretID != access.NoSecret:
+		return fmt.Errorf("node %s has another secret_file; give all nodes the same one; "+
+			"`eider cluster health` shows whether one of the files decrypts the keys", n.ID)
+	}
+	return nil
+}

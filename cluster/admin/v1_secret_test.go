@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+func TestSecretIsExportedOnlyToItsOwner(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret.key")
+	if err := access.Init(path); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		rule      string
+		uid       any
+		isAllowed bool
+	}{
+		{"root", uint32(0), true},
+		{"the user of the node", uint32(os.Geteuid()), true},
+		{"another user", uint32(os.Geteuid() + 2), false},
+		{"an administrator over TCP", nil, false},
+	} {
+		var logged strings.Builder
+		auditLog, err := audit.Open("0", "", slog.New(slog.NewTextHandler(&logged, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := newServer(t, newFakeCluster(), func(o *Options) {
+			o.Audit, o.Access = auditLog, &access.Editor{Secret: access.NewSecret(path)}
+		})
+		w, ctx := httptest.NewRecorder(), context.WithValue(t.Context(), peerUIDKey{}, tt.uid)
+		s.mux.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/secret/export", nil))
+		if (w.Code == http.StatusOK) != tt.isAllowed || strings.Contains(logged.String(), "secret of the cluster read") != tt.isAllowed {
+			t.Errorf("%s: status %d, audit log %q", tt.rule, w.Code, logged.String())
+		}
+	}
+}
+
+func TestSecretIsAdoptedOnlyIfNoNodeHasAnother(t *testing.T) {
+	for want, n := range map[string]monitor.NodeStatus{
+		"unreachable":         {Role: monitor.RoleUnreachable},
+		"another secret_file": {SecretID: "old"},
+		"in memory":           {SecretID: "new", Conditions: monitor.Conditions{Secret: access.SecretState{Remembered: 1}}},
+	} {
+		if err := checkSecretIsLost(&n, "new"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

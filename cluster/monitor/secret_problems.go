@@ -1,0 +1,106 @@
+package monitor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// addSecretMismatches adds each node whose secret_file does not decrypt the stored keys, or differs
+// from that of the other nodes.
+func (l *problemList) addSecretMismatches(st ClusterStatus) {
+	source := secretSource(st)
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		c := codeSecretWrong
+		if n.SecretID == access.NoSecret || n.Conditions.Secret.FileError != "" {
+			c = codeSecretMissing
+		}
+		if !hasUnusableKeys(n) || n.Witness && n.SecretID == access.NoSecret { // a witness may lack it on purpose
+			c = c.asWarning()
+		}
+		if cause := secretCause(n, source); cause != "" {
+			l.addAtNode(c, n, cause, secretRemedy(st, n, source))
+		}
+	}
+}
+
+// hasUnusableKeys reports whether the file of a node fails to decrypt a key. Releases up to 1.0.0
+// report only zones and keytabs.
+func hasUnusableKeys(n *NodeStatus) bool {
+	return n.Conditions.Secret.Unusable > 0 || n.KeysClosed > 0 || n.Conditions.UndecryptableKeytabs > 0
+}
+
+// secretSource returns a node with the right file, or nil. Of the files that decrypt all keys, that
+// is the most common one, or the leader's in case of a tie.
+func secretSource(st ClusterStatus) (source *NodeStatus) {
+	isWrong := map[string]bool{"": true, access.NoSecret: true}
+	for i := range st.Nodes {
+		if n := &st.Nodes[i]; n.Conditions.Secret.Unusable > 0 && n.Conditions.Secret.FileError == "" {
+			isWrong[n.SecretID] = true // also on nodes that cannot tell, or have not noticed yet
+		}
+	}
+	counts, most := map[string]int{}, 0
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if isWrong[n.SecretID] || hasUnusableKeys(n) {
+			continue
+		}
+		counts[n.SecretID]++
+		if count := counts[n.SecretID]; count > most || count == most && n.ID == st.Leader() {
+			source, most = n, count
+		}
+	}
+	return source
+}
+
+// secretCause returns the problem with the file of a node, or "".
+func secretCause(n, source *NodeStatus) string {
+	switch state := &n.Conditions.Secret; {
+	case state.Unusable > 0:
+		return unusableKeysCause(state)
+	case source != nil && n.SecretID == access.NoSecret:
+		return "no secret_file that it can use, so it cannot decrypt keys"
+	case source != nil && n.SecretID != "" && n.SecretID != source.SecretID:
+		return "its secret_file differs from that of the other nodes, so it cannot decrypt keys"
+	case n.KeysClosed > 0:
+		return fmt.Sprintf("cannot decrypt the keys of %d signed zones", n.KeysClosed)
+	case n.Conditions.UndecryptableKeytabs > 0:
+		return "cannot decrypt keytab entries, so it refuses the Kerberos tickets for them"
+	}
+	return ""
+}
+
+func unusableKeysCause(state *access.SecretState) string {
+	labels := strings.Join(state.Labels, ", ")
+	if state.Unusable > len(state.Labels) {
+		labels += ", ..."
+	}
+	keys := fmt.Sprintf("%s (%s)", operator.Count(state.Unusable, "key"), labels)
+	if state.FileError != "" {
+		return "no secret_file that it can use for " + keys + strings.TrimPrefix(state.FileError, access.ErrNoSecret.Error())
+	}
+	return "its secret_file does not decrypt " + keys
+}
+
+func secretRemedy(st ClusterStatus, n, source *NodeStatus) string {
+	if source != nil && (source.SecretID != n.SecretID || n.Conditions.Secret.FileError != "") {
+		return fmt.Sprintf("do not create a new secret; copy `/etc/eider/secret.key` (the secret_file) from node %s, "+
+			"with the command in problems.md#secret_missing", source.ID)
+	}
+	for i := range st.Nodes {
+		if other := &st.Nodes[i]; other.Conditions.Secret.Remembered > 0 {
+			return fmt.Sprintf("do not restart node %s, which still has the secret in memory; on its host, "+
+				"`%s` prints the right content of the file: see problems.md#secret_wrong",
+				other.ID, suggest.Command("eider key export-secret -n %v", other.ID))
+		}
+	}
+	if n.Conditions.Secret.IsAdopted {
+		return "replace or remove these keys: see recovery.md#the-secret-is-lost"
+	}
+	return "do not create a new secret; copy the secret_file that encrypted them to every node; " +
+		"if no copy exists, see recovery.md#the-secret-is-lost for `eider key adopt-secret`"
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// Each kind of key, also as the only one, protects the secret that encrypts it.
+func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
+	keytab, err := base64.StdEncoding.DecodeString("BQIAAAAqAAIAAVQAA0ROUwABbgAAAAEAAAABAQARABAwMTIzNDU2Nzg5YWJjZGVm")
+	check(t, err)
+	for _, tt := range []struct{ label, create, replace string }{
+		{"TSIG key k.", "eider key add k; eider acl add --zone a.test --key k --allow update", "eider key add k"},
+		{"keytab entry", `eider keytab import "$PWD/keytab"`, `eider keytab import "$PWD/keytab"`},
+		{
+			"of zone a.test.", `eider zone create a.test dnssec=on; eider dnssec export a.test "$PWD/keys"`,
+			`eider dnssec import a.test "$PWD"/keys/*.private; eider record add new.a.test A 192.0.2.1`,
+		},
+		{"deleted zone a.test.", "eider zone create a.test dnssec=on; eider zone delete --force a.test", "eider zone list"},
+	} {
+		t.Run(tt.label, func(t *testing.T) {
+			t.Parallel()
+			n := startAdviceNode(t)
+			path := filepath.Join(n.dir, "secret.key")
+			waitProblem := func(code, next string) {
+				t.Helper()
+				check(t, eidertest.Until("health reports "+code+" with "+next, func() bool {
+					out, _ := n.paste("eider cluster health")
+					return strings.Contains(out, "CRITICAL "+code) && strings.Contains(out, tt.label) && strings.Contains(out, next)
+				}))
+			}
+			wantRefused := func(line, reason string) {
+				t.Helper()
+				if out, status := n.paste(line); status == exit.OK || !strings.Contains(out, reason) {
+					t.Fatalf("%s: %s", line, out)
+				}
+			}
+			check(t, os.WriteFile(filepath.Join(n.dir, "keytab"), keytab, 0o600))
+			n.must("eider zone create b.test")
+			n.must(strings.Split(tt.create, "; ")...)
+			original, err := os.ReadFile(path)
+			check(t, err)
+
+			check(t, os.Remove(path))
+			waitProblem("secret_missing", "export-secret")
+			n.must("eider key init-secret --force")
+			wantRefused("eider key adopt-secret", "not lost")
+			if n.must("eider key export-secret") != string(original) {
+				t.Error("the node has forgotten its secret")
+			}
+
+			n.Stop(n.node)
+			check(t, n.Start(n.node))
+			n.must("eider cluster wait --leader --timeout 2m")
+			waitProblem("secret_wrong", "adopt-secret")
+			encrypting := []string{"eider key add new", "eider zone set b.test dnssec=on", `eider keytab import "$PWD/keytab"`}
+			for _, line := range append(encrypting, "eider key export-secret") {
+				wantRefused(line, "another secret")
+			}
+			n.must("eider key adopt-secret")
+			n.must(strings.Split(tt.replace, "; ")...)
+			n.must(encrypting...)
+			wantRefused("eider key add new", "exists")
+			check(t, eidertest.Until("the problem ends", func() bool {
+				out, _ := n.paste("eider cluster health")
+				return !strings.Contains(out, "secret_")
+			}))
+		})
+	}
+}

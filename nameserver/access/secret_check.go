@@ -1,0 +1,210 @@
+package access
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// SecretCluster is the cluster with which a Secret compares its file.
+type SecretCluster struct {
+	View func() View
+	// Sealed iterates over the stored values that Seal has returned.
+	Sealed iter.Seq[slots.Sealed]
+	// Majority returns the Fingerprint that most members report, or "". It is called only while
+	// nothing is encrypted.
+	Majority func() string
+}
+
+// NewClusterSecret is like NewSecret, but the result encrypts only with the secret of the cluster. It
+// reads the file at once, in case that is replaced before the first use.
+func NewClusterSecret(path string, cluster SecretCluster) *Secret {
+	s := &Secret{path: path, cluster: &cluster}
+	_, _ = s.read() // Check reports the error
+	return s
+}
+
+func (s *Secret) view() View {
+	if s.cluster == nil {
+		empty, _ := slots.OrEmpty(nil)
+		return empty
+	}
+	return s.cluster.View()
+}
+
+// stored iterates over everything that is encrypted.
+func (s *Secret) stored(view Reader) iter.Seq[slots.Sealed] {
+	return func(yield func(slots.Sealed) bool) {
+		for _, k := range keyList.All(view) {
+			if !yield(k.value()) {
+				return
+			}
+		}
+		if s.cluster != nil {
+			s.cluster.Sealed(yield)
+		}
+	}
+}
+
+// anyStored reports whether an encrypted value matches.
+func (s *Secret) anyStored(view Reader, matches func(slots.Sealed) bool) bool {
+	for v := range s.stored(view) {
+		if matches(v) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Secret) isNeeded(view Reader) bool {
+	return s.anyStored(view, func(slots.Sealed) bool { return true })
+}
+
+func (s *Secret) opensAny(view Reader, secret []byte) bool {
+	return s.anyStored(view, func(v slots.Sealed) bool { return opens(secret, v) })
+}
+
+func opens(secret []byte, v slots.Sealed) bool {
+	_, err := unseal(secret, v.AdditionalData, v.Ciphertext)
+	return err == nil
+}
+
+func isAdopted(view Reader, secret []byte) bool {
+	f := fingerprint(secret)
+	return bytes.Equal(view.Setting(record.SettingSecret), f[:])
+}
+
+// isOfCluster reports whether secret may encrypt further values in a cluster that has some. One
+// match is enough, since a restore can add keys of another cluster. After an adoption it is not,
+// because the keys of the former secret remain.
+func (s *Secret) isOfCluster(view Reader, secret []byte) bool {
+	if view.Setting(record.SettingSecret) == nil {
+		return s.opensAny(view, secret)
+	}
+	return isAdopted(view, secret) || !s.anyStored(view, func(v slots.Sealed) bool { return !opens(secret, v) })
+}
+
+// forSealing returns the secret for new ciphertexts. An error wraps ErrNoSecret.
+func (s *Secret) forSealing(view Reader) ([]byte, error) {
+	known, err := s.reload()
+	isNeeded := s.isNeeded(view)
+	switch {
+	case err != nil && isNeeded:
+		return nil, fmt.Errorf("%w; %s", err, s.copyHint())
+	case err != nil:
+		return nil, fmt.Errorf("%w; run `eider key init-secret` and copy the file to all nodes", err)
+	case !isNeeded:
+		return known[0], s.checkMajority(known[0])
+	}
+	for _, secret := range known {
+		if s.isOfCluster(view, secret) {
+			return secret, nil
+		}
+	}
+	return nil, s.wrongSecretError()
+}
+
+// checkMajority keeps a node with a wrong file from encrypting the first key of a cluster.
+func (s *Secret) checkMajority(secret []byte) error {
+	if s.cluster == nil {
+		return nil
+	}
+	if common := s.cluster.Majority(); common != "" && common != fingerprintText(secret) {
+		return fmt.Errorf("%w: most nodes have another secret; copy their secret_file to %s", ErrNoSecret, s.path)
+	}
+	return nil
+}
+
+func (s *Secret) wrongSecretError() error {
+	return fmt.Errorf("%w: the keys of the cluster are %w; %s; if the file is lost everywhere, run `eider key adopt-secret`",
+		ErrNoSecret, errOtherSecret, s.copyHint())
+}
+
+// maxLabels is the maximum length of SecretState.Labels.
+const maxLabels = 5
+
+// SecretState describes the stored keys that a node could not decrypt after its next start.
+type SecretState struct {
+	Unusable   int      `json:"unusable,omitempty"`   // number of these keys
+	Remembered int      `json:"remembered,omitempty"` // number of those that a secret in its memory still decrypts
+	Labels     []string `json:"labels,omitempty"`     // of the first ones
+	FileError  string   `json:"file_error,omitempty"` // why it cannot use the file at all
+	IsAdopted  bool     `json:"adopted,omitempty"`    // the file has replaced a lost one
+}
+
+// Check reads the file, and compares it with everything that is encrypted.
+func (s *Secret) Check() (state SecretState) {
+	known, err := s.readAsAtStart()
+	view := s.view()
+	defer view.Close()
+	isRight := err == nil && s.isOfCluster(view, known[0])
+	for v := range s.stored(view) {
+		switch at := slices.IndexFunc(known, func(secret []byte) bool { return opens(secret, v) }); {
+		case at == 0 && err == nil:
+			continue
+		case at >= 0:
+			state.Remembered++
+		case v.IsDeleted && isRight: // an operator could neither replace nor remove it
+			continue
+		}
+		state.Unusable++
+		if len(state.Labels) < maxLabels {
+			state.Labels = append(state.Labels, v.Label)
+		}
+	}
+	switch {
+	case state.Unusable == 0:
+	case err != nil:
+		state.FileError = err.Error()
+	default:
+		state.IsAdopted = isAdopted(view, known[0])
+	}
+	return state
+}
+
+// Export returns the content for a secret file that decrypts stored keys. If several secrets do, it
+// prefers one that is no longer in the file.
+func (s *Secret) Export() (string, error) {
+	known, err := s.reload()
+	if err != nil {
+		return "", err
+	}
+	view := s.view()
+	defer view.Close()
+	for _, secret := range known[1:] {
+		if s.opensAny(view, secret) {
+			return hex.EncodeToString(secret), nil
+		}
+	}
+	secret, err := s.forSealing(view)
+	if err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(secret), nil
+}
+
+// AdoptSecret makes the file of this node the secret for new keys, although it does not decrypt the
+// stored ones. These remain. The caller must verify that no other node has their secret.
+func (e *Editor) AdoptSecret(ctx context.Context) (record.Result, error) {
+	known, err := e.Secret.readAsAtStart()
+	if err != nil {
+		return record.Result{}, fmt.Errorf("%w; run `eider key init-secret --force` and copy the file to all nodes", err)
+	}
+	f := fingerprint(known[0])
+	return record.Edit(ctx, "secrets", e.Propose, e.CatchUp, func() (record.Change, error) {
+		view, err := slots.OrEmpty(e.View())
+		defer view.Close()
+		if slots.IsBelowLevel(view, record.AdoptSecretLevel) {
+			err = errors.New("a new secret needs a higher feature level; upgrade all nodes, and run `eider cluster upgrade finish`")
+		}
+		op := record.Op{Kind: record.OpSetting, Type: record.SettingSecret, Data: [][]byte{f[:]}}
+		return record.Change{Level: record.AdoptSecretLevel, Ops: []record.Op{op}}, err
+	})
+}

@@ -1,0 +1,95 @@
+package access
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+func TestSecretIsComparedWithStoredValues(t *testing.T) {
+	// Each secret is one repeated hexadecimal digit.
+	for _, tt := range []struct {
+		rule                 string
+		files                string // the contents of the file since the start; "-": deleted
+		stored, deleted      string // the secret of each value
+		adopted, majority    string
+		seals, exports       string
+		unusable, remembered int
+	}{
+		{rule: "the right file", files: "a", stored: "aa", seals: "a", exports: "a"},
+		{rule: "a wrong file encrypts nothing", files: "b", stored: "aa", unusable: 2},
+		{rule: "no file", files: "-", stored: "a", unusable: 1},
+		{rule: "a replaced secret stays in use", files: "abc", stored: "a", seals: "a", exports: "a", unusable: 1, remembered: 1},
+		{rule: "a deleted secret stays in use", files: "a-", stored: "a", seals: "a", exports: "a", unusable: 1, remembered: 1},
+		{rule: "a damaged file", files: "ax", stored: "a", seals: "a", exports: "a", unusable: 1, remembered: 1},
+		{rule: "a repaired file", files: "aba", stored: "a", seals: "a", exports: "a"},
+		{rule: "without keys the file counts", files: "ab", seals: "b", exports: "b"},
+		{rule: "the first key needs the secret of the majority", files: "b", majority: "a"},
+		{rule: "keys outweigh the majority", files: "b", stored: "b", majority: "a", seals: "b", exports: "b"},
+		{rule: "restored keys of another cluster", files: "a", stored: "ba", seals: "a", exports: "a", unusable: 1},
+		{rule: "the export has what the file lacks", files: "ab", stored: "ab", seals: "b", exports: "a", unusable: 1, remembered: 1},
+		{rule: "deleted zones need the secret", files: "b", deleted: "a", unusable: 1},
+		{rule: "an adopted secret", files: "b", stored: "a", deleted: "a", adopted: "b", seals: "b", exports: "b", unusable: 1},
+		{rule: "an adoption retires the former secret", files: "a", stored: "ab", adopted: "b", unusable: 1},
+		{rule: "a secret that opens everything", files: "a", stored: "a", adopted: "b", seals: "a", exports: "a"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			f := newFixture(t)
+			path := f.Secret.path
+			write := func(digit string) *Secret {
+				os.Remove(path)
+				if digit != "-" {
+					os.WriteFile(path, []byte(strings.Repeat(digit, 2*secretSize)), 0o600)
+				}
+				return NewSecret(path)
+			}
+			var values []slots.Sealed
+			for i, digit := range tt.stored + tt.deleted {
+				ciphertext, _ := write(string(digit)).Seal(nil, secret)
+				values = append(values, slots.Sealed{Ciphertext: ciphertext, IsDeleted: i >= len(tt.stored)})
+			}
+			if tt.adopted != "" {
+				f.Secret = write(tt.adopted)
+				if _, err := f.AdoptSecret(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			majority := ""
+			if tt.majority != "" {
+				majority = write(tt.majority).Fingerprint()
+			}
+			write(tt.files[:1])
+			s := NewClusterSecret(path, SecretCluster{f.View, slices.Values(values), func() string { return majority }})
+			for _, digit := range tt.files[1:] {
+				write(string(digit))
+				s.Check()
+			}
+			if got := s.Check(); got.Unusable != tt.unusable || got.Remembered != tt.remembered {
+				t.Errorf("state: %+v", got)
+			}
+			if got, _ := s.Export(); got != strings.Repeat(tt.exports, 2*secretSize) {
+				t.Errorf("exported %q", got)
+			}
+			ciphertext, err := s.Seal(nil, secret)
+			if errors.Is(err, ErrNoSecret) != (tt.seals == "") {
+				t.Fatalf("Seal: %v", err)
+			}
+			if _, err := write(tt.seals).Open(nil, ciphertext); tt.seals != "" && err != nil {
+				t.Errorf("encrypted with another secret: %v", err)
+			}
+		})
+	}
+}
+
+func TestAdoptionNeedsItsFeatureLevel(t *testing.T) {
+	f := newFixture(t)
+	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AdoptSecretLevel - 1}}})
+	if _, err := f.AdoptSecret(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade finish") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,64 @@
+package signer
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// EachSealed passes the encrypted part of each signing key to yield, also those of deleted zones. It
+// stops and returns false if yield does.
+func EachSealed(view *store.View, yield func(slots.Sealed) bool) bool {
+	eachOfZone := func(apex record.Name, setting settingReader, noun string, isDeleted bool) bool {
+		for id := range record.ZoneSetting(record.MaxZoneKeys) {
+			dnskey, sealed, _ := record.SplitZoneKey(setting(record.ZoneKey + id))
+			if len(sealed) == 0 { // no key, or that of another signer
+				continue
+			}
+			label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
+			if !yield(slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted}) {
+				return false
+			}
+		}
+		return true
+	}
+	for zone := range view.ZoneSettings(record.ZoneSigning) {
+		if !eachOfZone(zone.Apex, func(n record.ZoneSetting) []byte { return view.ZoneSetting(zone.Apex, n) }, "zone", false) {
+			return false
+		}
+	}
+	for version := range view.Kept() {
+		if version.Deleted && !eachOfZone(version.Apex, version.Setting, "the deleted zone", true) {
+			return false
+		}
+	}
+	return true
+}
+
+// replaceLostKeys returns a change that encrypts those keys of list again that a zone has, but that
+// this node cannot decrypt. It has no ops if there are none.
+func (r *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dnssec.Key) (c record.Change, err error) {
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		stored := bytes.Clone(view.ZoneSetting(apex, n))
+		dnskey, sealed, _ := record.SplitZoneKey(stored)
+		at := slices.IndexFunc(list, func(k dnssec.Key) bool { return bytes.Equal(k.DNSKEY, dnskey) })
+		if at < 0 || len(sealed) == 0 {
+			continue
+		}
+		if _, err := r.decrypt(apex, stored); err == nil {
+			continue
+		}
+		value, err := r.encrypt(apex, &list[at])
+		if err != nil {
+			return c, err
+		}
+		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n, Data: [][]byte{stored}})
+		c.Ops = append(c.Ops, settingOp(apex, n, value))
+	}
+	return c, nil
+}
