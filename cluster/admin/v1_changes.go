@@ -79,6 +79,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 	if len(results) == 0 && LostAccessStatus(err) != 0 {
 		return nil, err
 	}
+	results = noteMalformedRecords(changes, results)
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
 	if r.query.Get("numbers") != "1" {
 		for i := range results {
