@@ -55,7 +55,7 @@ func checkSecretIsLost(n *monitor.NodeStatus, adopted string) error {
 		return fmt.Errorf("node %s is unreachable, and may still have the secret; start it, or remove it from the cluster", n.ID)
 	case n.Conditions.Secret.Remembered > 0:
 		return fmt.Errorf("the secret is not lost: node %s has it in memory; on its host, `%s` prints it",
-			n.ID, suggest.Command("eider key export-secret -n %v", n.ID))
+			n.ID, suggest.Command("eider key export-secret -n=%v", n.ID))
 	case n.SecretID != adopted && n.SecretID != access.NoSecret:
 		return fmt.Errorf("node %s has another secret_file; give all nodes the same one; "+
 			"`eider cluster health` shows whether one of the files decrypts the keys", n.ID)

@@ -95,7 +95,7 @@ func secretRemedy(st ClusterStatus, n, source *NodeStatus) string {
 		if other := &st.Nodes[i]; other.Conditions.Secret.Remembered > 0 {
 			return fmt.Sprintf("do not restart node %s, which still has the secret in memory; on its host, "+
 				"`%s` prints the right content of the file: see problems.md#secret_wrong",
-				other.ID, suggest.Command("eider key export-secret -n %v", other.ID))
+				other.ID, suggest.Command("eider key export-secret -n=%v", other.ID))
 		}
 	}
 	if n.Conditions.Secret.IsAdopted {
