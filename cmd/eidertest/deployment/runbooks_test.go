@@ -141,6 +141,7 @@ var runbooks = map[string]string{
 	"recovery: on this cluster":                   "TestRecoveredTwice",
 	"recovery: When everything is lost":           "TestManualDisasterRecovery",
 	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
+	"recovery: The secret is lost":                "TestManualDNSSECTroubleshooting",
 	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
 	"recovery: Diverged nodes":                    "TestDivergedNodeIsReported",
 	"recovery: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
