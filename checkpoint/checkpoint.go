@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/record"
@@ -55,6 +56,8 @@ type Options struct {
 	// retried. It may be nil.
 	Failed func(error)
 	Log    *slog.Logger
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 const (

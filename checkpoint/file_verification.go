@@ -26,19 +26,28 @@ func (f *FSM) runVerifier() {
 	}()
 	tick := time.NewTicker(f.options.VerifyEvery)
 	defer tick.Stop()
+	job := f.options.Jobs.Add("verifying the store")
 	for {
 		var err error
 		select {
 		case <-tick.C:
+			job.StepIO(f.store.Durable().Entries)
 			err = f.store.Scrub(ctx)
 		case <-f.damaged:
+			job.StepIO(f.store.Durable().Entries)
 			err = f.verifyFile()
 		case <-f.done:
 			return
 		}
-		if errors.Is(err, store.ErrDamaged) {
-			f.rewrite(err)
+		if errors.Is(err, store.ErrDamaged) && f.rewrite(err) {
+			err = nil
 		}
+		if errors.Is(err, store.ErrDamaged) || err == nil {
+			job.Finish(err)
+			continue
+		}
+		job.End()
+		job.RecordIncident(err) // its cause may end long before the next verification
 	}
 }
 
@@ -77,6 +86,9 @@ func (f *FSM) verifiedCopy() (*store.Copy, error) {
 func (f *FSM) rewrite(reason error) bool {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
+	job := f.options.Jobs.Add("rewriting the store")
+	job.StepIO(f.store.KeyCount())
+	defer job.End()
 	start := time.Now()
 	err := f.store.Rewrite(func(path string) {
 		if f.store.IsMemoryDamaged() {

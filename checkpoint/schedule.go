@@ -95,6 +95,9 @@ func (f *FSM) writeDelay() time.Duration {
 func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
+	job := f.options.Jobs.Add("writing a checkpoint")
+	job.StepIO(max(f.store.KeyCount(), f.store.Durable().Entries))
+	defer job.End() // Stats reports errors
 	start, changes := time.Now(), f.store.Dirty()
 	err := f.store.Fold(w)
 	took := time.Since(start)

@@ -24,6 +24,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -97,6 +98,8 @@ type Options struct {
 	Dial func(network, address string, timeout time.Duration) (net.Conn, error)
 	// Tuning is for tests. Zero values select the defaults.
 	Tuning Tuning
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Tuning contains parameters that need no change in production.

@@ -52,10 +52,13 @@ func (r *raftInstance) saveContactTimes() {
 		}
 		failed = err != nil
 	}
+	job := n.jobs.Add("writing leader-contact")
 	for now := range scheduling.Ticks(r.ctx, contactCheckInterval) {
 		elapsed := now.Round(0).Sub(savedAt).Abs() // by the wall clock, since a step invalidates the stored time
 		if elapsed >= progress.SaveInterval(time.Duration(n.progress.staleLimit.Load()), n.Applied() == savedIndex) {
+			job.StepIO(0)
 			save()
+			job.End()
 		}
 	}
 	save()

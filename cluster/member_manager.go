@@ -82,7 +82,10 @@ type leaderUpdate struct {
 func (m *memberManager) run(r *raftInstance) {
 	tick := time.NewTimer(min(firstLevelPoll, m.node.tuning.Poll)) // the leader of a new cluster is elected quickly
 	defer tick.Stop()
+	job := m.node.jobs.Add("managing members")
+	defer job.End()
 	for {
+		job.Step()
 		select {
 		case <-tick.C:
 		case <-r.ctx.Done():

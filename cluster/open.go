@@ -37,6 +37,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			dir:     o.Dir,
 			tuning:  o.Tuning.withDefaults(o.Config, self),
 			log:     o.Log,
+			jobs:    o.Jobs,
 			stopped: make(chan struct{}),
 		},
 		report:           o.Report,

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // resources contains the configuration, storage and connections that all parts of a node share. Open
@@ -22,6 +23,7 @@ type resources struct {
 	raftDir string // directory of the log
 	tuning  Tuning
 	log     *slog.Logger
+	jobs    *scheduling.Jobs
 
 	identity *datadir.IdentityStore
 	// snaps and fsm are still nil when the log is first opened, since the state loads concurrently.

@@ -34,7 +34,10 @@ func (r *raftInstance) runSnapshots() {
 	disputed := r.lastDisputedEntry()
 	tick := scheduling.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
 	defer tick.Stop()
+	job := r.node.jobs.Add("compacting the log")
+	defer job.End()
 	for tick.Wait(r.ctx) {
+		job.Step()
 		// The state machine does not see all entries.
 		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex())
 		r.trimLog(durable)

@@ -48,6 +48,12 @@ func (s *Store) Fold(w LogPosition) error {
 	return nil
 }
 
+// KeyCount returns the number of keys in a checkpoint of the current state.
+func (s *Store) KeyCount() uint64 {
+	state, _ := s.currentState()
+	return uint64(state.Entries)
+}
+
 // currentState returns the current state for the file, and the number of changes since the last
 // checkpoint.
 func (s *Store) currentState() (to file.State, changes int) {

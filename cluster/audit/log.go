@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -51,6 +52,7 @@ type Log struct {
 	blocked   bool   // the last write to the pipe timed out
 	unwritten []byte // rest of a partially written line
 	lastError time.Time
+	job       *scheduling.Job
 }
 
 // Open opens the file at path for appending. If path is empty, lines are written to log.
@@ -62,6 +64,13 @@ func Open(node, path string, log *slog.Logger) (*Log, error) {
 	}
 	activate()
 	return l, nil
+}
+
+// ReportTo reports a failed write until the next line is written or the file is opened again.
+func (l *Log) ReportTo(jobs *scheduling.Jobs) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.job = jobs.Add("writing audit_file")
 }
 
 // PrepareSwitch opens the file at a new path; calling activate switches to it. An empty path means
@@ -83,6 +92,7 @@ func (l *Log) PrepareSwitch(path string) (activate func(), err error) {
 		}
 		l.path, l.file, l.unwritten = path, f, nil
 		l.fileLog.Store(fileLog)
+		l.job.Finish(nil)
 	}, nil
 }
 
@@ -141,6 +151,7 @@ func (l *Log) Write(p []byte) (int, error) {
 	l.writing.Store(new(time.Now()))
 	n, err := l.writeLine(p)
 	l.writing.Store(nil)
+	l.job.Finish(err)
 	l.blocked = errors.Is(err, os.ErrDeadlineExceeded)
 	if err != nil && !errors.Is(err, os.ErrClosed) && time.Since(l.lastError) > errorLogInterval {
 		l.lastError = time.Now()

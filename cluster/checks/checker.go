@@ -60,6 +60,8 @@ type Options struct {
 
 	Now func() time.Time // time.Now if nil
 	Log *slog.Logger     // may be nil
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Checker probes addresses on this node. While the node is the leader, it also decides about their
@@ -141,7 +143,10 @@ func (c *Checker) runProbes() {
 	fast, slow := time.NewTimer(probeTick), scheduling.NewTicker(leaderTick)
 	defer fast.Stop()
 	defer slow.Stop()
+	job := c.o.Jobs.Add("starting health checks")
+	defer job.End()
 	for {
+		job.Step()
 		select {
 		case <-fast.C:
 		case <-slow.C:
@@ -160,7 +165,10 @@ func (c *Checker) runProbes() {
 func (c *Checker) runUpdates() {
 	common := scheduling.NewTicker(leaderTick)
 	defer common.Stop()
+	job := c.o.Jobs.Add("updating pools")
+	defer job.End()
 	for {
+		job.Step()
 		ticks := common.C
 		if c.local.hasTargets() && c.o.Leading() {
 			ticks = time.After(scheduling.UntilNextTick(leaderTick))

@@ -45,6 +45,8 @@ type Options struct {
 	// LastContact is the time of the last contact with a leader before this node was started; zero
 	// if it is unknown.
 	LastContact time.Time
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Expirer removes records whose lease has ended, while this node is the leader.
@@ -88,7 +90,10 @@ func (e *Expirer) Close() {
 func (e *Expirer) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	job := e.options.Jobs.Add("ending leases")
+	defer job.End()
 	for {
+		job.Step()
 		select {
 		case <-timer.C:
 			timer.Reset(e.step(ctx))

@@ -75,6 +75,8 @@ var (
 	codeClockOffset        = declare("clock_offset", Warning)
 	codeConfigDiffers      = declare("config_differs", Warning)
 	codeBackupFailed       = declare("backup_failed", Warning)
+	codeJobFailed          = declare("job_failed", Warning)
+	codeNoDescriptors      = declare("descriptors_exhausted", Critical)
 	codeQueriesDropped     = declare("queries_dropped", Warning)
 	codeDnstapDisconnected = declare("dnstap_disconnected", Warning)
 	codeChangePanicked     = declare("change_panicked", Critical)

@@ -17,6 +17,9 @@ type Conditions struct {
 	DnstapDisconnected bool       `json:"dnstap_disconnected,omitempty"`
 	QueryPanics        uint64     `json:"query_panics,omitempty"` // since the start
 
+	FailedJobs      map[string]string `json:"failed_jobs,omitempty"`      // why background jobs fail or hang, by name
+	DescriptorError string            `json:"descriptor_error,omitempty"` // why the node cannot open files and connections
+
 	Tokens []tokens.Token `json:"expiring_tokens,omitempty"` // see ExpiringTokens
 	// Operators maps the operators who have connected since the start to the latest expiration of
 	// their certificates.

@@ -2,6 +2,8 @@ package monitor
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/suggest"
@@ -16,6 +18,14 @@ const (
 	nextReadLog   = "on its host, `sudo journalctl -u eider` shows the details"
 	nextReportBug = "please report it with the output of `sudo journalctl -u eider` on its host"
 )
+
+// addDescriptors adds a lack of file descriptors, which also causes errors of disks and certificates.
+func (l *problemList) addDescriptors(n *NodeStatus) {
+	if text := n.Conditions.DescriptorError; text != "" {
+		l.addAtNode(codeNoDescriptors, n, "it cannot open files or accept connections: "+text,
+			"on its host, raise LimitNOFILE with `sudo systemctl edit eider`, and run `sudo systemctl restart eider`")
+	}
+}
 
 // addDisk adds the problems of a node's disks.
 func (l *problemList) addDisk(n *NodeStatus) {
@@ -63,7 +73,11 @@ func (l *problemList) addNode(n *NodeStatus) {
 	}
 	if n.Conditions.BackupError != "" {
 		l.addAtNode(codeBackupFailed, n, "the last scheduled backup failed: "+n.Conditions.BackupError,
-			"check `df -h` and the permissions of the backup directory; the node tries again every minute")
+			"check `df -h`, and the mount and permissions of the backup directory; the node tries again every minute")
+	}
+	for _, job := range slices.Sorted(maps.Keys(n.Conditions.FailedJobs)) {
+		l.addAtNode(codeJobFailed, n, job+" failed: "+n.Conditions.FailedJobs[job],
+			"on its host, check the disk or the reader that the job uses; if the problem stays, run `sudo systemctl restart eider`")
 	}
 	if n.DroppedPerSecond > maxDroppedPerSecond {
 		l.addAtNode(codeQueriesDropped, n,

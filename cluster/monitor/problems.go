@@ -39,6 +39,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	// Within a rank, causes precede their effects.
 	l.addClocks(st, now, isAgreed)
 	for i := range st.Nodes {
+		l.addDescriptors(&st.Nodes[i])
 		l.addCertificates(&st.Nodes[i])
 		l.addDisk(&st.Nodes[i])
 	}

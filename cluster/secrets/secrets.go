@@ -84,6 +84,8 @@ type Options struct {
 
 	Now func() time.Time // time.Now if nil
 	Log *slog.Logger     // may be nil
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Keeper manages the keys of one node. It is safe for concurrent use.
@@ -123,7 +125,10 @@ func (k *Keeper) run() {
 	defer close(k.done)
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
+	job := k.o.Jobs.Add("rotating cookie secrets")
+	defer job.End()
 	for t.Wait(k.ctx) {
+		job.Step()
 		k.rotateIfDue()
 	}
 }

@@ -38,6 +38,7 @@ type Recorder struct {
 	path     string
 	counters func() Counts
 	log      *slog.Logger
+	jobs     *scheduling.Jobs
 	stop     chan struct{}
 	stopped  chan struct{}
 
@@ -50,7 +51,13 @@ type Recorder struct {
 // Start loads the file at path and starts sampling. counters returns the totals since the start of
 // the process. If the file is unreadable, the statistics start empty.
 func Start(path string, counters func() Counts, log *slog.Logger) *Recorder {
+	return StartAsJob(path, counters, log, nil)
+}
+
+// StartAsJob is like Start, and reports writes that fail or hang.
+func StartAsJob(path string, counters func() Counts, log *slog.Logger, jobs *scheduling.Jobs) *Recorder {
 	r := &Recorder{path: path, counters: counters, log: log, stop: make(chan struct{}), stopped: make(chan struct{}), lastTime: time.Now()}
+	r.jobs = jobs
 	text, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &r.history)
@@ -88,6 +95,7 @@ func (r *Recorder) run() {
 	tick := scheduling.NewTicker(sampleInterval)
 	defer tick.Stop()
 	lastSave, savedTotal, hasFailed := time.Now(), uint64(0), false
+	job := r.jobs.Add("writing query statistics")
 	for isRunning := true; isRunning; {
 		select {
 		case <-r.stop:
@@ -95,10 +103,12 @@ func (r *Recorder) run() {
 		case <-tick.C:
 		}
 		total := r.sample()
-		if isRunning && !isSaveDue(time.Since(lastSave), total-savedTotal) {
+		if isRunning && !hasFailed && !isSaveDue(time.Since(lastSave), total-savedTotal) {
 			continue
 		}
+		job.StepIO(0)
 		err := r.save()
+		job.Finish(err)
 		if err != nil && !hasFailed {
 			r.log.Warn("failed to write the query statistics", slog.String("file", r.path), slog.Any("err", err))
 		}

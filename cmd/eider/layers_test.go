@@ -79,7 +79,7 @@ var allowedImports = map[string][]string{
 	"nameserver/countries":      {"store/record"},
 	"nameserver/countries/mmdb": {"nameserver/countries", "github.com/oschwald/maxminddb-golang"},
 	"nameserver/dnstap": {
-		"nameserver/access", "nameserver/message", "nameserver/tap", "github.com/dnstap/golang-dnstap",
+		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tap", "github.com/dnstap/golang-dnstap",
 		"github.com/farsightsec/golang-framestream", "google.golang.org/protobuf",
 	},
 	"nameserver/gss": {
@@ -122,7 +122,7 @@ var allowedImports = map[string][]string{
 	"nameserver/views": {"nameserver/countries", "nameserver/lookup", "nameserver/prefixes", "store/record"},
 	"nameserver/xdp":   {"github.com/cilium/ebpf", "golang.org/x/sys"},
 
-	"checkpoint": {"store", "store/disk", "store/record", "github.com/hashicorp/raft"},
+	"checkpoint": {"nameserver/scheduling", "store", "store/disk", "store/record", "github.com/hashicorp/raft"},
 
 	"cluster": {
 		"cluster/batch", "cluster/config", "cluster/datadir", "cluster/pki", "cluster/port", "cluster/raftlog", "cluster/raftlog/segments",
@@ -186,9 +186,11 @@ var allowedImports = map[string][]string{
 		"cluster/tokens", "cluster/zoneconfig", "nameserver/access", "store/record", "github.com/boombuler/barcode",
 	},
 	"cluster/api/web": {},
-	"cluster/audit":   {"cluster/operator", "cluster/zoneconfig", "nameserver/access", "store/record", "store/slots", "zonefile"},
-	"cluster/batch":   {"store/record", "github.com/hashicorp/raft"},
-	"cluster/checks":  {"cluster/config", "nameserver/scheduling", "store/record"},
+	"cluster/audit": {
+		"cluster/operator", "cluster/zoneconfig", "nameserver/access", "nameserver/scheduling", "store/record", "store/slots", "zonefile",
+	},
+	"cluster/batch":  {"store/record", "github.com/hashicorp/raft"},
+	"cluster/checks": {"cluster/config", "nameserver/scheduling", "store/record"},
 	"cluster/client": {
 		"cluster", "cluster/accounts", "cluster/checks", "cluster/diagnose", "cluster/effects", "cluster/history",
 		"cluster/internal/parameters", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail",
@@ -303,7 +305,7 @@ var allowedImports = map[string][]string{
 		"cluster/config", "cluster/pki", "cmd/eider/internal/option", "github.com/urfave/cli", "store/newfile", "zonefile/text",
 	},
 	"cmd/eider/internal/exit":     {"cmd/eider/internal/cmdline"},
-	"cmd/eider/internal/logqueue": {},
+	"cmd/eider/internal/logqueue": {"nameserver/scheduling"},
 	"cmd/eider/internal/option": {
 		"cluster/client", "cluster/config", "cluster/operator", "cmd/eider/internal/cmdline", "github.com/urfave/cli",
 	},
@@ -353,7 +355,7 @@ var allowedImports = map[string][]string{
 		"nameserver/secondary", "zonefile/text",
 	),
 	"cmd/eider/internal/nodecmd": commandImports(
-		"cluster", "cluster/config", "cluster/datadir", "cmd/eider/internal/logqueue", "cmd/eider/node",
+		"cluster", "cluster/config", "cluster/datadir", "cmd/eider/internal/logqueue", "cmd/eider/node", "nameserver/scheduling",
 	),
 	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),
 	"cmd/eider/internal/recordcmd": commandImports(

@@ -70,6 +70,8 @@ type Options struct {
 	Leading   func() bool             // reports whether this node is the leader
 	Resolvers func() resolver.Servers // nil: resolvers of the system
 	Log       *slog.Logger
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Target is the state of a target on the leader.
@@ -165,7 +167,10 @@ func (f *Follower) Targets() []Target {
 // run keeps the addresses up to date for one term.
 func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
+	job := f.options.Jobs.Add("resolving ALIAS targets")
+	defer job.End()
 	for now := range scheduling.Ticks(term, pollInterval) {
+		job.Step()
 		if now.Before(pausedUntil) {
 			continue
 		}

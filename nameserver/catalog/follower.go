@@ -54,6 +54,8 @@ type Options struct {
 	// given serial or a later one, that have an older serial, and whose serial is unknown.
 	Secondaries func(ctx context.Context, catalog record.Name, serial uint32) (current, outdated, unknown int)
 	Log         *slog.Logger
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Follower is the catalog consumer: it creates and deletes member zones while this node is the
@@ -98,7 +100,10 @@ func (f *Follower) Close() {
 // run follows the catalogs for one term.
 func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
+	job := f.options.Jobs.Add("following catalogs")
+	defer job.End()
 	for start := range scheduling.Ticks(term, pollInterval) {
+		job.Step()
 		if start.After(pausedUntil) {
 			f.compareAll(term, start)
 			pausedUntil = start.Add(pollPauseFactor * min(time.Since(start), pollInterval))

@@ -35,7 +35,10 @@ type zoneMove struct {
 // runMoves continues moves between catalogs for one term.
 func (f *Follower) runMoves(term context.Context) {
 	var zones map[record.Name]*zoneMove
+	job := f.options.Jobs.Add("moving zones between catalogs")
+	defer job.End()
 	for now := range scheduling.Ticks(term, moveCheckInterval) {
+		job.Step()
 		zones = f.findMoves(zones, now)
 		for apex, m := range zones {
 			if step := f.nextStep(term, apex, m, now); step != 0 && term.Err() == nil {

@@ -12,9 +12,12 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +25,7 @@ import (
 	dnstap "github.com/dnstap/golang-dnstap"
 	framestream "github.com/farsightsec/golang-framestream"
 
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/tap"
 )
 
@@ -45,6 +49,8 @@ type Options struct {
 	Log               *slog.Logger
 
 	closeTimeout time.Duration // 0: closeTimeout
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Sender sends messages until it is closed. Its methods are safe for concurrent use.
@@ -91,6 +97,8 @@ func (s *Sender) Stats() Stats { return Stats{Connected: s.connected.Load(), Sen
 
 // run connects to the receiver and reconnects after errors.
 func (s *Sender) run(ctx context.Context) {
+	job := s.options.Jobs.Add("sending dnstap messages")
+	defer job.Finish(nil)
 	for logged := false; ctx.Err() == nil; {
 		err := s.connect(ctx)
 		if ctx.Err() != nil {
@@ -98,6 +106,9 @@ func (s *Sender) run(ctx context.Context) {
 		}
 		if s.connected.Swap(false) {
 			logged = false
+			if errors.Is(err, os.ErrDeadlineExceeded) { // the receiver may accept the next connection, too
+				job.RecordIncident(fmt.Errorf("the receiver does not read: %w", err))
+			}
 		}
 		if !logged {
 			logged = true

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -138,6 +139,8 @@ type Options struct {
 	Log    *slog.Logger
 
 	Offline bool // no sockets are opened; Leading must return false
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Sender notifies secondaries. It is safe for concurrent use.

@@ -109,7 +109,10 @@ func (s *Sender) run(ctx context.Context) {
 	defer pollTicker.Stop()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	job := s.options.Jobs.Add("notifying secondaries")
+	defer job.End()
 	for {
+		job.Step()
 		timer.Reset(st.idleTime())
 		select {
 		case <-ctx.Done():

@@ -35,6 +35,8 @@ type Options struct {
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool // reports whether this node is the leader
 	Log     *slog.Logger
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // OutdatedZone is a zone whose PTR records are outdated because their updates fail.
@@ -93,8 +95,12 @@ func (m *Maintainer) Stats() (s Stats) {
 
 // run maintains the records for one term.
 func (m *Maintainer) run(term context.Context) {
+	job := m.options.Jobs.Add("updating PTR records")
+	defer job.End()
 	for range scheduling.Ticks(term, pollInterval) {
+		job.Step()
 		for term.Err() == nil && m.round(term, time.Now()) {
+			job.Step()
 		}
 	}
 	m.tracker = tracker{}

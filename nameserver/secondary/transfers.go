@@ -74,6 +74,8 @@ type Options struct {
 	Now    func() time.Time // nil means time.Now
 	Rand   func() float64   // returns values in [0, 1) for jitter; nil means math/rand
 	Log    *slog.Logger     // nil disables logging
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // task is the schedule of a secondary zone on the leader.
@@ -174,7 +176,10 @@ func (p *Puller) run() {
 	var leading leadership
 	defer leading.stop()
 	var rest time.Time // next check of all zones, by the wall clock; checks use at most a twentieth of the time
+	job := p.options.Jobs.Add("refreshing secondary zones")
+	defer job.End()
 	for {
+		job.Step()
 		select {
 		case <-p.ctx.Done():
 			return

@@ -92,7 +92,10 @@ func storedGaps(view *store.View) (list []rollover.Gap) {
 
 // storeGaps replicates the gaps that this leader has noticed, so that they outlast restarts.
 func (s *Signer) storeGaps(term context.Context) {
+	job := s.options.Jobs.Add("recording clock steps")
+	defer job.End()
 	for range scheduling.Ticks(term, time.Second) {
+		job.Step()
 		change, isDue := s.gapsChange()
 		if !isDue {
 			continue

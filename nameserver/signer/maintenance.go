@@ -63,7 +63,10 @@ func (s *Signer) maintainZones() {
 	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(pollInterval)
 	defer ticker.Stop()
+	job := s.options.Jobs.Add("signing zones")
+	defer job.End()
 	for busy := false; busy || ticker.Wait(s.ctx); {
+		job.Step()
 		busy = false
 		if s.ctx.Err() != nil {
 			return
@@ -94,6 +97,7 @@ func (s *Signer) maintainZones() {
 				p = &zoneProgress{}
 				progress[zone.Apex] = p
 			}
+			job.Step()
 			more, err := s.maintainZone(zone.Apex, p)
 			if err != nil && s.ctx.Err() == nil {
 				s.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", zone.Apex.String()), slog.Any("err", err))

@@ -108,7 +108,10 @@ func (s *Signer) syncParentDS(term context.Context) {
 	unchanged, logged := make(map[record.Name]parentVersion), make(map[record.Name]string)
 	seed := maphash.MakeSeed()
 	var pausedUntil time.Time
+	job := s.options.Jobs.Add("updating DS records")
+	defer job.End()
 	for start := range scheduling.Ticks(term, pollInterval) {
+		job.Step()
 		if start.Before(pausedUntil) {
 			continue
 		}

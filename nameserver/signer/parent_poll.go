@@ -105,7 +105,10 @@ func (schedule pollSchedule) isDue(target pollTarget, cfg *signingConfig, waitin
 // their DNSKEY RRset, for one term.
 func (s *Signer) pollServers(term context.Context) {
 	schedule := make(pollSchedule)
+	job := s.options.Jobs.Add("querying parent zones")
+	defer job.End()
 	for now := range scheduling.Ticks(term, pollInterval) {
+		job.Step()
 		view := s.options.View()
 		var due []pollTarget
 		for _, zone := range s.listSignedZones(view) {
@@ -135,6 +138,7 @@ func (s *Signer) pollServers(term context.Context) {
 		slots := make(chan struct{}, maxParallelPolls)
 		for _, target := range due {
 			slots <- struct{}{}
+			job.Step()
 			running.Go(func() {
 				defer func() { <-slots }()
 				if target.otherSigners {

@@ -50,12 +50,15 @@ type revalidation struct {
 // revalidateZones validates the signed zones until the Signer is closed.
 func (s *Signer) revalidateZones() {
 	r, faulty := revalidation{}, revalidation{invalidOnly: true}
+	job := s.options.Jobs.Add("validating signatures")
 	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
+		job.Step()
 		start := time.Now()
 		for more := true; more && time.Since(start) < revalidationTime; {
 			more = s.revalidateStep(&faulty)
 			more = s.revalidateStep(&r) || more
 		}
+		job.End()
 		wait = max(time.Second, revalidationPauseFactor*time.Since(start))
 	}
 }

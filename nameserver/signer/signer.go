@@ -66,6 +66,8 @@ type Options struct {
 	//
 	// Deprecated: use Preview.
 	Plan func(changes [][]byte, now int64) (*store.PreviewedEntry, error)
+
+	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
 
 // Signer signs zones. It is safe for concurrent use.

@@ -51,7 +51,10 @@ type zoneScan struct {
 // can decrypt its keys. It runs on all nodes.
 func (s *Signer) scanZones() {
 	loggedErr := ""
+	job := s.options.Jobs.Add("checking signature expirations")
+	defer job.End()
 	for elapsed := time.Duration(0); s.sleep(scheduling.UntilNextTick(scanPause(elapsed))); {
+		job.Step()
 		start := time.Now()
 		view := s.options.View()
 		undecryptable, lastErr := 0, ""
@@ -121,6 +124,7 @@ func (s *Signer) scanZones() {
 					slog.Int("zones", undecryptable), slog.String("err", lastErr))
 			}
 		}
+		job.End()
 		elapsed = time.Since(start)
 	}
 }

@@ -19,6 +19,7 @@ func (n *Node) newAliasFollower() *alias.Follower {
 	return alias.Open(alias.Options{
 		View:    func() alias.View { return aliasView{n.store.View(), &known} },
 		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/newfile"
 )
@@ -65,12 +66,13 @@ func (n *Node) backupHeader() backup.Header {
 type backupSchedule struct {
 	n          *Node
 	config     config.Backup
-	lastBackup atomic.Int64 // time of the latest complete backup, in Unix seconds; 0 if there is none
-	failed     atomic.Uint64
-	lastError  atomic.Pointer[string] // of the last attempt; nil after a success
-	warned     bool                   // a warning about backups with a future time was logged
-	stopped    chan struct{}          // closed after this schedule and all previous ones have finished writing
-	wake       chan struct{}          // see replan
+	lastBackup atomic.Int64   // time of the latest complete backup, in Unix seconds; 0 if there is none
+	failed     uint64         // number of failures of the previous schedules
+	job        scheduling.Job // not in Settings.Jobs, since it has a problem code of its own
+	pruning    *scheduling.Job
+	warned     bool          // a warning about backups with a future time was logged
+	stopped    chan struct{} // closed after this schedule and all previous ones have finished writing
+	wake       chan struct{} // see replan
 	cancel     context.CancelFunc
 }
 
@@ -92,12 +94,15 @@ func (n *Node) scheduleBackups(to config.Backup) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &backupSchedule{n: n, config: to, stopped: make(chan struct{}), wake: make(chan struct{}, 1), cancel: cancel}
+	b.pruning = n.settings.Jobs.Add("deleting old backups")
 	if before != nil {
-		b.failed.Store(before.failed.Load())
+		b.failed = before.failures()
 	}
 	n.backups.Store(b)
 	go b.run(ctx, before)
 }
+
+func (b *backupSchedule) failures() uint64 { return b.failed + b.job.FailureCount() }
 
 // close waits until a running backup is canceled, or until ctx ends, since the file system may
 // hang.
@@ -110,16 +115,18 @@ func (b *backupSchedule) close(ctx context.Context) {
 	}
 }
 
-// cancelableWriter fails after ctx has ended.
+// cancelableWriter fails after ctx has ended, and reports each write as progress.
 type cancelableWriter struct {
-	ctx context.Context
-	w   io.Writer
+	ctx  context.Context
+	w    io.Writer
+	step func()
 }
 
 func (u cancelableWriter) Write(p []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
 	}
+	u.step()
 	return u.w.Write(p)
 }
 
@@ -167,7 +174,8 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 	}
 	// The previous schedule may still write to this directory; do not wait for another one, which
 	// may hang.
-	if before != nil && before.config.Dir == c.Dir {
+	if before != nil && before.config.Dir == c.Dir && c.Dir != "" {
+		b.job.StepIO(0)
 		select {
 		case <-before.stopped:
 		case <-ctx.Done():
@@ -175,6 +183,7 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 		}
 	}
 	for c.Dir != "" {
+		b.job.StepIO(0)
 		wait := b.untilNext(c.Every)
 		if wait <= 0 {
 			wait = c.Every
@@ -182,6 +191,7 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 				wait = min(backupRetry, c.Every)
 			}
 		}
+		b.job.End()
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
@@ -212,9 +222,14 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 // create writes a backup and deletes the oldest ones, so that keep remain. The file appears after
 // it is complete.
 func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool {
-	if b.n.store.Applied() == 0 || b.n.fsm.Load() == nil {
-		return false // no data yet, or the node is still starting
+	if b.n.store.Applied() == 0 {
+		return false // no data yet
 	}
+	b.job.End() // a large store takes long to start
+	if _, err := b.n.proposer.wait(ctx); err != nil {
+		return false
+	}
+	b.job.StepIO(0)
 	start := time.Now()
 	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTime)+backupSuffix)
 	err := os.MkdirAll(dir, 0o700)
@@ -222,22 +237,27 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 		err = b.removeIncomplete(dir)
 	}
 	if err == nil {
-		err = newfile.Replace(path, 0o600, func(w io.Writer) error { return b.n.writeBackup(cancelableWriter{ctx, w}) })
+		keys := b.n.store.KeyCount()
+		step := func() { b.job.StepIO(keys) } // the store is verified before the first write, and the file synced after the last
+		err = newfile.Replace(path, 0o600, func(w io.Writer) error {
+			step()
+			return b.n.writeBackup(cancelableWriter{ctx, w, step})
+		})
 	}
 	if err != nil && ctx.Err() != nil {
 		return false // the node is stopping; the next start creates the backup
 	}
+	b.job.Finish(err)
 	if err != nil {
-		text := err.Error()
-		b.lastError.Store(&text)
-		b.failed.Add(1)
 		b.n.log.Error("backup failed", slog.String("file", path), slog.Any("err", err))
 		return false
 	}
-	b.lastError.Store(nil)
 	b.lastBackup.Store(start.Unix())
 	b.n.log.Info("backup created", slog.String("file", path), slog.Duration("took", time.Since(start)))
-	if err := b.prune(dir, keep); err != nil {
+	b.pruning.StepIO(0)
+	err = b.prune(dir, keep)
+	b.pruning.Finish(err)
+	if err != nil {
 		b.n.log.Warn("failed to delete old backups", slog.Any("err", err))
 	}
 	return true
@@ -285,5 +305,5 @@ func (n *Node) backupStats() (last int64, failed uint64, ok bool) {
 	if b == nil || b.config.Dir == "" {
 		return 0, 0, false
 	}
-	return b.lastBackup.Load(), b.failed.Load(), true
+	return b.lastBackup.Load(), b.failures(), true
 }

@@ -28,15 +28,14 @@ func (n *Node) problems() []monitor.Problem {
 
 // collectConditions reads the components for the list of problems. It may block on a hung disk.
 func (n *Node) collectConditions() monitor.Conditions {
+	job := n.settings.Jobs.Add("checking disks, certificate files and zones")
+	job.StepIO(0)
+	defer job.End()
+	n.probeDescriptors()
 	c := monitor.Conditions{
 		FullDisks: n.fullDisks(), CertificateErrors: n.certificateErrors(), EmptyPrimaries: n.transfersIn.EmptyPrimaries(),
 		QueryPanics: n.dns.Stats().Panics, ExpiredZones: n.transfersIn.Stats().Expired,
 		LastValidExpires: n.proposer.validator.Stats().Expires,
-	}
-	if b := n.backups.Load(); b != nil {
-		if text := b.lastError.Load(); text != nil {
-			c.BackupError = *text
-		}
 	}
 	if stats, isEnabled := n.dnstapStats(); isEnabled {
 		c.DnstapDisconnected = !stats.Connected

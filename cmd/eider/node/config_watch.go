@@ -47,7 +47,9 @@ func (w *configWatch) run(ctx context.Context) {
 		modified time.Time
 		there    bool
 	}
+	job := w.n.settings.Jobs.Add("reading the configuration file")
 	for seen := (stamp{}); ; {
+		job.StepIO(0)
 		var now stamp
 		if info, err := os.Stat(w.n.settings.File); err == nil {
 			now = stamp{info.Size(), info.ModTime(), true}
@@ -56,6 +58,7 @@ func (w *configWatch) run(ctx context.Context) {
 			seen = now
 			w.check()
 		}
+		job.End()
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

@@ -19,7 +19,10 @@ const (
 // Every log entry removes expired zones; if there are no other changes, it adds an entry.
 func (n *Node) keepDeletedZones(term context.Context) {
 	jump := serialJump{n: n}
+	job := n.settings.Jobs.Add("expiring deleted zones")
+	defer job.End()
 	for {
+		job.Step()
 		select {
 		case <-time.After(deletedZonesInterval): // first, since a new leader may not have applied all entries
 		case <-term.Done():

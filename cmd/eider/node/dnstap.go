@@ -37,6 +37,7 @@ func (n *Node) setDnstap(to config.Dnstap) {
 		Network: network, Address: address, Sample: to.Sample,
 		Identity: n.settings.Node.ID, Version: n.version(),
 		Open: n.dns.Tap, Log: n.log.With(slog.String("of", "dnstap")),
+		Jobs: n.settings.Jobs,
 	})
 }
 

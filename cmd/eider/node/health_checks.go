@@ -47,7 +47,8 @@ func (n *Node) newChecker() *checks.Checker {
 			}
 			return nil, errors.New("this node is still starting")
 		},
-		Log: n.log,
+		Log:  n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 

@@ -76,7 +76,8 @@ func (n *Node) startRecorders() {
 	if n.tap() == nil {
 		return
 	}
-	n.recorders.statistics.Store(statistics.Start(filepath.Join(n.settings.Node.DataDir, statistics.FileName), n.responseCounts, n.log))
+	path := filepath.Join(n.settings.Node.DataDir, statistics.FileName)
+	n.recorders.statistics.Store(statistics.StartAsJob(path, n.responseCounts, n.log, n.settings.Jobs))
 	n.setTopQueries(n.activeConfig().config.TopQueries)
 }
 

@@ -19,6 +19,7 @@ func (n *Node) newExpirer() *leases.Expirer {
 		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		Leading: n.isLeader, HasLeader: n.hasLeader, Log: n.log,
 		LastContact: cluster.LastContact(n.settings.Node.DataDir),
+		Jobs:        n.settings.Jobs,
 	})
 }
 

@@ -35,6 +35,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/transfer"
@@ -112,7 +113,8 @@ type Node struct {
 	unlistedMembers atomic.Pointer[[]config.Node] // see findUnlistedMembers
 
 	conditions  monitor.Sampler[monitor.Conditions]
-	credentials tokens.Store // read-only, for conditions
+	descriptors scheduling.Job // see probeDescriptors
+	credentials tokens.Store   // read-only, for conditions
 }
 
 func newNode(s *Settings) *Node {
@@ -124,6 +126,7 @@ func newNode(s *Settings) *Node {
 	}
 	n.secret = n.newSecret()
 	n.access = access.NewCache(n.secret)
+	s.Jobs = cmp.Or(s.Jobs, new(scheduling.Jobs))
 	n.active.Store(&activeConfig{s.Config, s.Node})
 	n.conditions.Compute, n.conditions.MaxAge = n.collectConditions, conditionsMaxAge
 	n.credentials.View = func() tokens.Reader { return n.store.View() }
@@ -147,6 +150,7 @@ func (n *Node) start(ctx context.Context) error {
 	if n.audit, err = n.openAudit(); err != nil {
 		return err
 	}
+	n.audit.ReportTo(s.Jobs)
 	n.proposer.audit = n.audit
 	n.ownAddresses.start(n.clusterAddresses)
 	n.checkGuard = n.newCheckGuard()
@@ -246,6 +250,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 		Release:    s.Version + " " + s.Commit,
 		MayLead:    n.canSignAsWell,
 		AgreedTime: n.clock.Agreed,
+		Jobs:       n.settings.Jobs,
 	})
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)
@@ -264,6 +269,7 @@ func (n *Node) loadStore(ctx context.Context, o *cluster.Options) error {
 	options := checkpoint.Options{
 		Dir: s.Node.DataDir, Observe: n.applied, VerifyEvery: s.Config.Limits.VerifyEvery, Keep: n.quarantineDamaged, Log: n.log,
 		Failed: func(err error) { datadir.FreeQuarantineSpace(s.Node.DataDir, err, n.log) },
+		Jobs:   n.settings.Jobs,
 	}
 	if s.Node.Witness {
 		options.FoldChanges = witnessCheckpointChanges

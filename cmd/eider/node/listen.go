@@ -97,6 +97,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Leading:     n.leadsOnline,
 		Secondaries: n.countSecondaries,
 		Log:         n.log,
+		Jobs:        n.settings.Jobs,
 	})
 	n.signer = n.newSigner()
 	n.expirer = n.newExpirer()
@@ -208,6 +209,7 @@ func (n *Node) newTransfersIn() *secondary.Puller {
 		Leading: n.leadsOnline, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile),
 		Tell:  n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 
@@ -239,7 +241,8 @@ func (n *Node) newCookieKeeper() *secrets.Keeper {
 				Next:     nameserver.CookieSecret(k.Next),
 			})
 		},
-		Log: n.log,
+		Log:  n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 

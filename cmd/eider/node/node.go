@@ -33,7 +33,8 @@ type Settings struct {
 	Commit  string
 	Log     *slog.Logger // repeated warnings are logged once a minute
 
-	DroppedLogLines func() uint64 // returns the number of lines that Log has dropped; may be nil
+	DroppedLogLines func() uint64    // returns the number of lines that Log has dropped; may be nil
+	Jobs            *scheduling.Jobs // jobs of the caller, to which the node adds its own; may be nil
 
 	CreateSecret bool // create Config.SecretFile if this is a single node without keys
 

@@ -19,7 +19,10 @@ const undoRetryDelay = 5 * time.Second
 func (n *Node) undoUnconfirmedChanges(term context.Context) {
 	var rest time.Time
 	said := ""
+	job := n.settings.Jobs.Add("undoing unconfirmed changes")
+	defer job.End()
 	for now := range scheduling.Ticks(term, undoCheckInterval) {
+		job.Step()
 		if now.Before(rest) {
 			continue
 		}

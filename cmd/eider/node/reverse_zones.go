@@ -16,6 +16,7 @@ func (n *Node) newReverseMaintainer() *reverse.Maintainer {
 	return reverse.Open(reverse.Options{
 		View: n.store.View, Guards: func(v *store.View) *access.Guards { return accessGuards(v) },
 		Propose: n.proposer.Propose, Leading: n.isLeader, Log: n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 

@@ -45,6 +45,7 @@ func (n *Node) newSigner() *signer.Signer {
 			c := n.proposer.get()
 			return c != nil && c.ConfirmData(ctx)
 		},
+		Jobs: n.settings.Jobs,
 	})
 }
 

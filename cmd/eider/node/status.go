@@ -80,7 +80,7 @@ func (n *Node) status() monitor.NodeStatus {
 // encodeStatus returns the status for other nodes.
 func (n *Node) encodeStatus() []byte {
 	st := n.admin.Status()
-	st.Conditions = n.conditions.Get()
+	st.Conditions = n.currentConditions()
 	b, err := json.Marshal(st)
 	if err != nil {
 		return nil // cannot happen: all fields can be encoded

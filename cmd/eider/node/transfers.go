@@ -115,6 +115,7 @@ func (n *Node) newNotifies() *notify.Sender {
 		View: func() notify.View { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
 		IsOwn:  n.isMemberAddress, Leader: n.requestFromLeader, Log: n.log,
+		Jobs: n.settings.Jobs,
 	})
 }
 

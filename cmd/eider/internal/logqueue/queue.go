@@ -7,6 +7,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 const (
@@ -28,6 +30,7 @@ const (
 // reading. Each Write is one line. It is safe for concurrent use.
 type Queue struct {
 	Out io.Writer
+	Job *scheduling.Job // reports writes that fail or hang; may be nil
 	// Resumed is called when Out has caught up after lines were dropped. It may call Write.
 	Resumed func(dropped uint64)
 
@@ -88,7 +91,9 @@ func (q *Queue) drain() {
 	for {
 		switch chunk, dropped := q.dequeue(); {
 		case chunk != nil:
-			_, _ = q.Out.Write(chunk) // there is no other place to report it
+			q.Job.StepIO(0)
+			_, err := q.Out.Write(chunk)
+			q.Job.Finish(err)
 		case dropped > 0:
 			q.Resumed(dropped)
 		default:

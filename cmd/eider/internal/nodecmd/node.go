@@ -30,6 +30,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 func Node() *cli.Command {
@@ -194,6 +195,8 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 	if err != nil {
 		return s, cmdline.NewError("node", err)
 	}
+	jobs := new(scheduling.Jobs)
+	queue.Job = jobs.Add("writing to standard error")
 	queue.Resumed = func(dropped uint64) {
 		log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
 	}
@@ -201,7 +204,7 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 	s = node.Settings{
 		Config: config.Default(), Zones: c.StringSlice(option.Zone), Include: c.StringSlice(option.Include), Silent: c.Bool(option.Silent),
 		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit, Log: log,
-		DroppedLogLines: queue.DroppedLines,
+		DroppedLogLines: queue.DroppedLines, Jobs: jobs,
 	}
 	if path := c.String(option.Config); path != "" {
 		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {

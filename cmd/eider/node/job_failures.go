@@ -1,0 +1,39 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"syscall"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+)
+
+// spareDescriptors is the number of files that a healthy node can open. With a single one, the probe
+// would succeed whenever a connection has just been closed.
+const spareDescriptors = 4
+
+// currentConditions adds the failures of jobs to the sampled conditions, which are empty while their
+// collection hangs.
+func (n *Node) currentConditions() monitor.Conditions {
+	c := n.conditions.Get()
+	c.FailedJobs, c.DescriptorError = n.settings.Jobs.Failures(), n.descriptors.Failure()
+	if b := n.backups.Load(); b != nil {
+		c.BackupError = b.job.Failure()
+	}
+	return c
+}
+
+// probeDescriptors records whether the process or its host has run out of file descriptors. Other
+// nodes do not notice that, since their connections stay open.
+func (n *Node) probeDescriptors() {
+	for range spareDescriptors {
+		f, err := os.Open(os.DevNull)
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			n.descriptors.RecordIncident(errors.Unwrap(err))
+		}
+		if err != nil {
+			return
+		}
+		defer f.Close()
+	}
+}

@@ -1,0 +1,79 @@
+package node
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eider/internal/logqueue"
+)
+
+type blockedWriter chan struct{}
+
+func (w blockedWriter) Write(p []byte) (int, error) {
+	<-w
+	return len(p), nil
+}
+
+func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
+	for _, tt := range []struct {
+		code, cause string
+		start       func(t *testing.T, n *Node, out blockedWriter) (repair func())
+	}{
+		{"backup_failed", "no progress", func(t *testing.T, n *Node, out blockedWriter) func() {
+			dir := t.TempDir()
+			n.backups.Store(&backupSchedule{n: n, config: config.Backup{Dir: dir}, stopped: out, cancel: func() {}})
+			n.scheduleBackups(config.Backup{Dir: dir, Every: time.Hour, Keep: 1}) // waits for the previous backup
+			return func() {
+				n.scheduleBackups(config.Backup{})
+				synctest.Wait()
+				if n.backups.Load().failures() == 0 {
+					t.Error("the metric has not counted the backup")
+				}
+			}
+		}},
+		{"job_failed", "log", func(_ *testing.T, n *Node, out blockedWriter) func() {
+			q := &logqueue.Queue{Out: out, Job: n.settings.Jobs.Add("log")}
+			q.Write([]byte("line\n"))
+			return func() {}
+		}},
+		{"job_failed", "audit_file", func(t *testing.T, n *Node, _ blockedWriter) func() {
+			l, err := audit.Open("0", filepath.Join(t.TempDir(), "audit"), n.log)
+			if err != nil {
+				t.Fatal(err)
+			}
+			l.ReportTo(n.settings.Jobs)
+			l.Close()
+			l.LogAction(t.Context(), "test", 0, os.ErrInvalid)
+			return func() { l.Reopen(); l.Close() }
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, out := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)}), make(blockedWriter)
+			n.conditions.Compute = func() monitor.Conditions { <-out; return monitor.Conditions{} }
+			isReported := func() bool {
+				st := monitor.ClusterStatus{Nodes: []monitor.NodeStatus{{ID: "0", Conditions: n.currentConditions()}}}
+				return slices.ContainsFunc(monitor.Problems(st, time.Now()), func(p monitor.Problem) bool {
+					return p.Code == tt.code && strings.Contains(p.Cause, tt.cause)
+				})
+			}
+			repair := tt.start(t, n, out)
+			time.Sleep(50 * time.Second)
+			during := isReported()
+			repair()
+			close(out)
+			synctest.Wait()
+			if after := isReported(); !during || after {
+				t.Errorf("%s (%s): reported during the fault: %t, afterwards: %t", tt.code, tt.cause, during, after)
+			}
+		})
+	}
+}

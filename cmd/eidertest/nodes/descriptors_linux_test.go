@@ -1,0 +1,26 @@
+package nodes_test
+
+import (
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestHealthNamesNodeWithoutFileDescriptors(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	pid := c.Nodes[1].Pid()
+	var limit unix.Rlimit
+	Must(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &limit))
+	Must(t, eidertest.Until("health names node 1", func() bool {
+		Must(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: limit.Max}, nil))
+		defer unix.Prlimit(pid, unix.RLIMIT_NOFILE, &limit, nil) // node 0 may have to connect again
+		out, _ := c.Run("cluster", "health", SocketOption(c.Nodes[0]))
+		return strings.Contains(out, "CRITICAL descriptors_exhausted: node 1")
+	}))
+}
