@@ -1,6 +1,7 @@
 package scheduling
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,69 +14,75 @@ const (
 	idleInterval = time.Second
 )
 
-// activity tracks changes and the tickers that have slowed down.
-var activity idleTracker
+// processActivity is the Activity of the functions of this package.
+var processActivity Activity
 
-type idleTracker struct {
+// Activity tracks the changes of a node, and its tickers that have slowed down. The zero value is
+// ready for use. A nil Activity is that of the process, which suffices unless it runs several nodes.
+type Activity struct {
 	changed   atomic.Bool // a change occurred since a ticker last checked
 	hasSlowed atomic.Bool // slowed may contain tickers
 
 	mu         sync.Mutex
-	lastChange time.Duration // time of the last change, since epoch
+	lastChange time.Time
 	slowed     map[*Ticker]struct{}
 }
 
-// RecordActivity reports a change of the store or of the leader. It costs two atomic loads, and
-// more only for the first change after an idle period.
-func RecordActivity() {
-	if !activity.changed.Load() {
-		activity.changed.Store(true)
+// RecordActivity is Record for the Activity of the process.
+func RecordActivity() { processActivity.Record() }
+
+// Record reports a change of the store or of the leader. It costs two atomic loads, and more only
+// for the first change after an idle period.
+func (a *Activity) Record() {
+	a = cmp.Or(a, &processActivity)
+	if !a.changed.Load() {
+		a.changed.Store(true)
 	}
-	if activity.hasSlowed.Load() {
-		activity.resume()
+	if a.hasSlowed.Load() {
+		a.resume()
 	}
 }
 
 // nextWait returns the time until the next tick of t.
-func (p *idleTracker) nextWait(t *Ticker) time.Duration {
+func (a *Activity) nextWait(t *Ticker) time.Duration {
 	if t.interval >= idleInterval {
 		return UntilNextTick(t.interval)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.slowed, t)
-	now := time.Since(epoch)
-	if p.changed.Swap(false) {
-		p.lastChange = now
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.slowed, t)
+	now := time.Now()
+	if a.changed.Swap(false) || a.lastChange.IsZero() {
+		a.lastChange = now
 	}
-	if now-p.lastChange < idleAfter {
+	if now.Sub(a.lastChange) < idleAfter {
 		return UntilNextTick(t.interval)
 	}
-	p.hasSlowed.Store(true)
-	if p.changed.Load() { // changes after this point see hasSlowed
+	a.hasSlowed.Store(true)
+	if a.changed.Load() { // changes after this point see hasSlowed
 		return UntilNextTick(t.interval)
 	}
-	if p.slowed == nil {
-		p.slowed = make(map[*Ticker]struct{})
+	if a.slowed == nil {
+		a.slowed = make(map[*Ticker]struct{})
 	}
-	p.slowed[t] = struct{}{}
+	a.slowed[t] = struct{}{}
 	return UntilNextTick(idleInterval)
 }
 
 // resume returns all tickers to their normal interval.
-func (p *idleTracker) resume() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.hasSlowed.Store(false)
-	for t := range p.slowed {
+func (a *Activity) resume() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.hasSlowed.Store(false)
+	for t := range a.slowed {
 		t.timer.Reset(UntilNextTick(t.interval))
 	}
-	clear(p.slowed)
+	clear(a.slowed)
 }
 
 // remove forgets a stopped ticker.
-func (p *idleTracker) remove(t *Ticker) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.slowed, t)
+func (a *Activity) remove(t *Ticker) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.slowed, t)
 }

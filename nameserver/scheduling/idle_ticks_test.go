@@ -9,8 +9,9 @@ import (
 // Tickers slow down to one tick per second without changes, and resume immediately after one.
 func TestTickersSlowDownWhileIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		epoch, activity = time.Now(), idleTracker{}
-		k := NewTicker(250 * time.Millisecond)
+		epoch = time.Now()
+		var activity Activity
+		k := activity.NewTicker(250 * time.Millisecond)
 		defer k.Stop()
 		ticks := func(d time.Duration) (n int) {
 			for end := time.After(d); ; {
@@ -29,7 +30,7 @@ func TestTickersSlowDownWhileIdle(t *testing.T) {
 			t.Errorf("%d ticks in 10 s without a change", n)
 		}
 		ticks(300 * time.Millisecond) // wait until the slow interval has started
-		RecordActivity()
+		activity.Record()
 		if n := ticks(300 * time.Millisecond); n != 1 {
 			t.Errorf("%d ticks in 0.3 s after a change", n)
 		}
@@ -42,14 +43,15 @@ func TestTickersSlowDownWhileIdle(t *testing.T) {
 // A ticker that was stopped while slowed down is not resumed by a change.
 func TestStoppedTickerStaysStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		epoch, activity = time.Now(), idleTracker{}
-		k := NewTicker(250 * time.Millisecond)
+		epoch = time.Now()
+		var activity Activity
+		k := activity.NewTicker(250 * time.Millisecond)
 		time.Sleep(2*idleAfter + idleInterval/2)
 		k.Stop()
 		for len(k.C) > 0 {
 			<-k.C
 		}
-		RecordActivity()
+		activity.Record()
 		time.Sleep(3 * time.Second)
 		if len(k.C) > 0 || len(activity.slowed) > 0 {
 			t.Error("the ticker still ticks")

@@ -1,6 +1,7 @@
 package scheduling
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"sync/atomic"
@@ -11,14 +12,15 @@ import (
 // but waking up for it takes a hundred, since threads and schedulers are involved. So all periodic
 // checks run at the same moments.
 
-// epoch is the reference time for all ticks.
+// epoch is the reference time for all ticks. It only sets their phase, so it may be in the future
+// of a virtual clock.
 var epoch = time.Now()
 
 // UntilNextTick returns the time until the next common tick with the given interval. It is at least
 // a quarter of the interval, so that no tick occurs twice.
 func UntilNextTick(interval time.Duration) time.Duration {
-	wait := interval - time.Since(epoch)%interval
-	if wait < interval/4 {
+	wait := (interval - time.Since(epoch)%interval) % interval
+	if wait < max(interval/4, 1) {
 		wait += interval
 	}
 	return wait
@@ -28,19 +30,23 @@ func UntilNextTick(interval time.Duration) time.Duration {
 // while the node is idle (see RecordActivity). Ticks that are not received are dropped.
 type Ticker struct {
 	C        <-chan time.Time
+	activity *Activity
 	interval time.Duration
 	timer    *time.Timer
 	stopped  atomic.Bool
 }
 
+// NewTicker returns a ticker with the Activity of the process.
+func NewTicker(interval time.Duration) *Ticker { return processActivity.NewTicker(interval) }
+
 // NewTicker returns a ticker that runs until Stop.
-func NewTicker(interval time.Duration) *Ticker {
-	return newTicker(interval, UntilNextTick(interval))
+func (a *Activity) NewTicker(interval time.Duration) *Ticker {
+	return a.newTicker(interval, UntilNextTick(interval))
 }
 
-func newTicker(interval, first time.Duration) *Ticker {
+func (a *Activity) newTicker(interval, first time.Duration) *Ticker {
 	c, ready := make(chan time.Time, 1), make(chan struct{})
-	t := &Ticker{C: c, interval: interval}
+	t := &Ticker{C: c, activity: cmp.Or(a, &processActivity), interval: interval}
 	t.timer = time.AfterFunc(first, func() {
 		<-ready
 		select {
@@ -48,10 +54,10 @@ func newTicker(interval, first time.Duration) *Ticker {
 		default:
 		}
 		if t.stopped.Load() {
-			activity.remove(t)
+			t.activity.remove(t)
 			return
 		}
-		t.timer.Reset(activity.nextWait(t))
+		t.timer.Reset(t.activity.nextWait(t))
 	})
 	close(ready)
 	return t
@@ -61,13 +67,18 @@ func newTicker(interval, first time.Duration) *Ticker {
 func (t *Ticker) Stop() {
 	t.stopped.Store(true)
 	t.timer.Stop()
-	activity.remove(t)
+	t.activity.remove(t)
+}
+
+// Ticks is the method of that name for the Activity of the process.
+func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return processActivity.Ticks(ctx, interval)
 }
 
 // Ticks yields the time immediately, and then at each tick of a Ticker, until ctx is done.
-func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+func (a *Activity) Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
-		ticker := NewTicker(interval)
+		ticker := a.NewTicker(interval)
 		defer ticker.Stop()
 		for more := ctx.Err() == nil; more && yield(time.Now()); {
 			more = ticker.Wait(ctx)
