@@ -96,6 +96,10 @@ type Options struct {
 	// Dial connects to other nodes. Tests use it to simulate network partitions. Default:
 	// net.Dialer.
 	Dial func(network, address string, timeout time.Duration) (net.Conn, error)
+	// Listen opens the cluster port, for tests with a network in memory. Default: port.Listen.
+	Listen func(address string, allowRemote bool) (net.Listener, error)
+	// Activity slows the periodic checks down while the node is idle. Default: that of the process.
+	Activity *scheduling.Activity
 	// Tuning is for tests. Zero values select the defaults.
 	Tuning Tuning
 

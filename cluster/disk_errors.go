@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // diskMonitor reports failed writes to the data directory, and notices when it is writable again.
@@ -50,7 +49,7 @@ const retryInterval = time.Second
 // retryWrites retries failed writes that nothing else would retry soon, and logs when disk errors
 // start and end.
 func (d *diskMonitor) retryWrites() {
-	tick := scheduling.NewTicker(retryInterval)
+	tick := d.activity.NewTicker(retryInterval)
 	defer tick.Stop()
 	hadErrors := false
 	for tick.Wait(d.ctx) {

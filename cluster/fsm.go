@@ -26,6 +26,8 @@ type fsm struct {
 	log     *slog.Logger
 	onHalt  func(error) // called when the state machine stops applying entries
 	waiters indexWaiters
+	// activity is that of the node.
+	activity *scheduling.Activity
 	// onInstall is called after a snapshot of another node was installed. It must be set before
 	// Raft starts.
 	onInstall func(index uint64) error
@@ -80,7 +82,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 		m.onHalt(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
 	}
 	m.waiters.publish(applied)
-	scheduling.RecordActivity()
+	m.activity.Record()
 	return answers
 }
 

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // leader identifies the current leader as far as this node knows. It is zero if there is none.
@@ -34,7 +32,7 @@ func (s *nodeState) setLeader(l leader) {
 	close(s.leaderChanged)
 	s.leaderChanged = make(chan struct{})
 	s.mu.Unlock()
-	scheduling.RecordActivity()
+	s.activity.Record()
 	if l.id != "" {
 		s.log.Info("leader known", slog.String("leader", l.id), slog.String("address", l.address))
 	} else if !s.stopping.Load() {

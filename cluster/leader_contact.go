@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/progress"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // The time as of which the node is current is stored as the modification time of a file.
@@ -53,7 +52,7 @@ func (r *raftInstance) saveContactTimes() {
 		failed = err != nil
 	}
 	job := n.jobs.Add("writing leader-contact")
-	for now := range scheduling.Ticks(r.ctx, contactCheckInterval) {
+	for now := range r.node.activity.Ticks(r.ctx, contactCheckInterval) {
 		elapsed := now.Round(0).Sub(savedAt).Abs() // by the wall clock, since a step invalidates the stored time
 		if elapsed >= progress.SaveInterval(time.Duration(n.progress.staleLimit.Load()), n.Applied() == savedIndex) {
 			job.StepIO(0)

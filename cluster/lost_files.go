@@ -10,7 +10,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
@@ -23,7 +22,7 @@ var errLogReplaced = errors.New("a file of the log was deleted or replaced while
 // deleted or replaced. Writes to such a file succeed, but are lost at the next start.
 func (r *raftInstance) watchFiles() {
 	n := r.node
-	for range scheduling.Ticks(r.ctx, min(cmp.Or(n.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
+	for range n.activity.Ticks(r.ctx, min(cmp.Or(n.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
 		if n.state.running.Load() != r {
 			continue
 		}
@@ -79,7 +78,7 @@ func (l *logFiles) missingDirectory() string {
 // The node creates no directory: mv would move the original into it.
 func (r *raftInstance) waitForDirectories() {
 	n := r.node
-	for range scheduling.Ticks(n.ctx, retryInterval) {
+	for range n.activity.Ticks(n.ctx, retryInterval) {
 		if n.logFiles.missingDirectory() == "" && (r.logs.CheckPaths() == nil || n.logFiles.disown() == nil) {
 			return
 		}

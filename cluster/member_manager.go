@@ -33,7 +33,7 @@ type memberManager struct {
 	node *Node
 	// mu serializes changes of members, of the feature level and of leadership. It is held while
 	// waiting for other nodes, and taken before stateMu.
-	mu sync.Mutex
+	mu waitingLock
 
 	// stateMu protects what this leader has learned from its polls. run discards all of it when it
 	// finds that this node does not lead, since it would be outdated in a later term.
@@ -60,7 +60,10 @@ type pollResult struct {
 }
 
 func newMembers(n *Node) *memberManager {
-	return &memberManager{node: n, polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{}}
+	return &memberManager{
+		node: n, mu: make(waitingLock, 1),
+		polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
+	}
 }
 
 // leaderUpdate is sent by the leader when it queries the status of a node.

@@ -49,6 +49,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		measureRequests:  make(chan struct{}, 1),
 		agreedTime:       o.AgreedTime,
 	}
+	n.activity = o.Activity
 	n.connectParts()
 	if n.agreedTime == nil {
 		n.agreedTime = func(context.Context) (time.Time, bool) { return time.Now(), true }
@@ -92,7 +93,10 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		n.cancel()
 		return nil, err
 	}
-	listener, err := port.Listen(self.RaftBind(), n.config.Plaintext || o.Keys != nil)
+	if o.Listen == nil {
+		o.Listen = port.Listen
+	}
+	listener, err := o.Listen(self.RaftBind(), n.config.Plaintext || o.Keys != nil)
 	if err != nil {
 		n.cancel()
 		return nil, errors.Join(err, r.close(), n.fsm.hint.Close())
@@ -177,7 +181,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
-	n.fsm = &fsm{sm: sm, hint: hint, snaps: n.snaps, log: n.log, onHalt: n.state.setHalted}
+	n.fsm = &fsm{sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted}
 	if sm, ok := sm.(interface{ Halted() error }); ok {
 		if err := sm.Halted(); err != nil {
 			n.state.setHalted(err)

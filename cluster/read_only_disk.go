@@ -5,7 +5,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // prepareReadOnly is prepare for a node whose disk is read-only. It loads the checkpoint, and returns
@@ -17,7 +16,7 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 		}
 	}
 	n.snaps = o.Snapshots
-	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, onHalt: n.state.setHalted}
+	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted}
 	n.fsm.waiters.publish(o.StateMachine.Applied())
 	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
 		"and neither votes nor accepts changes; check the disk, and mount it writable", o.Found.ReadOnly))
@@ -28,7 +27,7 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 // restartWhenWritable requests a restart of the process once the disk is writable, since the files
 // have not been inspected.
 func (d *diskMonitor) restartWhenWritable() {
-	for range scheduling.Ticks(d.ctx, retryInterval) {
+	for range d.activity.Ticks(d.ctx, retryInterval) {
 		if datadir.ReadOnlyDir(d.dir, d.raftDir) == "" {
 			d.log.Info("disk became writable; restarting")
 			close(d.state.restartRequired)

@@ -25,6 +25,8 @@ type resources struct {
 	log     *slog.Logger
 	jobs    *scheduling.Jobs
 
+	activity *scheduling.Activity // the source of all tickers
+
 	identity *datadir.IdentityStore
 	// snaps and fsm are still nil when the log is first opened, since the state loads concurrently.
 	snaps raft.SnapshotStore

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/batch"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 const (
@@ -32,7 +31,7 @@ func newestSnapshot(store raft.SnapshotStore) *raft.SnapshotMeta {
 func (r *raftInstance) runSnapshots() {
 	var retry time.Time
 	disputed := r.lastDisputedEntry()
-	tick := scheduling.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
+	tick := r.node.activity.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
 	defer tick.Stop()
 	job := r.node.jobs.Add("compacting the log")
 	defer job.End()

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/internal/progress"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // yieldPolls is the time without progress after which a leader yields, in units of Tuning.Poll.
@@ -21,7 +20,7 @@ const yieldPolls = 10
 // are not suitable: their responses are large, and they pause during a membership change.
 func (r *raftInstance) watchCommits() {
 	interval := r.node.tuning.Poll
-	for range scheduling.Ticks(r.ctx, interval) {
+	for range r.node.activity.Ticks(r.ctx, interval) {
 		if r.node.progress.observe().waiting >= interval/2 {
 			r.yieldIfStuck()
 		}

@@ -55,7 +55,7 @@ var points = []struct {
 	{
 		name: "apply-after",
 		edits: pointBefore("cluster/fsm.go",
-			"\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after"),
+			"\tm.waiters.publish(applied)\n\tm.activity.Record()\n\treturn answers", "apply-after"),
 	},
 	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
 	{
