@@ -12,8 +12,11 @@ import (
 // If a node stops between storing Raft's term and its first entry, the next start completes the
 // bootstrap.
 func TestInterruptedBootstrapIsCompleted(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, Late: 1})
+	inVirtualTime(t, testInterruptedBootstrapIsCompleted)
+}
+
+func testInterruptedBootstrapIsCompleted(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 1, Late: 1})
 	if err := os.MkdirAll(c.Dir(0), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -3,9 +3,6 @@ package cluster_test
 import (
 	"context"
 	"crypto/rand"
-	"flag"
-	"runtime"
-	"strconv"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -15,13 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Most tests that start nodes spend their time waiting. They call t.Parallel, so that more tests
-// than processors run concurrently.
-func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))) // the flag -parallel takes precedence
-	// Raft may drop a future when it shuts down, which leaves the goroutine that waits for it.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/eider-dns/eider/cluster/batch.Await.func1"))
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // newChange returns a change that adds a record, with a random ID.
 func newChange() record.Change {
@@ -32,9 +23,10 @@ func newChange() record.Change {
 	return c
 }
 
-func TestProposeOnEachNode(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestProposeOnEachNode(t *testing.T) { inVirtualTime(t, testProposeOnEachNode) }
+
+func testProposeOnEachNode(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	c.WaitLeader()
 	for i := range 3 {
 		x := newChange()

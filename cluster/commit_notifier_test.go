@@ -10,11 +10,14 @@ import (
 // A follower learns of a commit immediately, not with the next entry or after the commit timeout.
 // On a busy host, single messages may be late, but not all of them.
 func TestFollowersLearnOfCommitsImmediately(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testFollowersLearnOfCommitsImmediately)
+}
+
+func testFollowersLearnOfCommitsImmediately(t *testing.T) {
 	const changes = 5
 	times := defaultTimeouts
 	times.Commit = 10 * time.Second
-	c := clustertest.Start(t, clustertest.Options{Timeouts: times})
+	c := startCluster(t, clustertest.Options{Timeouts: times})
 	node := c.Node((c.WaitLeader() + 1) % 3)
 	quickest := clustertest.Patience
 	for range changes {

@@ -23,8 +23,11 @@ func waitDiverged(c *clustertest.Cluster, i int) {
 }
 
 func TestDivergedNodeIsDetectedAndRejoins(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testDivergedNodeIsDetectedAndRejoins)
+}
+
+func testDivergedNodeIsDetectedAndRejoins(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	f := follower(c)
 	propose(t, c.Node(f), 1)
 	c.WaitEqual()
@@ -65,9 +68,10 @@ func TestDivergedNodeIsDetectedAndRejoins(t *testing.T) {
 
 // If the state of the leader differs from that of the other nodes, it transfers leadership to the
 // majority.
-func TestDivergedLeaderStepsDown(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestDivergedLeaderStepsDown(t *testing.T) { inVirtualTime(t, testDivergedLeaderStepsDown) }
+
+func testDivergedLeaderStepsDown(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	propose(t, c.Node(leader), 1)
 	c.WaitEqual()

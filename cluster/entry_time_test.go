@@ -14,12 +14,13 @@ import (
 
 // Log entries and the end of an upgrade follow the agreed time, although the local clocks are 40
 // days ahead of it.
-func TestLeaderUsesAgreedTime(t *testing.T) {
-	t.Parallel()
+func TestLeaderUsesAgreedTime(t *testing.T) { inVirtualTime(t, testLeaderUsesAgreedTime) }
+
+func testLeaderUsesAgreedTime(t *testing.T) {
 	var now atomic.Int64
 	start := time.Now().AddDate(0, 0, -40).Truncate(time.Second)
 	now.Store(start.Unix())
-	c := clustertest.Start(t, clustertest.Options{
+	c := startCluster(t, clustertest.Options{
 		AgreedTime: func(context.Context) (time.Time, bool) { return time.Unix(now.Load(), 0), true },
 	})
 	n := c.Node(0)

@@ -39,7 +39,7 @@ func (s haltingLedger) ApplyBatch(logs []*raft.Log) []any {
 }
 
 func startHaltingCluster(t *testing.T, stop *[3]atomic.Bool, after <-chan struct{}) *clustertest.Cluster {
-	return clustertest.Start(t, clustertest.Options{Factory: func(dir string) (clustertest.Machine, error) {
+	return startCluster(t, clustertest.Options{Factory: func(dir string) (clustertest.Machine, error) {
 		m, err := clustertest.NewLedger(dir)
 		if err == nil {
 			at := int(filepath.Base(dir)[0] - '0')
@@ -52,7 +52,10 @@ func startHaltingCluster(t *testing.T, stop *[3]atomic.Bool, after <-chan struct
 // A node with a halted state machine could commit changes without a result, and confirm reads of
 // entries that it has not applied. It therefore gives up leadership and does not regain it.
 func TestNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testNodeWithHaltedStateMachineDoesNotLead)
+}
+
+func testNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
 	var stop [3]atomic.Bool
 	c := startHaltingCluster(t, &stop, nil)
 	halted := c.WaitLeader()
@@ -98,8 +101,9 @@ func TestNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
 
 // If the state machine of a new leader halts while a read waits for it, the leader may
 // lack changes that the previous one acknowledged.
-func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
-	t.Parallel()
+func TestHaltedLeaderConfirmsNoRead(t *testing.T) { inVirtualTime(t, testHaltedLeaderConfirmsNoRead) }
+
+func testHaltedLeaderConfirmsNoRead(t *testing.T) {
 	var stop [3]atomic.Bool
 	after := make(chan struct{})
 	release := sync.OnceFunc(func() { close(after) })

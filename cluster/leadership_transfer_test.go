@@ -16,32 +16,32 @@ import (
 // accepting changes.
 func TestFailedTransfer(t *testing.T) {
 	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 4, Voters: 3})
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
 	for _, tt := range []struct {
 		rule  string
 		to    string // "": a follower that is a voter
-		fault func(leader, to int)
+		fault func(c *clustertest.Cluster, leader, to int)
 		want  string
 	}{
 		{"unknown node", "nobody", nil, `no node "nobody"`},
 		{"non-voter", "3", nil, "eider cluster promote 3"},
-		{"suspended node", "", func(leader, to int) { c.Hold(leader, to) }, "does not respond"},
-		{"isolated node", "", func(_, to int) {
+		{"suspended node", "", func(c *clustertest.Cluster, leader, to int) { c.Hold(leader, to) }, "does not respond"},
+		{"isolated node", "", func(c *clustertest.Cluster, _, to int) {
 			for i := range 4 {
 				c.Cut(to, i)
 			}
 		}, "was elected"},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		runInVirtualTime(t, tt.rule, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: 4, Voters: 3})
+			ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+			defer cancel()
 			leader := c.WaitLeader()
 			to, proposer := (leader+1)%3, c.Node((leader+2)%3)
 			if tt.to == "" {
 				tt.to = c.Config.Nodes[to].ID
 			}
 			if tt.fault != nil {
-				tt.fault(leader, to)
+				tt.fault(c, leader, to)
 			}
 			if err := proposer.TransferLeadership(ctx, tt.to); err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want an error with %q", err, tt.want)
@@ -56,8 +56,11 @@ func TestFailedTransfer(t *testing.T) {
 // goroutine has ended with its term, the library would wait forever and reject all changes when
 // this node becomes the leader again.
 func TestChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testChangesAfterFailedTransfersInLaterTerm)
+}
+
+func testChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 	defer cancel()
 	leader := c.WaitLeader()
@@ -85,9 +88,10 @@ func TestChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
 }
 
 // One of several concurrent transfers succeeds, and the cluster keeps accepting changes.
-func TestConcurrentTransfers(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestConcurrentTransfers(t *testing.T) { inVirtualTime(t, testConcurrentTransfers) }
+
+func testConcurrentTransfers(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 	defer cancel()
 	// On an overloaded host, all transfers of a round can time out.
@@ -113,9 +117,10 @@ func TestConcurrentTransfers(t *testing.T) {
 
 // If a node is removed during a transfer to it, it is no longer a member at the end, whichever
 // operation was first.
-func TestTransferToRemovedNode(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestTransferToRemovedNode(t *testing.T) { inVirtualTime(t, testTransferToRemovedNode) }
+
+func testTransferToRemovedNode(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	removed, other := (leader+1)%3, (leader+2)%3
 	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)

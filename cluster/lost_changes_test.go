@@ -72,8 +72,11 @@ func requireKept(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testNodeKeepsChangesThatARevertedDiskHasLost)
+}
+
+func testNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	passTerm(c, revertDisk(t, c, 0))
 	c.Restart(0)
 	requireKept(t, c)
@@ -89,8 +92,11 @@ func TestNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
 }
 
 func TestSnapshotDoesNotReplaceLostChanges(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{
+	inVirtualTime(t, testSnapshotDoesNotReplaceLostChanges)
+}
+
+func testSnapshotDoesNotReplaceLostChanges(t *testing.T) {
+	c := startCluster(t, clustertest.Options{
 		LogStore: config.LogWAL, Tuning: cluster.Tuning{SnapshotEntries: 2, TrailingEntries: 2, KeepEntries: 2},
 	})
 	passTerm(c, revertDisk(t, c, 0))
@@ -108,8 +114,11 @@ func TestSnapshotDoesNotReplaceLostChanges(t *testing.T) {
 }
 
 func TestMajorityContinuesIfTheNodeWithLostChangesIsElected(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testMajorityContinuesIfTheNodeWithLostChangesIsElected)
+}
+
+func testMajorityContinuesIfTheNodeWithLostChangesIsElected(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	revertDisk(t, c, 6)
 	propose(t, c.Node(1), 1)
 	c.WaitEqual()
@@ -119,9 +128,10 @@ func TestMajorityContinuesIfTheNodeWithLostChangesIsElected(t *testing.T) {
 	propose(t, c.Node(1), 1)
 }
 
-func TestConflictWaitsForAMajority(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestConflictWaitsForAMajority(t *testing.T) { inVirtualTime(t, testConflictWaitsForAMajority) }
+
+func testConflictWaitsForAMajority(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	revertDisk(t, c, 6)
 	propose(t, c.Node(1), 1)
 	c.WaitEqual()
@@ -135,8 +145,11 @@ func TestConflictWaitsForAMajority(t *testing.T) {
 
 // Both logs have entries with the same indexes and terms, so Raft replaces none.
 func TestRepeatedTermDoesNotHideLostChanges(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{LogStore: config.LogWAL})
+	inVirtualTime(t, testRepeatedTermDoesNotHideLostChanges)
+}
+
+func testRepeatedTermDoesNotHideLostChanges(t *testing.T) {
+	c := startCluster(t, clustertest.Options{LogStore: config.LogWAL})
 	revertDisk(t, c, 0)
 	for range 5 {
 		propose(t, c.Node(1), 1)

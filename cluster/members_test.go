@@ -16,8 +16,11 @@ import (
 )
 
 func TestWipedNodeRejoinsWithNewIncarnation(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testWipedNodeRejoinsWithNewIncarnation)
+}
+
+func testWipedNodeRejoinsWithNewIncarnation(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	at := follower(c)
 	propose(t, c.Node(at), 20)
 	before := c.Node(at).Status().Incarnation
@@ -38,8 +41,11 @@ func TestWipedNodeRejoinsWithNewIncarnation(t *testing.T) {
 
 // A node can return after all other nodes have received new disks one after the other.
 func TestNodeReturnsAfterAllOtherDisksWereReplaced(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 4, Voters: 3})
+	inVirtualTime(t, testNodeReturnsAfterAllOtherDisksWereReplaced)
+}
+
+func testNodeReturnsAfterAllOtherDisksWereReplaced(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 4, Voters: 3})
 	c.WaitLeader()
 	const absent = 3 // a non-voter, so that the others can be readmitted without it
 	propose(t, c.Node(absent), 5)
@@ -68,8 +74,11 @@ func TestNodeReturnsAfterAllOtherDisksWereReplaced(t *testing.T) {
 // A wiped node must not support an old copy of the cluster, and wiped nodes must not continue the
 // old cluster as a new one.
 func TestWipedMajorityDoesNotMergeWithOldNode(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testWipedMajorityDoesNotMergeWithOldNode)
+}
+
+func testWipedMajorityDoesNotMergeWithOldNode(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	changes := propose(t, c.Node(leader), 5)
 	c.WaitEqual()
@@ -105,9 +114,10 @@ func TestWipedMajorityDoesNotMergeWithOldNode(t *testing.T) {
 	c.WaitEqual()
 }
 
-func TestLateNodeJoins(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Late: 1})
+func TestLateNodeJoins(t *testing.T) { inVirtualTime(t, testLateNodeJoins) }
+
+func testLateNodeJoins(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Late: 1})
 	c.WaitLeader()
 	propose(t, c.Node(0), 5)
 	c.Restart(2)
@@ -115,12 +125,13 @@ func TestLateNodeJoins(t *testing.T) {
 	propose(t, c.Node(2), 1)
 }
 
-func TestNewAddress(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestNewAddress(t *testing.T) { inVirtualTime(t, testNewAddress) }
+
+func testNewAddress(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	at := follower(c)
 	c.Kill(at)
-	moved := clustertest.Config(t, 1).Nodes[0].RaftLoc
+	moved := clustertest.Host(at).String() + ":4322"
 	if err := c.TryRestart(at, func(own *config.Config) { own.Nodes[at].RaftLoc = moved }); err != nil {
 		t.Fatal(err)
 	}
@@ -131,8 +142,11 @@ func TestNewAddress(t *testing.T) {
 // If a host is set up with a copy of another node's configuration, including its address, its empty
 // disk has an ID that is in use. It must not evict the running node.
 func TestCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testCopiedConfigDoesNotEvictRunningNode)
+}
+
+func testCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	original := follower(c)
 	propose(t, c.Node(original), 3)
 	duplicateConfig := *c.Config
@@ -143,13 +157,15 @@ func TestCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	duplicate, err := cluster.Open(context.Background(), cluster.Options{
+	o := cluster.Options{
 		ID:           duplicateConfig.Nodes[original].ID,
 		Config:       &duplicateConfig,
 		StateMachine: m.StateMachine,
 		Snapshots:    m.Snapshots,
 		Dir:          dir,
-	})
+	}
+	c.Connect(len(c.Config.Nodes), &o)
+	duplicate, err := cluster.Open(context.Background(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,9 +189,10 @@ func TestCopiedConfigDoesNotEvictRunningNode(t *testing.T) {
 // A voter can only be demoted if a majority of the other voters responds after the request, so that
 // a node counts as failed even before the failure is detected. Otherwise, the only remaining voters
 // could be the leader and a failed node.
-func TestDemoteRequiresLiveQuorum(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestDemoteRequiresLiveQuorum(t *testing.T) { inVirtualTime(t, testDemoteRequiresLiveQuorum) }
+
+func testDemoteRequiresLiveQuorum(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	c.WaitVoters(3)
 	stopped, other := (leader+1)%3, (leader+2)%3

@@ -16,9 +16,8 @@ import (
 func TestEntryThatRotsAfterTheStartIsNotApplied(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{config.LogWAL, config.LogBolt} {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			c := clustertest.Start(t, clustertest.Options{LogStore: kind})
+		runInVirtualTime(t, kind, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{LogStore: kind})
 			change := newChange()
 			if _, err := c.Node(0).Propose(t.Context(), []record.Change{change}); err != nil {
 				t.Fatal(err)

@@ -13,10 +13,11 @@ import (
 // With slow responses, a change does not wait for the previous ones: the leader appends and sends
 // it while none is committed. Without responses, a leader steps down after its lease, so a busy
 // host may need several attempts.
-func TestChangesArePipelined(t *testing.T) {
-	t.Parallel()
+func TestChangesArePipelined(t *testing.T) { inVirtualTime(t, testChangesArePipelined) }
+
+func testChangesArePipelined(t *testing.T) {
 	const changes = 4
-	c := clustertest.Start(t, clustertest.Options{Timeouts: defaultTimeouts})
+	c := startCluster(t, clustertest.Options{Timeouts: defaultTimeouts})
 	for start := time.Now(); time.Since(start) < clustertest.Patience; {
 		at := c.WaitLeader()
 		leader := c.Node(at)

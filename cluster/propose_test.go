@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -30,9 +31,10 @@ func propose(t *testing.T, n *cluster.Node, count int) []record.Change {
 
 func follower(c *clustertest.Cluster) int { return (c.WaitLeader() + 1) % len(c.Config.Nodes) }
 
-func TestOrderAndCoalescing(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestOrderAndCoalescing(t *testing.T) { inVirtualTime(t, testOrderAndCoalescing) }
+
+func testOrderAndCoalescing(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	at := c.Node(follower(c))
 	changes := make([]record.Change, 10_000)
 	for i := range changes {
@@ -65,9 +67,10 @@ func TestOrderAndCoalescing(t *testing.T) {
 	}
 }
 
-func TestConcurrentCallersOnAllNodes(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestConcurrentCallersOnAllNodes(t *testing.T) { inVirtualTime(t, testConcurrentCallersOnAllNodes) }
+
+func testConcurrentCallersOnAllNodes(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	c.WaitLeader()
 	var all sync.WaitGroup
 	for i := range 90 {
@@ -87,8 +90,12 @@ func TestConcurrentCallersOnAllNodes(t *testing.T) {
 // Clients retry their changes with the same IDs across leader changes. Each change must be made
 // exactly once.
 func TestLeaderKillsApplyEachChangeOnce(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testLeaderKillsApplyEachChangeOnce)
+}
+
+func testLeaderKillsApplyEachChangeOnce(t *testing.T) {
+	network := memnet.New()
+	c := clustertest.Start(t, clustertest.Options{Network: network})
 	ctx, cancel := context.WithCancel(context.Background())
 	var mu sync.Mutex
 	var acked []record.RequestID
@@ -99,12 +106,13 @@ func TestLeaderKillsApplyEachChangeOnce(t *testing.T) {
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				x := newChange()
-				for ctx.Err() == nil {
+				for !t.Failed() {
 					n := c.Node(w % 3)
 					if n == nil {
 						n = c.Node((w + 1) % 3)
 					}
 					if n == nil {
+						time.Sleep(time.Millisecond)
 						continue
 					}
 					one, done := context.WithTimeout(context.Background(), 2*time.Second)
@@ -119,6 +127,7 @@ func TestLeaderKillsApplyEachChangeOnce(t *testing.T) {
 					if !errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, cluster.ErrUnknown) {
 						t.Errorf("the error wraps neither ErrNoLeader nor ErrUnknown: %v", err)
 					}
+					time.Sleep(time.Millisecond) // a stopping node refuses at once
 				}
 			}
 		})
@@ -131,7 +140,13 @@ func TestLeaderKillsApplyEachChangeOnce(t *testing.T) {
 			t.Error(err)
 		}
 		done()
+		// The followers receive entries whose callers get no result, and must therefore retry.
+		for i := range 3 {
+			network.SetLink(clustertest.Host(i), clustertest.Host(leader), memnet.Link{IsDown: true})
+		}
+		time.Sleep(100 * time.Millisecond)
 		c.Kill(leader)
+		network.Heal()
 		c.WaitLeader()
 		c.Restart(leader)
 	}
@@ -144,13 +159,21 @@ func TestLeaderKillsApplyEachChangeOnce(t *testing.T) {
 			t.Errorf("an acknowledged change is lost")
 		}
 	}
-	t.Logf("%d acknowledged, %d sent twice and applied once", len(acked), c.Ledger(0).Twice())
+	if applied := c.Ledger(0).Count(); applied != len(acked) {
+		t.Errorf("%d changes were applied for %d requests", applied, len(acked))
+	}
+	if c.Ledger(0).Twice() == 0 {
+		t.Error("no retry was recognized as one")
+	}
 }
 
 // Without a majority, changes fail and must not be made later.
 func TestNodeWithoutQuorumRefusesChanges(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testNodeWithoutQuorumRefusesChanges)
+}
+
+func testNodeWithoutQuorumRefusesChanges(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	propose(t, c.Node(leader), 1)
 	c.WaitEqual()
@@ -186,8 +209,11 @@ func TestNodeWithoutQuorumRefusesChanges(t *testing.T) {
 }
 
 func TestIsolatedLeaderRefusesImmediately(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testIsolatedLeaderRefusesImmediately)
+}
+
+func testIsolatedLeaderRefusesImmediately(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	old := c.Node(leader)
 	c.Partition([]int{leader}, []int{(leader + 1) % 3, (leader + 2) % 3})
@@ -213,9 +239,10 @@ func TestIsolatedLeaderRefusesImmediately(t *testing.T) {
 
 // A result means that the called node has applied the change. A node that can send a change to the
 // leader but receives nothing from it cannot return a result, although the change is made.
-func TestNoResultBeforeApplying(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestNoResultBeforeApplying(t *testing.T) { inVirtualTime(t, testNoResultBeforeApplying) }
+
+func testNoResultBeforeApplying(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	isolated := (leader + 1) % 3
 	propose(t, c.Node(isolated), 1) // it now knows the leader and has a connection to it
@@ -240,9 +267,10 @@ func TestNoResultBeforeApplying(t *testing.T) {
 // shortLogTuning makes nodes remove entries from the log after a few dozen.
 var shortLogTuning = cluster.Tuning{KeepEntries: 10, TrailingEntries: 10, SnapshotEntries: 20}
 
-func TestFollowerBehindTruncatedLog(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: shortLogTuning})
+func TestFollowerBehindTruncatedLog(t *testing.T) { inVirtualTime(t, testFollowerBehindTruncatedLog) }
+
+func testFollowerBehindTruncatedLog(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: shortLogTuning})
 	stopped := follower(c)
 	propose(t, c.Node(stopped), 1)
 	lastIndex := c.Node(stopped).Status().LastIndex
@@ -282,9 +310,10 @@ func TestFollowerBehindTruncatedLog(t *testing.T) {
 
 // When a node is readmitted, two snapshots may be on their way. If the older one arrives last, the
 // node must ignore it.
-func TestOlderSnapshotIsRejected(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: shortLogTuning})
+func TestOlderSnapshotIsRejected(t *testing.T) { inVirtualTime(t, testOlderSnapshotIsRejected) }
+
+func testOlderSnapshotIsRejected(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: shortLogTuning})
 	leader := c.WaitLeader()
 	at := (leader + 1) % 3
 	for range 30 {
@@ -326,8 +355,8 @@ func TestOlderSnapshotIsRejected(t *testing.T) {
 func TestSizes(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ nodes, voters int }{{1, 1}, {5, 5}, {12, 5}} {
-		t.Run(fmt.Sprintf("nodes=%d,voters=%d", tt.nodes, tt.voters), func(t *testing.T) {
-			c := clustertest.Start(t, clustertest.Options{Nodes: tt.nodes, Voters: tt.voters})
+		runInVirtualTime(t, fmt.Sprintf("nodes=%d,voters=%d", tt.nodes, tt.voters), func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: tt.nodes, Voters: tt.voters})
 			c.WaitLeader()
 			for i := range tt.nodes {
 				propose(t, c.Node(i), 1)
@@ -337,9 +366,10 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestProposalsDuringTransfers(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestProposalsDuringTransfers(t *testing.T) { inVirtualTime(t, testProposalsDuringTransfers) }
+
+func testProposalsDuringTransfers(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	c.WaitLeader()
 	ctx, cancel := context.WithCancel(context.Background())
 	var writers sync.WaitGroup

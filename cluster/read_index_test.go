@@ -24,8 +24,11 @@ func storeMax(v *atomic.Uint64, index uint64) {
 // On every node, a linearizable read includes all changes that were acknowledged on any node before
 // it started, even while leadership changes.
 func TestReadIndexCoversAcknowledgedChanges(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testReadIndexCoversAcknowledgedChanges)
+}
+
+func testReadIndexCoversAcknowledgedChanges(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	c.WaitLeader()
 	ctx, cancel := context.WithCancel(context.Background())
 	var answered atomic.Uint64
@@ -77,9 +80,8 @@ func TestReadIndexCoversAcknowledgedChanges(t *testing.T) {
 func TestReadsAppendNoEntries(t *testing.T) {
 	t.Parallel()
 	for _, o := range []clustertest.Options{{Nodes: 1}, {Nodes: 2, Voters: 1}, {Nodes: 4, Voters: 3}} {
-		t.Run(fmt.Sprint(o.Nodes, " nodes"), func(t *testing.T) {
-			t.Parallel()
-			c := clustertest.Start(t, o)
+		runInVirtualTime(t, fmt.Sprint(o.Nodes, " nodes"), func(t *testing.T) {
+			c := startCluster(t, o)
 			propose(t, c.Node(0), 1)
 			c.Until("the log stays the same during reads", func() error { // a new cluster appends entries of its own
 				before := c.Node(0).Status().LastIndex
@@ -102,9 +104,10 @@ func TestReadsAppendNoEntries(t *testing.T) {
 }
 
 // The former leader still has its lease, and a non-voter still answers it.
-func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 4, Voters: 3, Timeouts: config.Timeouts{
+func TestDeposedLeaderConfirmsNoRead(t *testing.T) { inVirtualTime(t, testDeposedLeaderConfirmsNoRead) }
+
+func testDeposedLeaderConfirmsNoRead(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 4, Voters: 3, Timeouts: config.Timeouts{
 		Propose: clustertest.Patience, Heartbeat: 3 * time.Second, Election: 3 * time.Second, LeaderLease: 3 * time.Second,
 		Commit: 50 * time.Millisecond,
 	}})
@@ -137,8 +140,11 @@ func TestDeposedLeaderConfirmsNoRead(t *testing.T) {
 
 // An isolated leader must not confirm reads, since the other nodes may have accepted changes.
 func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testIsolatedLeaderConfirmsNoRead)
+}
+
+func testIsolatedLeaderConfirmsNoRead(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	old := c.Node(leader)
 	c.Partition([]int{leader}, []int{(leader + 1) % 3, (leader + 2) % 3})
@@ -164,10 +170,11 @@ func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
 
 // Older releases append a barrier for each read, which the state machine does not see. Snapshots
 // remove them like other entries.
-func TestBarrierEntriesAreTruncated(t *testing.T) {
-	t.Parallel()
+func TestBarrierEntriesAreTruncated(t *testing.T) { inVirtualTime(t, testBarrierEntriesAreTruncated) }
+
+func testBarrierEntriesAreTruncated(t *testing.T) {
 	const most = 10
-	c := clustertest.Start(t, clustertest.Options{
+	c := startCluster(t, clustertest.Options{
 		Nodes:  1,
 		Tuning: cluster.Tuning{SnapshotEntries: most, TrailingEntries: most, KeepEntries: most},
 	})
@@ -190,9 +197,10 @@ func TestBarrierEntriesAreTruncated(t *testing.T) {
 
 // A checkpoint may end at an entry that the state machine does not see, such as a barrier. A
 // leader that starts from such a checkpoint must not make other nodes wait for this index.
-func TestReadsAfterLeaderRestart(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestReadsAfterLeaderRestart(t *testing.T) { inVirtualTime(t, testReadsAfterLeaderRestart) }
+
+func testReadsAfterLeaderRestart(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	for range 3 { // the first new leader may append other entries
 		leader := c.WaitLeader()
 		propose(t, c.Node(leader), 1)

@@ -68,8 +68,11 @@ func recoverNode(t *testing.T, c *clustertest.Cluster, i int) {
 // recovered without it, the checkpoint may contain changes that no other node has, at indexes with
 // different entries.
 func TestCheckpointFromBeforeRecoveryIsRejected(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: snapshotEveryEntry})
+	inVirtualTime(t, testCheckpointFromBeforeRecoveryIsRejected)
+}
+
+func testCheckpointFromBeforeRecoveryIsRejected(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 	recovered := startStaleNode(t, c)
 	recoverNode(t, c, recovered)
 	propose(t, c.Node(recovered), 3)
@@ -100,8 +103,11 @@ func TestCheckpointFromBeforeRecoveryIsRejected(t *testing.T) {
 // the recovered node is down. Otherwise, two of three nodes would continue the old epoch. If its
 // state is not part of the recovered history, it requests a restart with an empty disk.
 func TestSupersededNodesStayHaltedAfterRestart(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: snapshotEveryEntry})
+	inVirtualTime(t, testSupersededNodesStayHaltedAfterRestart)
+}
+
+func testSupersededNodesStayHaltedAfterRestart(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 	recovered := startStaleNode(t, c)
 	recoverNode(t, c, recovered)
 	var others []int
@@ -164,9 +170,10 @@ func TestSupersededNodesStayHaltedAfterRestart(t *testing.T) {
 
 // Two conflicting recoveries may have yielded to each other if their states changed when they met.
 // Exactly one of them resumes automatically.
-func TestMutuallyYieldedRecoveries(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: snapshotEveryEntry})
+func TestMutuallyYieldedRecoveries(t *testing.T) { inVirtualTime(t, testMutuallyYieldedRecoveries) }
+
+func testMutuallyYieldedRecoveries(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 	c.WaitVoters(3)
 	for i := range 3 {
 		c.Stop(i)
@@ -200,8 +207,11 @@ func TestMutuallyYieldedRecoveries(t *testing.T) {
 // The cluster can be recovered from a checkpoint if the log of that disk was damaged and moved
 // away.
 func TestRecoverFromCheckpointWithoutLog(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: snapshotEveryEntry})
+	inVirtualTime(t, testRecoverFromCheckpointWithoutLog)
+}
+
+func testRecoverFromCheckpointWithoutLog(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 	survivor := follower(c)
 	propose(t, c.Node(survivor), 20)
 	c.WaitDurable(survivor)
@@ -247,8 +257,8 @@ func TestRecoverRejectsDamagedFiles(t *testing.T) {
 		}},
 		{"log with damaged pages", "raft.db", "move it away", func(b []byte) { clear(b[2*os.Getpagesize():]) }},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		runInVirtualTime(t, tt.rule, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: 1})
 			propose(t, c.Node(c.WaitLeader()), 3)
 			c.Stop(0)
 			path := filepath.Join(c.Dir(0), tt.file)

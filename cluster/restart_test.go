@@ -17,8 +17,11 @@ import (
 )
 
 func TestRestartWithoutQuorumRestoresAppliedState(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+	inVirtualTime(t, testRestartWithoutQuorumRestoresAppliedState)
+}
+
+func testRestartWithoutQuorumRestoresAppliedState(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	at := follower(c)
 	changes := propose(t, c.Node(at), 500)
 	for i := range 3 {
@@ -37,9 +40,10 @@ func TestRestartWithoutQuorumRestoresAppliedState(t *testing.T) {
 	c.Restart((at + 2) % 3)
 }
 
-func TestOneOfNRestarts(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestOneOfNRestarts(t *testing.T) { inVirtualTime(t, testOneOfNRestarts) }
+
+func testOneOfNRestarts(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	at := follower(c)
 	c.Stop(at)
 	propose(t, c.Node(c.WaitLeader()), 10)
@@ -51,9 +55,10 @@ func TestOneOfNRestarts(t *testing.T) {
 // When a leader has shut down, another one has taken over, and its checkpoint contains everything
 // it had applied. The shutdown only waits briefly for both, so single attempts may fail on a busy
 // host.
-func TestShutdownTransfersLeadership(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Timeouts: defaultTimeouts})
+func TestShutdownTransfersLeadership(t *testing.T) { inVirtualTime(t, testShutdownTransfersLeadership) }
+
+func testShutdownTransfersLeadership(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Timeouts: defaultTimeouts})
 	c.Until("a clean shutdown transfers leadership and writes a checkpoint", func() error {
 		leader := c.WaitLeader()
 		propose(t, c.Node(leader), 10)
@@ -70,9 +75,10 @@ func TestShutdownTransfersLeadership(t *testing.T) {
 }
 
 // After a failed write, Raft is closed and opened again, while the process keeps answering queries.
-func TestFailedLogRestartsRaft(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestFailedLogRestartsRaft(t *testing.T) { inVirtualTime(t, testFailedLogRestartsRaft) }
+
+func testFailedLogRestartsRaft(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	propose(t, c.Node(leader), 5)
 	c.Node(leader).FailLog()
@@ -88,21 +94,23 @@ func TestFailedLogRestartsRaft(t *testing.T) {
 }
 
 // A single node does not wait for the heartbeat timeout.
-func TestSingleNodeLeadsImmediately(t *testing.T) {
-	t.Parallel()
+func TestSingleNodeLeadsImmediately(t *testing.T) { inVirtualTime(t, testSingleNodeLeadsImmediately) }
+
+func testSingleNodeLeadsImmediately(t *testing.T) {
 	patient := defaultTimeouts
 	patient.Heartbeat, patient.Election = clustertest.Patience, clustertest.Patience
 	start := time.Now()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, Timeouts: patient})
+	c := startCluster(t, clustertest.Options{Nodes: 1, Timeouts: patient})
 	propose(t, c.Node(0), 1)
 	if took := time.Since(start); took > patient.Heartbeat {
 		t.Errorf("the first change on a single node took %v", took)
 	}
 }
 
-func TestForeignDataDirectory(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestForeignDataDirectory(t *testing.T) { inVirtualTime(t, testForeignDataDirectory) }
+
+func testForeignDataDirectory(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	c.WaitLeader()
 	c.Kill(0)
 	err := c.TryRestart(0, func(own *config.Config) { own.Nodes[0].ID = "7" })
@@ -118,8 +126,11 @@ func TestForeignDataDirectory(t *testing.T) {
 }
 
 func TestSecondProcessOnSameDirectory(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+	inVirtualTime(t, testSecondProcessOnSameDirectory)
+}
+
+func testSecondProcessOnSameDirectory(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 1})
 	c.WaitLeader()
 	m, err := clustertest.NewLedger(t.TempDir())
 	if err != nil {
@@ -135,9 +146,10 @@ func TestSecondProcessOnSameDirectory(t *testing.T) {
 
 // If the log is lost, its votes are lost, too, and the node must be readmitted. Until then, it
 // reports that it is a non-voter, although it was a voter according to its checkpoint.
-func TestNodeWithLostLogRejoins(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Tuning: snapshotEveryEntry})
+func TestNodeWithLostLogRejoins(t *testing.T) { inVirtualTime(t, testNodeWithLostLogRejoins) }
+
+func testNodeWithLostLogRejoins(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 	at := follower(c)
 	propose(t, c.Node(at), 5)
 	c.WaitDurable(at)
@@ -163,8 +175,11 @@ func TestNodeWithLostLogRejoins(t *testing.T) {
 
 // The only node of a cluster cannot be readmitted. It continues from its checkpoint.
 func TestSingleNodeWithLostLogResumes(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, Tuning: snapshotEveryEntry})
+	inVirtualTime(t, testSingleNodeWithLostLogResumes)
+}
+
+func testSingleNodeWithLostLogResumes(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 1, Tuning: snapshotEveryEntry})
 	propose(t, c.Node(0), 5)
 	c.WaitDurable(0)
 	term := c.Node(0).Status().Term
@@ -185,9 +200,10 @@ func TestSingleNodeWithLostLogResumes(t *testing.T) {
 // If the checkpoint is older than the start of the log, Raft would panic. Therefore, the log is
 // moved to quarantine, and the node is readmitted. (In segments, such a short log is a single file,
 // which is restored completely.)
-func TestGapBetweenCheckpointAndLog(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{LogStore: config.LogBolt, Tuning: shortLogTuning})
+func TestGapBetweenCheckpointAndLog(t *testing.T) { inVirtualTime(t, testGapBetweenCheckpointAndLog) }
+
+func testGapBetweenCheckpointAndLog(t *testing.T) {
+	c := startCluster(t, clustertest.Options{LogStore: config.LogBolt, Tuning: shortLogTuning})
 	leader := c.WaitLeader()
 	at := (leader + 1) % 3
 	c.Until("the log is trimmed", func() error {

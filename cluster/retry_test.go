@@ -45,9 +45,9 @@ func TestForgottenRequestsAreNotRetried(t *testing.T) {
 		lastOther int
 		known     bool
 	}{{"a few changes in between", 100, true}, {"many changes in between", 4000, false}} {
-		t.Run(tt.name, func(t *testing.T) {
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
 			var apply atomic.Pointer[func([]*raft.Log)]
-			c := clustertest.Start(t, clustertest.Options{Voters: 2, Factory: func(dir string) (clustertest.Machine, error) {
+			c := startCluster(t, clustertest.Options{Voters: 2, Factory: func(dir string) (clustertest.Machine, error) {
 				m, err := clustertest.NewLedger(dir)
 				if err == nil {
 					m.StateMachine = limitedMemoryLedger{m.StateMachine.(*clustertest.Ledger), &apply}

@@ -17,9 +17,10 @@ import (
 
 // A cluster with TLS supports everything that one without TLS does: changes on all nodes, failure
 // of the leader, a wiped node, and installing a snapshot.
-func TestTLSCluster(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{TLS: true, Tuning: shortLogTuning})
+func TestTLSCluster(t *testing.T) { inVirtualTime(t, testTLSCluster) }
+
+func testTLSCluster(t *testing.T) {
+	c := startCluster(t, clustertest.Options{TLS: true, Tuning: shortLogTuning})
 	leader := c.WaitLeader()
 	for i := range 3 {
 		propose(t, c.Node(i), 1)
@@ -59,7 +60,7 @@ func checkRequiresTLS(t *testing.T, c *clustertest.Cluster, i int, ca *pki.CA) {
 	if err := state.PeerCertificates[0].CheckSignatureFrom(ca.Cert); err != nil || state.Version != tls.VersionTLS13 {
 		t.Errorf("node %d uses %s; signature of its certificate: %v", i, tls.VersionName(state.Version), err)
 	}
-	conn, err := net.Dial("tcp", c.Config.Nodes[i].RaftLoc)
+	conn, err := c.Dial(i)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,9 +72,10 @@ func checkRequiresTLS(t *testing.T, c *clustertest.Cluster, i int, ca *pki.CA) {
 
 // Certificates, and then the CA, are replaced on one node after the other, during changes and
 // without a restart. Certificates of the retired CA are rejected afterwards.
-func TestTLSRotation(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{TLS: true})
+func TestTLSRotation(t *testing.T) { inVirtualTime(t, testTLSRotation) }
+
+func testTLSRotation(t *testing.T) {
+	c := startCluster(t, clustertest.Options{TLS: true})
 	c.WaitLeader()
 	ca := c.NewCA()
 	c.Trust(ca, c.CA())
@@ -140,10 +142,11 @@ func dialTLS(c *clustertest.Cluster, i int, cert *tls.Certificate, change func(*
 	if change != nil {
 		change(conf)
 	}
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: clustertest.Patience}, "tcp", c.Config.Nodes[i].RaftLoc, conf)
+	raw, err := c.Dial(i)
 	if err != nil {
 		return nil, err
 	}
+	conn := tls.Client(raw, conf)
 	if err := sendHello(conn, "9"); err != nil {
 		conn.Close()
 		return nil, err
@@ -172,9 +175,10 @@ func sendHello(conn net.Conn, id string) error {
 	return nil
 }
 
-func TestTLSRefusals(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, TLS: true}) // a single node, so that its term does not depend on others
+func TestTLSRefusals(t *testing.T) { inVirtualTime(t, testTLSRefusals) }
+
+func testTLSRefusals(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true}) // a single node, so that its term does not depend on others
 	leader := c.WaitLeader()
 	before := c.Node(leader).Status()
 	good := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}
@@ -212,36 +216,32 @@ func TestTLSRefusals(t *testing.T) {
 		},
 		{"no protocol", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.NextProtos = nil }, false, "certificate"},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			count := c.Node(leader).Strangers()[tt.reason]
-			conn, err := dialTLS(c, leader, tt.cert, tt.change)
-			if err == nil {
-				conn.Close()
+		count := c.Node(leader).Strangers()[tt.reason]
+		conn, err := dialTLS(c, leader, tt.cert, tt.change)
+		if err == nil {
+			conn.Close()
+		}
+		if (err == nil) != tt.ok {
+			t.Fatalf("%s: accepted: %v, want %v (%v)", tt.rule, err == nil, tt.ok, err)
+		}
+		if tt.ok {
+			continue
+		}
+		c.Until("the rejection is counted: "+tt.rule, func() error {
+			if now := c.Node(leader).Strangers(); now[tt.reason] == count {
+				return fmt.Errorf("not counted as %s: %v", tt.reason, now)
 			}
-			if (err == nil) != tt.ok {
-				t.Fatalf("accepted: %v, want %v (%v)", err == nil, tt.ok, err)
-			}
-			if tt.ok {
-				return
-			}
-			c.Until("the rejection is counted", func() error {
-				if now := c.Node(leader).Strangers(); now[tt.reason] == count {
-					return fmt.Errorf("not counted as %s: %v", tt.reason, now)
-				}
-				return nil
-			})
+			return nil
 		})
 	}
-	t.Run("plaintext", func(t *testing.T) {
-		conn, err := net.Dial("tcp", c.Config.Nodes[leader].RaftLoc)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		if err := sendHello(conn, "9"); err == nil {
-			t.Error("answered")
-		}
-	})
+	conn, err := c.Dial(leader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if err := sendHello(conn, "9"); err == nil {
+		t.Error("answered without TLS")
+	}
 	if after := c.Node(leader).Status(); after.Term != before.Term || after.State != "leader" {
 		t.Errorf("before %+v, after %+v", before, after)
 	}
@@ -250,9 +250,10 @@ func TestTLSRefusals(t *testing.T) {
 
 // The amount of data accepted from an unauthenticated client is limited, independently of TLS
 // limits.
-func TestTLSHandshakeSizeIsLimited(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 1, TLS: true})
+func TestTLSHandshakeSizeIsLimited(t *testing.T) { inVirtualTime(t, testTLSHandshakeSizeIsLimited) }
+
+func testTLSHandshakeSizeIsLimited(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true})
 	c.WaitLeader()
 	cert := issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
 	for len(cert.Certificate) < 100 {

@@ -8,9 +8,10 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest"
 )
 
-func TestClusterStatusListsAll(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Report: func(i int) func() []byte {
+func TestClusterStatusListsAll(t *testing.T) { inVirtualTime(t, testClusterStatusListsAll) }
+
+func testClusterStatusListsAll(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Report: func(i int) func() []byte {
 		return func() []byte { return []byte{byte('a' + i)} }
 	}})
 	at := follower(c)

@@ -31,8 +31,11 @@ func waitStatus(c *clustertest.Cluster, i int, condition string, holds func(clus
 }
 
 func TestHeartbeatsDoNotKeepANodeCurrent(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{Nodes: 2, Voters: 1})
+	inVirtualTime(t, testHeartbeatsDoNotKeepANodeCurrent)
+}
+
+func testHeartbeatsDoNotKeepANodeCurrent(t *testing.T) {
+	c := startCluster(t, clustertest.Options{Nodes: 2, Voters: 1})
 	c.WaitLeader()
 	c.LoseLargeMessages(0, 1, packetSize)
 	if _, err := c.Node(0).Propose(t.Context(), largeChange()); err != nil {
@@ -53,9 +56,10 @@ func TestHeartbeatsDoNotKeepANodeCurrent(t *testing.T) {
 	}
 }
 
-func TestLeaderWithoutProgressYields(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestLeaderWithoutProgressYields(t *testing.T) { inVirtualTime(t, testLeaderWithoutProgressYields) }
+
+func testLeaderWithoutProgressYields(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	leader := c.WaitLeader()
 	a, b := (leader+1)%3, (leader+2)%3
 	c.LoseLargeMessages(leader, a, packetSize)

@@ -19,9 +19,10 @@ func setLevel(level byte) record.Change {
 // A new cluster starts at the latest feature level. After an upgrade of all nodes, an existing
 // cluster stays at its level until the upgrade is finished, by a command or after the configured
 // time.
-func TestUpgradeFinishes(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, clustertest.Options{})
+func TestUpgradeFinishes(t *testing.T) { inVirtualTime(t, testUpgradeFinishes) }
+
+func testUpgradeFinishes(t *testing.T) {
+	c := startCluster(t, clustertest.Options{})
 	waitLevel := func(want uint16) {
 		t.Helper()
 		c.Until(fmt.Sprintf("the feature level is %d", want), func() error {

@@ -1,5 +1,5 @@
-// Package clustertest runs the nodes of a cluster in a test, on loopback, and simulates failures,
-// wiped disks and network partitions.
+// Package clustertest runs the nodes of a cluster in a test, on loopback or in memory, and simulates
+// failures, wiped disks and network partitions.
 //
 // At the end of a test, all running nodes must have the same index and content; otherwise, the test
 // fails. The package does not depend on the meaning of the content.
@@ -25,6 +25,8 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
+	"github.com/eider-dns/eider/cluster/internal/virtual"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -50,6 +52,9 @@ type Options struct {
 	LogStore string // log_store of all nodes; overrides LogStoreEnv
 
 	AgreedTime func(context.Context) (time.Time, bool) // of all nodes, as in cluster.Options
+
+	// Network replaces loopback, for tests in virtual time (cluster/internal/virtual).
+	Network *memnet.Network
 }
 
 // Cluster is a set of nodes. Only the goroutine of the test may call its methods, except for Node
@@ -96,12 +101,9 @@ func Start(tb testing.TB, o Options) *Cluster {
 				&slog.HandlerOptions{Level: slog.LevelDebug})).With(slog.String("test", tb.Name()))
 		}
 	}
-	waitToStart(tb)
 	c := &Cluster{
 		tb:       tb,
 		options:  o,
-		dir:      tb.TempDir(),
-		Config:   Config(tb, o.Nodes),
 		nodes:    make([]*cluster.Node, o.Nodes),
 		machines: make([]Machine, o.Nodes),
 		keepers:  make([]*pki.Keeper, o.Nodes),
@@ -109,6 +111,12 @@ func Start(tb testing.TB, o Options) *Cluster {
 		held:     map[link]bool{},
 		maxWrite: map[link]int{},
 		conns:    map[link]map[*heldConn]struct{}{},
+	}
+	if o.Network == nil {
+		waitToStart(tb)
+		c.dir, c.Config = tb.TempDir(), Config(tb, o.Nodes)
+	} else {
+		c.dir, c.Config = virtual.Dir(tb), configAt(o.Nodes, func(i int) string { return Host(i).String() + ":4321" })
 	}
 	c.Config.Timeouts = o.Timeouts
 	if o.LogStore != "" {
@@ -142,17 +150,21 @@ func setDefault[T comparable](v *T, d T) {
 // Config returns the configuration of n nodes "0", "1" ... with free ports on loopback.
 func Config(tb testing.TB, n int) *config.Config {
 	tb.Helper()
-	c := config.Default()
-	c.Nodes = nil
 	free, err := ports.Free(n)
 	if err != nil {
 		tb.Fatal(err)
 	}
+	return configAt(n, func(i int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(free[i])) })
+}
+
+func configAt(n int, raftLoc func(i int) string) *config.Config {
+	c := config.Default()
+	c.Nodes = nil
 	for i := range n {
 		id := strconv.Itoa(i)
 		c.Nodes = append(c.Nodes, config.Node{
 			ID:       id,
-			RaftLoc:  net.JoinHostPort("127.0.0.1", strconv.Itoa(free[i])),
+			RaftLoc:  raftLoc(i),
 			QueryLoc: []string{"127.0.0.1:0"},
 			DataDir:  filepath.Join("eider-data", id),
 			LogStore: os.Getenv(LogStoreEnv),
@@ -195,6 +207,7 @@ func (c *Cluster) Restart(i int) {
 func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 	own := *c.Config
 	own.Nodes = slices.Clone(own.Nodes)
+	self := &own.Nodes[i] // change may rename the node, or replace the list
 	if change != nil {
 		change(&own)
 	}
@@ -206,11 +219,12 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 		return err
 	}
 	o := cluster.Options{
-		ID: own.Nodes[i].ID, Config: &own, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: c.Dir(i),
-		Log: c.options.Log, Tuning: c.options.Tuning, Dial: c.dialer(i),
+		ID: self.ID, Config: &own, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: c.Dir(i),
+		Log: c.options.Log, Tuning: c.options.Tuning,
 	}
+	c.Connect(i, &o)
 	if own.TLS() {
-		if o.Keys, err = c.openKeys(&own, i); err != nil {
+		if o.Keys, err = c.openKeys(&own, self); err != nil {
 			if m.Close != nil {
 				err = errors.Join(err, m.Close())
 			}
@@ -475,9 +489,9 @@ func (c *Cluster) Heal() {
 
 // dialer returns a dial function for node i whose connections can be interrupted.
 func (c *Cluster) dialer(i int) func(network, address string, timeout time.Duration) (net.Conn, error) {
-	return func(network, address string, timeout time.Duration) (net.Conn, error) {
+	return func(_, address string, timeout time.Duration) (net.Conn, error) {
 		l := link{i, slices.IndexFunc(c.Config.Nodes, func(n config.Node) bool { return n.RaftLoc == address })}
-		conn, err := net.DialTimeout(network, address, timeout)
+		conn, err := c.dial(i, address, timeout)
 		if err != nil {
 			return nil, err
 		}

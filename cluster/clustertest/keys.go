@@ -72,10 +72,13 @@ func (c *Cluster) Keys(i int) *pki.Keeper {
 	return c.keepers[i]
 }
 
-func (c *Cluster) openKeys(own *config.Config, i int) (*pki.Keeper, error) {
-	n := own.Nodes[i]
+func (c *Cluster) openKeys(own *config.Config, n *config.Node) (*pki.Keeper, error) {
+	interval := keyPollInterval
+	if c.options.Network != nil {
+		interval = 5 * time.Second // in virtual time, polls cost and waiting does not
+	}
 	return pki.Open(pki.Options{
 		Self:  pki.Name{Cluster: own.Cluster, Role: pki.RoleNode, ID: n.ID},
-		Files: pki.Files{CA: own.CAFile, Cert: n.CertFile, Key: n.KeyFile}, Log: c.options.Log, Look: keyPollInterval,
+		Files: pki.Files{CA: own.CAFile, Cert: n.CertFile, Key: n.KeyFile}, Log: c.options.Log, Look: interval,
 	})
 }

@@ -199,8 +199,11 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/clustertest": {
 		"cluster", "cluster/clustertest/ports", "cluster/config", "cluster/datadir", "cluster/pki", "store/record",
-		"github.com/hashicorp/raft",
+		"cluster/internal/memnet", "cluster/internal/virtual", "nameserver/scheduling", "github.com/hashicorp/raft",
 	},
+	"cluster/internal/memnet":     {},
+	"cluster/internal/simulation": {},
+	"cluster/internal/virtual":    {"store/newfile"},
 	"cluster/clustertest/ports":   {},
 	"cluster/clustertest/testenv": {},
 	"cluster/config":              {"zonefile/text"},

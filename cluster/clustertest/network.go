@@ -1,0 +1,33 @@
+package clustertest
+
+import (
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+)
+
+// Host returns the address of node i in Options.Network.
+func Host(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(i)}) }
+
+// Connect changes o so that a node runs on the host of node i.
+func (c *Cluster) Connect(i int, o *cluster.Options) {
+	o.Dial, o.Activity = c.dialer(i), &scheduling.Activity{}
+	if network := c.options.Network; network != nil {
+		o.Listen = func(address string, _ bool) (net.Listener, error) { return network.Listen(address) }
+	}
+}
+
+// Dial connects to the cluster port of node i, from its own host.
+func (c *Cluster) Dial(i int) (net.Conn, error) {
+	return c.dial(i, c.Config.Nodes[i].RaftLoc, Patience)
+}
+
+func (c *Cluster) dial(from int, address string, timeout time.Duration) (net.Conn, error) {
+	if network := c.options.Network; network != nil {
+		return network.Dial(Host(from), address, timeout)
+	}
+	return net.DialTimeout("tcp", address, timeout)
+}
