@@ -1,0 +1,150 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"runtime/pprof"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+)
+
+const (
+	observeInterval = 250 * time.Millisecond
+	// recoveryTime is the time within which a cluster must be healthy once the faults have ended.
+	recoveryTime = time.Minute
+	// maxStaleness is the age of data that counts as current.
+	maxStaleness = 3 * time.Second
+)
+
+// wait lets time pass, and observes the nodes.
+func (s *simulation) wait(d time.Duration) {
+	for ; d > 0; d -= observeInterval {
+		time.Sleep(min(d, observeInterval))
+		for i := range s.hosts {
+			if n := s.cluster.Node(i); n != nil {
+				s.observe(i, n)
+			}
+		}
+	}
+}
+
+// observe checks what must hold in spite of the faults, and restarts a node that asks for it.
+func (s *simulation) observe(i int, n *cluster.Node) {
+	select {
+	case <-n.Anew():
+		s.history.add("  node %d asks for a restart", i)
+		s.cluster.Stop(i)
+		s.start(i)
+		return
+	default:
+	}
+	status := n.Status()
+	if status.Diverged != 0 {
+		s.t.Fatalf("node %d has diverged: %+v", i, status)
+	}
+	if status.State != "leader" || s.clients.mayBeAlone[i].Load() {
+		return
+	}
+	if founding := knownMembers(n).Founding; founding != "" && s.founding != "" && founding != s.founding {
+		s.t.Fatalf("node %d leads a second cluster", i)
+	}
+	if again := n.Status(); again.State != status.State || again.Term != status.Term {
+		return // Status does not read both at once
+	}
+	if other, ok := s.leaders[status.Term]; ok && other != status.ID {
+		s.t.Fatalf("nodes %s and %s lead term %d", other, status.ID, status.Term)
+	}
+	s.leaders[status.Term] = status.ID
+}
+
+// knownMembers returns the members as n has applied them.
+func knownMembers(n *cluster.Node) cluster.Members {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel() // so that it does not wait for the leader
+	return n.Members(ctx)
+}
+
+// settle ends all faults, and waits until the intended members form one healthy cluster.
+func (s *simulation) settle() {
+	s.heal()
+	s.startNodes()
+	leaving := s.hostsWith(func(h host) bool { return h.isUsed && !h.isMember })
+	s.history.add("wait until the cluster is healthy")
+	for start := time.Now(); ; s.wait(observeInterval) {
+		err := s.checkHealth()
+		if err == nil {
+			break
+		}
+		if s.unfinished != nil {
+			refusal := s.clients.changeMembers(*s.unfinished)
+			if refusal == nil {
+				s.unfinished = nil
+			}
+			err = errors.Join(err, refusal)
+		}
+		if time.Since(start) > recoveryTime {
+			s.t.Fatalf("%v after the last fault: %v\n%s", recoveryTime, err, s.describeNodes())
+		}
+	}
+	for _, i := range leaving {
+		s.cluster.Kill(i) // startNodes skips it, since it is not marked as stopped
+	}
+	for i := range s.hosts {
+		s.clients.mayBeAlone[i].Store(false)
+	}
+	s.isFragile, s.unfinished = false, nil
+}
+
+func (s *simulation) checkHealth() error {
+	want := map[string]bool{}
+	for _, i := range s.members() {
+		want[nodeID(i)] = s.hosts[i].isVoter
+	}
+	if s.founding == "" {
+		s.founding = knownMembers(s.cluster.Node(0)).Founding
+	}
+	for _, i := range s.members() {
+		n := s.cluster.Node(i)
+		members, status := knownMembers(n), n.Status()
+		got := map[string]bool{}
+		for _, m := range members.Nodes {
+			if m.In {
+				got[m.ID] = m.Voter
+			}
+		}
+		age, ok := status.Staleness()
+		switch {
+		case members.Founding == "" || status.ClusterLevel != cluster.FeatureLevel:
+			return fmt.Errorf("node %d is in no cluster", i)
+		case members.Founding != s.founding:
+			return fmt.Errorf("node %d is in a second cluster", i)
+		case !maps.Equal(got, want) || status.Voter != s.hosts[i].isVoter:
+			return fmt.Errorf("node %d knows the members and votes %v, want %v", i, got, want)
+		case !ok || age > maxStaleness:
+			return fmt.Errorf("node %d is stale", i)
+		}
+	}
+	for _, i := range s.members() {
+		if err := s.clients.probe(s.cluster.Node(i)); err != nil {
+			return fmt.Errorf("a change fails at node %d: %w", i, err)
+		}
+	}
+	return nil
+}
+
+func (s *simulation) describeNodes() string {
+	var text strings.Builder
+	for i := range s.hosts {
+		if n := s.cluster.Node(i); n != nil {
+			st := n.Status()
+			fmt.Fprintf(&text, "node %d: %s %q, leader %q, term %d, voter=%v of %d, log %d to %d, applied %d\n",
+				i, st.State, st.Reason, st.Leader, st.Term, st.Voter, st.Voters, st.FirstIndex, st.LastIndex, st.Applied)
+		}
+	}
+	pprof.Lookup("goroutine").WriteTo(&text, 1)
+	return text.String()
+}

@@ -1,0 +1,149 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/checkpoint"
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/store"
+)
+
+const (
+	hostCount = 7
+	// contacts is the number of hosts that new nodes join through. They stay full voters.
+	contacts = 2
+)
+
+// host is the configuration of a node, and the state that the operator intends.
+type host struct {
+	listed   int // number of nodes in its configuration; 0: only itself, with "join"
+	expect   int
+	logStore string
+	trailing int // limits.trailing_entries
+
+	isUsed, isMember, isVoter, isStopped bool
+}
+
+// found starts the cluster in one of the three ways of the manual.
+func (s *simulation) found() {
+	size, way, hasTLS := pick(s.random, 3, 3, 4, 5), pick(s.random, "list", "expect", "growth"), s.random.IntN(4) == 0
+	s.history.add("found a cluster of %d nodes by %s; TLS: %v", size, way, hasTLS)
+	s.cluster = clustertest.Start(s.t, clustertest.Options{
+		Nodes: hostCount, Late: hostCount, Network: s.network, Factory: openMachine, TLS: hasTLS, Timeouts: config.Default().Timeouts,
+		Tuning: cluster.Tuning{
+			SnapshotEntries: pick[uint64](s.random, 8, 64, 512), SnapshotBytes: 256 << 10, HeldBytes: 64 << 10, CacheBytes: 4 << 10,
+			Poll: cluster.DefaultPoll, Stable: cluster.DefaultStable, Gather: cluster.DefaultGather,
+		},
+	})
+	s.cluster.Config.Timeouts.Commit *= pick[time.Duration](s.random, 1, 5, 5) // empty appends take much of the CPU time
+	s.cluster.Config.Limits.VerifyEvery = verifyEvery
+	s.clients = newClients(s.t, s.cluster)
+	for i := range s.hosts {
+		h, node := &s.hosts[i], &s.cluster.Config.Nodes[i]
+		h.logStore, h.trailing = pick(s.random, config.LogWAL, config.LogBolt), pick(s.random, 16, 64, 4096)
+		node.Voter = i < 3 || s.random.IntN(2) == 0
+		node.Witness = node.Voter && i >= contacts && s.random.IntN(4) == 0
+		s.history.add("host %d: voter=%v witness=%v log=%s trailing=%d", i, node.Voter, node.Witness, h.logStore, h.trailing)
+	}
+	founders := size
+	if way == "growth" {
+		founders = 1
+	}
+	for _, i := range s.random.Perm(founders) {
+		if way == "expect" {
+			s.hosts[i].expect = founders
+		} else {
+			s.hosts[i].listed = founders
+		}
+		s.install(i)
+		time.Sleep(pick(s.random, 0, 100*time.Millisecond, 2*time.Second))
+	}
+	s.settle()
+	for range size - founders {
+		s.addMember()
+	}
+	s.settle()
+}
+
+// install starts the node of an unused host.
+func (s *simulation) install(i int) {
+	h := &s.hosts[i]
+	h.isUsed, h.isMember, h.isVoter = true, true, s.cluster.Config.Nodes[i].Voter
+	s.start(i)
+}
+
+func (s *simulation) start(i int) {
+	h := &s.hosts[i]
+	h.isStopped = false
+	err := s.cluster.TryRestart(i, func(c *config.Config) {
+		c.Nodes[i].LogStore, c.Limits.TrailingEntries, c.Expect = h.logStore, h.trailing, h.expect
+		if h.listed > 0 {
+			c.Nodes = c.Nodes[:h.listed]
+			return
+		}
+		for _, peer := range c.Nodes[:max(contacts, h.expect)] {
+			c.Join = append(c.Join, peer.RaftLoc)
+		}
+		c.Nodes = c.Nodes[i : i+1]
+	})
+	if err != nil {
+		s.t.Fatalf("start node %d: %v", i, err)
+	}
+}
+
+// hostsWith returns the numbers of the hosts that match.
+func (s *simulation) hostsWith(match func(host) bool) (list []int) {
+	for i, h := range s.hosts {
+		if match(h) {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+func (s *simulation) members() []int { return s.hostsWith(func(h host) bool { return h.isMember }) }
+
+func (s *simulation) voters() int {
+	return len(s.hostsWith(func(h host) bool { return h.isMember && h.isVoter }))
+}
+
+func nodeID(i int) string { return strconv.Itoa(i) }
+
+// verifyEvery is the interval at which nodes verify their files and compare their data.
+const verifyEvery = time.Minute
+
+// machine is the state machine of a real node.
+type machine struct {
+	*checkpoint.FSM
+	store *store.Store
+}
+
+func openMachine(dir string) (clustertest.Machine, error) {
+	st, err := store.Open(filepath.Join(dir, "store.db"), store.Options{NoSync: true})
+	if err != nil {
+		return clustertest.Machine{}, err
+	}
+	if err := st.Load(context.Background()); err != nil {
+		return clustertest.Machine{}, errors.Join(err, st.Close())
+	}
+	fsm, err := checkpoint.New(st, checkpoint.Options{Dir: dir, FoldChanges: 500, VerifyEvery: verifyEvery})
+	if err != nil {
+		return clustertest.Machine{}, errors.Join(err, st.Close())
+	}
+	return clustertest.Machine{
+		StateMachine: machine{fsm, st},
+		Snapshots:    fsm.Snapshots(),
+		Digest: func() [32]byte {
+			v := st.View()
+			defer v.Close()
+			return v.Digest()
+		},
+		Close: func() error { return errors.Join(fsm.Close(), st.Close()) },
+	}, nil
+}

@@ -1,0 +1,104 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
+	"github.com/eider-dns/eider/cluster/internal/virtual"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "first seed")
+	seeds     = flag.Uint64("seeds", 12, "number of seeds; 1 with -short")
+	duration  = flag.Duration("duration", 0, "real time until which further seeds start")
+)
+
+const stepsPerSeed = 25
+
+func TestSimulation(t *testing.T) {
+	if testing.Short() {
+		*seeds = 1
+	}
+	var simulated time.Duration
+	start, seed := time.Now(), *firstSeed
+	for ; seed < *firstSeed+*seeds || time.Since(start) < *duration; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			s := &simulation{random: rand.New(rand.NewPCG(seed, 0))}
+			t.Cleanup(func() {
+				if t.Failed() {
+					t.Log(s.history.String())
+				}
+			})
+			virtual.Run(t, func(t *testing.T) { simulated += s.run(t) }, s.history.String)
+		})
+	}
+	t.Logf("%d seeds simulated %v", seed-*firstSeed, simulated.Round(time.Second))
+}
+
+// simulation is the run of one seed. Only the goroutine of the test uses it. Its choices depend on
+// hosts and random, but never on what the nodes did, so that the seed fixes the steps.
+type simulation struct {
+	t       *testing.T
+	random  *rand.Rand
+	history history
+	network *memnet.Network
+	cluster *clustertest.Cluster
+	clients *clients
+	hosts   [hostCount]host
+
+	founding string            // random ID of the cluster
+	leaders  map[uint64]string // by term
+
+	// isFragile means that a disk was lost or the members changed since the last call of settle. A
+	// second such step could leave the fault model, which needs the disks of a majority.
+	isFragile  bool
+	unfinished *cluster.MemberOp // settle repeats it
+}
+
+// run returns the simulated time.
+func (s *simulation) run(t *testing.T) time.Duration {
+	start := time.Now()
+	s.t, s.network, s.leaders = t, memnet.New(), map[uint64]string{}
+	s.found()
+	defer s.clients.stop()
+	s.clients.start()
+	for i := 0; i < stepsPerSeed && !t.Failed(); i++ {
+		pick(s.random, steps...)(s)
+		s.wait(pick(s.random, 0, 50*time.Millisecond, time.Second, 3*time.Second, 15*time.Second))
+	}
+	s.settle()
+	s.clients.stop()
+	s.cluster.WaitEqual()
+	for _, i := range s.members() {
+		s.clients.verify(i)
+	}
+	return time.Since(start)
+}
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// history is the list of steps so far. It is safe for concurrent use.
+type history struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (h *history) add(format string, args ...any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	fmt.Fprintf(&h.text, "\n%s %s", time.Now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (h *history) String() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return "steps:" + h.text.String()
+}
