@@ -51,7 +51,7 @@ func UpgradeOf(setting func(record.Setting) []byte) *Upgrade {
 
 // Back describes the release to which nodes can still be downgraded.
 func (u *Upgrade) Back() string {
-	if version, ok := releaseVersions[u.From]; ok {
+	if version := record.ReleaseAt(u.From).Version; version != "" {
 		return "release " + version
 	}
 	return fmt.Sprintf("a release with feature level %d", u.From)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"path"
 	"regexp"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -18,10 +16,8 @@ import (
 // releases each have one page.
 func TestUserPagesOmitProjectDetails(t *testing.T) {
 	var commits []string
-	for level := range uint16(math.MaxUint8) {
-		if commit := record.Release(level); commit != "" {
-			commits = append(commits, commit)
-		}
+	for _, r := range record.PastReleases() {
+		commits = append(commits, r.Commit)
 	}
 	rules := []struct {
 		pattern *regexp.Regexp
@@ -51,10 +47,8 @@ func TestUpgradePageListsEveryRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for level := range uint16(math.MaxUint8) {
-		commit := record.Release(level)
-		version := strings.TrimPrefix((&cluster.Upgrade{From: level}).Back(), "release ")
-		if row := fmt.Sprintf("| %s | `%s` | %d |", version, commit, level); commit != "" && !strings.Contains(string(page), row) {
+	for _, r := range record.PastReleases() {
+		if row := fmt.Sprintf("| %s | `%s` | %d |", r.Version, r.Commit, r.Level); !strings.Contains(string(page), row) {
 			t.Errorf("docs/members.md has no row with %q", row)
 		}
 	}

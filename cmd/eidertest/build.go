@@ -67,7 +67,7 @@ func findSource() (root string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("list the source of eider: %w", err)
 	}
-	paths := strings.Fields(string(out))
+	paths := strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }) // paths may contain spaces
 	if len(paths) == 0 {
 		return "", errors.New("cannot build eider outside its source tree")
 	}

@@ -54,9 +54,3 @@ func FeaturesUpTo(from, to uint16) (names []string) {
 	}
 	return names
 }
-
-// releases maps feature levels to their newest release. Update it with each release.
-var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0", 7: "d73e73e3", 8: "857f8e05"}
-
-// Release returns the newest release whose highest feature level is level, or "".
-func Release(level uint16) string { return releases[level] }

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/internal/memnet"
 	"github.com/eider-dns/eider/cluster/internal/virtual"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 var (
@@ -27,6 +28,7 @@ func TestSimulation(t *testing.T) {
 	if testing.Short() {
 		*seeds = 1
 	}
+	storetest.LowerThresholds(t)
 	var simulated time.Duration
 	start, seed := time.Now(), *firstSeed
 	for ; seed < *firstSeed+*seeds || time.Since(start) < *duration; seed++ {

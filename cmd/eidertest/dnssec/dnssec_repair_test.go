@@ -64,8 +64,7 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
 	t.Parallel()
-	old, err := eidertest.Released("d73e73e3")
-	Must(t, err)
+	old := ReleasedBinary(t, "d73e73e3")
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]
 	c.Bin, node.Bin = old, old

@@ -100,10 +100,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 	}{{"f154247", true}, {"f4d0e8bb", false}} {
 		t.Run(tt.release, func(t *testing.T) {
 			t.Parallel()
-			old, err := eidertest.Released(tt.release)
-			if err != nil {
-				t.Skipf("cannot build the release: %v", err)
-			}
+			old := ReleasedBinary(t, tt.release)
 			c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 			c.Bin = old
 			RunEider(t, c, "key", "init-secret", "-c", c.Config)

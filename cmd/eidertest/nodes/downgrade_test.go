@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // The nodes of a released version are upgraded one by one and then downgraded, while clients send
@@ -23,13 +24,11 @@ import (
 func TestDowngrade(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
-	for commit, version := range map[string]string{"f154247": "0.2.0", "f4d0e8bb": "0.3.0", "ff0ed9c0": "0.4.0", "d73e73e3": "0.5.0"} {
+	for _, release := range record.PastReleases()[1:] { // the first release has no way back
+		commit, version := release.Commit, release.Version
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			old, err := eidertest.Released(commit)
-			if err != nil {
-				t.Skipf("release binary unavailable: %v", err)
-			}
+			old := ReleasedBinary(t, commit)
 			testDowngrade(t, commit, version, old)
 		})
 	}

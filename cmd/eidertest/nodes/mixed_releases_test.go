@@ -36,12 +36,9 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the first release cannot sign zones")
 	binaries := map[string]string{"new": Binary}
-	for _, level := range releaseLevels {
-		commit := record.Release(level)
-		bin, err := eidertest.Released(commit)
-		if err != nil {
-			t.Skipf("release binary unavailable: %v", err)
-		}
+	for _, release := range record.PastReleases() {
+		commit := release.Commit
+		bin := ReleasedBinary(t, commit)
 		binaries[commit] = bin
 	}
 	combinations := []struct {
@@ -54,6 +51,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{5, [3]string{"f4d0e8bb", "new", "f4d0e8bb"}},
 		{6, [3]string{"ff0ed9c0", "new", "ff0ed9c0"}},
 		{7, [3]string{"d73e73e3", "new", "d73e73e3"}},
+		{8, [3]string{"857f8e05", "new", "857f8e05"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {

@@ -15,9 +15,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// releaseLevels are the feature levels that have a release.
-var releaseLevels = []uint16{3, 4, 5, 6, 7}
-
 // versionKeywords are the texts from which releases derive the version of a change, and the marks
 // that they read in its author.
 var versionKeywords = []string{
@@ -46,16 +43,18 @@ func TestReleasedCodecs(t *testing.T) {
 		for version := byte(1); version <= 6; version++ {
 			encodings = append(encodings, withVersion(proposed, version))
 		}
-		if stated, required := c.AtLevel(7); required == 7 { // from this level on, the proposer states the version
-			proposed, err = stated.AppendBinary(nil)
-			Must(t, err)
-			proposedFrom[len(encodings)] = required
-			encodings = append(encodings, proposed)
+		for level := uint16(record.FirstStatedLevel); record.Release(level) != ""; level++ {
+			if stated, required := c.AtLevel(level); required == level {
+				proposed, err = stated.AppendBinary(nil)
+				Must(t, err)
+				proposedFrom[len(encodings)] = required
+				encodings = append(encodings, proposed)
+			}
 		}
 	}
 	decodes := map[uint16][]byte{} // by feature level
-	for _, level := range releaseLevels {
-		decodes[level] = decodeWithRelease(t, record.Release(level), encodings)
+	for _, release := range record.PastReleases() {
+		decodes[release.Level] = decodeWithRelease(t, release.Commit, encodings)
 	}
 	disputed := 0
 	for i, encoded := range encodings {
@@ -70,9 +69,9 @@ func TestReleasedCodecs(t *testing.T) {
 		if err == nil && record.IsDisputed(encoded) {
 			disputed++
 		}
-		for _, level := range releaseLevels {
-			if from, ok := proposedFrom[i]; ok && from <= level && decodes[level][i] == '0' {
-				t.Fatalf("%q is proposed at level %d, but %s refuses it", encoded, level, record.Release(level))
+		for _, release := range record.PastReleases() {
+			if from, ok := proposedFrom[i]; ok && from <= release.Level && decodes[release.Level][i] == '0' {
+				t.Fatalf("%q is proposed at level %d, but %s refuses it", encoded, release.Level, release.Commit)
 			}
 		}
 	}

@@ -17,10 +17,10 @@ import (
 // finished.
 func TestReleasedHistoryCanBeRestored(t *testing.T) {
 	t.Parallel()
-	for _, level := range releaseLevels {
-		t.Run(record.Release(level), func(t *testing.T) {
+	for _, release := range record.PastReleases() {
+		t.Run(release.Commit, func(t *testing.T) {
 			t.Parallel()
-			c := newReleasedCluster(t, record.Release(level))
+			c := newReleasedCluster(t, release.Commit)
 			node := c.Nodes[0]
 			Must(t, node.Start())
 			LeaderIndex(t, c)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
@@ -265,11 +266,11 @@ func TestReleasedDataDir(t *testing.T) {
 		writeReleasedDataDir(t)
 	}
 	t.Parallel()
-	for _, level := range releaseLevels {
-		commit := record.Release(level)
+	for _, release := range record.PastReleases() {
+		commit := release.Commit
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			checkReleasedDataDir(t, level)
+			checkReleasedDataDir(t, release)
 			checkReleasedDeletedZone(t, commit)
 		})
 	}
@@ -309,8 +310,8 @@ func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 
 // checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
 // days after the archive was written.
-func checkReleasedDataDir(t *testing.T, level uint16) {
-	c := newReleasedCluster(t, record.Release(level))
+func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
+	c := newReleasedCluster(t, release.Commit)
 	node := c.Nodes[0]
 	Must(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
@@ -326,13 +327,13 @@ func checkReleasedDataDir(t *testing.T, level uint16) {
 			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 		}
 	}
-	if level >= 5 {
+	if release.Level >= 5 {
 		verifyLaterFeatures(t, c)
 	}
-	if level >= 6 {
+	if release.Level >= 6 {
 		MustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
-	if level == slices.Max(releaseLevels) {
+	if release.Level == cluster.FeatureLevel-1 {
 		CheckShownOutput(t, "upgrade", RunEider(t, c, "cluster", "upgrade", "-c", c.Config))
 	}
 	RunEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)

@@ -13,10 +13,7 @@ import (
 func TestDeleteDuringUpgrade(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
-	old, err := eidertest.Released("28f9352")
-	if err != nil {
-		t.Skipf("cannot build the release: %v", err)
-	}
+	old := ReleasedBinary(t, "28f9352")
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	c.Bin, node.Bin = old, old

@@ -58,8 +58,7 @@ func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 func TestRepairAfterKeywordInRecord(t *testing.T) {
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
-	skipping, err := eidertest.Released("ff0ed9c0")
-	Must(t, err)
+	skipping := ReleasedBinary(t, "ff0ed9c0")
 	diverged := c.Nodes[1]
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	RestartWithBinary(t, c, c.Nodes[0], skipping)

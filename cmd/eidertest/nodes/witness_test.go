@@ -63,10 +63,7 @@ func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 			witness := c.Nodes[0]
 			if release != "current" {
 				SkipIfShort(t)
-				bin, err := eidertest.Released(release)
-				if err != nil {
-					t.Skipf("cannot build release %s: %v", release, err)
-				}
+				bin := ReleasedBinary(t, release)
 				c.Nodes[1].Bin, c.Nodes[2].Bin = bin, bin
 			}
 			StartWitnessCluster(t, c, "--witness")

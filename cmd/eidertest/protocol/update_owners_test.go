@@ -184,10 +184,7 @@ func TestUpdateLease(t *testing.T) {
 func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
-	old, err := eidertest.Released("f4d0e8bb")
-	if err != nil {
-		t.Skipf("release binary unavailable: %v", err)
-	}
+	old := ReleasedBinary(t, "f4d0e8bb")
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")

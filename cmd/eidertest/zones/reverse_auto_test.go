@@ -160,10 +160,7 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 func TestReverseAutoNeedsFeatureLevel(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
-	old, err := eidertest.Released("f4d0e8bb")
-	if err != nil {
-		t.Skipf("cannot build the release: %v", err)
-	}
+	old := ReleasedBinary(t, "f4d0e8bb")
 	c := NewCluster(t, 3, nil)
 	c.Nodes[0].Bin = old
 	Must(t, c.StartAll())

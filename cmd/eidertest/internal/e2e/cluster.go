@@ -216,14 +216,22 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	return c, addrs
 }
 
+// ReleasedBinary returns the path of the binary of a release. It skips the test if that cannot be
+// built, as without the Git history.
+func ReleasedBinary(t *testing.T, commit string) string {
+	t.Helper()
+	path, err := eidertest.Released(commit)
+	if err != nil {
+		t.Skipf("release binary unavailable: %v", err)
+	}
+	return path
+}
+
 // StartUpgradingCluster starts three nodes of a release with zone.test, and upgrades the first one.
 func StartUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
 	t.Helper()
 	SkipIfShort(t)
-	old, err := eidertest.Released(commit)
-	if err != nil {
-		t.Skipf("release binary unavailable: %v", err)
-	}
+	old := ReleasedBinary(t, commit)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
