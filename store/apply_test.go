@@ -178,7 +178,7 @@ func TestJournalBounds(t *testing.T) {
 	total()
 }
 
-func TestJournalTotalBound(t *testing.T) {
+func TestExtendedJournalTotalBound(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes 64 MiB of diffs")
 	}

@@ -12,7 +12,7 @@ import (
 
 // A zone file that is too large for memory gives the same result as a small one. It is imported as
 // a difference if that fits into one change, and otherwise replaces the zone.
-func TestLargeImport(t *testing.T) {
+func TestUnracedLargeImport(t *testing.T) {
 	const head = "$ORIGIN example.org.\n$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n"
 	var records strings.Builder
 	for i := 0; records.Len() < maxCheckedImport; i++ {

@@ -205,7 +205,7 @@ func TestLoadWithOlderNodes(t *testing.T) {
 
 // A large zone whose ops contain many RRsets each has the same content and results as with one op
 // per RRset.
-func TestLargeLoadEqualsSeparateOps(t *testing.T) {
+func TestUnracedLargeLoadEqualsSeparateOps(t *testing.T) {
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		text := zoneFileText("z.test.")

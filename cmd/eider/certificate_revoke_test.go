@@ -13,7 +13,7 @@ import (
 )
 
 // A revoked certificate is rejected by all nodes, on open connections, and in the sessions that it started.
-func TestRevokedCertificate(t *testing.T) {
+func TestExtendedRevokedCertificate(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	r.run("eider zone create example.test --timeout 1m")
@@ -78,7 +78,7 @@ func TestRevokedCertificate(t *testing.T) {
 	}
 }
 
-func TestRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
+func TestExtendedRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
 	t.Parallel()
 	old, r := startRemoteCluster(t), startRemoteCluster(t)
 	old.run("eider certificate revoke bob --timeout 1m")

@@ -14,7 +14,7 @@ import (
 )
 
 // No words that a completion script passes make a command or one of its hooks run.
-func TestCompletionRunsNoCommand(t *testing.T) {
+func TestUnracedCompletionRunsNoCommand(t *testing.T) {
 	t.Setenv("EIDER_SOCKET", filepath.Join(t.TempDir(), "none.sock"))
 	app := newApp(strings.NewReader(""), io.Discard, io.Discard)
 	var line []string

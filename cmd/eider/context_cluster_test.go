@@ -111,7 +111,7 @@ func (r *remoteCluster) leader() int {
 	return slices.IndexFunc(r.Nodes, func(n *eidertest.Node) bool { return n.ID == id })
 }
 
-func TestChangesNameTheImplicitContext(t *testing.T) {
+func TestExtendedChangesNameTheImplicitContext(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	for line, want := range map[string]int{
@@ -140,7 +140,7 @@ func (r *remoteCluster) checkSilentAddressIsTriedLast() {
 }
 
 // Users set the variable for curl, too.
-func TestTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
+func TestExtendedTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	for _, line := range []string{

@@ -238,7 +238,7 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 	}
 }
 
-func TestCommandsSkipAPausedLeader(t *testing.T) {
+func TestExtendedCommandsSkipAPausedLeader(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	r.run("eider zone create example.test --timeout 1m")

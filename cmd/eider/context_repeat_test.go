@@ -125,7 +125,7 @@ func (f *failingNode) relay(client net.Conn) {
 }
 
 // A command whose node fails after the change either succeeds on another node, or says what happened.
-func TestLostResponses(t *testing.T) {
+func TestExtendedLostResponses(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	failing := startFailingNode(r)
@@ -148,7 +148,7 @@ func TestLostResponses(t *testing.T) {
 }
 
 // A change that a node receives only after the command has repeated it elsewhere has no effect.
-func TestDelayedAttemptHasNoEffect(t *testing.T) {
+func TestExtendedDelayedAttemptHasNoEffect(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	r.run("eider zone create example.test --timeout 1m")

@@ -60,7 +60,7 @@ func eachSource(t *testing.T, visit func(name, text string)) {
 	}
 }
 
-func TestLinesAreShort(t *testing.T) {
+func TestUnracedLinesAreShort(t *testing.T) {
 	total, long := 0, 0
 	eachSource(t, func(name, text string) {
 		inCodeBlock := false
@@ -89,7 +89,7 @@ func TestLinesAreShort(t *testing.T) {
 	}
 }
 
-func TestNoHiddenAssignments(t *testing.T) {
+func TestUnracedNoHiddenAssignments(t *testing.T) {
 	eachSource(t, func(name, text string) {
 		if path.Ext(name) != ".go" {
 			return

@@ -62,7 +62,7 @@ func stringLiteral(n ast.Node) (string, bool) {
 }
 
 // Commands and options suggested by messages exist.
-func TestCommandsInMessages(t *testing.T) {
+func TestUnracedCommandsInMessages(t *testing.T) {
 	app, checked := newApp(nil, nil, nil), 0
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		text, ok := stringLiteral(n)
@@ -123,7 +123,7 @@ func firstColumn(t *testing.T, page string) (spans []string) {
 	return spans
 }
 
-func TestManualListsEveryWarningAndError(t *testing.T) {
+func TestUnracedManualListsEveryWarningAndError(t *testing.T) {
 	documented, used := firstColumn(t, "reference/log-messages.md"), map[string]bool{}
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		message, ok := logMessage(n)

@@ -88,7 +88,7 @@ func reasonError(app *cli.App, message string) string {
 	return ""
 }
 
-func TestOnlyPackageSuggestFillsCommands(t *testing.T) {
+func TestUnracedOnlyPackageSuggestFillsCommands(t *testing.T) {
 	app, checked, templates := newApp(nil, nil, nil), map[ast.Node]bool{}, 0
 	var markOperands func(e ast.Expr)
 	markOperands = func(e ast.Expr) {

@@ -41,7 +41,7 @@ func worldViews() []record.ClientView {
 }
 
 // A database of all countries fits into the settings of a cluster.
-func TestWorldDatabaseFits(t *testing.T) {
+func TestUnracedWorldDatabaseFits(t *testing.T) {
 	t.Parallel()
 	packed := worldDatabase(t)
 	if limit := record.MaxMapParts * record.MaxSetting; len(packed) > limit {

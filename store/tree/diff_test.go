@@ -11,7 +11,7 @@ import (
 
 // Diff finds few and many changes, changes at the ends, and structural changes in multi-level
 // trees.
-func TestDiffOfLargeTrees(t *testing.T) {
+func TestUnracedDiffOfLargeTrees(t *testing.T) {
 	key := func(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), uint32(i)) }
 	for _, tt := range []struct {
 		rule   string

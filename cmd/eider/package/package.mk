@@ -22,10 +22,10 @@ TAR      := tar --sort=name --format=gnu --mtime=@$(EPOCH) --owner=0 --group=0 -
 release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## install the tools for make release (the only step that needs a network)
 
 $(BIN)/nfpm:
-	GOFLAGS= CGO_ENABLED=0 GOBIN=$(abspath $(BIN)) $(GO) install $(NFPM)
+	GOFLAGS= CGO_ENABLED=0 GOBIN='$(abspath $(BIN))' $(GO) install $(NFPM)
 
 $(BIN)/cyclonedx-gomod:
-	GOFLAGS= CGO_ENABLED=0 GOBIN=$(abspath $(BIN)) $(GO) install $(SBOM)
+	GOFLAGS= CGO_ENABLED=0 GOBIN='$(abspath $(BIN))' $(GO) install $(SBOM)
 
 release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (SIGNING_KEY_ID=... signs)
 	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +

@@ -40,7 +40,7 @@ func (o *nativeAPI) request(t *testing.T, status int, method, path, body string,
 }
 
 // The native API supports the common operator tasks.
-func TestNativeAPI(t *testing.T) {
+func TestCoreNativeAPI(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
 	o := &nativeAPI{c: c, token: token}

@@ -23,7 +23,7 @@ import (
 
 // Operators can use any node over the network with a certificate or a token. Requests with no
 // credentials, or with a removed token, are rejected.
-func TestRemoteOperators(t *testing.T) {
+func TestRacedRemoteOperators(t *testing.T) {
 	t.Parallel()
 	c, addrs := StartOperatorCluster(t)
 	RunEider(t, c, "certificate", "operator", "alice", "-c", c.Config)

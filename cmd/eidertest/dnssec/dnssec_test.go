@@ -20,7 +20,7 @@ import (
 
 // One command signs a zone. It stays validly signed on every node after changes through any
 // interface.
-func TestZoneStaysSigned(t *testing.T) {
+func TestCoreZoneStaysSigned(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on")

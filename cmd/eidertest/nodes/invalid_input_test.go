@@ -21,7 +21,7 @@ import (
 // Garbage on any input changes nothing and does not stop the node. Inputs that have a response
 // report the error. The fuzz targets of the packages go deeper; this test checks the assembled
 // binary.
-func TestGarbageOnEveryInput(t *testing.T) {
+func TestRacedGarbageOnEveryInput(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]

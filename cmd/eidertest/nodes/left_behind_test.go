@@ -117,7 +117,7 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 
 // A node with changes that the recovered history lacks moves its files to quarantine and rejoins
 // automatically without these changes.
-func TestLeftBehindNodeDiscardsDivergentState(t *testing.T) {
+func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	recovered := c.Nodes[0]

@@ -56,7 +56,7 @@ var recordModel = porcupine.NondeterministicModel{
 
 // Clients on three nodes add and remove the same few records while the leader is killed twice. The
 // responses must be linearizable, with one register per record.
-func TestHistoryIsLinearizable(t *testing.T) {
+func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	const clients, records = 6, 4

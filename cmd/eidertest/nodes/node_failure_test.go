@@ -17,7 +17,7 @@ import (
 )
 
 // Every node accepts changes on its admin socket and on standard input, and all nodes serve them.
-func TestChangeAtEveryNode(t *testing.T) {
+func TestCoreChangeAtEveryNode(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	want := []string{}
@@ -72,7 +72,7 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 
 // If two of three nodes are killed under load, the third answers every query, refuses changes and
 // serves no uncommitted one. Changes work again when one node is back.
-func TestKillTwoOfThree(t *testing.T) {
+func TestCoreKillTwoOfThree(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	leader := LeaderIndex(t, c)
@@ -113,7 +113,7 @@ func TestKillTwoOfThree(t *testing.T) {
 // All nodes get SIGKILL in the middle of 1,000 changes. A node that restarts alone serves
 // everything that it had applied. With all nodes back, no acknowledged change is lost and every
 // change is atomic.
-func TestKillAllInTheMiddle(t *testing.T) {
+func TestCoreRacedKillAllInTheMiddle(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"bolt", "wal"} {
 		t.Run("log_store="+kind, func(t *testing.T) { killAllInTheMiddle(t, kind) })
@@ -207,7 +207,7 @@ func TestRemoveStaysRemoved(t *testing.T) {
 
 // A node with a wiped data directory and a node that fell behind the compacted log both catch up
 // from a snapshot while the others keep serving.
-func TestWipedAndLaggingNodes(t *testing.T) {
+func TestCoreWipedAndLaggingNodes(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 100}})
 	leader := LeaderIndex(t, c)

@@ -118,7 +118,7 @@ func TestConfigReload(t *testing.T) {
 }
 
 // Every query is answered while the node reloads a changing configuration 50 times.
-func TestQueriesDuringReloads(t *testing.T) {
+func TestRacedQueriesDuringReloads(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"rrl": 0}})
 	node := c.Nodes[0]

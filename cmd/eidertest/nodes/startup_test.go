@@ -22,7 +22,7 @@ import (
 // The interface of Eider's predecessor still works: its configuration keys, flags and zone file
 // format, which allows a CNAME next to other data. Every node serves all zones with correct header
 // flags.
-func TestLegacyInterface(t *testing.T) {
+func TestCoreLegacyInterface(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	for i, apex := range []string{"one.test", "two.test", "three.test"} {

@@ -59,7 +59,7 @@ func certificateExpiry(node *eidertest.Node) time.Time {
 
 // A cluster with mutual TLS loses no change during a leader failure, a snapshot transfer and the
 // rotation of its certificates and CA.
-func TestTLSKillsAndRotation(t *testing.T) {
+func TestRacedTLSKillsAndRotation(t *testing.T) {
 	t.Parallel()
 	c := startTLSCluster(t, 3)
 	var acked atomic.Int64

@@ -18,7 +18,7 @@ import (
 // Three nodes consume a manually written catalog from BIND (RFC 9432). Member zones are added and
 // removed, even if the leader is killed midway. Existing zones are kept, mass removals need
 // confirmation, and a catalog with an unknown version changes nothing.
-func TestCatalogConsumer(t *testing.T) {
+func TestRacedCatalogConsumer(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 	o := StartPrimary(t, others.BIND, c, 3600, "cat.test", "m1.test", "m2.test")

@@ -249,7 +249,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 
 // Secondary zones are transferred over TLS from another cluster, BIND and NSD. The primary must
 // match the configured name or key pin. NOTIFY is accepted in plain text.
-func TestTransferInOverTLS(t *testing.T) {
+func TestRacedTransferInOverTLS(t *testing.T) {
 	t.Parallel()
 	cert, other := NewServerCertificate(t), NewServerCertificate(t)
 	source, ports := startEncryptedCluster(t, 1, cert)

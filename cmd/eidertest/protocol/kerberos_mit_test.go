@@ -124,7 +124,7 @@ func startMITCluster(t *testing.T) (*mitKDC, *eidertest.Cluster) {
 	return k, c
 }
 
-func TestNsupdateWithMITKerberos(t *testing.T) {
+func TestRacedNsupdateWithMITKerberos(t *testing.T) {
 	t.Parallel()
 	k, c := startMITCluster(t)
 	Run(t, c, strings.Fields("acl add --zone zone.test --realm ZONE.TEST --allow update --name self --type A --own --expires 7d")...)
@@ -193,7 +193,7 @@ func splitRelay(t *testing.T, node string, updatesTo func() string) string {
 }
 
 // nsupdate negotiates with the leader, which is killed before the update reaches another node.
-func TestNsupdateContextSurvivesTheLeader(t *testing.T) {
+func TestRacedNsupdateContextSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	k, c := startMITCluster(t)
 	Run(t, c, strings.Fields("acl add --zone zone.test --principal alice@ZONE.TEST --allow update")...)

@@ -93,7 +93,7 @@ func wantKerberosUpdate(t *testing.T, client *gsstest.Client, node *eidertest.No
 	}
 }
 
-func TestKerberosContextWorksAtEveryNode(t *testing.T) {
+func TestRacedKerberosContextWorksAtEveryNode(t *testing.T) {
 	t.Parallel()
 	c := startKerberosCluster(t, 3, machineRule+" --own")
 	leader := c.Nodes[LeaderIndex(t, c)]

@@ -19,7 +19,7 @@ import (
 
 // Knot or BIND changes a zone at random while the leader, which transfers it, is killed repeatedly.
 // Every node follows the primary's content and serials through IXFR.
-func TestSecondaryFollowsPrimary(t *testing.T) {
+func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
@@ -82,7 +82,7 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 
 // Without its primary, a zone expires on every node and stays expired across a restart. It recovers
 // when the primary returns, with any serial. A zone that was never transferred returns SERVFAIL.
-func TestSecondaryExpires(t *testing.T) {
+func TestRacedSecondaryExpires(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	c := StartSecondaryCluster(t, "out.test", "never.test")

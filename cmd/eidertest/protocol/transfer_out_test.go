@@ -382,7 +382,7 @@ func TestLongSecondaries(t *testing.T) {
 
 // external-dns sends an UPDATE to one node and expects to see it in a signed AXFR from another. An
 // AXFR without a key, or with an update-only key, is refused.
-func TestTransferAfterUpdate(t *testing.T) {
+func TestCoreTransferAfterUpdate(t *testing.T) {
 	t.Parallel()
 	c := StartUpdateCluster(t)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "transfer")

@@ -65,7 +65,7 @@ func TestMalformedUpdateAndNotify(t *testing.T) {
 }
 
 // BIND's nsupdate works against a follower.
-func TestNsupdate(t *testing.T) {
+func TestRacedNsupdate(t *testing.T) {
 	t.Parallel()
 	nsupdate, err := exec.LookPath("nsupdate")
 	if err != nil {
@@ -491,7 +491,7 @@ func TestMissingOrWrongSecret(t *testing.T) {
 }
 
 // The key and ACL commands print the expected output and errors.
-func TestKeyAndACLCommands(t *testing.T) {
+func TestRacedKeyAndACLCommands(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	for _, tt := range []struct {

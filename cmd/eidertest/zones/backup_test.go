@@ -20,7 +20,7 @@ import (
 // One node of three creates a backup without a quorum. The backup can be restored into a new
 // cluster and into the original one, where serials keep increasing. A damaged backup is rejected
 // entirely.
-func TestBackupAndRestore(t *testing.T) {
+func TestCoreRacedBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	source := c.Nodes[(LeaderIndex(t, c)+1)%3]

@@ -101,7 +101,7 @@ func zoneContent(t *testing.T, c *eidertest.Cluster, node int) string {
 // A rollback of 1,000 random changes, sent to a follower, restores the content with a higher
 // serial. The first round uses small batches with one serial per line, the second large batches
 // that share serials.
-func TestRollbackOfManyChanges(t *testing.T) {
+func TestRacedRollbackOfManyChanges(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	WantLine(t, c.Nodes[0], "ADD: first.zone.test 60 A 192.0.2.1", "OK")

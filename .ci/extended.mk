@@ -1,0 +1,99 @@
+# Fuzzing, fault injection, comparisons and benchmarks. Included by the Makefile.
+
+.PHONY: simulate measure test-signed damage secondaries fuzz-build fuzz fuzz-short chaos chaos-mutants
+.PHONY: bench overload conformance conformance-short bench-go bench-compare
+
+simulate: ## simulate clusters in virtual time; SIMULATE=1h tries further seeds, from SEED (1) on
+	$(TEST) -count 1 -timeout 0 ./cluster/internal/simulation -duration $(or $(SIMULATE),0) -seed $(or $(SEED),1)
+
+measure: ## the tests that check a time or a size, one at a time; they need an idle host
+	$(TEST) -count 1 -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)
+
+test-signed: ## the end-to-end tests with every zone signed
+	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 $(E2E)
+
+FOLDERS  ?= 1000
+DAMAGESEED ?= 1
+
+damage: ## start nodes with FOLDERS (1000) damaged data directories, chosen by DAMAGESEED
+	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest/nodes -folders $(FOLDERS) -folder-clusters 6 \
+		-folder-seed $(DAMAGESEED)
+
+SECONDARIES ?= 10m
+
+secondaries: ## test NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES (10m) while leaders fail
+	$(GO) test -run 'TestLongSecondaries$$' -v -timeout 0 ./cmd/eidertest/protocol -secondaries $(SECONDARIES)
+
+FUZZTIME ?= 60s
+FUZZ      = $(call packages_with,Fuzz)
+
+# Fuzz targets that open a store for each input, and their duration.
+SLOWFUZZ := FuzzBodies
+SLOWTIME ?= $(FUZZTIME)
+
+# Each package is linked once for all of its targets.
+fuzz-build:
+	@set -e; for dir in $(FUZZ); do $(GO) test -vet=off -ldflags '-s -w' -c -fuzz . -o $(BIN)/fuzz/$$dir.test $$dir; done
+
+fuzz: fuzz-build ## every fuzz target for FUZZTIME (60s)
+	@set -e; for dir in $(FUZZ); do \
+	  for f in $$(grep -ho '^func Fuzz[A-Za-z0-9_]*' $$dir/*_test.go | sed 's/^func //' | sort -u); do \
+	    time=$(FUZZTIME); case " $(SLOWFUZZ) " in *" $$f "*) time=$(SLOWTIME);; esac; \
+	    echo "== $$dir $$f"; (cd $$dir && '$(abspath $(BIN))'/fuzz/$$dir.test -test.run '^$$' -test.fuzz "^$$f$$" \
+	      -test.fuzztime $$time -test.fuzzminimizetime 100x -test.fuzzcachedir '$(abspath $(BIN))'/fuzz/$$dir.corpus); \
+	  done; \
+	done
+
+# The limit is a count, since Go's fuzzer sometimes fails with "context deadline exceeded" at a time limit.
+fuzz-short: ## every fuzz target, 5,000 inputs each; slow ones 200
+	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x SLOWTIME=200x
+
+CHAOS ?= 3m
+MUTANT ?= 60s
+
+# The harness builds the product itself: a node repairs its data only if the instrumented build has the same version.
+chaos: ## run clusters under random faults for CHAOS (3m); SEED=n repeats a schedule
+	$(GO) run ./cmd/eider-chaos -duration $(CHAOS) -seed $(or $(SEED),0)
+
+chaos-mutants: ## inject known bugs, one at a time; every run must fail
+	@set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
+	$(GO) build -o $$dir/eider-chaos ./cmd/eider-chaos; \
+	for m in $$($$dir/eider-chaos -kinds | sed -n 's/^-mutant \([a-z-]*\) .*/\1/p'); do \
+	  echo "== $$m"; \
+	  $$dir/eider-chaos -dir $$dir/$$m -mutant $$m -nodes 3 -duration $(MUTANT) -seed $(or $(SEED),0) > $$dir/out || \
+	    { cat $$dir/out; exit 1; }; \
+	  tail -1 $$dir/out; rm -rf $$dir/$$m; \
+	done
+
+bench: build ## run all benchmarks, with NSD, Knot, BIND and PowerDNS for comparison; about 45 minutes
+	$(GO) run ./cmd/eider-bench -eider $(BIN)/eider
+
+overload: build ## flood three nodes for two minutes while another client sends queries
+	$(GO) run ./cmd/eider-bench -eider $(BIN)/eider -only overload
+
+conformance: build ## compare Eider, NSD, Knot and BIND on 300,000 random queries for 3,000 zones (5 to 10 min)
+	$(GO) run ./cmd/eider-conformance -eider $(BIN)/eider -v $(CONFORMANCE)
+
+conformance-short: build ## the same with 200 zones and 8,000 queries, under a minute
+	$(GO) run ./cmd/eider-conformance -eider $(BIN)/eider -zones 200 -questions 8000 -batch 100 $(CONFORMANCE)
+
+bench-go: ## run the Go benchmarks ten times
+	$(GO) test -run '^$$' -bench . -benchmem -count 10 ./store/... ./nameserver/... ./zonefile/... ./cluster/...
+
+ROUNDS    ?= 6
+BENCHTIME ?= 200ms
+# Zones of a million names take minutes to fill in each round; only make bench-go runs them.
+BENCHSKIP ?= /=[12]000000|//=[12]000000
+
+# The versions alternate, so that other load on the host affects both.
+bench-compare: $(BIN)/benchstat ## compare the Go benchmarks with BASE=ref, alternating for ROUNDS (6) rounds; about ten minutes
+	@test -n "$(BASE)" || { echo "bench-compare: BASE is missing; usage: make bench-compare BASE=ref"; exit 2; }
+	@set -e; tmp=$$(mktemp -d); git worktree add -q --detach $$tmp/base $(BASE); \
+	trap 'git worktree remove --force '$$tmp'/base; rm -rf '$$tmp EXIT; \
+	benched() { grep -rl --include='*_test.go' '^func Benchmark' store nameserver zonefile cluster | xargs -n1 dirname | sort -u; }; \
+	make_them() { (cd $$1; for p in $$(benched); do $(GO) test -c -o $$2/$$p/bench ./$$p; done); }; \
+	run_them() { (cd $$1; for p in $$(benched); do (cd $$p; $$2/$$p/bench -test.run '^$$' -test.bench . -test.skip '$(BENCHSKIP)' \
+		-test.benchmem -test.benchtime $(BENCHTIME)); done) >> $$2.txt; }; \
+	make_them $$tmp/base $$tmp/old; make_them . $$tmp/new; \
+	for round in $$(seq $(ROUNDS)); do run_them $$tmp/base $$tmp/old; run_them . $$tmp/new; done; \
+	'$(abspath $(BIN))'/benchstat -ignore pkg $$tmp/old.txt $$tmp/new.txt

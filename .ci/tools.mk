@@ -1,0 +1,34 @@
+# Installs the tools of checks and tests in bin/. They are not in go.mod. Included by the Makefile.
+
+LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+BENCHSTAT := golang.org/x/perf/cmd/benchstat@latest
+EXTERNAL_DNS := v0.20.0
+
+.PHONY: clients
+
+$(BIN)/apidiff: $(wildcard .ci/apidiff/*)
+	$(GO) build -C .ci/apidiff -o '$(abspath $@)' .
+
+# Type checker, formatter and accessibility checker for the web interface.
+$(BIN)/node_modules:
+	@mkdir -p $(BIN)
+	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.1
+
+$(BIN)/golangci-lint:
+	@mkdir -p $(BIN)
+	GOBIN='$(abspath $(BIN))' $(GO) install $(LINT)
+
+$(BIN)/benchstat:
+	@mkdir -p $(BIN)
+	GOBIN='$(abspath $(BIN))' $(GO) install $(BENCHSTAT)
+
+# Programs for tests that Debian does not package.
+clients: $(BIN)/pebble $(BIN)/external-dns ## build an ACME server and external-dns for their tests (some minutes, 1 GB of modules)
+
+$(BIN)/pebble:
+	@mkdir -p $(BIN)
+	GOBIN='$(abspath $(BIN))' $(GO) install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.1
+
+$(BIN)/external-dns:
+	@mkdir -p $(BIN)
+	GOBIN='$(abspath $(BIN))' $(GO) install sigs.k8s.io/external-dns@$(EXTERNAL_DNS)
