@@ -118,7 +118,7 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 			t.Fatalf("before the upgrade, %s", what)
 		}
 	}
-	_, err = node.Stop()
+	_, err := node.Stop()
 	Must(t, err)
 	c.Bin, node.Bin = Binary, Binary
 	Must(t, node.Start())

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -20,7 +19,7 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 	Must(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	RunEider(t, c, "zone", "create", "-c", c.Config, "gone.test")
-	_, err = node.Stop()
+	_, err := node.Stop()
 	Must(t, err)
 	c.Bin, node.Bin = Binary, Binary
 	Must(t, node.Start())

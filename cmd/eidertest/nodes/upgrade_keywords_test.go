@@ -77,7 +77,7 @@ func TestRepairAfterKeywordInRecord(t *testing.T) {
 			return strings.Contains(node.Log(), "removed log entries that earlier releases apply differently")
 		}))
 	}
-	_, err = diverged.Stop()
+	_, err := diverged.Stop()
 	Must(t, err)
 	Must(t, os.RemoveAll(diverged.DataDir))
 	Must(t, diverged.Start())
