@@ -11,10 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestSlowDisksElectAndKeepALeader(t *testing.T) {
-	t.Parallel()
+func TestSlowDisksElectAndKeepALeader(t *testing.T) { inVirtualTime(t, testSlowDisksElectAndKeepALeader) }
+
+func testSlowDisksElectAndKeepALeader(t *testing.T) {
 	const timeout = 400 * time.Millisecond
-	c := clustertest.Start(t, clustertest.Options{
+	c := startCluster(t, clustertest.Options{
 		Tuning: cluster.Tuning{WriteDelay: timeout * 5 / 4, StallAfter: clustertest.Patience},
 		Timeouts: config.Timeouts{
 			Propose: clustertest.Patience, Heartbeat: timeout, Election: timeout, LeaderLease: timeout, Commit: 50 * time.Millisecond,

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // targetTimeout is long since a timeout closes the connection, and a new one needs large packets
@@ -42,7 +41,7 @@ func (r *raftInstance) target() leaderTarget {
 // No follower waits for another.
 func (r *raftInstance) sendTargets() {
 	latest := map[raft.ServerID]chan targetAnswer{} // empty during a call
-	for range scheduling.Ticks(r.ctx, r.node.tuning.Poll) {
+	for range r.node.activity.Ticks(r.ctx, r.node.tuning.Poll) {
 		followers := r.followers()
 		if len(followers) == 0 {
 			clear(latest)

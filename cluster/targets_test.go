@@ -8,10 +8,11 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest"
 )
 
-func TestTargetsArriveWithoutPolls(t *testing.T) {
-	t.Parallel()
+func TestTargetsArriveWithoutPolls(t *testing.T) { inVirtualTime(t, testTargetsArriveWithoutPolls) }
+
+func testTargetsArriveWithoutPolls(t *testing.T) {
 	var losesPolls atomic.Bool
-	c := clustertest.Start(t, clustertest.Options{Nodes: 2, Voters: 1, Report: func(i int) func() []byte {
+	c := startCluster(t, clustertest.Options{Nodes: 2, Voters: 1, Report: func(i int) func() []byte {
 		return func() []byte { // the first step in answering a poll
 			if i == 1 && losesPolls.Load() {
 				<-t.Context().Done()
