@@ -15,7 +15,6 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/progress"
-	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // strangerReportTime is the time for which the status shows a node that rejectStranger has rejected.
@@ -91,7 +90,7 @@ func (f *formerCluster) rejectStranger(id string) error {
 // run checks for former peers until r is closed.
 func (f *formerCluster) run(r *raftInstance) {
 	n := f.node
-	for range scheduling.Ticks(r.ctx, n.tuning.Poll) {
+	for range n.activity.Ticks(r.ctx, n.tuning.Poll) {
 		ids, leader := f.findPeers()
 		if len(ids) == 0 {
 			f.changes.refusal.Store(nil)

@@ -25,7 +25,7 @@ type grownCluster struct {
 // growAndKillFirst grows a cluster with two changes and history to a size, and kills node 0.
 // Node 3 is spare.
 func growAndKillFirst(t *testing.T, size int, history ...record.Change) grownCluster {
-	c := grownCluster{clustertest.Start(t, clustertest.Options{Nodes: 4, Late: 4}), t}
+	c := grownCluster{startCluster(t, clustertest.Options{Nodes: 4, Late: 4}), t}
 	c.start(0)
 	propose(t, c.Node(0), 2)
 	for _, change := range history {
@@ -188,8 +188,7 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 			c.wantRejoin(2)
 		}},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
 			c := growAndKillFirst(t, tt.size)
 			c.refound()
 			tt.run(t, c)
@@ -198,7 +197,10 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 }
 
 func TestFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testFirstNodeWithOnlyItsIdentityWaitsForLeader)
+}
+
+func testFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
 	c := growAndKillFirst(t, 3)
 	path := filepath.Join(c.Dir(0), datadir.IdentityFile)
 	identity, err := os.ReadFile(path)
@@ -211,7 +213,10 @@ func TestFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
 }
 
 func TestFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testFirstNodeDoesNotElectItselfWhileCatchingUp)
+}
+
+func testFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
 	history := make([]record.Change, 70) // more than one message
 	for i := range history {
 		history[i] = newChange()

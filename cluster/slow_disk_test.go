@@ -11,7 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestSlowDisksElectAndKeepALeader(t *testing.T) { inVirtualTime(t, testSlowDisksElectAndKeepALeader) }
+func TestSlowDisksElectAndKeepALeader(t *testing.T) {
+	inVirtualTime(t, testSlowDisksElectAndKeepALeader)
+}
 
 func testSlowDisksElectAndKeepALeader(t *testing.T) {
 	const timeout = 400 * time.Millisecond

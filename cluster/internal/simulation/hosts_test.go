@@ -3,6 +3,8 @@ package simulation
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -11,11 +13,13 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store"
 )
 
 const (
 	hostCount = 7
+	storeFile = "store.db"
 	// contacts is the number of hosts that new nodes join through. They stay full voters.
 	contacts = 2
 )
@@ -85,15 +89,31 @@ func (s *simulation) start(i int) {
 		c.Nodes[i].LogStore, c.Limits.TrailingEntries, c.Expect = h.logStore, h.trailing, h.expect
 		if h.listed > 0 {
 			c.Nodes = c.Nodes[:h.listed]
-			return
+		} else {
+			for _, peer := range c.Nodes[:max(contacts, h.expect)] {
+				c.Join = append(c.Join, peer.RaftLoc)
+			}
+			c.Nodes = c.Nodes[i : i+1]
 		}
-		for _, peer := range c.Nodes[:max(contacts, h.expect)] {
-			c.Join = append(c.Join, peer.RaftLoc)
-		}
-		c.Nodes = c.Nodes[i : i+1]
+		s.discardStoreIfAsked(i, c)
 	})
 	if err != nil {
 		s.t.Fatalf("start node %d: %v", i, err)
+	}
+}
+
+// discardStoreIfAsked does what the program does before it opens the store.
+func (s *simulation) discardStoreIfAsked(i int, c *config.Config) {
+	dir, log := s.cluster.Dir(i), slog.New(slog.DiscardHandler)
+	if _, err := os.Stat(filepath.Join(dir, storeFile)); err != nil {
+		return
+	}
+	found, err := datadir.Inspect(dir, nodeID(i), c, false, log)
+	if err == nil && found.Discard != "" {
+		_, err = datadir.QuarantineLeftBehind(dir, storeFile, errors.New(found.Discard), log)
+	}
+	if err != nil {
+		s.t.Fatalf("inspect node %d: %v", i, err)
 	}
 }
 
@@ -125,7 +145,7 @@ type machine struct {
 }
 
 func openMachine(dir string) (clustertest.Machine, error) {
-	st, err := store.Open(filepath.Join(dir, "store.db"), store.Options{NoSync: true})
+	st, err := store.Open(filepath.Join(dir, storeFile), store.Options{NoSync: true})
 	if err != nil {
 		return clustertest.Machine{}, err
 	}
