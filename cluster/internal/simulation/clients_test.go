@@ -123,24 +123,27 @@ func (c *clients) newNames(op record.Op, zone string, count int) (ops []record.O
 
 func (c *clients) newZone() string { return fmt.Sprintf("z%d.test.", c.counter.Add(1)) }
 
-// beginLoad returns the ops that open a load with the records of the apex, and the op that commits it.
-func (c *clients) beginLoad(zone string) (begin []record.Op, commit record.Op) {
-	begin = []record.Op{
-		{Kind: record.OpLoadBegin, Owner: record.MustName(zone)},
-		storetest.Op(c.t, record.OpLoadAdd, zone+" 60 SOA ns.example. admin.example. 1 60 60 600 60"),
-		storetest.Op(c.t, record.OpLoadAdd, zone+" 60 NS ns.example."),
+// apexRecords returns the ops that add the required records of a zone.
+func (c *clients) apexRecords(kind record.OpKind, zone string) []record.Op {
+	return []record.Op{
+		storetest.Op(c.t, kind, zone+" 60 SOA ns.example. admin.example. 1 60 60 600 60"),
+		storetest.Op(c.t, kind, zone+" 60 NS ns.example."),
 	}
+}
+
+// creation returns the ops that create a zone.
+func (c *clients) creation(zone string) []record.Op {
+	return append([]record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(zone)}}, c.apexRecords(record.OpAdd, zone)...)
+}
+
+// beginLoad returns the ops that open a load, and the op that commits it.
+func (c *clients) beginLoad(zone string) (begin []record.Op, commit record.Op) {
+	begin = append([]record.Op{{Kind: record.OpLoadBegin, Owner: record.MustName(zone)}}, c.apexRecords(record.OpLoadAdd, zone)...)
 	id := c.newID()
 	for i := range begin {
 		begin[i].Load = id
 	}
 	return begin, record.Op{Kind: record.OpLoadCommit, Load: id}
-}
-
-// creation returns the ops that create a zone.
-func (c *clients) creation(zone string) []record.Op {
-	begin, commit := c.beginLoad(zone)
-	return append(begin, commit)
 }
 
 // probe makes a change at n.

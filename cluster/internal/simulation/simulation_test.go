@@ -78,6 +78,7 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	}
 	s.settle()
 	s.clients.stop()
+	s.checkGoroutines()
 	s.cluster.WaitEqual()
 	for _, i := range s.members() {
 		s.clients.verify(i)

@@ -13,6 +13,7 @@ import (
 var steps = []func(*simulation){
 	(*simulation).partition,
 	(*simulation).isolateLeader,
+	(*simulation).isolateLeadersInTurn,
 	(*simulation).degradeLinks,
 	(*simulation).degradeLinks,
 	(*simulation).heal,
@@ -62,6 +63,15 @@ func (s *simulation) isolateLeader() {
 	leaders := slices.DeleteFunc(s.members(), func(i int) bool { return s.hosts[i].isStopped || !s.cluster.Node(i).IsLeader() })
 	s.history.add("isolate the leader %v", leaders)
 	s.separate(leaders, s.members())
+}
+
+func (s *simulation) isolateLeadersInTurn() {
+	for range 6 {
+		s.isolateLeader()
+		s.wait(pick(s.random, time.Second, 2*time.Second))
+		s.heal()
+		s.wait(time.Second)
+	}
 }
 
 // degradeLinks affects only one direction.

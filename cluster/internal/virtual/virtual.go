@@ -16,7 +16,7 @@ import (
 const (
 	// maxStandstill is the real time for which a virtual second may last. The virtual clock stops while
 	// a goroutine runs or waits for a mutex, so synctest does not detect a deadlock with a mutex.
-	maxStandstill = 90 * time.Second
+	maxStandstill = time.Minute
 	// maxDuration is the virtual time after which a test hangs. The tickers of nodes keep synctest
 	// from detecting that.
 	maxDuration = 3 * time.Hour
