@@ -19,7 +19,7 @@ import (
 
 const (
 	mainZone       = "main.test."
-	namesPerPart   = 150
+	namesPerPart   = 250
 	requestTimeout = 5 * time.Second
 )
 
@@ -45,7 +45,7 @@ func newClients(t *testing.T, c *clustertest.Cluster) *clients {
 
 // start adds single names until stop is called.
 func (c *clients) start() {
-	if err := c.propose(c.creation(mainZone)...); err != nil {
+	if err := c.propose(c.creation(mainZone)); err != nil {
 		c.t.Fatal(err)
 	}
 	for range 2 {
@@ -131,9 +131,10 @@ func (c *clients) apexRecords(kind record.OpKind, zone string) []record.Op {
 	}
 }
 
-// creation returns the ops that create a zone.
-func (c *clients) creation(zone string) []record.Op {
-	return append([]record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(zone)}}, c.apexRecords(record.OpAdd, zone)...)
+// creation returns the op that creates a zone.
+func (c *clients) creation(zone string) record.Op {
+	apex := c.apexRecords(record.OpZoneCreate, zone)
+	return record.Op{Kind: record.OpZoneCreate, Owner: apex[0].Owner, TTL: 60, Data: append(apex[0].Data, apex[1].Data...)}
 }
 
 // beginLoad returns the ops that open a load, and the op that commits it.
@@ -148,14 +149,14 @@ func (c *clients) beginLoad(zone string) (begin []record.Op, commit record.Op) {
 
 // probe makes a change at n.
 func (c *clients) probe(n *cluster.Node) error {
-	_, err := n.Propose(c.ctx, []record.Change{{ID: c.newID(), Ops: c.creation(c.newZone())}})
+	_, err := n.Propose(c.ctx, []record.Change{{ID: c.newID(), Ops: []record.Op{c.creation(c.newZone())}}})
 	return err
 }
 
 func (c *clients) fillZone(parts int) {
 	c.running.Go(func() {
 		zone := c.newZone()
-		err := c.propose(c.creation(zone)...)
+		err := c.propose(c.creation(zone))
 		for ; err == nil && parts > 0; parts-- {
 			ops := c.newNames(record.Op{Kind: record.OpAdd}, zone, namesPerPart)
 			err = c.propose(ops...)

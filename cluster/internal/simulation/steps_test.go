@@ -150,13 +150,13 @@ func (s *simulation) longAbsence() {
 }
 
 func (s *simulation) fillZone() {
-	parts := pick(s.random, 3, 20)
+	parts := pick(s.random, 3, 10)
 	s.history.add("fill a new zone in %d changes", parts)
 	s.clients.fillZone(parts)
 }
 
 func (s *simulation) loadZone() {
-	parts := pick(s.random, 1, 10)
+	parts := pick(s.random, 1, 6)
 	s.history.add("load a zone in %d changes", parts)
 	s.clients.loadZone(parts)
 }
