@@ -43,7 +43,7 @@ var allowedImports = map[string][]string{
 	"store/journal":   {"store/layout", "store/names", "store/record", "store/scan", "store/tree"},
 	"store/layout":    {"store/record"},
 	"store/names":     {"store/internal/threshold", "store/layout", "store/record", "store/tree"},
-	"store/newfile":   {},
+	"store/newfile":   {"store/disk"},
 	"store/record":    {},
 	"store/scan":      {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/slots":     {"store/record"},

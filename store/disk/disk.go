@@ -30,9 +30,9 @@ type File interface {
 // System is the file system of the operating system.
 type System struct{}
 
-// OpenFile calls os.OpenFile.
+// OpenFile is like os.OpenFile. On all systems, the file can be renamed and removed while it is open.
 func (System) OpenFile(name string, flag int, mode fs.FileMode) (File, error) {
-	f, err := os.OpenFile(name, flag, mode)
+	f, err := openFile(name, flag, mode)
 	if err != nil {
 		return nil, err // avoid a non-nil File that holds a nil pointer
 	}
@@ -67,6 +67,9 @@ func Of(f File) *os.File {
 
 // SyncDir makes the entries of a directory durable.
 func SyncDir(d Disk, dir string) error {
+	if !canSyncDirectories {
+		return nil
+	}
 	f, err := d.OpenFile(dir, os.O_RDONLY, 0)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -178,6 +179,19 @@ func (f *File) Moved(before, after *tree.Node) {
 	if f.checkpointed == before {
 		f.checkpointed = after
 	}
+}
+
+// renameOver gives the file at path the name of this one. Windows cannot replace an open file, so
+// there it first waits for the readers and closes it. Before Load, a View may remain open for ever.
+func (f *File) renameOver(path string) error {
+	if runtime.GOOS != "windows" || f.checkpointed == nil {
+		return f.o.Disk.Rename(path, f.path)
+	}
+	_ = f.db.Load().Close() // all its commits are synced
+	if err := f.o.Disk.Rename(path, f.path); err != nil {
+		return errors.Join(err, f.reopen())
+	}
+	return nil
 }
 
 // swap replaces the handle. The old one is closed when its readers have finished.

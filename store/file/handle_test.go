@@ -9,6 +9,17 @@ import (
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
+// On Windows, bbolt extends a file to the size of its mapping.
+func TestEmptyFileIsSmall(t *testing.T) {
+	info, err := os.Stat(openTestFile(t, Options{}).path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Size() > 32<<20 {
+		t.Errorf("the file has %d bytes", info.Size())
+	}
+}
+
 // bbolt would map the missing pages and crash with SIGBUS when it reads them.
 func TestOpenRefusesTruncatedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store.db")

@@ -61,7 +61,7 @@ func (f *File) rewrite(to State, keep func(path string)) error {
 	db, err := f.writeAll(path, to, &m)
 	if err == nil {
 		keep(f.path)
-		if err = f.o.Disk.Rename(path, f.path); err != nil {
+		if err = f.renameOver(path); err != nil {
 			db.Close()
 		}
 	}

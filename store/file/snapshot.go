@@ -99,7 +99,7 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 	}
 	t, at, err := f.read(context.Background(), db, each)
 	if err == nil {
-		err = f.o.Disk.Rename(path, f.path)
+		err = f.renameOver(path)
 	}
 	if err != nil {
 		db.Close()

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/eider-dns/eider/store/disk"
 )
 
 // Create creates a file atomically, even across a crash. It returns fs.ErrExist if the file exists.
@@ -41,10 +43,4 @@ func write(path string, data []byte, mode fs.FileMode) error {
 }
 
 // SyncDir makes the entries of a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func SyncDir(dir string) error { return disk.SyncDir(disk.System{}, dir) }
