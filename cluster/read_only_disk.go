@@ -19,7 +19,8 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted}
 	n.fsm.waiters.publish(o.StateMachine.Applied())
 	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
-		"and neither votes nor accepts changes; check the disk, and mount it writable", o.Found.ReadOnly))
+		"and neither votes nor accepts changes; check the disk, and mount it writable; "+
+		"if the problem remains, as in a container, restart the node", o.Found.ReadOnly))
 	n.retrying.Go(n.disk.restartWhenWritable)
 	return &raftInstance{node: n, ctx: n.ctx, cancel: func() {}}, nil
 }

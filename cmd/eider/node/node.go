@@ -78,8 +78,8 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 
 // Run executes lines from in, writes the answers to out, and loads the zone files of the settings.
 // It returns when ctx ends, with nil after the node was removed from the cluster, with ErrAnew if
-// the process has to restart, or with the error of an invalid file if Strict is set. Call it once,
-// then Stop.
+// the process has to restart, with another error if systemd has to start it again, or with the error of
+// an invalid file if Strict is set. Call it once, then Stop.
 func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	imported, importEnded := make(chan error, 1), make(chan struct{})
 	go func() {
@@ -90,6 +90,7 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		n.waitForImport(ctx, importEnded)
 		n.serveInput(ctx, in, out)
 	}()
+	outdatedMount := n.watchReadOnlyMount(ctx)
 	for {
 		select {
 		case <-ctx.Done():
@@ -99,6 +100,8 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 			return nil
 		case <-n.proposer.restart():
 			return ErrAnew
+		case err := <-outdatedMount:
+			return err
 		case err := <-imported:
 			if err != nil && n.settings.Strict {
 				return err
