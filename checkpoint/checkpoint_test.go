@@ -446,6 +446,20 @@ func TestIncompleteSnapshotsAreRemoved(t *testing.T) {
 	}
 }
 
+func TestSnapshotNeverOverwritesAForeignFile(t *testing.T) {
+	from := newTestFSM(t, Options{})
+	from.fill(t)
+	takeSnapshot(t, from, 3)
+	var kept []byte
+	to := newTestFSM(t, Options{Keep: func(path string, _ error) { kept, _ = os.ReadFile(path) }})
+	if err := errors.Join(os.Remove(to.store.Path), os.WriteFile(to.store.Path, []byte("foreign"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := copySnapshot(t, from, to, nil); err != nil || string(kept) != "foreign" {
+		t.Errorf("kept %q, %v", kept, err)
+	}
+}
+
 // A snapshot that could not be installed is removed: the next attempt may use another name, and the
 // disk may be full.
 func TestFailedInstallLeavesNothing(t *testing.T) {

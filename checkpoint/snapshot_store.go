@@ -227,6 +227,10 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 		f.log.Info("ignored an outdated snapshot", slog.Uint64("index", r.meta.Index), slog.Uint64("own", current))
 		return f.options.Disk.Remove(path)
 	}
+	// The snapshot would overwrite a foreign file. A checkpoint detects it, and a rewrite moves it aside.
+	if err := f.store.Fold(store.LogPosition{}); errors.Is(err, disk.ErrReplaced) && !f.rewrite(err) {
+		return fmt.Errorf("install the snapshot at index %d: %w", r.meta.Index, err)
+	}
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 	if err := f.replaceStore(path); err != nil {

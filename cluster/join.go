@@ -65,6 +65,9 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 	tick := time.NewTicker(joinInterval)
 	defer tick.Stop()
 	for {
+		if err := j.inspection.CheckDirectories(); err != nil {
+			return err
+		}
 		done, err := j.tryJoin(r, start)
 		if done || err != nil {
 			return err

@@ -40,7 +40,7 @@ func (r *raftInstance) saveContactTimes() {
 	saved := r.started
 	save := func() {
 		asOf := n.progress.observe().asOf
-		if !asOf.After(saved) {
+		if !asOf.After(saved) || n.inspection.CheckDirectories() != nil {
 			return
 		}
 		saved, savedAt, savedIndex = asOf, time.Now(), n.Applied()

@@ -19,17 +19,23 @@ const fileCheckInterval = 5 * time.Second
 var errLogReplaced = errors.New("a file of the log was deleted or replaced while the node was running")
 
 // watchFiles repairs the identity and the commit hint, and stops Raft if a file of the log was
-// deleted or replaced. Writes to such a file succeed, but are lost at the next start.
+// deleted or replaced. Writes to such a file succeed, but are lost at the next start. It also stops
+// Raft while another directory has taken the place of the node's own.
 func (r *raftInstance) watchFiles() {
 	n := r.node
 	for range n.activity.Ticks(r.ctx, min(cmp.Or(n.config.Limits.VerifyEvery, fileCheckInterval), fileCheckInterval)) {
 		if n.state.running.Load() != r {
 			continue
 		}
+		if err := n.inspection.CheckDirectories(); err != nil {
+			r.failLog(err)
+			r.waitForDirectories()
+			return
+		}
 		for _, a := range n.identity.Repair(n.log) {
 			n.NoteAside(a)
 		}
-		if n.logFiles.missingDirectory() == "" {
+		if n.logFiles.missingDirectory() == "" && n.inspection.CheckDirectories() == nil {
 			n.fsm.hint.Repair()
 		}
 		lost := r.logs.CheckPaths()
@@ -37,8 +43,7 @@ func (r *raftInstance) watchFiles() {
 			continue
 		}
 		if dir := n.logFiles.missingDirectory(); dir != "" {
-			r.failLog(fmt.Errorf("the directory %s was moved or deleted while the node was running; "+
-				"keep the node running, and move the directory back or create it again with the same owner", dir))
+			r.failLog(missingDirectoryError(dir))
 			r.waitForDirectories()
 			return
 		}
@@ -60,6 +65,9 @@ func (r *raftInstance) failLog(reason error) {
 // disown stores a start mark that no log has, so that the next start discards the log, too. Its
 // files may be older copies, which lack votes.
 func (l *logFiles) disown() error {
+	if err := l.inspection.CheckDirectories(); err != nil {
+		return err
+	}
 	return l.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
 }
 
@@ -73,12 +81,21 @@ func (l *logFiles) missingDirectory() string {
 	return ""
 }
 
-// waitForDirectories waits until both directories exist, and disowns the log unless its own files have
+func missingDirectoryError(dir string) error {
+	return fmt.Errorf("the directory %s was moved or deleted while the node was running; "+
+		"keep the node running, and move the directory back or create it again with the same owner", dir)
+}
+
+// waitForDirectories waits until both directories are usable, and disowns the log unless its own files have
 // returned. In the meantime, r.close has stopped Raft, but keeps the files open for that comparison.
 // The node creates no directory: mv would move the original into it.
 func (r *raftInstance) waitForDirectories() {
 	n := r.node
 	for range n.activity.Ticks(n.ctx, retryInterval) {
+		if err := n.inspection.CheckDirectories(); err != nil {
+			n.state.set(stateFailed, err.Error())
+			continue
+		}
 		if n.logFiles.missingDirectory() == "" && (r.logs.CheckPaths() == nil || n.logFiles.disown() == nil) {
 			return
 		}
@@ -88,6 +105,12 @@ func (r *raftInstance) waitForDirectories() {
 // discardLost moves the rest of a closed log to quarantine if it is damaged, incomplete or not
 // that of this node. The only node of a cluster first saves its state from memory.
 func (l *logFiles) discardLost() error {
+	if err := l.inspection.CheckDirectories(); err != nil {
+		return err
+	}
+	if dir := l.missingDirectory(); dir != "" { // it may return with the log
+		return missingDirectoryError(dir)
+	}
 	facts, reason := raftlog.ReadFacts(l.raftDir)
 	isDamaged := errors.Is(reason, boltfile.ErrDamaged)
 	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(l.identity.Get().StartMark)
@@ -105,5 +128,5 @@ func (l *logFiles) discardLost() error {
 			return fmt.Errorf("%w, and its changes are only in memory: %w", reason, err)
 		}
 	}
-	return l.quarantine(datadir.Quarantine, reason)
+	return l.quarantine(datadir.QuarantineFor(reason), reason)
 }

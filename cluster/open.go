@@ -77,16 +77,20 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			return nil, err
 		}
 	}
-	n.state.quarantined = inspection.Aside
+	n.inspection, n.state.quarantined = inspection, inspection.Aside
 	n.progress.node, n.content = n, newContentMember(n, o.Release)
 	n.guard.node, n.guard.wake = n, make(chan struct{}, 1)
 	n.SetStaleLimit(self.Stale.Limit)
 	if saved := LastContact(n.dir); !saved.IsZero() {
 		n.progress.staleness.AsOf = time.Now().Add(-time.Since(saved)) // continues on the monotonic clock
 	}
+	if err := n.inspection.CheckDirectories(); err != nil {
+		return nil, err
+	}
 	if n.identity, err = datadir.OpenIdentity(n.dir, n.raftDir, n.id, n.config); err != nil {
 		return nil, err
 	}
+	n.identity.Protect(inspection.DataDir, n.log)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	r, err := n.prepare(&o)
 	if err != nil {

@@ -46,7 +46,7 @@ func (l *logFiles) ensureUsable(r *raftInstance) (*raftInstance, error) {
 	if closeErr := r.close(); closeErr != nil {
 		l.log.Warn("failed to close the log", slog.Any("err", closeErr))
 	}
-	if err := l.quarantine(datadir.Quarantine, err); err != nil {
+	if err := l.quarantine(datadir.QuarantineFor(err), err); err != nil {
 		return nil, err
 	}
 	if r, err = l.reopen(); err != nil {
@@ -137,6 +137,9 @@ func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 // adopt assigns the log to this identity. If the log is not the known one, its terms and votes
 // were lost, and the node must be readmitted as if its disk were new.
 func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
+	if err := l.inspection.CheckDirectories(); err != nil {
+		return datadir.Token{}, err
+	}
 	id := l.identity.Get()
 	logID, hasID := logs.ID()
 	if hasID && logID == id.LogID {
@@ -213,6 +216,9 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 
 // quarantine moves the log of this node to quarantine and adds it to the status.
 func (l *logFiles) quarantine(quarantine datadir.QuarantineFunc, reason error) error {
+	if err := l.inspection.CheckDirectories(); err != nil {
+		return err
+	}
 	list, err := datadir.QuarantineLog(quarantine, l.raftDir, reason, l.log)
 	l.state.addQuarantined(list...)
 	if err != nil {

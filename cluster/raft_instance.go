@@ -221,6 +221,9 @@ func (r *raftInstance) writingTerm() uint64 {
 
 // openLog opens the log and returns a new Raft instance, which start runs.
 func (n *Node) openLog() (*raftInstance, error) {
+	if err := n.inspection.CheckDirectories(); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &raftInstance{node: n, ctx: ctx, cancel: func() { cancel(ErrStopped) }}
 	var err error
@@ -235,6 +238,7 @@ func (n *Node) openLog() (*raftInstance, error) {
 		Log:         n.log,
 		Safe:        n.content.trimLimit,
 		Snapshot:    n.lastSnapshot,
+		CheckDir:    n.inspection.CheckDirectories,
 	}); err != nil {
 		r.cancel()
 		return nil, err

@@ -27,6 +27,8 @@ type resources struct {
 
 	activity *scheduling.Activity // the source of all tickers
 
+	inspection *datadir.Inspection // of the start; guards both directories
+
 	identity *datadir.IdentityStore
 	// snaps and fsm are still nil when the log is first opened, since the state loads concurrently.
 	snaps raft.SnapshotStore

@@ -215,7 +215,7 @@ func checkQuarantine(dir string) (out []Finding) {
 		if info, err := e.Info(); err == nil {
 			text := "quarantined earlier"
 			if e.Name() == LeftBehindDir {
-				text = "superseded by a recovery of the cluster; it may contain the only copy of some changes, so only you can remove it"
+				text = "superseded by a repair or a recovery; it may contain the only copy of some changes, so only you can remove it"
 			}
 			size := sizeOf(filepath.Join(dir, QuarantineDir, e.Name()), info)
 			out = append(out, Finding{File: QuarantineDir + "/" + e.Name(), OK: true, Says: fmt.Sprintf("%s, %d bytes", text, size)})

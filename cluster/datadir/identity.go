@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -102,6 +103,10 @@ type IdentityStore struct {
 	mu      sync.Mutex // protects the fields below
 	id      Identity
 	lastErr error // error of the last write, whose changes were not made; callers must retry them
+
+	guard *PathGuard
+	log   *slog.Logger // nil without Protect
+	moved []Aside      // foreign files that Repair has yet to report; protected by writeMu
 }
 
 // NewIdentityStore returns a store for an identity that was read from the data directory dir.
@@ -163,7 +168,7 @@ func (s *IdentityStore) Change(f func(*Identity)) error {
 	defer s.writeMu.Unlock()
 	id := s.Get()
 	f(&id)
-	err := id.Write(s.Path)
+	err := s.write(&id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastErr = err
@@ -200,7 +205,7 @@ func (s *IdentityStore) VerifyPeer(id string, incarnation Token) error {
 		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first",
 			id, incarnation, known)
 	}
-	if !ok {
+	if !ok && s.guard.Check() == nil { // otherwise Raft stores nothing, and the peer must be able to learn why
 		return s.Change(func(i *Identity) { i.Nodes[id] = incarnation })
 	}
 	return nil

@@ -2,37 +2,69 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
 )
 
+// Protect makes all further writes respect other files: they fail if the guard does, and first move
+// a file with another content aside. Call it before s is shared.
+func (s *IdentityStore) Protect(guard *PathGuard, log *slog.Logger) { s.guard, s.log = guard, log }
+
 // Repair writes the identity again if its file is missing or has another content. It returns the
-// file that it moved to quarantine, if any. WriteError reports a failed write.
+// files that were moved to quarantine since the last call. WriteError reports a failed write.
 func (s *IdentityStore) Repair(log *slog.Logger) []Aside {
-	moved, isMissing := s.quarantineForeign(log)
+	s.writeMu.Lock()
+	isMissing, err := s.quarantineForeign(log)
+	moved := s.moved
+	s.moved = nil
+	s.writeMu.Unlock()
+	if err != nil {
+		log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
+	}
 	if isMissing && s.Change(func(*Identity) {}) == nil {
 		log.Error("rewrote the damaged file of the identity from memory", slog.String("file", s.Path))
 	}
 	return moved
 }
 
-func (s *IdentityStore) quarantineForeign(log *slog.Logger) (moved []Aside, isMissing bool) {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	stored, err := ReadIdentity(s.Path)
+// write writes the file. The caller holds writeMu.
+func (s *IdentityStore) write(id *Identity) error {
+	if s.log != nil {
+		if _, err := s.quarantineForeign(s.log); err != nil {
+			return err
+		}
+	}
+	return id.Write(s.Path)
+}
+
+// quarantineForeign moves the file away if s has not written it. The caller holds writeMu.
+func (s *IdentityStore) quarantineForeign(log *slog.Logger) (isMissing bool, err error) {
+	stored, damage := ReadIdentity(s.Path)
+	if err := s.guard.Check(); err != nil {
+		return false, err
+	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, true
-	case s.WriteError() != nil, errors.As(err, new(*fs.PathError)): // the content is unknown
-		return nil, false
-	case err == nil && stored.Checksum == s.Get().Checksum:
-		return nil, false
+	case errors.Is(damage, fs.ErrNotExist):
+		return true, nil
+	case s.WriteError() != nil, errors.As(damage, new(*fs.PathError)): // the content is unknown
+		return false, nil
+	case damage == nil && stored.Checksum == s.Get().Checksum:
+		return false, nil
 	}
-	a, err := Quarantine(filepath.Dir(s.Path), IdentityFile, errors.New("it was changed while the node was running"), log)
+	a, err := quarantineIdentity(filepath.Dir(s.Path), errors.New("it was changed while the node was running"), log)
 	if err != nil {
-		log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
-		return nil, false
+		return false, fmt.Errorf("move a foreign %s away: %w", IdentityFile, err)
 	}
-	return []Aside{a}, true
+	s.moved = append(s.moved, a)
+	return true, nil
+}
+
+// quarantineIdentity moves the identity to quarantine, or to LeftBehindDir if it is intact.
+func quarantineIdentity(dir string, reason error, log *slog.Logger) (Aside, error) {
+	if _, err := ReadIdentity(filepath.Join(dir, IdentityFile)); err != nil {
+		return Quarantine(dir, IdentityFile, reason, log)
+	}
+	return QuarantineLeftBehind(dir, IdentityFile, reason, log)
 }

@@ -33,6 +33,9 @@ type Inspection struct {
 	// ReadOnly is the result of ReadOnlyDir. If it is set, only the identity was checked.
 	ReadOnly string
 	IsAlone  bool // no other node could replace the store
+
+	DataDir *PathGuard // guards the directory that was inspected
+	raftDir *PathGuard // nil if the log is in that directory
 }
 
 // Inspect checks the files of this package in a data directory before they are used. It moves files
@@ -61,6 +64,10 @@ func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger,
 		if clean && self.LogEngine() == config.LogWAL { // the file is small, and rot keeps its size and time
 			clean = raftlog.IsFileIntact(in.raftDir)
 		}
+	}
+	in.result.DataDir = newPathGuard(dir)
+	if SeparateLogDir(dir, in.raftDir) != "" {
+		in.result.raftDir = newPathGuard(in.raftDir)
 	}
 	if err := in.inspectFiles(clean); err != nil {
 		return nil, err
@@ -130,6 +137,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 	if idErr == nil && facts.There && logErr == nil && facts.ID == id.LogID && !facts.Follows(id.StartMark) {
 		return in.quarantineMismatched(id)
 	}
+	hasKnownLogID := facts.There && (logErr == nil || facts.ID != (Token{})) // segments look damaged next to a foreign raft.db
 	switch {
 	case idErr != nil && !errors.Is(idErr, fs.ErrNotExist):
 		if err := in.quarantine(IdentityFile, idErr); err != nil {
@@ -141,7 +149,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 		if facts.There && logErr == nil {
 			logErr = errors.New("its owner is unknown without " + IdentityFile)
 		}
-	case facts.There && logErr == nil && id.LogID != (Token{}) && facts.ID != id.LogID:
+	case hasKnownLogID && id.LogID != (Token{}) && facts.ID != id.LogID:
 		logErr = fmt.Errorf("it does not match %s of this node", IdentityFile)
 	case id.Admitted:
 		in.result.Cluster = id.Cluster
@@ -267,9 +275,9 @@ func (in *inspector) quarantine(name string, reason error) error {
 	list := make([]Aside, 1)
 	var err error
 	if name == raftlog.File {
-		list, err = QuarantineLog(Quarantine, in.raftDir, reason, in.log)
+		list, err = QuarantineLog(QuarantineFor(reason), in.raftDir, reason, in.log)
 	} else {
-		list[0], err = Quarantine(in.dir, name, reason, in.log)
+		list[0], err = quarantineIdentity(in.dir, reason, in.log)
 	}
 	if err != nil {
 		return fmt.Errorf("open %s: %w: %w; it cannot be moved to quarantine: %w", path, ErrDamaged, reason, err)
@@ -288,7 +296,8 @@ func (in *inspector) quarantineStraySegments() error {
 	if !isMissing {
 		return nil
 	}
-	a, err := Quarantine(in.raftDir, raftlog.SegmentsDir, errors.New("the "+raftlog.File+" that lists them is missing"), in.log)
+	reason := errors.New("the " + raftlog.File + " that lists them is missing")
+	a, err := QuarantineLeftBehind(in.raftDir, raftlog.SegmentsDir, reason, in.log)
 	if err != nil {
 		return fmt.Errorf("quarantine %s: %w", filepath.Join(in.raftDir, raftlog.SegmentsDir), err)
 	}

@@ -14,14 +14,15 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/raftlog/segments"
+	"github.com/eider-dns/eider/store/boltfile"
 )
 
 const (
 	// QuarantineDir is the directory for unusable files within the data directory.
 	QuarantineDir = "quarantine"
-	// LeftBehindDir is the subdirectory for valid files that were superseded by a recovery of the
-	// cluster. They may contain the only copy of some changes, so they are never removed
-	// automatically.
+	// LeftBehindDir is the subdirectory for intact files that a repair or a recovery of the cluster has
+	// replaced. They may contain the only copy of some changes, so they are never removed automatically.
 	LeftBehindDir = "left-behind"
 	// quarantineFiles and quarantineBytes limit the content of the quarantine. The oldest files are
 	// removed first, and the newest one is kept. If the disk is full, all files may be removed
@@ -58,6 +59,15 @@ func QuarantineLeftBehind(dir, name string, reason error, log *slog.Logger) (Asi
 
 // QuarantineFunc is Quarantine or QuarantineLeftBehind.
 type QuarantineFunc func(dir, name string, why error, log *slog.Logger) (Aside, error)
+
+// QuarantineFor returns the function for a log that is moved away for a reason. Only a log that is
+// known to be damaged may be removed later.
+func QuarantineFor(reason error) QuarantineFunc {
+	if errors.Is(reason, boltfile.ErrDamaged) || errors.Is(reason, segments.ErrDamaged) || errors.Is(reason, raftlog.ErrEntryDamaged) {
+		return Quarantine
+	}
+	return QuarantineLeftBehind
+}
 
 func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {
 	a := newAside(dir, to, name, reason)

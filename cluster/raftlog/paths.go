@@ -9,3 +9,10 @@ func (l *Store) CheckPaths() error {
 	}
 	return l.segments.CheckPaths()
 }
+
+func (l *Store) checkDir() error {
+	if l.options.CheckDir == nil {
+		return nil
+	}
+	return l.options.CheckDir()
+}

@@ -62,6 +62,8 @@ type Options struct {
 	Safe func() uint64
 	// Snapshot returns the position of the newest snapshot of this node. nil: no snapshot.
 	Snapshot func() (index, term uint64)
+	// CheckDir is called before writes of Raft, which fail with its error. It may be nil.
+	CheckDir func() error
 }
 
 // Store implements raft.LogStore and raft.StableStore with raft-boltdb and, optionally, segments

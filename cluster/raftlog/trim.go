@@ -57,6 +57,9 @@ func (l *Store) DropPrefix(high uint64) error {
 		l.KeepTerms(l.Terms(high))
 	}
 	for low <= high {
+		if err := l.checkDir(); err != nil {
+			return err
+		}
 		batchEnd := min(low+deleteBatch-1, high) // in segments, this removes files with a sync for each; appends only wait for one batch
 		l.first.Store(batchEnd + 1)              // first, so that ReadEntry does not miss these entries
 		if err := l.LogStore.DeleteRange(low, batchEnd); err != nil {

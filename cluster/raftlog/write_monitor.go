@@ -7,7 +7,10 @@ func (l *Store) timeWrite(write func() error) error {
 	start := time.Now()
 	l.writeStart.Store(start.UnixNano())
 	time.Sleep(l.options.WriteDelay)
-	err := write()
+	err := l.checkDir()
+	if err == nil {
+		err = write()
+	}
 	l.writeStart.Store(0)
 	l.broken.Store(err != nil)
 	if took := int64(time.Since(start)); took > l.slowest.Load() {

@@ -46,6 +46,7 @@ type Recorder struct {
 	history  history
 	last     Counts // the previous reading of the counters
 	lastTime time.Time
+	check    func() error // see CheckBeforeSaving; may be nil
 }
 
 // Start loads the file at path and starts sampling. counters returns the totals since the start of
@@ -126,10 +127,21 @@ func (r *Recorder) sample() uint64 {
 	return counts.Total()
 }
 
+// CheckBeforeSaving sets a function whose error prevents a write of the file.
+func (r *Recorder) CheckBeforeSaving(check func() error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.check = check
+}
+
 func (r *Recorder) save() error {
 	r.mu.Lock()
 	text, err := json.Marshal(r.history)
+	check := r.check
 	r.mu.Unlock()
+	if err == nil && check != nil {
+		err = check()
+	}
 	if err != nil {
 		return err
 	}

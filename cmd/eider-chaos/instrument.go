@@ -29,7 +29,7 @@ var points = []struct {
 	},
 	{
 		name:  "checkpoint-after",
-		edits: pointBefore("store/file/checkpoint.go", "\tf.checkpointed, f.sum = to.Root, run.meta.Sum", "checkpoint-after"),
+		edits: pointBefore("store/file/checkpoint.go", "\tf.durable.Store(&run.meta.Meta)", "checkpoint-after"),
 	},
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
@@ -61,7 +61,7 @@ var points = []struct {
 	{
 		name:    "install-before",
 		install: true,
-		edits:   pointBefore("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before"),
+		edits:   pointBefore("store/file/snapshot.go", "\t\terr = f.renameOver(path)", "install-before"),
 	},
 	{name: "install-after", install: true, edits: pointBefore("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
 	{

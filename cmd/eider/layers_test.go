@@ -211,7 +211,10 @@ var allowedImports = map[string][]string{
 		"cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/record", "zonefile", "zonefile/text",
 		"golang.org/x/net",
 	},
-	"cluster/datadir": {"cluster/config", "cluster/raftlog", "store/boltfile", "store/newfile", "github.com/hashicorp/raft"},
+	"cluster/datadir": {
+		"cluster/config", "cluster/raftlog", "cluster/raftlog/segments", "store/boltfile", "store/disk", "store/newfile",
+		"github.com/hashicorp/raft",
+	},
 	"cluster/diagnose": {
 		"cluster/history", "cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/lookup",
 		"nameserver/views", "store",

@@ -3,12 +3,14 @@ package file
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
 
 	"go.etcd.io/bbolt"
 
+	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/internal/threshold"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/tree"
@@ -27,6 +29,8 @@ const (
 	minValueBlock, maxValueBlock = 4 << 10, 1 << 20
 	valueBlockGrowth             = 4
 )
+
+var errOtherState = fmt.Errorf("%w: its state differs from the last one written", ErrDamaged)
 
 // Fold updates the file to a state and its log position in one synced transaction, and returns the
 // number of changed keys. If many have changed, it rewrites the file instead.
@@ -57,12 +61,17 @@ func (f *File) checkpointTo(to State) (written int, err error) {
 	}
 	run := checkpointRun{meta: fileMeta{Meta: to.At}, from: f.checkpointed, to: to, sum: f.sum, inUse: f.o.InUse}
 	if err := f.commit(run.write); err != nil {
+		if !errors.Is(err, errOtherState) {
+			f.isCommitUnsure = true
+		} else if !f.isCommitUnsure { // cp keeps the inode
+			err = fmt.Errorf("%w: it was %w", err, disk.ErrReplaced)
+		}
 		if reopenErr := f.reopen(); reopenErr != nil {
 			return 0, fmt.Errorf("%w; cannot reopen the file: %w", err, reopenErr)
 		}
 		return 0, err
 	}
-	f.checkpointed, f.sum = to.Root, run.meta.Sum
+	f.checkpointed, f.sum, f.isCommitUnsure = to.Root, run.meta.Sum, false
 	f.durable.Store(&run.meta.Meta)
 	return run.written, nil
 }
@@ -114,7 +123,7 @@ func (f *checkpointRun) write(tx *bbolt.Tx) error {
 	if old.Sum != f.sum {
 		// A commit whose last sync failed may have reached the file anyway, but this diff is
 		// relative to the state before it.
-		return fmt.Errorf("%w: its state differs from the last one written", ErrDamaged)
+		return errOtherState
 	}
 	f.meta.garbage = old.garbage
 	data.FillPercent = checkpointFill

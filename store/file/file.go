@@ -67,6 +67,7 @@ type File struct {
 	durable        atomic.Pointer[Meta]
 	checkpointed   *tree.Node     // the state in the file; nil before Load
 	sum            uint64         // Meta.Sum of checkpointed
+	isCommitUnsure bool           // a commit has failed since the last checkpoint, and may have reached the file
 	unsyncedRename *Meta          // state of a replacement file whose rename is not durable yet; otherwise nil
 	closing        sync.WaitGroup // closing of replaced handles
 	parallelKeys   uint64         // minimum number of keys for reading in parallel
@@ -197,6 +198,7 @@ func (f *File) renameOver(path string) error {
 // swap replaces the handle. The old one is closed when its readers have finished.
 func (f *File) swap(db *handle) {
 	old := f.db.Swap(db)
+	f.isCommitUnsure = false
 	f.closing.Add(1)
 	go func() {
 		defer f.closing.Done()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store/boltfile"
+	"github.com/eider-dns/eider/store/disk"
 )
 
 // On Windows, bbolt extends a file to the size of its mapping.
@@ -17,6 +18,25 @@ func TestEmptyFileIsSmall(t *testing.T) {
 	}
 	if info.Size() > 32<<20 {
 		t.Errorf("the file has %d bytes", info.Size())
+	}
+}
+
+// cp keeps the inode, so only the content shows that the file is another one.
+func TestFileOverwrittenInPlaceCountsAsReplaced(t *testing.T) {
+	own, other := openTestFile(t, Options{}), openTestFile(t, Options{})
+	other.Put([]byte("S1"), []byte("other"))
+	if err := other.checkpoint(); err != nil {
+		t.Fatal(err)
+	}
+	content, err := os.ReadFile(other.path)
+	if err == nil {
+		_, err = own.db.Load().file.WriteAt(content, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := own.checkpoint(); !errors.Is(err, disk.ErrReplaced) {
+		t.Errorf("got %v, want ErrReplaced", err)
 	}
 }
 

@@ -232,7 +232,10 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 	b.job.StepIO(0)
 	start := time.Now()
 	path := filepath.Join(dir, b.prefix()+start.UTC().Format(backupTime)+backupSuffix)
-	err := os.MkdirAll(dir, 0o700)
+	err := b.n.inspection.DataDir.Check() // dir may be within it
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
 	if err == nil {
 		err = b.removeIncomplete(dir)
 	}

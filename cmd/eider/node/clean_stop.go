@@ -55,6 +55,14 @@ func fileStates(dir, raftDir string) map[string]fileState {
 	return looks
 }
 
+// recordCleanStop calls writeCleanStop, unless the node has not inspected the files.
+func (n *Node) recordCleanStop() {
+	own := &n.settings.Node
+	if !n.isReadOnly() && n.inspection.CheckDirectories() == nil {
+		writeCleanStop(own.DataDir, own.LogDir(own.DataDir))
+	}
+}
+
 // writeCleanStop records a clean stop. On failure the next start only verifies the files
 // unnecessarily.
 func writeCleanStop(dir, raftDir string) {

@@ -77,7 +77,9 @@ func (n *Node) startRecorders() {
 		return
 	}
 	path := filepath.Join(n.settings.Node.DataDir, statistics.FileName)
-	n.recorders.statistics.Store(statistics.StartAsJob(path, n.responseCounts, n.log, n.settings.Jobs))
+	recorder := statistics.StartAsJob(path, n.responseCounts, n.log, n.settings.Jobs)
+	recorder.CheckBeforeSaving(n.inspection.DataDir.Check)
+	n.recorders.statistics.Store(recorder)
 	n.setTopQueries(n.activeConfig().config.TopQueries)
 }
 

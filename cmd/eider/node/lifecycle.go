@@ -213,9 +213,8 @@ func (n *Node) cleanUp(why error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	err := n.stop(ctx)
-	s := n.settings
 	if err == nil && errors.Is(why, context.Canceled) && !errors.Is(why, store.ErrDamaged) {
-		writeCleanStop(s.Node.DataDir, s.Node.LogDir(s.Node.DataDir))
+		n.recordCleanStop()
 	}
 	return err
 }
@@ -270,6 +269,7 @@ func (n *Node) loadStore(ctx context.Context, o *cluster.Options) error {
 		Dir: s.Node.DataDir, Observe: n.applied, VerifyEvery: s.Config.Limits.VerifyEvery, Keep: n.quarantineDamaged, Log: n.log,
 		Failed: func(err error) { datadir.FreeQuarantineSpace(s.Node.DataDir, err, n.log) },
 		Jobs:   n.settings.Jobs,
+		Disk:   n.inspection.DataDir,
 	}
 	if s.Node.Witness {
 		options.FoldChanges = witnessCheckpointChanges
@@ -349,7 +349,10 @@ func (n *Node) stop(ctx context.Context) error {
 		errs = append(errs, c.Shutdown(ctx))
 	}
 	if fsm := n.fsm.Load(); fsm != nil {
-		errs = append(errs, fsm.Close())
+		// Another directory gets no checkpoint. The log in the previous one has the changes.
+		if err := fsm.Close(); err != nil && n.inspection.DataDir.Check() == nil {
+			errs = append(errs, err)
+		}
 	}
 	if end, _ := ctx.Deadline(); time.Until(end) < drainTimeout {
 		var cancel context.CancelFunc

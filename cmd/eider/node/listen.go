@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
@@ -23,7 +24,7 @@ import (
 )
 
 // storeFile is the name of the checkpoint in the data directory.
-const storeFile = "store.db"
+const storeFile = datadir.StoreFile
 
 // listen creates all components and opens all sockets, so that a port in use stops the start before
 // anything changes. Until serve is called, only the admin socket responds.

@@ -124,9 +124,6 @@ func (n *Node) Stop() error {
 	if err := n.stop(ctx); err != nil {
 		return err
 	}
-	s := n.settings
-	if !n.isReadOnly() { // otherwise the log has not been inspected
-		writeCleanStop(s.Node.DataDir, s.Node.LogDir(s.Node.DataDir))
-	}
+	n.recordCleanStop()
 	return nil
 }

@@ -91,15 +91,21 @@ func (n *Node) findStoreDamage(path string, clean bool) error {
 	return nil
 }
 
-// quarantineDamaged keeps a copy of a damaged file for analysis before it is rewritten.
+// quarantineDamaged keeps a copy of a damaged file for analysis before it is rewritten. A foreign
+// file is moved away, and kept for ever unless it is damaged.
 func (n *Node) quarantineDamaged(path string, why error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	a, err := datadir.QuarantineLink(filepath.Dir(path), filepath.Base(path), why, n.log)
-	if err != nil && errors.Is(why, disk.ErrReplaced) { // a foreign file must not be overwritten
-		a, err = datadir.Quarantine(filepath.Dir(path), filepath.Base(path), why, n.log)
+	quarantine := datadir.QuarantineLink
+	if errors.Is(why, disk.ErrReplaced) {
+		_, damage := store.Verify(path)
+		quarantine = storeQuarantineFor(damage)
 	}
+	if n.inspection.DataDir.Check() != nil { // the rewrite fails as well
+		return
+	}
+	a, err := quarantine(filepath.Dir(path), filepath.Base(path), why, n.log)
 	if err != nil {
 		n.log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
 		return
@@ -107,6 +113,14 @@ func (n *Node) quarantineDamaged(path string, why error) {
 	if c := n.proposer.get(); c != nil {
 		c.NoteAside(a)
 	}
+}
+
+// storeQuarantineFor is datadir.QuarantineFor for a store.
+func storeQuarantineFor(reason error) datadir.QuarantineFunc {
+	if errors.Is(reason, store.ErrDamaged) {
+		return datadir.Quarantine
+	}
+	return datadir.QuarantineLeftBehind
 }
 
 // discardStore quarantines a checkpoint that does not match the history of the recovered cluster.
@@ -156,7 +170,9 @@ func (n *Node) storeOptions() store.Options {
 		last = &next
 		return last
 	}
-	return store.Options{LowMemory: n.settings.Node.Witness, ReadOnly: n.isReadOnly(), Panicked: n.reportPanic, Attach: attach}
+	return store.Options{
+		Disk: n.inspection.DataDir, LowMemory: n.settings.Node.Witness, ReadOnly: n.isReadOnly(), Panicked: n.reportPanic, Attach: attach,
+	}
 }
 
 // reportPanic logs that a change was refused because of a bug.
@@ -224,7 +240,10 @@ func (n *Node) quarantineStore(why error) error {
 		return fmt.Errorf("%w; %w: move %s away to rebuild it from the log, if that is complete; %s",
 			why, errOnlyStore, storeFile, datadir.RestoreAdvice)
 	}
-	a, err := datadir.Quarantine(n.settings.Node.DataDir, storeFile, why, n.log)
+	if err := n.inspection.CheckDirectories(); err != nil {
+		return err
+	}
+	a, err := storeQuarantineFor(why)(n.settings.Node.DataDir, storeFile, why, n.log)
 	if err != nil {
 		return fmt.Errorf("%w; quarantine failed: %w", why, err)
 	}

@@ -53,8 +53,10 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 			}))
 			for _, name := range tt.replaced {
 				Must(t, eidertest.Until(name+" is in the quarantine", func() bool {
-					files, _ := filepath.Glob(path("quarantine/" + name + "-*"))
-					return len(files) > 0
+					if name == datadir.IdentityFile { // the appended byte damages only this file
+						return len(quarantinedFiles(t, node, name, "")) > 0
+					}
+					return len(quarantinedFiles(t, node, name, datadir.LeftBehindDir)) > 0
 				}))
 			}
 			Must(t, eidertest.Until("the commit hint exists", func() bool {
@@ -88,6 +90,14 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			Must(t, eidertest.Until("the node names the remedy", func() bool {
 				return strings.Contains(node.Log(), "move the directory back")
 			}))
+			if returns == "older" { // it is never used, so the original has to follow
+				Must(t, os.Rename(filepath.Join(c.Dir, "older"), node.DataDir))
+				Must(t, eidertest.Until("the node asks for a restart", func() bool {
+					return strings.Contains(node.Log(), "restart it to use these files")
+				}))
+				Must(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "older")))
+				returns = "original"
+			}
 			Must(t, os.Rename(filepath.Join(c.Dir, "original", "admin.sock"), filepath.Join(c.Dir, returns, "admin.sock")))
 			Must(t, os.Rename(filepath.Join(c.Dir, returns), node.DataDir))
 			hasExpectedLog := func() bool {

@@ -44,6 +44,37 @@ func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 	WaitData(t, node, "new.zone.test.", dns.TypeA, "192.0.2.7")
 }
 
+// A bind mount, like those of a service, stays read-only when its disk is remounted.
+func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
+	Must(t, err)
+	node, disk := c.Nodes[0], filepath.Join(c.Dir, "disk")
+	mountSmallDisk(t, disk)
+	Must(t, os.MkdirAll(node.DataDir, 0o700))
+	Must(t, syscall.Mount(disk, node.DataDir, "", syscall.MS_BIND, ""))
+	t.Cleanup(func() { Must(t, syscall.Unmount(node.DataDir, syscall.MNT_DETACH)) })
+	t.Cleanup(c.StopAll)
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	Must(t, c.StartAll("-z", ZoneFile(c)))
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	_, err = node.Stop()
+	Must(t, err)
+
+	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(c.Dir, "notify"))
+	Must(t, node.Start())
+	Must(t, eidertest.Until("the node waits", func() bool { return strings.Contains(node.Log(), "waiting for the disk") }))
+	Must(t, syscall.Mount("", disk, "", syscall.MS_REMOUNT, ""))
+	Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+	for _, want := range []string{"as in a container, restart the node", "so that systemd starts the node again"} {
+		if !strings.Contains(node.Log(), want) {
+			t.Errorf("no %q in:\n%s", want, Tail(node.Log(), 2000))
+		}
+	}
+}
+
 func TestBackupOfReadOnlyDisk(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()

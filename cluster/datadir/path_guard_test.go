@@ -1,0 +1,92 @@
+package datadir
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
+	for name, isRefused := range map[string]bool{
+		IdentityFile: true, StoreFile: true, raftlog.File: true, raftlog.SegmentsDir: true, "lost+found": false,
+	} {
+		for _, key := range []string{"data_dir", "raft_dir"} {
+			t.Run(key+" with "+name, func(t *testing.T) {
+				dirs, c := map[string]string{"data_dir": t.TempDir(), "raft_dir": t.TempDir()}, testConfig(3)
+				c.Nodes[0].RaftDir = dirs["raft_dir"]
+				found, err := Inspect(dirs["data_dir"], "0", c, false, nil)
+				must(t, err)
+				dir := dirs[key]
+				must(t, os.Rename(dir, dir+"-hidden"))
+				must(t, os.Mkdir(dir, 0o700))
+				for _, file := range []string{name, StoreFile} { // the second does not change the decision
+					must(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
+					if err := found.CheckDirectories(); (err != nil) != isRefused {
+						t.Fatalf("after %s: %v", file, err)
+					}
+				}
+				must(t, os.Rename(dir, dir+"-unmounted"))
+				must(t, os.Rename(dir+"-hidden", dir))
+				must(t, found.CheckDirectories())
+			})
+		}
+	}
+}
+
+func TestChangeNeverOverwritesAForeignIdentity(t *testing.T) {
+	c, log := testConfig(3), slog.New(slog.DiscardHandler)
+	dir := stoppedNode(t, "0", c)
+	s, err := OpenIdentity(dir, dir, "0", c)
+	must(t, err)
+	s.Protect(newPathGuard(dir), log)
+	must(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), IdentityFile), s.Path))
+	must(t, s.Change(func(i *Identity) { i.Epoch++ }))
+	moved := s.Repair(log)
+	if len(moved) != 1 || filepath.Base(filepath.Dir(moved[0].To)) != LeftBehindDir {
+		t.Fatalf("moved %+v", moved)
+	}
+	if id, err := ReadIdentity(moved[0].To); id.ID != "1" {
+		t.Errorf("kept %+v, %v", id, err)
+	}
+}
+
+func TestNewPeersReachANodeWhoseDirectoryIsHidden(t *testing.T) {
+	c := testConfig(3)
+	dir := stoppedNode(t, "0", c)
+	s, err := OpenIdentity(dir, dir, "0", c)
+	must(t, err)
+	s.Protect(newPathGuard(dir), slog.New(slog.DiscardHandler))
+	must(t, os.Rename(dir, dir+"-hidden"))
+	must(t, os.Rename(stoppedNode(t, "1", c), dir))
+	must(t, s.VerifyPeer("new", NewToken()))
+	if id, err := ReadIdentity(s.Path); id.ID != "1" {
+		t.Errorf("the other directory has %+v, %v", id, err)
+	}
+}
+
+func TestInspectLeavesIntactFilesBehind(t *testing.T) {
+	for _, tt := range []struct {
+		file      string
+		isForeign bool // otherwise damaged
+	}{{IdentityFile, true}, {IdentityFile, false}, {raftlog.File, true}, {raftlog.File, false}} {
+		c := testConfig(3)
+		dir := stoppedNode(t, "0", c)
+		must(t, os.Truncate(filepath.Join(dir, tt.file), 20))
+		if tt.isForeign {
+			must(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), tt.file), filepath.Join(dir, tt.file)))
+		}
+		found, err := Inspect(dir, "0", c, false, nil)
+		must(t, err)
+		if len(found.Aside) == 0 {
+			t.Errorf("%+v: no file was moved", tt)
+		}
+		for _, a := range found.Aside {
+			if isKept := filepath.Base(filepath.Dir(a.To)) == LeftBehindDir; isKept != (tt.isForeign || a.File != tt.file) {
+				t.Errorf("%+v: moved to %s", tt, a.To)
+			}
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package nodes_test
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// redirectPath makes path lead to dir in one step, like a mount.
+func redirectPath(t *testing.T, path, dir string) {
+	t.Helper()
+	Must(t, os.Symlink(dir, path+".new"))
+	Must(t, os.Rename(path+".new", path))
+}
+
+// fileVersions returns the size and time of each file and directory in dir.
+func fileVersions(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	versions := map[string]string{}
+	Must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil {
+			versions[path] = fmt.Sprint(info.Size(), info.ModTime())
+		}
+		return err
+	}))
+	return versions
+}
+
+func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			t.Parallel()
+			c := StartCluster(t, nodes, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
+			node, volume, hidden := c.Nodes[0], filepath.Join(c.Dir, "volume"), filepath.Join(c.Dir, "below")
+			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
+			if nodes > 1 {
+				WaitVoters(t, node, "0 1 2")
+			}
+			_, err := node.Stop()
+			Must(t, err)
+			Must(t, os.Rename(node.DataDir, volume))
+			before := fileVersions(t, volume)
+
+			Must(t, os.Mkdir(hidden, 0o700))
+			redirectPath(t, node.DataDir, hidden)
+			Must(t, node.Start())
+			Must(t, eidertest.Until("the node has a leader", func() bool {
+				_, err := os.Stat(filepath.Join(node.DataDir, "leader-contact"))
+				return err == nil
+			}))
+			redirectPath(t, node.DataDir, volume)
+			observer := c.Nodes[nodes-1]
+			if observer == node {
+				observer = &eidertest.Node{Socket: filepath.Join(hidden, "admin.sock")}
+			}
+			Must(t, eidertest.Until("the status asks for a restart", func() bool {
+				status, _ := observer.Fetch("/eider/v1/cluster", eidertest.Patience)
+				return strings.Contains(string(status), "restart it to use these files")
+			}))
+			_, err = node.Stop()
+			Must(t, err)
+			if after := fileVersions(t, volume); !maps.Equal(before, after) {
+				t.Fatalf("the volume has changed from\n%v to\n%v", before, after)
+			}
+
+			Must(t, node.Start())
+			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
+			Must(t, eidertest.Until("the node accepts changes", func() bool {
+				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
+				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
+			}))
+		})
+	}
+}
