@@ -14,7 +14,7 @@ var ErrReplaced = errors.New("deleted or replaced while it was in use")
 // returns nil if it cannot tell, for example because of an I/O error.
 func CheckPath(f File, path string) error {
 	named, err := os.Stat(path)
-	opened, openedErr := f.Stat()
+	opened, openedErr := identify(f)
 	isOther := err == nil && openedErr == nil && !os.SameFile(named, opened)
 	if isOther || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s was %w", path, ErrReplaced)

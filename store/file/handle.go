@@ -26,7 +26,8 @@ const (
 // handle is a bbolt database whose file may become corrupt while it is open.
 type handle struct {
 	*bbolt.DB
-	file *os.File // the open file, even after a rename
+	file   *os.File  // the open file, even after a rename
+	opened disk.File // the same, as the disk returned it
 }
 
 func openFile(path string, o Options) (db *handle, err error) {
@@ -45,7 +46,7 @@ func openFile(path string, o Options) (db *handle, err error) {
 		if err != nil {
 			return nil, err
 		}
-		db.file = disk.Of(f)
+		db.file, db.opened = disk.Of(f), f
 		return db.file, nil
 	}
 	db.DB, err = bbolt.Open(path, 0o600, &bbolt.Options{

@@ -21,7 +21,7 @@ func (f *File) CheckStructure() error {
 
 // checkPath returns ErrDamaged and disk.ErrReplaced if the file was deleted or replaced.
 func (f *File) checkPath() error {
-	if err := disk.CheckPath(f.db.Load().file, f.path); err != nil {
+	if err := disk.CheckPath(f.db.Load().opened, f.path); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil
