@@ -82,15 +82,19 @@ func addZoneNotes(results []record.Result, noteFor func(record.ZoneSerial) strin
 			if shared { // other goroutines may use the results
 				results, shared = slices.Clone(results), false
 			}
-			// The note about the serial is replaced, since clients that expect it hide it.
-			if res.Reason != "" && !res.HasSerialNote() {
-				note = res.Reason + "; " + note
-			}
-			results[i].Reason = note
+			addNote(&results[i], note)
 			break
 		}
 	}
 	return results
+}
+
+// addNote adds a note to a result. The note about the serial is replaced, since clients that expect it hide it.
+func addNote(res *record.Result, note string) {
+	if res.Reason != "" && !res.HasSerialNote() {
+		note = res.Reason + "; " + note
+	}
+	res.Reason = note
 }
 
 // readApex returns the SOA and DNSKEY RRsets of a zone if another server has signed it.

@@ -49,6 +49,7 @@ func (n *Node) write(ctx context.Context, to destination, changes []record.Chang
 	}
 	results = operator.CorrectedReasons(noteLostKeys(to.signatures.addNotes(results)))
 	results = n.noteRestoredZones(to.view, changes, results)
+	results = noteLostHistory(to.view, changes, results)
 	results = noteEmptyPrimaries(to.view, changes, results)
 	results = noteMembers(noteCatalogEdits(to.view, changes, results))
 	reportWarnings(results)

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestErasedHistoryIsNotedDuringAnUpgrade(t *testing.T) {
+	apex := record.MustName("z.test")
+	remove := func(label string) record.Change {
+		return record.Change{Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: apex.Below(label), Type: record.TypeTXT}}}
+	}
+	for _, tt := range []struct {
+		rule    string
+		level   byte
+		changes []record.Change
+		want    bool // for the first change
+	}{
+		{"a large removal", record.Level8, []record.Change{remove("large")}, true},
+		{"before another change", record.Level8, []record.Change{remove("large"), remove("small")}, true},
+		{"without change numbers", record.Level7, []record.Change{remove("large")}, true},
+		{"a small removal", record.Level8, []record.Change{remove("small")}, false},
+		{"a deleted zone", record.Level8, []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}, false},
+		{"after the upgrade", record.Level9, []record.Change{remove("large")}, false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.Open(t)
+			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, tt.level}}})
+			s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns.test. h 1 60 60 60 60\n@ NS ns.test.\nsmall TXT x\nlarge TXT" +
+				strings.Repeat(" "+strings.Repeat("x", 250), 40) + "\n")
+			bounds := record.JournalBounds{Bytes: 8 << 10}
+			s.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}})
+			check := func(run string, state func() *store.View, results []record.Result) {
+				for i, res := range noteLostHistory(state, tt.changes, results) {
+					if res.Status != record.OK || (res.Reason == lostHistoryNote) != (tt.want && i == 0) {
+						t.Errorf("%s, change %d: %+v", run, i, res)
+					}
+				}
+			}
+			view := s.View()
+			defer view.Close()
+			preview, err := view.Preview(1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			results, err := preview.Propose(t.Context(), tt.changes)
+			if err != nil {
+				t.Fatal(err)
+			}
+			check("dry run", func() *store.View { return store.ViewOfPreview(preview) }, results)
+			check("real run", s.View, s.Apply(tt.changes...))
+		})
+	}
+}
