@@ -208,6 +208,10 @@ func (p *replyPair) answer() result {
 		if len(a) > 0 && len(b) > 0 {
 			return compareKeys(a, b)
 		}
+	case dns.TypeZONEMD:
+		if p.hasOwnDigests() {
+			return result{cause: OwnSignatures}
+		}
 	case dns.TypeSOA:
 		if v := compareSerials(a, b); v.cause != "" {
 			return v

@@ -71,6 +71,9 @@ func TestJudge(t *testing.T) {
 	const atApex, nsec3 = "NOERROR aa do\nexample. ", "NSEC3 1 0 0 - AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "
 	optOut := strings.Replace(nsec3, "1 0", "1 1", 1)
 	apexDenial := func(denial string) string { return nothingSigned("1", "example. 60 "+denial) }
+	signedDigest := func(rdata string) string {
+		return atApex + "60 ZONEMD " + rdata + "\nexample. 60 RRSIG ZONEMD 13 1 60 20370101000000 20000101000000 1 example. AAAA"
+	}
 	noData := strings.Replace(apexDenial("NSEC z. SOA"), "NXDOMAIN", "NOERROR", 1)
 	for _, tt := range []struct {
 		rule     string
@@ -182,6 +185,9 @@ func TestJudge(t *testing.T) {
 		{"RFC 8078: likewise with CDNSKEY", dns.TypeCDNSKEY, noData, atApex + "60 CDNSKEY 0 3 0 AA==", Answer},
 		{"another digest type", dns.TypeCDS, atApex + "60 CDS 1 13 4 CD", atApex + "60 CDS 1 13 2 AB", OwnSignatures},
 		{"another digest", dns.TypeCDS, atApex + "60 CDS 1 13 2 CD", atApex + "60 CDS 1 13 2 AB", Keys},
+		{"RFC 8976: each signer has its digest", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("2 1 1 CD"), OwnSignatures},
+		{"another hash algorithm", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("1 1 2 CD"), Answer},
+		{"digests of unsigned zones", dns.TypeZONEMD, atApex + "60 ZONEMD 1 1 1 AB", atApex + "60 ZONEMD 1 1 1 CD", Answer},
 		{"the signing state of BIND", 65534, atApex + `0 TYPE65534 \# 1 00`, noData, OwnSignatures},
 		{"another TTL of keys", dns.TypeDNSKEY, atApex + "60 DNSKEY 257 3 13 AAAA", atApex + "9 DNSKEY 257 3 13 AAAA", OwnSignatures},
 	} {

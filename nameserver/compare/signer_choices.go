@@ -38,6 +38,23 @@ func (p *replyPair) onlyOneHasSignerRecords() bool {
 	return isApex && !isUnsigned && !slices.ContainsFunc(answer, deletesDS)
 }
 
+// hasOwnDigests reports whether two signed ZONEMD RRsets have the same schemes and algorithms.
+// The digests cover the signatures of the zone (RFC 8976 section 3.3.1), which differ between signers.
+func (p *replyPair) hasOwnDigests() bool {
+	const scheme, digest = 4, 6 // their offsets (RFC 8976 section 2.2)
+	parameters := func(r *reply.Reply) []reply.Record {
+		answer := slices.Clone(r.Sections[reply.Answer])
+		for i, rr := range answer {
+			if rr.Type == dns.TypeZONEMD && len(rr.Data) > digest {
+				answer[i].Data, answer[i].TTL = rr.Data[scheme:digest], 0
+			}
+		}
+		return answer
+	}
+	return p.a.Has(reply.Answer, dns.TypeRRSIG) && p.b.Has(reply.Answer, dns.TypeRRSIG) &&
+		compareSets(parameters(p.a), parameters(p.b), Answer).cause == ""
+}
+
 // compareKeys compares two answers with DNSKEY, CDS or CDNSKEY records.
 func compareKeys(a, b []reply.Record) result {
 	switch {
