@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"context"
+	"errors"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -12,6 +13,30 @@ import (
 // load loads zones and their settings into a cluster or a dry run, and calls each with the result
 // of every zone.
 func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks []*task, each func(*task, zoneload.Loaded)) error {
+	return t.loadWith(ctx, importer, t.Lenient, tasks, each)
+}
+
+// loadIntoCluster is like load for zones that have passed the dry run. A deleted zone continues its
+// serials, so the cluster refuses signatures for an earlier one. If the import has the keys to
+// replace them, it repeats the load leniently.
+func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func(*task, zoneload.Loaded)) error {
+	var refused []*task
+	err := t.load(ctx, t.Node, tasks, func(task *task, l zoneload.Loaded) {
+		if errors.Is(l.Err, zoneload.ErrRefused) && task.Signed && task.keys != nil && task.Records <= maxDryRunRecords {
+			refused = append(refused, task)
+			return
+		}
+		each(task, l)
+	})
+	if err != nil || len(refused) == 0 {
+		return err
+	}
+	return t.loadWith(ctx, t.Node, true, refused, each)
+}
+
+func (t *Importer) loadWith(
+	ctx context.Context, importer operator.Proposer, lenient bool, tasks []*task, each func(*task, zoneload.Loaded),
+) error {
 	taskOf, settings := make(map[record.Name]*task, len(tasks)), make(map[record.Name][]record.Op, len(tasks))
 	sources := make([]zoneload.Source, 0, len(tasks))
 	for _, task := range tasks {
@@ -29,7 +54,7 @@ func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks [
 		sources = append(sources, src)
 	}
 	loader := zoneload.Loader{
-		Proposer: importer, Lenient: t.Lenient, Patience: t.Patience,
+		Proposer: importer, Lenient: lenient, Patience: t.Patience,
 		// Keep a zone that was created in the meantime.
 		Held:     func(context.Context, record.Name) (zoneload.ZoneVersion, error) { return zoneload.ZoneVersion{}, nil },
 		Settings: func(apex record.Name) []record.Op { return settings[apex.Lower()] },

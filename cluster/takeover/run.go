@@ -236,7 +236,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 	size := 0
 	flush := func() error {
 		var created []*task
-		err := t.load(ctx, t.Node, batch, func(task *task, l zoneload.Loaded) {
+		err := t.loadIntoCluster(ctx, batch, func(task *task, l zoneload.Loaded) {
 			t.result.Left--
 			if l.Err != nil {
 				t.fail("zone "+task.zone.Apex.String(), l.Err)

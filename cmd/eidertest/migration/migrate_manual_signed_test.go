@@ -86,6 +86,8 @@ func TestPrimaryWithOtherKeysIsRefused(t *testing.T) {
 	c := m.cluster
 	m.old = startSigningBIND(t, m.dir)
 	Run(t, c, "zone", "load", filepath.Join(m.dir, "db.example.org"))
+	// The deleted zone will have a later serial than the one that BIND has signed.
+	Run(t, c, "record", "set", "example.org", "SOA", "ns1.example.org. h.example.org. 2100000000 3600 600 86400 1")
 	m.run("eider zone set example.org notify=off dnssec=on\neider zone set example.org primaries=192.0.2.1")
 	const advice = "eider zone delete example.org. --force"
 	var health string
@@ -99,6 +101,7 @@ func TestPrimaryWithOtherKeysIsRefused(t *testing.T) {
 	if out := m.run(advice+"\n", ManualBlock(t, "import:")); !strings.Contains(out, " queries, 0 differences") {
 		t.Errorf("after the advice:\n%s", out)
 	}
+	VerifyZone(t, c, "after the import")
 }
 
 func startSigningBIND(t *testing.T, dir string) *others.Server {
