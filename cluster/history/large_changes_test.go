@@ -88,6 +88,23 @@ func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
 	}
 }
 
+func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
+	z := newSharedZoneAt(t, record.RetainReplacedLevel)
+	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+	removals := z.addTexts(4)
+	before, entries := z.content(), len(z.history())
+	confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
+	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(removals, confirm)})
+	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingTrials}) // confirms it
+	z.run("add zz 60 A 192.0.2.9")
+	if got := len(z.history()); got != entries+2 {
+		t.Fatalf("the history has %d entries, want %d: %+v", got, entries+2, res)
+	}
+	if _, err := z.undo(res.Change, ""); err != nil || z.content() != before+", zz 60 192.0.2.9" {
+		t.Errorf("the undo does not restore the content: %v", err)
+	}
+}
+
 func TestNoJournalSizeLosesALoad(t *testing.T) {
 	z := newSharedZoneAt(t, record.RetainReplacedLevel)
 	z.run("add www 60 TXT " + strings.Repeat("x", 250))

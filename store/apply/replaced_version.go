@@ -54,13 +54,25 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
 		}
 		maxBytes = min(maxBytes, maxCopyRatio*uint64(max(modified, d.Size())))
 	}
-	hasDiff := d.Size() <= db.roomIn(db.journals.extendIfUnconfirmed(db.journals.bounds(z.apexKey)))
+	atPrimary := z.writes.has(primaryRecords) // the primary has the previous content
+	isRetained := !atPrimary && db.retainBefore(z, writes, maxBytes)
+	// A diff that needs the higher limits displaces the history when they end. It is stored only if
+	// an automatic undo may depend on it.
+	bounds := db.journals.bounds(z.apexKey)
+	if !isRetained || db.retained.bounds().Age <= uint32(record.MaxTrial.Seconds()) {
+		bounds = db.journals.extendIfUnconfirmed(bounds)
+	}
+	hasDiff := d.Size() <= db.roomIn(bounds)
 	if !hasDiff {
 		d.Removed, d.Added, d.Attributes, d.Start, d.Like = d.Removed[:0], d.Added[:0], nil, true, 0
 	}
-	if z.writes.has(primaryRecords) { // the primary has the previous content
-		return
+	if !isRetained && !atPrimary {
+		db.previousLost(hasDiff)
 	}
+}
+
+// retainBefore retains a copy of z without some writes, and reports whether it fits.
+func (db *diffBuilder) retainBefore(z *zoneState, writes []undo, maxBytes uint64) bool {
 	state := tree.Fork(db.stateBefore(), db.tree.Entries)
 	for _, u := range writes { // the serial and the digest have bypassed the undo log
 		if u.had {
@@ -72,9 +84,7 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
 	before := attributesOf(state.Freeze(), z.apexKey)
 	before.ID = cmp.Or(before.ID, db.attributes.idOf(z)) // the change may have undeleted the zone
 	id, ok := db.copyContent(before.Root, z.id, maxBytes)
-	if !ok || !db.retainPrevious(z, previousContent{id: id, serial: z.serial}, before) {
-		db.previousLost(hasDiff)
-	}
+	return ok && db.retainPrevious(z, previousContent{id: id, serial: z.serial}, before)
 }
 
 // copyContent stores the RRsets that some content has in root under a new id, unless they exceed maxBytes.
