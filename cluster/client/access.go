@@ -66,7 +66,7 @@ func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (
 func (c *Client) RemoveExpectedRule(ctx context.Context, id int, apex record.Name, expected string) (Changed, error) {
 	q := url.Values{"id": {strconv.Itoa(id)}, "expect": {expected}}
 	if apex != "" {
-		q.Set("zone", apex.String())
+		q.Set("zone", nameText(apex))
 	}
 	return v1RemoveRule.call(ctx, c, q, NoBody{})
 }

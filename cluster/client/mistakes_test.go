@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -31,6 +33,8 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 		"signing status":    func() { c.DNSSEC(ctx, name) },
 		"waiting":           func() { c.Wait(ctx, WaitFor{Zone: name}) },
 		"later zones":       func() { c.ZonesAfter(ctx, name, nil) },
+		"queries":           func() { c.Tail(ctx, tail.Filter{Zone: name}, nil) },
+		"an expected rule":  func() { c.RemoveExpectedRule(ctx, 1, name, "{}") },
 		"zone of a rule":    func() { c.RemoveRuleZone(ctx, 1, name) },
 	} {
 		query.Store("")
@@ -97,5 +101,14 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 			}
 		}
 		c.Close()
+	}
+}
+
+func TestProposalToAnUnavailableNodeMayBeRepeated(t *testing.T) {
+	for status, want := range map[int]operator.Outcome{503: operator.NotDone, 401: operator.Failed} {
+		c := fakeNode(t, record.Level9, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		if _, err := c.Propose(t.Context(), []record.Change{{}}); operator.OutcomeOf(err) != want || !errors.As(err, new(*RequestError)) {
+			t.Errorf("status %d: %v", status, err)
+		}
 	}
 }

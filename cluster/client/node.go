@@ -93,7 +93,11 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 // Tail passes each observed query to each and returns the last summary. If ctx is done early, it
 // returns no error.
 func (c *Client) Tail(ctx context.Context, filter tail.Filter, each func(tail.Query) error) (summary tail.Summary, err error) {
-	resp, err := c.openStream(ctx, v1Tail.Route, filter.Params())
+	q := filter.Params()
+	if filter.Zone != "" {
+		q.Set("zone", nameText(filter.Zone))
+	}
+	resp, err := c.openStream(ctx, v1Tail.Route, q)
 	if isUnknownRoute(err) {
 		return summary, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
 	}

@@ -95,10 +95,13 @@ func changesRequirement(changes []record.Change) (r requirement) {
 
 // checkRelease returns an error if the node of an attempt is too old for a request.
 func (a *attempt) checkRelease(ctx context.Context, r requirement) error {
-	if r.level == 0 || a.node.sandbox != "" { // a sandbox changes nothing
+	// A sandbox changes nothing, so dry runs with the options of earlier releases stay accepted.
+	if r.level == 0 || a.node.sandbox != "" && r.level < record.Level9 {
 		return nil
 	}
-	status, err := a.node.Status(ctx)
+	outside := *a.node
+	outside.base, _, _ = strings.Cut(outside.base, SandboxPath)
+	status, err := outside.Status(ctx)
 	switch {
 	case errors.As(err, new(*RequestError)): // the caller may not read the status; the node decides about the request
 		return nil

@@ -84,3 +84,19 @@ func TestOlderNodesGetNoOptionThatTheyLack(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderNodeDoesNotPreviewAnExpectedRule(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/v1/status", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"level":8}`) })
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"id":"a"}`) })
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	sandbox, err := New(server.Listener.Addr().String()).OpenSandbox(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sandbox.Close()
+	if _, err := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}"); err == nil || !strings.Contains(err.Error(), "older release") {
+		t.Errorf("got %v, want an error about the release", err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 
@@ -72,6 +73,9 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 			return err
 		}
 		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
+		if refused := new(RequestError); errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
+		}
 		if err != nil {
 			return err
 		}
