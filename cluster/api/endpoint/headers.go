@@ -34,7 +34,7 @@ func (r *Route) Headers() (request, response []Parameter) {
 		request = append(request, Parameter{client.ReasonHeader, "one line of UTF-8 for the history"})
 		response = append(response, Parameter{"Eider-Warning", "notes and likely mistakes"})
 	}
-	if r.isOnce && strings.HasPrefix(r.Path, EiderPath) {
+	if isEider := strings.HasPrefix(r.Path, EiderPath); isEider && r.isOnce || !isEider && isZoneChange {
 		response = append(response, Parameter{operator.WarningsHeader, "warnings as a JSON array of strings"})
 	}
 	if isZoneChange || r.isOnce {

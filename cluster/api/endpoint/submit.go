@@ -60,6 +60,10 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if change.Reason, err = c.Reason(change); err != nil {
 		return record.Result{}, err
 	}
+	if c.needsCatalogWarnings(change.Ops) {
+		c.R = c.R.WithContext(operator.WithWarnings(c.R.Context()))
+		defer c.WriteWarnings()
+	}
 	if IsPreview(c.R) {
 		return record.Result{}, c.preview(change)
 	}

@@ -23,6 +23,14 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 	return ctx
 }
 
+// needsCatalogWarnings reports whether a zone joins a catalog through the PowerDNS API. That API collects
+// no other warnings, but this change can publish a closed zone.
+func (c *Call) needsCatalogWarnings(ops []record.Op) bool {
+	return !isEiderAPI(c.R) && c.Caller.Role == tokens.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneMember && len(op.Data) > 0
+	})
+}
+
 // Warnings returns the warnings and hints about the changes so far.
 func (c *Call) Warnings() (list []effects.Warning) {
 	for _, text := range slices.Concat(operator.WarningsOf(c.R.Context()).Texts()) {
