@@ -64,10 +64,12 @@ func (s *Server) RemoveRuleWith(ctx context.Context, id int, q url.Values) (res 
 		return s.access.RemoveRuleIf(ctx, id, apex, nil)
 	}
 	expected := strings.TrimSpace(q.Get("expect"))
-	if !strings.HasPrefix(expected, "--") {
+	if text := strings.TrimLeft(expected, "0123456789 \t"); strings.HasPrefix(text, "--") {
+		expected = text // without the number at the start of a listed line
+	} else {
 		var rule access.Rule
 		if err := rule.UnmarshalJSON([]byte(expected)); err != nil {
-			return res, fmt.Errorf("expect: invalid rule: %w; specify it as it is listed, as JSON or as the text after its number", err)
+			return res, fmt.Errorf("expect: invalid rule: %w; specify one rule as it is listed, in text or JSON", err)
 		}
 		expected = audit.RuleText(&rule)
 	}

@@ -67,6 +67,7 @@ const bearerChallenge = `Bearer realm="eider"`
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := s.authenticate(r)
 	if errors.Is(err, tokens.ErrUnconfirmed) {
+		w.Header().Set("Retry-After", "1")
 		reject(w, http.StatusServiceUnavailable, err)
 		return r, false
 	}

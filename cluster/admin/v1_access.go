@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -95,6 +96,9 @@ func (s *Server) postRemoveRule(r *request) (any, error) {
 	id, err := strconv.Atoi(r.query.Get("id"))
 	if err != nil {
 		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
+	}
+	if _, err := url.ParseQuery(r.URL.RawQuery); err != nil { // without zone or expect, more would be removed
+		return nil, fmt.Errorf("invalid query: %w; nothing was changed", err)
 	}
 	res, err := s.RemoveRuleWith(r.Context(), id, r.query)
 	if errors.Is(err, access.ErrOtherRule) {

@@ -120,6 +120,7 @@ func (g *Guard) wrap(next http.Handler) http.Handler {
 		if r.URL.Path != "/health" && r.URL.Path != "/ready" {
 			switch err := g.Allow(r); {
 			case errors.Is(err, tokens.ErrUnconfirmed):
+				w.Header().Set("Retry-After", "1")
 				writeText(w, http.StatusServiceUnavailable, err.Error())
 				return
 			case err != nil:
