@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
@@ -19,13 +18,10 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// majorityWait limits the time for which the first key of a cluster waits for the other nodes.
-const majorityWait = time.Second
-
 func (n *Node) newSecret() *access.Secret {
-	majority := &monitor.Sampler[string]{Compute: n.majoritySecret, MaxAge: majorityWait, MaxWait: majorityWait}
+	majority := secretMajority(n.reportedSecrets, func() string { return n.secret.Fingerprint() })
 	return access.NewClusterSecret(n.settings.Config.SecretFile, access.SecretCluster{
-		View: func() access.View { return n.store.View() }, Sealed: n.sealedValues, Majority: majority.Get,
+		View: func() access.View { return n.store.View() }, Sealed: n.sealedValues, Majority: majority,
 	})
 }
 
@@ -37,24 +33,20 @@ func (n *Node) sealedValues(yield func(slots.Sealed) bool) {
 	_ = gss.EachSealed(view, yield) && signer.EachSealed(view, yield) && tokens.EachSealed(view, yield)
 }
 
-// majoritySecret returns the fingerprint that more than half of several members report, or "".
-func (n *Node) majoritySecret() string {
+// reportedSecrets returns the fingerprint that each member reports, if there are several members.
+func (n *Node) reportedSecrets(ctx context.Context) (ids []string) {
 	c := n.proposer.get()
 	if c == nil {
-		return ""
+		return nil
 	}
 	if st := c.Status(); st.Voters+st.NonVoters <= 1 {
-		return ""
+		return nil
 	}
-	nodes, counts := monitor.NodesOf(c.ClusterStatus(context.Background())), map[string]int{}
+	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
 	for i := range nodes {
-		id := nodes[i].SecretID
-		counts[id]++
-		if id != access.NoSecret && counts[id] > len(nodes)/2 {
-			return id
-		}
+		ids = append(ids, nodes[i].SecretID)
 	}
-	return ""
+	return ids
 }
 
 // prepareSecret creates the secret file of a single node in its data directory. It creates none
