@@ -15,7 +15,7 @@ import (
 // stoppablePollInterval is the interval between requests for the status of all nodes.
 const stoppablePollInterval = 250 * time.Millisecond
 
-// waitUntilStoppable waits until the connected node can stop without costing the cluster its quorum.
+// waitUntilStoppable waits until the connected node can stop without costing the cluster its quorum or its secret.
 func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.ClusterStatus, error) {
 	self, err := node.Status(ctx)
 	if err != nil {
@@ -27,7 +27,7 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 		if err != nil {
 			return status, cmp.Or(needed, err)
 		}
-		needed = checkStoppable(status, self.Commit)
+		needed = cmp.Or(checkSecretSurvives(status), checkStoppable(status, self.Commit))
 		if needed == nil {
 			return status, nil
 		}
@@ -37,6 +37,21 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 		case <-time.After(stoppablePollInterval):
 		}
 	}
+}
+
+// checkSecretSurvives returns an error if the node that reported the status remembers a secret that
+// is in the file of no node.
+func checkSecretSurvives(status monitor.ClusterStatus) error {
+	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked })
+	if at < 0 || status.Nodes[at].Conditions.Secret.Remembered == 0 {
+		return nil
+	}
+	for i := range status.Nodes {
+		if n := &status.Nodes[i]; n.SecretID != "" && n.Conditions.Secret.Unusable == 0 {
+			return nil
+		}
+	}
+	return fmt.Errorf("node %s would forget a secret that no usable secret_file has; see `eider cluster health`", status.Asked)
 }
 
 // checkStoppable returns an error if the quorum depends on the node that reported the status. Other

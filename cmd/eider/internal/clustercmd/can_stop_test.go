@@ -7,6 +7,24 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
+func TestNodeCanStopIfAnotherFileHasItsSecret(t *testing.T) {
+	replaced := monitor.NodeStatus{ID: "0", SecretID: "b"}
+	replaced.Conditions.Secret.Unusable, replaced.Conditions.Secret.Remembered = 1, 1
+	for _, tt := range []struct {
+		other   monitor.NodeStatus
+		canStop bool
+	}{
+		{monitor.NodeStatus{SecretID: "a"}, true},
+		{monitor.NodeStatus{SecretID: "b", Conditions: replaced.Conditions}, false},
+		{monitor.NodeStatus{Role: monitor.RoleUnreachable}, false},
+	} {
+		err := checkSecretSurvives(monitor.ClusterStatus{Asked: "0", Nodes: []monitor.NodeStatus{replaced, tt.other}})
+		if (err == nil) != tt.canStop {
+			t.Errorf("beside secret %q: %v", tt.other.SecretID, err)
+		}
+	}
+}
+
 func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 	const commit = 10
 	type node = monitor.NodeStatus

@@ -92,7 +92,7 @@ func Cluster() *cli.Command {
 				option.BoolFlag("all", "all nodes are reachable, follow the same leader, and vote as configured"),
 				&cli.Uint64Flag{Name: "index", Usage: "the node (with --all every node) has applied index `N`"},
 				option.ZoneNameFlag("the node (with --all every node) has `ZONE`"),
-				option.BoolFlag("can-stop", "stopping the node does not cost the cluster its quorum"),
+				option.BoolFlag("can-stop", "stopping the node does not cost the cluster its quorum or its secret"),
 				&cli.DurationFlag{Name: "delay", DefaultText: "none", Usage: "wait another `DURATION` after the state is reached"},
 				option.TimeoutFlag(30*time.Second), option.JSONFlag()),
 			waitForCluster),
