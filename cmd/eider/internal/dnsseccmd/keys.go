@@ -64,11 +64,24 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 			"load the zone from the old server with its signatures first",
 			apex)
 	}
+	return storeZoneKeys(ctx, c, node, apex, keys, missing)
+}
+
+// storeZoneKeys imports keys and prints the next step. missing are the other published keys.
+func storeZoneKeys(
+	ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, keys []client.ZoneKey, missing [][]byte,
+) error {
 	if err := node.ImportZoneKeys(ctx, apex, keys); err != nil {
 		return err
 	}
-	err = output.Outcome(c, map[string]any{"status": "OK", "zone": apex.String(), "keys": len(keys)},
-		"OK zone=%s keys=%d; to sign the zone with them: `%s`", apex, len(keys),
+	outcome := map[string]any{"status": "OK", "zone": apex.String(), "keys": len(keys)}
+	if zones, err := node.DNSSEC(ctx, apex); err == nil && len(zones) == 1 { // the import has repaired keys
+		if zones[0].Error != "" {
+			output.Warning(c, "%s cannot be signed yet; import its other keys, which `eider cluster health` lists", apex)
+		}
+		return output.Outcome(c, outcome, "OK zone=%s keys=%d", apex, len(keys))
+	}
+	err := output.Outcome(c, outcome, "OK zone=%s keys=%d; to sign the zone with them: `%s`", apex, len(keys),
 		output.WithTarget(c, suggest.Command("eider zone set %v dnssec=on", apex)))
 	for _, dnskey := range missing {
 		output.Warning(c, "the files do not contain key %d of %s; import it before you set dnssec=on", dnssec.KeyTag(dnskey), apex)
