@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -152,6 +153,29 @@ func TestSessionOnLaggingNode(t *testing.T) {
 		c.Nodes[lagging].Signal(syscall.SIGCONT)
 		if status, text := b.do(c.Nodes[lagging], "GET", "/eider/v1/session", ""); status != http.StatusOK {
 			t.Errorf("the lagging node rejects the session of %s: %d %s", name, status, text)
+		}
+	}
+}
+
+func TestBackupVerifyDecryptsSecondFactors(t *testing.T) {
+	t.Parallel()
+	c := signInCluster(t)
+	const secret = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+	b := signInNewUser(t, c, "alice", "admin")
+	code, err := totp.GenerateCode(secret, time.Now())
+	Must(t, err)
+	body := `{"password":"` + goodPassword + `","secret":"` + secret + `","code":"` + code + `"}`
+	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body); status != http.StatusOK {
+		t.Fatalf("%d %s", status, text)
+	}
+	Run(t, c, "backup", "-n", "0", "saved")
+	Must(t, os.WriteFile(filepath.Join(c.Dir, "other.key"), []byte(strings.Repeat("a", 64)), 0o600))
+	for file, want := range map[string]int{"secret.key": 0, "other.key": 1} {
+		cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--secret-file", file, "saved")
+		cmd.Dir = c.Dir
+		out, _ := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != want {
+			t.Errorf("%s: %v: %s", file, cmd.ProcessState, out)
 		}
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // HasEncryptedKeys reports whether the backup has TSIG keys, a keytab or signed zones.
@@ -44,9 +46,23 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 		r.failures++
 		r.out.Noticef("backup verify: %s does not decrypt the keytab of %s", secretFile, unusable[0].Principal)
 	}
+	r.verifySecondFactors(secretFile)
 	after, err := r.finalState(ctx)
 	if err != nil {
 		return report, err
 	}
 	return r.report(after), nil
+}
+
+// verifySecondFactors counts a failure if a secret file is given that does not decrypt all of them.
+func (r *Restorer) verifySecondFactors(secretFile string) {
+	secret := access.NewSecret(secretFile)
+	opens := func(v slots.Sealed) bool {
+		_, err := secret.Open(v.AdditionalData, v.Ciphertext)
+		return err == nil
+	}
+	if secretFile != "" && !r.opts.WithoutKeys && !tokens.EachSealed(r.view, opens) {
+		r.failures++
+		r.out.Noticef("backup verify: %s does not decrypt the second factor of a user", secretFile)
+	}
 }
