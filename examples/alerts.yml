@@ -44,9 +44,10 @@ groups:
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} cannot write to its disk; it still answers queries"}
       - alert: EiderDiskDamage
-        expr: increase(eider_store_rewrites_total[1d]) > 0 or eider_files_set_aside > 0
+        expr: (increase(eider_store_rewrites_total[1d]) > 0 or eider_files_set_aside > 0)
+          unless on (job, instance) sum by (job, instance) (eider_problems{code=~"disk_.*|replication_stopped|node_diverged"}) == 0
         labels: {severity: warn}
-        annotations: {summary: "{{ $labels.instance }} repaired a damaged file: check its disk"}
+        annotations: {summary: "{{ $labels.instance }} found a damaged file, and a problem remains: check its disk"}
       - alert: EiderConfig
         expr: eider_config_differs == 1
         for: 1d

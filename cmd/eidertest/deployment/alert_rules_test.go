@@ -50,6 +50,8 @@ func TestAlertsFollowHealth(t *testing.T) {
 			`eider_tls_certificate_expires_seconds{of="http"}`:  "500000+0",
 			`eider_tls_certificate_expires_seconds{of="query"}`: "80000+0",
 			`eider_tls_reload_failures_total{}`:                 "0 1+0",
+			`eider_store_rewrites_total{}`:                      "0 1+0",
+			`eider_files_set_aside{}`:                           "1+0",
 			`eider_backup_failures_total{}`:                     "0 1+0",
 			`eider_checkpoint_folds_total{outcome="error"}`:     "0+0x45 1+0",
 			`eider_notify_outcomes_total{outcome="failed"}`:     "0+1",
@@ -58,7 +60,7 @@ func TestAlertsFollowHealth(t *testing.T) {
 	}
 	specific := []string{
 		"EiderSignaturesEnd page", "EiderCertificateEnds page", "EiderNoBackup warn", "EiderDisk page",
-		"EiderSecondariesSilent warn", "EiderZonesExpired page",
+		"EiderSecondariesSilent warn", "EiderZonesExpired page", "EiderDiskDamage warn",
 	}
 	var generic []string
 	for code, severity := range monitor.Codes() {
