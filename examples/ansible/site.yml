@@ -1,11 +1,24 @@
 # Installs and upgrades a cluster on Debian or Ubuntu hosts, and deploys configuration changes and new
 # certificates. See docs/install.md for usage.
-- name: Deploy one node at a time
+- name: Deploy the nodes that are not running, since the others wait for them
+  hosts: nameservers
+  serial: 1
+  any_errors_fatal: true
+  gather_facts: false
+  become: true
+  vars: {eider_only_stopped: true}
+  roles: [eider]
+
+- name: Deploy one running node at a time
   hosts: nameservers
   serial: 1
   any_errors_fatal: true # leave the remaining hosts unchanged
   gather_facts: false
   become: true
+  pre_tasks:
+    - name: Skip a node that has just been deployed
+      ansible.builtin.meta: end_host
+      when: eider_runs.rc != 0
   roles: [eider]
 
 - name: Verify the cluster

@@ -65,12 +65,13 @@ func TestLongManualAnsible(t *testing.T) {
 	Must(t, err)
 	Must(t, os.Symlink(examples, filepath.Join(dist, "examples")))
 	block := strings.ReplaceAll(ManualBlock(t, "ansible:"), "amd64", runtime.GOARCH)
-	_, play, _ := strings.Cut(block, "\n")
+	files, play, _ := strings.Cut(strings.TrimSpace(block), "\n")
 	cmd := exec.Command("bash", hostsScript)
 	cmd.Dir = dist
 	cmd.Env = ansibleEnv(dist)
 	cmd.Stdin = strings.NewReader(strings.Join([]string{
-		block,
+		// The first run starts only ns1.
+		files, "ssh ns2 mkdir /var/cache/eider.deb", "! " + play, "ssh ns2 rm -r /var/cache/eider.deb", play,
 		"export EIDER_SOCKET=192.0.2.1:8053 EIDER_CA=$PWD/prod/tls/ca.pem EIDER_CERT=$PWD/prod/tls/operator-admin.pem",
 		"eider zone create example.org", "eider record add www.example.org A 192.0.2.10",
 		"eider cluster wait --all --zone example.org", fmt.Sprintf("echo answer: $(dig @192.0.2.%d +short www.example.org A)", len(nodes)),
@@ -82,6 +83,10 @@ func TestLongManualAnsible(t *testing.T) {
 		`sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, "! " + play,
 		fmt.Sprintf("for n in $(seq %d); do echo starts: $(ssh 192.0.2.$n grep -c msg=answering /var/log/eider.log); done", len(nodes)),
 		tour(t, packagedNode),
+		// A wrong secret gets no further than the first host, which keeps the right one.
+		`sed -i 's/"auto_zoen": true, //' prod/cluster-config.json`, "cp prod/secret.key right.key",
+		"tr 0-9a-f a-f0-9 < right.key > prod/secret.key", "! " + play,
+		"ssh ns1 'cat /etc/eider/secret.key.*~' | cmp right.key", "ssh ns2 cat /etc/eider/secret.key | cmp right.key",
 	}, "\n"))
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -91,7 +96,7 @@ func TestLongManualAnsible(t *testing.T) {
 		"\nstarts: 2\n":              len(nodes),
 		"install ok installed":       1,
 		"auto_zoen: unknown key":     1,
-		"unreachable=0    failed=1 ": 1,
+		"unreachable=0    failed=1 ": 3,
 	} {
 		if strings.Count(string(out), want) < times {
 			t.Errorf("want at least %d occurrences of %q", times, want)

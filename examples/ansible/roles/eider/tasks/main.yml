@@ -13,6 +13,10 @@
   changed_when: false
   failed_when: false
 
+- name: Leave a running node to the next play
+  ansible.builtin.meta: end_host
+  when: eider_runs.rc == 0 and eider_only_stopped | default(false)
+
 - name: Wait until all nodes are healthy before changing this one
   ansible.builtin.command: eider cluster wait --all --timeout 2m
   changed_when: false
@@ -28,7 +32,28 @@
   ansible.builtin.apt:
     deb: /var/cache/eider.deb
 
-- name: Copy the configuration, secret and certificates
+- name: Copy the secret, and keep the previous one
+  ansible.builtin.copy:
+    src: "{{ item }}"
+    dest: /etc/eider/secret.key
+    owner: eider
+    group: eider
+    mode: preserve
+    backup: true
+  with_fileglob: "{{ eider_files }}/nodes/{{ inventory_hostname }}/secret.key"
+  diff: false
+  register: eider_secret
+
+- name: Stop if the keys need the previous secret
+  ansible.builtin.shell: |
+    sleep {{ 21 if eider_secret is changed else 0 }} # the status can be 20 seconds old
+    if eider cluster health | grep -F 'CRITICAL secret_wrong: node {{ inventory_hostname }}:'; then
+      ! eider cluster status --json | grep '"remembered"'
+    fi
+  changed_when: false
+  when: eider_runs.rc == 0
+
+- name: Copy the configuration and certificates
   ansible.builtin.copy:
     src: "{{ eider_files }}/nodes/{{ inventory_hostname }}/"
     dest: /etc/eider/
