@@ -12,6 +12,7 @@ func TestSecretIsCriticalIfKeysNeedIt(t *testing.T) {
 		return NodeStatus{ID: id, SecretID: secret, Witness: id == "witness", Conditions: Conditions{Secret: state}}
 	}
 	fine, wrong, missing := access.SecretState{}, access.SecretState{Unusable: 1}, access.SecretState{Unusable: 1, FileError: "gone"}
+	partial := access.SecretState{Unusable: 1, Remembered: 1, IsPartial: true}
 	right := node("right", "a", fine)
 	for _, tt := range []struct {
 		rule  string
@@ -24,6 +25,7 @@ func TestSecretIsCriticalIfKeysNeedIt(t *testing.T) {
 		{"a deleted file", []NodeStatus{node("0", "a", missing), right}, codeSecretMissing, "from node right"},
 		{"a witness", []NodeStatus{node("witness", "none", missing), right}, codeSecretMissing.asWarning(), "from node right"},
 		{"in memory", []NodeStatus{node("0", "b", access.SecretState{Unusable: 1, Remembered: 1})}, codeSecretWrong, "export-secret"},
+		{"no file decrypts all keys", []NodeStatus{node("0", "b", partial)}, codeSecretWrong, "keep this file"},
 		{"lost", []NodeStatus{node("0", "b", wrong)}, codeSecretWrong, "adopt-secret"},
 	} {
 		var l problemList

@@ -49,6 +49,9 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 
 			check(t, os.Remove(path))
 			waitProblem("secret_missing", "export-secret")
+			if out, status := n.paste("eider cluster wait --can-stop --timeout 200ms"); status == exit.OK {
+				t.Errorf("the last copy of the secret can stop: %s", out)
+			}
 			n.must("eider key init-secret --force")
 			wantRefused("eider key adopt-secret", "not lost")
 			if n.must("eider key export-secret") != string(original) {
@@ -64,7 +67,11 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 				wantRefused(line, "another secret")
 			}
 			n.must("eider key adopt-secret")
-			n.must(strings.Split(tt.replace, "; ")...)
+			for line := range strings.SplitSeq(tt.replace, "; ") {
+				if out := n.must(line); strings.Contains(out, "dnssec=on") || strings.Contains(out, "cannot be signed") {
+					t.Errorf("%s gives needless advice: %s", line, out)
+				}
+			}
 			n.must(encrypting...)
 			wantRefused("eider key add new", "exists")
 			check(t, eidertest.Until("the problem ends", func() bool {
@@ -73,4 +80,25 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			}))
 		})
 	}
+}
+
+func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
+	t.Parallel()
+	n := startAdviceNode(t)
+	path := filepath.Join(n.dir, "secret.key")
+	n.must("eider key add saved", `eider backup "$PWD/saved.backup"`, "eider key remove saved")
+	check(t, os.Rename(path, path+".saved"))
+	n.must("eider key init-secret", "eider zone create a.test dnssec=on")
+	check(t, os.Rename(path+".saved", path))
+	n.must(`eider restore --yes "$PWD/saved.backup"`)
+	check(t, eidertest.Until("health advises to keep the file", func() bool {
+		out, _ := n.paste("eider cluster health")
+		return strings.Contains(out, "recovery.md#keys-with-different-secrets")
+	}))
+
+	n.must(`eider dnssec export a.test "$PWD/keys"`)
+	n.Stop(n.node)
+	check(t, n.Start(n.node))
+	n.must("eider cluster wait --leader --timeout 2m", "eider key adopt-secret", `eider dnssec import a.test "$PWD"/keys/*.private`,
+		"eider record add new.a.test A 192.0.2.1", "eider key export saved")
 }

@@ -137,6 +137,7 @@ type SecretState struct {
 	Labels     []string `json:"labels,omitempty"`     // of the first ones
 	FileError  string   `json:"file_error,omitempty"` // why it cannot use the file at all
 	IsAdopted  bool     `json:"adopted,omitempty"`    // the file has replaced a lost one
+	IsPartial  bool     `json:"partial,omitempty"`    // the file decrypts other keys, so no file can decrypt all
 }
 
 // Check reads the file, and compares it with everything that is encrypted.
@@ -164,7 +165,7 @@ func (s *Secret) Check() (state SecretState) {
 	case err != nil:
 		state.FileError = err.Error()
 	default:
-		state.IsAdopted = isAdopted(view, known[0])
+		state.IsAdopted, state.IsPartial = isAdopted(view, known[0]), s.opensAny(view, known[0])
 	}
 	return state
 }

@@ -72,6 +72,10 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 			if got := s.Check(); got.Unusable != tt.unusable || got.Remembered != tt.remembered {
 				t.Errorf("state: %+v", got)
 			}
+			isPartial := tt.unusable > 0 && strings.Contains(tt.stored, tt.files[len(tt.files)-1:])
+			if got := s.Check(); got.IsPartial != isPartial {
+				t.Errorf("state: %+v", got)
+			}
 			if got, _ := s.Export(); got != strings.Repeat(tt.exports, 2*secretSize) {
 				t.Errorf("exported %q", got)
 			}

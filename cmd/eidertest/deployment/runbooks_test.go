@@ -142,6 +142,7 @@ var runbooks = map[string]string{
 	"recovery: When everything is lost":           "TestManualDisasterRecovery",
 	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
 	"recovery: The secret is lost":                "TestManualDNSSECTroubleshooting",
+	"recovery: Keys with different secrets":       "TestKeysWithDifferentSecretsEndWithOne",
 	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
 	"recovery: Diverged nodes":                    "TestDivergedNodeIsReported",
 	"recovery: Reverted disks":                    "TestNodeKeepsChangesThatARevertedDiskHasLost",
