@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -264,10 +265,19 @@ func (t *Target) startHint() string {
 	case isServiceInstalled(): // `eider node` would start an empty node that is unrelated to it
 		hint = "start the service: sudo systemctl start eider; if it fails, see journalctl -u eider"
 	}
+	if slices.ContainsFunc(t.Addresses, isInDataDir) {
+		hint += "; if the node is running, restart it: a late mount may hide its socket"
+	}
 	if cert := localOperatorCert(); cert != "" && !t.credentials.isRemote() {
 		hint += "; to connect to another host, use --cert " + cert
 	}
 	return hint
+}
+
+// isInDataDir reports whether an address is a socket next to the store of a node.
+func isInDataDir(p nodeAddress) bool {
+	network, path := client.SplitAddr(p.Addr)
+	return network == "unix" && cmdline.FileExists(filepath.Join(filepath.Dir(path), "store.db"))
 }
 
 // DeniedError is returned if the user has no permission to connect to any node. It contains the
