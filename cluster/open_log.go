@@ -176,6 +176,7 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 		i.LogID = logID
 		if lost {
 			i.Admitted, i.AdmittedAt, i.Incarnation = false, 0, datadir.NewToken()
+			i.LostLogID = id.LogID
 		}
 	})
 }

@@ -125,6 +125,11 @@ func checkLog(dir string, id Identity, idErr error, facts raftlog.Facts, err err
 	case !facts.There:
 		f.Says, f.Then = "missing: its terms and votes are lost",
 			"the node rejoins as a non-voter until it has caught up; the only node of a cluster continues from its checkpoint"
+		if id.RaftDir != "" && !mayHaveNodeFiles(dir) {
+			f.Then += " after a clean stop, and otherwise does not start; is raft_dir mounted?"
+		}
+	case foreign && id.RaftDir != "" && facts.ID == id.LostLogID:
+		f.Says, f.Then = "it was missing earlier, and the node has continued without it", actionReplaceFile+" unless it stopped cleanly"
 	case facts.OneMeta:
 		f.Says, f.Then = lostMetaPage, actionReplaceFile
 	case idErr == nil && id.LogID != (Token{}) && facts.ID != id.LogID:

@@ -49,6 +49,8 @@ type Identity struct {
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
 	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
 	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
+	// The last log that was replaced by an empty one. It may return with a late mount.
+	LostLogID Token `json:"lost_log_id,omitzero"`
 	// Index that the leader had applied when it admitted this disk; 0 after a bootstrap or recovery.
 	AdmittedAt uint64 `json:"admitted_at,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.

@@ -50,15 +50,22 @@ type Inspection struct {
 // clean means that the node was shut down cleanly. In this case, Inspect does not read the whole
 // log.
 func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger) (*Inspection, error) {
-	return InspectWith(dir, id, c, clean, log, func() (Token, []byte) { return Token{}, nil })
+	return InspectWith(dir, id, c, clean, log, StoreFacts{Membership: func() (Token, []byte) { return Token{}, nil }})
+}
+
+// StoreFacts is what the caller of InspectWith knows about the checkpoint.
+type StoreFacts struct {
+	Membership     StoredMembership
+	MayLackChanges bool // it is not the last one of a clean stop
 }
 
 // InspectWith is like Inspect, but prefers the members in the checkpoint to the configured ones.
-func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger, stored StoredMembership) (*Inspection, error) {
+func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger, store StoreFacts) (*Inspection, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	in := &inspector{dir: dir, raftDir: dir, id: id, config: c, log: log, stored: sync.OnceValues(stored)}
+	in := &inspector{dir: dir, raftDir: dir, id: id, config: c, log: log, stored: sync.OnceValues(store.Membership)}
+	in.needsLog = store.MayLackChanges
 	if self, err := c.Node(id); err == nil {
 		in.raftDir = self.LogDir(dir)
 		if clean && self.LogEngine() == config.LogWAL { // the file is small, and rot keeps its size and time
@@ -81,6 +88,7 @@ type inspector struct {
 	config      *config.Config
 	log         *slog.Logger
 	stored      StoredMembership
+	needsLog    bool // the log may have changes that the checkpoint lacks
 	hasMetPeers bool // this disk has had contact with other nodes, whatever the configuration says
 	result      Inspection
 }
@@ -109,7 +117,7 @@ func (in *inspector) inspectFiles(clean bool) error {
 		}
 		return nil
 	}
-	if err := in.checkRaftDirChange(id); err != nil {
+	if err := in.checkRaftDir(id, idErr); err != nil {
 		return err
 	}
 	facts, logErr := raftlog.Facts{}, error(nil)
@@ -268,6 +276,9 @@ func (in *inspector) quarantine(name string, reason error) error {
 		if name == IdentityFile {
 			advice = "if you cannot restore it, move it and " + raftlog.File +
 				" away; the node then continues from its checkpoint and loses later changes"
+		}
+		if in.result.raftDir != nil {
+			advice = "first check that data_dir and raft_dir are mounted; " + advice
 		}
 		return fmt.Errorf("open %s: %w: %w; this is the only node of its cluster, so no other node can replace the file; %s; %s",
 			path, ErrDamaged, reason, advice, RestoreAdvice)

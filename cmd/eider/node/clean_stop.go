@@ -58,7 +58,11 @@ func fileStates(dir, raftDir string) map[string]fileState {
 // recordCleanStop calls writeCleanStop, unless the node has not inspected the files.
 func (n *Node) recordCleanStop() {
 	own := &n.settings.Node
-	if !n.isReadOnly() && n.inspection.CheckDirectories() == nil {
+	switch {
+	case n.isReadOnly() || n.inspection.DataDir.Check() != nil:
+	case n.inspection.CheckDirectories() != nil: // raft_dir has another log, which the next start must verify
+		writeCleanStop(own.DataDir, own.DataDir)
+	default:
 		writeCleanStop(own.DataDir, own.LogDir(own.DataDir))
 	}
 }
@@ -73,16 +77,26 @@ func writeCleanStop(dir, raftDir string) {
 
 // takeCleanStop reports whether the files are unchanged since a clean stop, and removes the record.
 func takeCleanStop(dir, raftDir string) bool {
-	path := filepath.Join(dir, cleanFile)
-	b, err := os.ReadFile(path)
-	if err != nil || os.Remove(path) != nil {
-		return false
+	then := readCleanStop(dir)
+	return os.Remove(filepath.Join(dir, cleanFile)) == nil && then != nil && sameFiles(then, fileStates(dir, raftDir))
+}
+
+// isFinalCheckpoint reports whether the store is unchanged since a clean stop, and thus has all changes.
+func isFinalCheckpoint(dir string) bool {
+	was, ok := readCleanStop(dir)[storeFile]
+	return ok && was.matches(fileStates(dir, dir)[storeFile])
+}
+
+// readCleanStop returns nil if there is no valid record.
+func readCleanStop(dir string) (states map[string]fileState) {
+	if b, err := os.ReadFile(filepath.Join(dir, cleanFile)); err != nil || json.Unmarshal(b, &states) != nil {
+		return nil
 	}
-	var then map[string]fileState
-	if json.Unmarshal(b, &then) != nil {
-		return false
-	}
-	return sameFiles(then, fileStates(dir, raftDir))
+	return states
+}
+
+func (s fileState) matches(now fileState) bool {
+	return (s.Checksum == 0 || s.Checksum == now.Checksum) && s.Size == now.Size && s.Modified.Equal(now.Modified)
 }
 
 func sameFiles(then, now map[string]fileState) bool {
@@ -90,9 +104,7 @@ func sameFiles(then, now map[string]fileState) bool {
 		return false
 	}
 	for name, look := range now {
-		was := then[name]
-		hasOtherContent := was.Checksum != 0 && was.Checksum != look.Checksum
-		if hasOtherContent || was.Size != look.Size || !was.Modified.Equal(look.Modified) {
+		if !then[name].matches(look) {
 			return false
 		}
 	}

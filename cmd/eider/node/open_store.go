@@ -29,9 +29,10 @@ import (
 // restored the data.
 func (n *Node) openFiles() (err error) {
 	dir := n.settings.Node.DataDir
+	stored := datadir.StoreFacts{MayLackChanges: !isFinalCheckpoint(dir)}
 	clean := takeCleanStop(dir, n.settings.Node.LogDir(dir))
 	before := n.inspection
-	stored := func() (datadir.Token, []byte) {
+	stored.Membership = func() (datadir.Token, []byte) {
 		at, of, _, _ := checkStore(dir) // store.Open reports errors
 		return of, at.Configuration
 	}

@@ -68,6 +68,9 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 				status, _ := observer.Fetch("/eider/v1/cluster", eidertest.Patience)
 				return strings.Contains(string(status), "restart it to use these files")
 			}))
+			if out, err := c.Run("cluster", "health", "--socket", node.Socket); !strings.Contains(fmt.Sprint(out, err), "late mount") {
+				t.Errorf("health at the hidden socket: %v\n%s", err, out)
+			}
 			_, err = node.Stop()
 			Must(t, err)
 			if after := fileVersions(t, volume); !maps.Equal(before, after) {
@@ -82,4 +85,56 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 			}))
 		})
 	}
+}
+
+func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node, dir, volume := c.Nodes[0], filepath.Join(c.Dir, "log"), t.TempDir()
+	stop := func() {
+		_, err := node.Stop()
+		Must(t, err)
+	}
+	var names []string
+	startAndAdd := func(name string) {
+		Must(t, node.Start())
+		waitWritable(t, node, "ADD: "+name+".zone.test A 192.0.2.1")
+		names = append(names, name)
+		for _, name := range names {
+			WaitData(t, node, name+".zone.test.", dns.TypeA, "192.0.2.1")
+		}
+	}
+	stop()
+	for _, name := range []string{"raft.db", "raft.wal"} {
+		Must(t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+	}
+	setLogStores(t, c, []string{""}, []string{dir})
+	redirectPath(t, dir, volume)
+	startAndAdd("before-crash")
+
+	node.Kill()
+	redirectPath(t, dir, t.TempDir())
+	_ = node.Start() // the node may already have exited
+	Must(t, eidertest.Until("the node asks for the mount", func() bool {
+		return !node.Running() && strings.Contains(node.Log(), "mount the volume")
+	}))
+	redirectPath(t, dir, volume)
+	startAndAdd("before-stop")
+
+	stop()
+	redirectPath(t, dir, t.TempDir())
+	startAndAdd("before-mount")
+	redirectPath(t, dir, volume)
+	stop()
+	startAndAdd("after-mount")
+	if kept, _ := filepath.Glob(filepath.Join(volume, "quarantine", "left-behind", "raft.db-*")); len(kept) != 1 {
+		t.Errorf("kept logs: %v", kept)
+	}
+
+	node.Kill()
+	redirectPath(t, dir, t.TempDir())
+	Must(t, os.Mkdir(filepath.Join(dir, "raft.wal"), 0o700)) // the advice for a log that is lost for good
+	names = names[:len(names)-1]
+	startAndAdd("after-loss")
 }
