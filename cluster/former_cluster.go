@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -61,6 +62,10 @@ func (f *formerCluster) observeHello(local, peer peerInfo) {
 func (f *formerCluster) addCandidate(id, address string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.addCandidateLocked(id, address)
+}
+
+func (f *formerCluster) addCandidateLocked(id, address string) {
 	if f.candidates == nil {
 		f.candidates = map[string]string{}
 	}
@@ -76,14 +81,19 @@ func (f *formerCluster) hasAlwaysBeenAlone() bool {
 }
 
 // rejectStranger returns an error if a node with this cluster's ID cannot be a member. Leaders up to
-// release 1.0.0 send no invitations, so their handshakes are the only sign of them.
-func (f *formerCluster) rejectStranger(id string) error {
+// release 1.0.0 send no invitations, so their handshakes are the only sign of them. These lack
+// the port, but the nodes of most clusters use the same one.
+func (f *formerCluster) rejectStranger(id, host string) error {
 	if !f.hasAlwaysBeenAlone() {
 		return nil
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stranger, f.strangerAt = id, time.Now()
+	_, ownPort, _ := net.SplitHostPort(f.node.self.RaftLoc) // the configuration was validated
+	if address := net.JoinHostPort(host, ownPort); host != "" && address != f.node.self.RaftLoc && f.candidates[id] == "" {
+		f.addCandidateLocked(id, address)
+	}
 	return fmt.Errorf("node %q was started with an empty data directory, and has founded a second cluster", f.node.id)
 }
 

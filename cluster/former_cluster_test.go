@@ -168,6 +168,16 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 			c.Heal()
 			c.wantRefusal()
 		}},
+		{"a leader that sends only handshakes", 3, func(t *testing.T, c grownCluster) {
+			propose(t, c.Node(0), 1)
+			propose(t, c.Node(1), 1)
+			c.Heal()
+			c.LoseLargeMessages(1, 0, 150)
+			c.LoseLargeMessages(2, 0, 150)
+			c.waitForReport(true)
+			c.Kill(1)
+			c.Kill(2)
+		}},
 		{"a new member", 3, func(t *testing.T, c grownCluster) {
 			c.add(3)
 			propose(t, c.Node(3), 1)

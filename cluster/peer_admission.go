@@ -13,7 +13,7 @@ import (
 type peerAdmission struct {
 	identity  *datadir.IdentityStore
 	isFenced  func(incarnation datadir.Token) bool // reports whether a disk was permanently removed
-	checkID   func(id string) error                // returns an error if a node cannot be a member; may be nil
+	checkID   func(id, host string) error          // returns an error if a node cannot be a member; may be nil
 	log       *slog.Logger
 	onConnect func()          // called after a connection to or from another node is accepted
 	logLimit  port.LogLimiter // limits warnings about a later epoch
@@ -50,7 +50,7 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 		return fmt.Errorf("the disk of node %q was permanently removed from the cluster", peer.ID)
 	}
 	if g.checkID != nil {
-		if err := g.checkID(peer.ID); err != nil {
+		if err := g.checkID(peer.ID, peer.Host); err != nil {
 			return err
 		}
 	}

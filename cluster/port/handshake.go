@@ -53,6 +53,7 @@ type Hello struct {
 	Incarnation [16]byte // identifies the node's data directory
 	ID          string   // node ID
 	Reason      string   // set by the acceptor
+	Host        string   // source address of an incoming connection; not sent
 }
 
 func (h *Hello) append(dst []byte, isResponse bool) []byte {

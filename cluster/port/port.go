@@ -221,6 +221,7 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		p.recordRejection(rejectedHandshake, conn.RemoteAddr(), err)
 		return
 	}
+	h.Host = host
 	rejection := p.checkHello(&h)
 	_, err = conn.Write(p.newHello(h.Service, rejection).append(nil, true))
 	p.finishHandshake(host)
