@@ -10,6 +10,9 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
+// rewriteRetryDelay is the time after which a damaged file that could not be rewritten is verified again.
+const rewriteRetryDelay = 30 * time.Second
+
 // runVerifier periodically verifies the store's file until Close is called. Otherwise, damage would
 // only be found at the next start, when the data is no longer in memory. Rotten reports damage
 // found elsewhere.
@@ -27,10 +30,14 @@ func (f *FSM) runVerifier() {
 	tick := time.NewTicker(f.options.VerifyEvery)
 	defer tick.Stop()
 	job := f.options.Jobs.Add("verifying the store")
+	var retry <-chan time.Time // after a failed rewrite
 	for {
 		var err error
 		select {
 		case <-tick.C:
+			job.StepIO(f.store.Durable().Entries)
+			err = f.store.Scrub(ctx)
+		case <-retry:
 			job.StepIO(f.store.Durable().Entries)
 			err = f.store.Scrub(ctx)
 		case <-f.damaged:
@@ -42,8 +49,9 @@ func (f *FSM) runVerifier() {
 		if errors.Is(err, store.ErrDamaged) && f.rewrite(err) {
 			err = nil
 		}
-		if errors.Is(err, store.ErrDamaged) || err == nil {
+		if errors.Is(err, store.ErrDamaged) {
 			job.Finish(err)
+			retry = time.After(rewriteRetryDelay)
 			continue
 		}
 		job.End()

@@ -2,7 +2,6 @@
 package audit
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +29,9 @@ const (
 	blockedTimeout = time.Millisecond
 	// minHang is the duration from which a write counts as hanging.
 	minHang = 5 * time.Second
+	// maxBacklog limits the bytes that wait for a regular file, about 100,000 lines.
+	maxBacklog = 16 << 20
+	retryDelay = 5 * time.Second
 
 	auditMessage = "audit"
 )
@@ -49,8 +51,11 @@ type Log struct {
 	path      string // guarded by mu, like the fields below
 	mu        sync.Mutex
 	file      *os.File
-	blocked   bool   // the last write to the pipe timed out
-	unwritten []byte // rest of a partially written line
+	info      os.FileInfo // of file
+	blocked   bool        // the last write to the pipe timed out
+	isPipe    bool        // or another file that is not regular; only one line waits for it
+	backlog   backlog
+	willRetry bool
 	lastError time.Time
 	job       *scheduling.Job
 }
@@ -66,7 +71,7 @@ func Open(node, path string, log *slog.Logger) (*Log, error) {
 	return l, nil
 }
 
-// ReportTo reports a failed write until the next line is written or the file is opened again.
+// ReportTo reports a failed write until it is repeated successfully or the file is opened again.
 func (l *Log) ReportTo(jobs *scheduling.Jobs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,13 +89,18 @@ func (l *Log) PrepareSwitch(path string) (activate func(), err error) {
 		}
 		fileLog = slog.New(slog.NewJSONHandler(l, nil))
 	}
+	info, err := f.Stat()
+	isRegular := err == nil && info.Mode().IsRegular()
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.file != nil {
 			l.file.Close()
 		}
-		l.path, l.file, l.unwritten = path, f, nil
+		if !isRegular || !os.SameFile(l.info, info) || info.Size() == 0 {
+			l.backlog.written = 0 // the new file needs the whole line
+		}
+		l.path, l.file, l.info, l.isPipe = path, f, info, !isRegular
 		l.fileLog.Store(fileLog)
 		l.job.Finish(nil)
 	}, nil
@@ -131,6 +141,9 @@ func (l *Log) Close() error {
 	if l.file == nil {
 		return nil
 	}
+	if !l.backlog.isEmpty() {
+		_ = l.flush() // it logs the error
+	}
 	return l.file.Close()
 }
 
@@ -143,21 +156,51 @@ func (l *Log) Write(p []byte) (int, error) {
 		l.log.Info(string(p)) //nolint:sloglint // the line is all there is to say
 		return len(p), nil
 	}
+	if l.backlog.isEmpty() || l.flush() == nil {
+		l.backlog.add(p)
+		_ = l.flush() // it reports the error, and tries again
+		return len(p), nil
+	}
+	if l.isPipe || l.backlog.size+len(p) > maxBacklog {
+		return 0, errors.New("audit line dropped")
+	}
+	l.backlog.add(p)
+	return len(p), nil
+}
+
+// flush writes the backlog, and schedules another attempt if that fails. The caller holds mu.
+func (l *Log) flush() error {
 	wait := writeTimeout
 	if l.blocked {
 		wait = blockedTimeout
 	}
 	_ = l.file.SetWriteDeadline(time.Now().Add(wait)) // not supported by regular files
 	l.writing.Store(new(time.Now()))
-	n, err := l.writeLine(p)
+	err := l.backlog.writeTo(l.file)
 	l.writing.Store(nil)
 	l.job.Finish(err)
 	l.blocked = errors.Is(err, os.ErrDeadlineExceeded)
-	if err != nil && !errors.Is(err, os.ErrClosed) && time.Since(l.lastError) > errorLogInterval {
+	if err == nil || errors.Is(err, os.ErrClosed) {
+		return err
+	}
+	if time.Since(l.lastError) > errorLogInterval {
 		l.lastError = time.Now()
 		l.log.Error("audit log not written", slog.Any("err", err))
 	}
-	return n, err
+	if !l.willRetry {
+		l.willRetry = true
+		time.AfterFunc(retryDelay, l.retry)
+	}
+	return err
+}
+
+func (l *Log) retry() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.willRetry = false
+	if l.file != nil && !l.backlog.isEmpty() {
+		_ = l.flush() // it reports the error
+	}
 }
 
 // Hanging reports whether a write to the file does not return, and for how long. The responses to
@@ -167,23 +210,6 @@ func (l *Log) Hanging() (d time.Duration, hangs bool) {
 		d = time.Since(*start)
 	}
 	return d, d >= minHang
-}
-
-// writeLine writes a line. If only a part is written, because a pipe is full, the rest is written
-// before the next line. If that fails, the next line is dropped.
-func (l *Log) writeLine(line []byte) (n int, err error) {
-	if len(l.unwritten) > 0 {
-		n, err = l.file.Write(l.unwritten)
-		l.unwritten = l.unwritten[n:]
-		if err != nil {
-			return 0, err
-		}
-	}
-	n, err = l.file.Write(line)
-	if n > 0 {
-		l.unwritten = bytes.Clone(line[n:])
-	}
-	return n, err
 }
 
 // LogChanges logs each change that was proposed through this node. Ops of changes with Each set are

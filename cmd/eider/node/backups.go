@@ -26,6 +26,8 @@ const (
 	backupTime   = "20060102T150405Z"
 	// backupRetry is the delay after a failure, or while there is no data yet.
 	backupRetry = time.Minute
+	// pruneRetry is the delay after a failure to delete old backups.
+	pruneRetry = 30 * time.Second
 	// backupAhead is the tolerated difference between the time of a backup and the clock.
 	backupAhead = time.Minute
 )
@@ -192,6 +194,9 @@ func (b *backupSchedule) run(ctx context.Context, before *backupSchedule) {
 			}
 		}
 		b.job.End()
+		if b.pruning.Failure() != "" && b.prune(c.Dir, c.Keep) != nil {
+			wait = min(wait, pruneRetry)
+		}
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
@@ -257,10 +262,7 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 	}
 	b.lastBackup.Store(start.Unix())
 	b.n.log.Info("backup created", slog.String("file", path), slog.Duration("took", time.Since(start)))
-	b.pruning.StepIO(0)
-	err = b.prune(dir, keep)
-	b.pruning.Finish(err)
-	if err != nil {
+	if err := b.prune(dir, keep); err != nil {
 		b.n.log.Warn("failed to delete old backups", slog.Any("err", err))
 	}
 	return true
@@ -288,9 +290,14 @@ func (b *backupSchedule) removeIncomplete(dir string) error {
 	return nil
 }
 
-func (b *backupSchedule) prune(dir string, keep int) error {
+func (b *backupSchedule) prune(dir string, keep int) (err error) {
+	b.pruning.StepIO(0)
+	defer func() { b.pruning.Finish(err) }()
 	names, err := b.names()
 	if err != nil {
+		return err
+	}
+	if err := b.n.inspection.DataDir.Check(); err != nil { // dir may be within it
 		return err
 	}
 	var errs []error

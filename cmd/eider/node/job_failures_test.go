@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -12,8 +14,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/logqueue"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 type blockedWriter chan struct{}
@@ -76,4 +80,43 @@ func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFailedPruningIsRepeatedBeforeTheNextBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+		n.inspection = &datadir.Inspection{}
+		dir := t.TempDir()
+		path := func(age time.Duration) string {
+			return filepath.Join(dir, (&backupSchedule{n: n}).prefix()+time.Now().Add(-age).UTC().Format(backupTime)+backupSuffix)
+		}
+		old := path(time.Hour)
+		if err := errors.Join(os.WriteFile(old, nil, 0o600), os.WriteFile(path(0), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		n.scheduleBackups(config.Backup{Dir: dir, Every: 24 * time.Hour, Keep: 1})
+		b := n.backups.Load()
+		defer b.close(t.Context())
+		b.pruning.Finish(os.ErrPermission)
+		b.wake <- struct{}{}
+		time.Sleep(time.Minute)
+		if _, err := os.Stat(old); err == nil || b.pruning.Failure() != "" {
+			t.Errorf("the old backup: %v; failure: %q", err, b.pruning.Failure())
+		}
+	})
+}
+
+func TestFailedLogLineIsReportedForLessThanAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader, out := io.Pipe()
+		reader.Close()
+		q := &logqueue.Queue{Out: out, Job: new(scheduling.Job)}
+		q.Write([]byte("line\n"))
+		synctest.Wait()
+		during := q.Job.Failure()
+		time.Sleep(time.Minute)
+		if after := q.Job.Failure(); during == "" || after != "" {
+			t.Errorf("failure %q, then %q", during, after)
+		}
+	})
 }

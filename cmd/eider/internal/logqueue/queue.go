@@ -93,7 +93,8 @@ func (q *Queue) drain() {
 		case chunk != nil:
 			q.Job.StepIO(0)
 			_, err := q.Out.Write(chunk)
-			q.Job.Finish(err)
+			q.Job.End()
+			q.Job.RecordIncident(err) // its cause may end long before the next line
 		case dropped > 0:
 			q.Resumed(dropped)
 		default:
