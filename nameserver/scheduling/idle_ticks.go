@@ -14,8 +14,9 @@ const (
 	idleInterval = time.Second
 )
 
-// processActivity is the Activity of the functions of this package.
-var processActivity Activity
+// processActivity is the Activity of the functions of this package. Virtual clocks, which are before
+// epoch, never find it idle, so that it holds no timer of a test.
+var processActivity = Activity{lastChange: epoch}
 
 // Activity tracks the changes of a node, and its tickers that have slowed down. The zero value is
 // ready for use. A nil Activity is that of the process, which suffices unless it runs several nodes.
