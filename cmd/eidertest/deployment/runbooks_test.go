@@ -28,12 +28,12 @@ var runbooks = map[string]string{
 	"containers: `permission denied`":             "TestFilesOwnedByRoot",
 	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
-	"install: When a node fails":       "TestCommandsSkipAPausedLeader",
+	"install: When a node fails":       "TestExtendedCommandsSkipAPausedLeader",
 	"install: When a node is replaced": "TestManualMembers",
-	"install: the usual output":        "TestDelayedAttemptHasNoEffect",
-	"install: `the change was applied": "TestLostResponses",
+	"install: the usual output":        "TestExtendedDelayedAttemptHasNoEffect",
+	"install: `the change was applied": "TestExtendedLostResponses",
 	"install: `not done`":              "TestCoreKillTwoOfThree",
-	"install: `outcome unknown`":       "TestLostResponses",
+	"install: `outcome unknown`":       "TestExtendedLostResponses",
 
 	"dynamic-update: `clock`":           "TestKerberosRefusals",
 	"dynamic-update: `key_version`":     "TestKerberosRefusals",
