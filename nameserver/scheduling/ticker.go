@@ -12,15 +12,18 @@ import (
 // but waking up for it takes a hundred, since threads and schedulers are involved. So all periodic
 // checks run at the same moments.
 
-// epoch is the reference time for all ticks. It only sets their phase, so it may be in the future
-// of a virtual clock.
+// epoch is the reference time for all ticks.
 var epoch = time.Now()
 
 // UntilNextTick returns the time until the next common tick with the given interval. It is at least
 // a quarter of the interval, so that no tick occurs twice.
 func UntilNextTick(interval time.Duration) time.Duration {
-	wait := (interval - time.Since(epoch)%interval) % interval
-	if wait < max(interval/4, 1) {
+	elapsed := time.Since(epoch)
+	if elapsed < 0 { // a virtual clock, which gets the same ticks in each run, just after round times
+		elapsed = time.Since(time.Unix(0, 1))
+	}
+	wait := interval - elapsed%interval
+	if wait < interval/4 {
 		wait += interval
 	}
 	return wait
