@@ -92,6 +92,9 @@ func TestUnracedPlanRestore(t *testing.T) {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		old, saved := randomAccess(t, r, n), randomAccess(t, r, n)
 		exact := seed%2 == 1
+		if seed%4 >= 2 { // keys stay in their slots
+			old[record.SettingLevel] = []byte{0, record.Level9}
+		}
 		inBackup := func(apex record.Name) bool { return len(apex)%2 == 0 }
 		// restore returns the state after each change, and the number of changes before the zones.
 		restore := func(from settingsMap) (states []settingsMap, early int) {

@@ -94,7 +94,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		w.set(e.slot, nil)
 		w.endStep()
 	}
-	if list == &keyList.Kind { // the history would show a key that moves as changed
+	if w.keepsSlots(list) {
 		return nil
 	}
 	// The slot of a rule is its ID, so entries return to their slots. The first one takes
@@ -111,11 +111,17 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 	return nil
 }
 
+// keepsSlots reports whether the entries of a list stay in their slots. The history would show a key
+// that moves as changed. During an upgrade, the changes equal those of earlier releases.
+func (w *slotWriter) keepsSlots(list *slots.Kind) bool {
+	return list == &keyList.Kind && w.edit.Setting(record.SettingLevel) != nil && !slots.IsBelowLevel(w.edit, record.Level9)
+}
+
 // freeSlot returns a free slot, if possible the preferred one. A key avoids the slots that the same
 // change frees, so that the history shows a removal and an addition.
 func (w *slotWriter) freeSlot(list *slots.Kind, preferred record.Setting) record.Setting {
 	isFree := func(slot record.Setting) bool {
-		return w.slots[slot] == nil && (list != &keyList.Kind || w.edit.Setting(slot) == nil)
+		return w.slots[slot] == nil && (!w.keepsSlots(list) || w.edit.Setting(slot) == nil)
 	}
 	if isFree(preferred) {
 		return preferred
