@@ -98,14 +98,14 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	t.Helper()
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar.gz")
-	if out, err := exec.Command("git", "-C", "../../..", "archive", "-o", archive, commit, "store/record").CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "-C", "../../..", "archive", "-o", archive, commit, "store").CombinedOutput(); err != nil {
 		t.Skipf("source of the release unavailable: %v: %s", err, out)
 	}
 	unpackTarGz(t, archive, dir)
 	program, err := os.ReadFile(filepath.Join("testdata", "decoder.go.txt"))
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))
-	Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module decoder\n\ngo 1.26\n"), 0o644))
+	Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/eider-dns/eider\n\ngo 1.26\n"), 0o644))
 	var input, stderr bytes.Buffer
 	for _, encoded := range encodings {
 		fmt.Fprintf(&input, "%x\n", encoded)
