@@ -105,6 +105,19 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	}
 }
 
+func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
+	for kept, want := range map[record.KeptBounds]bool{record.DefaultKept: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true} {
+		z := newSharedZoneAt(t, record.RetainReplacedLevel)
+		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{kept.Append(nil)}})
+		confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
+		res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(z.addTexts(4), confirm)})
+		if res.Status != record.OK || strings.Contains(res.Reason, "erases the history") != want {
+			t.Errorf("retention %+v: %+v", kept, res)
+		}
+	}
+}
+
 func TestNoJournalSizeLosesALoad(t *testing.T) {
 	z := newSharedZoneAt(t, record.RetainReplacedLevel)
 	z.run("add www 60 TXT " + strings.Repeat("x", 250))

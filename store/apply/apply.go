@@ -91,7 +91,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	ch.by, ch.independent, ch.irreversible = attributionOf(c), c.Each, false
+	ch.by, ch.independent, ch.irreversible, ch.displaces = attributionOf(c), c.Each, false, false
 	if c.Each {
 		return b.applyIndependent(c)
 	}

@@ -30,6 +30,7 @@ type changeState struct {
 	by              attribution
 	independent     bool           // record.Change.Each
 	irreversible    bool           // neither a diff nor a retained version leads back
+	displaces       bool           // its diff fits only while changes are unconfirmed, and then displaces all others
 	signing         bool           // it is a signing change
 	enablesDisabled bool           // the current op has record.OpNoted, so it enables the disabled records that it adds
 	violations      *violationList // collects the overridden owners and guards; nil except in previews

@@ -59,10 +59,14 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undo) {
 	// A diff that needs the higher limits displaces the history when they end. It is stored only if
 	// an automatic undo may depend on it.
 	bounds := db.journals.bounds(z.apexKey)
+	fitsLater := d.Size() <= db.roomIn(bounds)
 	if !isRetained || db.retained.bounds().Age <= uint32(record.MaxTrial.Seconds()) {
 		bounds = db.journals.extendIfUnconfirmed(bounds)
 	}
 	hasDiff := d.Size() <= db.roomIn(bounds)
+	if hasDiff && !fitsLater && !atPrimary {
+		db.ch.displaces = true
+	}
 	if !hasDiff {
 		d.Removed, d.Added, d.Attributes, d.Start, d.Like = d.Removed[:0], d.Added[:0], nil, true, 0
 	}
@@ -142,10 +146,13 @@ func (db *diffBuilder) previousLost(hasDiff bool) {
 
 // warnIfIrreversible adds the warning about a lost version to any other one.
 func (ch *changeState) warnIfIrreversible() {
-	if !ch.irreversible {
+	if !ch.irreversible && !ch.displaces {
 		return
 	}
 	lost := record.NewReason(record.ReasonNoteIrreversible)
+	if ch.displaces {
+		lost = record.NewReason(record.ReasonNoteDisplacesHistory)
+	}
 	if ch.hasWarning(record.ReasonNoteSerial) {
 		lost = record.NewReason(record.ReasonNotes, lost, ch.warning)
 	}

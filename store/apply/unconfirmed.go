@@ -83,6 +83,7 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 		if _, taken := cs.tree.Get(cs.key); !taken {
 			cs.put(cs.key, value)
 			cs.ch.warning = record.NewReason(record.ReasonNoteTrial, time.Unix(0, t.Until).UTC().Format(time.RFC3339), t.ID)
+			cs.ch.warnIfIrreversible()
 			return nil
 		}
 	}

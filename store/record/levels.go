@@ -29,7 +29,9 @@ const (
 	Level7 = 7
 	// Level8 (1.0.0) adds Attribution.Details and events. dnssec=off leaves an unsigned zone unchanged.
 	Level8 = 8
-	// Level9 (1.1.0) retains the previous version of a zone if a replacement exceeds its journal.
+	// Level9 (1.1.0) retains the previous version of a zone if a replacement exceeds its journal. Only
+	// a change that an undo reverses has a number. View records do not keep leases of a signed zone
+	// from ending, and its signing state may have 16 KiB.
 	Level9 = 9
 
 	latestLevel = Level9

@@ -308,4 +308,5 @@ const (
 	ReasonContexts
 	ReasonNoteIrreversible
 	ReasonNotes
+	ReasonNoteDisplacesHistory
 )

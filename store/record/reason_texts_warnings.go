@@ -52,5 +52,10 @@ var warningTexts = map[ReasonNumber]reasonText{
 		"the change cannot be undone, and the old content cannot be restored: it is too large for the journal, " +
 			"and is not retained; see the zone setting journal, limits.deleted_for and limits.deleted_memory",
 	},
+	ReasonNoteDisplacesHistory: {
+		CauseNone, nil,
+		"the change is too large for the journal, and erases the history of the zone once no change needs confirmation; " +
+			"see the zone setting journal, limits.deleted_for and limits.deleted_memory",
+	},
 	ReasonNotes: {CauseNone, nil, "%v; %v"},
 }
