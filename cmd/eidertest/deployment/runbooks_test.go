@@ -125,6 +125,7 @@ var runbooks = map[string]string{
 	"alerts: `EiderNoBackup`":                     "TestManualAlerts",
 	"alerts: `EiderCriticalProblem`":              "TestManualProblems",
 	"alerts: `EiderProblem`":                      "TestManualProblems",
+	"recovery: Late mounts":                       "TestLateMountIsLeftUntouchedAndUsedAfterRestart",
 	"recovery: a node was killed, or its host":    "TestCoreRacedKillAllInTheMiddle",
 	"recovery: a node's disk":                     "TestCoreWipedAndLaggingNodes",
 	"recovery: **more than half of the disks**":   "TestManualQuorumLoss",
