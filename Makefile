@@ -37,7 +37,7 @@ UNITS      = ./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster/ap
 packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=$(BIN) '^func $1' .)))
 tests         = -run '^Test($1)' $(call packages_with,Test($1))
 
-.PHONY: build run cluster demo docs clean help help-all test test-all test-rest test-long test-browser race race-build
+.PHONY: build run cluster demo docs clean help help-all test test-units test-core test-all test-rest test-long test-browser race race-build
 .PHONY: skips quick check fmt vet lint pages apidiff cross
 .DEFAULT_GOAL := build
 
@@ -63,14 +63,19 @@ docs: ## regenerate the command and metric reference in docs/ from the program
 test: ## unit tests, golden zones and core end-to-end tests; three to four minutes
 	@echo "Running the unit tests and the core end-to-end tests: three to four minutes on two cores, once they are compiled." \
 		"make test-all runs more."
+	@$(MAKE) --no-print-directory -j 2 test-units test-core
+
+test-units: build
 	@$(TEST) -short -p 6 -timeout 15m $(UNITS)
-	$(TEST) -p 6 -timeout 15m $(call tests,Core)
+
+test-core: build
+	@$(TEST) -p 2 -timeout 15m $(call tests,Core)
 
 test-all: test test-rest simulate ## make test, the simulation and all other end-to-end tests, also with other name servers
 
 test-rest:
 	$(TEST) -timeout 30m -p 2 -parallel 4 $(PROCESSES)
-	$(TEST) -timeout 15m $(call tests,Matrix|Extended)
+	$(TEST) -timeout 15m -p 4 $(call tests,Matrix|Extended)
 
 test-long: ## fault injection, wrong clocks, mixed releases, damaged data directories
 	$(TEST) -timeout 30m -p 2 -parallel 5 $(filter-out $(BROWSER)/,$(call tests,Long))

@@ -12,7 +12,10 @@ import (
 
 // A zone file that is too large for memory gives the same result as a small one. It is imported as
 // a difference if that fits into one change, and otherwise replaces the zone.
-func TestUnracedLargeImport(t *testing.T) {
+func TestExtendedLargeImport(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	const head = "$ORIGIN example.org.\n$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n"
 	var records strings.Builder
 	for i := 0; records.Len() < maxCheckedImport; i++ {

@@ -205,7 +205,10 @@ func TestLoadWithOlderNodes(t *testing.T) {
 
 // A large zone whose ops contain many RRsets each has the same content and results as with one op
 // per RRset.
-func TestUnracedLargeLoadEqualsSeparateOps(t *testing.T) {
+func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		text := zoneFileText("z.test.")

@@ -14,7 +14,10 @@ import (
 )
 
 // No words that a completion script passes make a command or one of its hooks run.
-func TestUnracedCompletionRunsNoCommand(t *testing.T) {
+func TestExtendedCompletionRunsNoCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	t.Setenv("EIDER_SOCKET", filepath.Join(t.TempDir(), "none.sock"))
 	app := newApp(strings.NewReader(""), io.Discard, io.Discard)
 	var line []string

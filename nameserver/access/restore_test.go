@@ -87,7 +87,10 @@ func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 
 // After every change of a restore, everything exists that exists before and after the restore, and
 // a new plan from there has the same result.
-func TestUnracedPlanRestore(t *testing.T) {
+func TestExtendedPlanRestore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxAccess} {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		old, saved := randomAccess(t, r, n), randomAccess(t, r, n)

@@ -14,7 +14,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
+func TestExtendedSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	t.Parallel()
 	const hosts, commitTime = 1100, 20 * time.Millisecond
 	for _, tt := range []struct {

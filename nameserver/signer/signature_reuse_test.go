@@ -42,7 +42,10 @@ func (n *node) zoneOfHosts(list map[string]testHost, cuts map[int]bool) *draft.C
 
 // A large load reuses the signatures of unchanged RRsets, but none of changed or no longer
 // authoritative data.
-func TestLargeReloadKeepsSignatures(t *testing.T) {
+func TestExtendedLargeReloadKeepsSignatures(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	t.Parallel()
 	for seed, policy := range []string{"on", "on,nsec3"} {
 		t.Run(policy, func(t *testing.T) {

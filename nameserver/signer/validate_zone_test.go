@@ -14,7 +14,10 @@ import (
 
 // A zone that is too large to be validated in one entry publishes its first keys only after it was
 // validated in steps, and not while it contains an invalid signature.
-func TestLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
+func TestExtendedLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
 		n := openWith(t, true, 60, func(o *signer.Options) { o.Leading = leads.Load })

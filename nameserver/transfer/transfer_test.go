@@ -384,7 +384,10 @@ func TestIXFR(t *testing.T) {
 
 // A journal that is too long to be combined is sent difference by difference, with the same result.
 // Over UDP only the SOA is sent.
-func TestUnracedIXFRWithLongJournal(t *testing.T) {
+func TestExtendedIXFRWithLongJournal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	b := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondenseBytes/2/250))
 	bounds := record.JournalBounds{Count: 10_000, Bytes: 4 * maxCondenseBytes}.Append(nil)
 	b.store.Must(record.Op{

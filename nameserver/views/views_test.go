@@ -41,7 +41,10 @@ func worldViews() []record.ClientView {
 }
 
 // A database of all countries fits into the settings of a cluster.
-func TestUnracedWorldDatabaseFits(t *testing.T) {
+func TestExtendedWorldDatabaseFits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	t.Parallel()
 	packed := worldDatabase(t)
 	if limit := record.MaxMapParts * record.MaxSetting; len(packed) > limit {

@@ -11,7 +11,10 @@ import (
 
 // Diff finds few and many changes, changes at the ends, and structural changes in multi-level
 // trees.
-func TestUnracedDiffOfLargeTrees(t *testing.T) {
+func TestExtendedDiffOfLargeTrees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of CPU time")
+	}
 	key := func(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), uint32(i)) }
 	for _, tt := range []struct {
 		rule   string
