@@ -35,7 +35,7 @@ func (n *laggingNode) sendLocal(key, line string, want int) string {
 func newCurrentLevelNode(t *testing.T) *laggingNode {
 	n := newLaggingNode(t)
 	n.store.Apply(record.Change{
-		Level: record.Level9, Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, byte(record.Level9)}}}},
+		Level: record.Level9, Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level9}}}},
 	})
 	return n
 }

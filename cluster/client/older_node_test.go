@@ -96,7 +96,8 @@ func TestOlderNodeDoesNotPreviewAnExpectedRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sandbox.Close()
-	if _, err := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}"); err == nil || !strings.Contains(err.Error(), "older release") {
-		t.Errorf("got %v, want an error about the release", err)
+	_, refusal := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}")
+	if refusal == nil || !strings.Contains(refusal.Error(), "older release") {
+		t.Errorf("got %v, want an error about the release", refusal)
 	}
 }
