@@ -14,16 +14,16 @@ const busyChecksPerLease = 5
 func (t *Transport) Consumer() <-chan raft.RPC { return t.incoming }
 
 // forwardMessages passes all messages except heartbeats to the main loop.
-func (t *Transport) forwardMessages() {
+func (t *Transport) forwardMessages(done <-chan struct{}) {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
 			select {
 			case t.incoming <- rpc:
-			case <-t.ctx.Done():
+			case <-done:
 				return
 			}
-		case <-t.ctx.Done():
+		case <-done:
 			return
 		}
 	}

@@ -131,7 +131,7 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 	header := raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: t.EncodePeer(c.LocalID, t.LocalAddr())}
 	t.Notifier = &CommitNotifier{trans: t, header: header, created: time.Now(), followers: map[raft.ServerID]*follower{}}
 	t.NetworkTransport.SetHeartbeatHandler(t.forwardHeartbeat)
-	go t.forwardMessages()
+	go t.forwardMessages(ctx.Done())
 	return t
 }
 
