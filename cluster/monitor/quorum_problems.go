@@ -42,7 +42,8 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 		case cluster.FailureOwnCertificate: // addCertificates has reported the cause
 		case cluster.FailureHandshake:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", asked.ID, n.Error),
-				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`")
+				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`; "+
+					"if a node has missed a new CA, see members.md#give-a-member-new-files")
 		default:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error),
 				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there")

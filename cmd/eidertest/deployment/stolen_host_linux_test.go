@@ -44,6 +44,8 @@ func TestLongStolenHost(t *testing.T) {
 		t.Errorf("rotate-ca does not print the next step:\n%s", out)
 	}
 	h.wantRefusal("ssh ns1 eider certificate retire-ca", "ns2, ns3")
+	h.wantRefusal("ssh ns1 eider certificate node ns1 --force", "lack the new CA")
+	h.waitOutput("ssh ns2 eider certificate retire-ca", "nothing to retire")
 	h.runConsole(strings.Join(lines[1:4], ""))
 	h.waitOutput("ssh ns1 eider cluster transfer-leader ns2", "OK")
 	h.run("ssh ns3 rm /var/lib/eider-ca/ca.key") // like a witness

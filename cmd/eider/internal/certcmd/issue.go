@@ -70,6 +70,11 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 	if err != nil {
 		return err
 	}
+	if s.isSetupHost {
+		if err := s.checkTrusted(c, ca.Cert); err != nil {
+			return err
+		}
+	}
 	return s.issueNodes(c, ca, nodes, validity, c.Bool("force"))
 }
 
@@ -164,6 +169,10 @@ func (f *Store) trustOnly(ca *x509.Certificate, force bool) error {
 	if err := pki.WriteBundle(f.CAFile, []*x509.Certificate{ca}); err != nil {
 		return err
 	}
+	return f.removeOldKey()
+}
+
+func (f *Store) removeOldKey() error {
 	if err := os.Remove(f.CAKey + ".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -82,12 +82,7 @@ func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
 func (f *Store) printRotationSteps(c *cli.Context) {
 	own := nodefiles.NodeID(f.Config, cmdline.FileExists)
 	status, err := f.members(c)
-	var others []string
-	for i := range status.Nodes {
-		if id := status.Nodes[i].ID; id != own {
-			others = append(others, id)
-		}
-	}
+	others := memberIDs(status, func(n *monitor.NodeStatus) bool { return n.ID != own })
 	output.Line(c, "next:")
 	output.Line(c, "  copy %s to all operators and programs", f.CAFile)
 	if err != nil {
@@ -100,39 +95,76 @@ func (f *Store) printRotationSteps(c *cli.Context) {
 	output.Line(c, "  run `eider certificate retire-ca` on every host")
 }
 
-// reloadTimeout is the time for which checkMembers waits for nodes to load new files.
+// reloadTimeout is the time for which waitForMembers waits for nodes to load new files.
 const reloadTimeout = 5 * time.Second
 
-// checkMembers returns an error unless all members use a certificate of ca. It also returns the other
-// members that trust further CAs.
-func (f *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthers []string, err error) {
+// waitForMembers waits until no member is outdated. It returns the last status, and the IDs of the
+// members that still are.
+func (f *Store) waitForMembers(c *cli.Context, isOutdated func(*monitor.NodeStatus) bool) (monitor.ClusterStatus, []string, error) {
 	ctx, cancel := context.WithTimeout(c.Context, reloadTimeout)
 	defer cancel()
 	for {
 		status, err := f.members(c)
-		if err != nil {
-			return nil, fmt.Errorf("cannot check the certificates of the members: %w; start the node, or use --force", err)
-		}
-		var outdated, trusting []string
-		for i := range status.Nodes {
-			switch n := &status.Nodes[i]; {
-			case n.CertificateCA != hex.EncodeToString(ca.SubjectKeyId):
-				outdated = append(outdated, n.ID)
-			case n.TrustedCAs > 1 && n.ID != status.Asked:
-				trusting = append(trusting, n.ID)
-			}
-		}
-		if len(outdated) == 0 {
-			return trusting, nil
+		outdated := memberIDs(status, isOutdated)
+		if err != nil || len(outdated) == 0 {
+			return status, nil, err
 		}
 		select {
 		case <-time.After(reloadTimeout / 20):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("members that do not respond with a certificate of the newest CA: %s; "+
-				"run `%s` on the host of rotate-ca, or disconnect them with --force",
-				strings.Join(outdated, ", "), suggest.Command("eider cluster invite %v", outdated))
+			return status, outdated, nil
 		}
 	}
+}
+
+func memberIDs(status monitor.ClusterStatus, matches func(*monitor.NodeStatus) bool) (ids []string) {
+	for i := range status.Nodes {
+		if n := &status.Nodes[i]; matches(n) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func usesCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
+	return n.CertificateCA == hex.EncodeToString(ca.SubjectKeyId)
+}
+
+// checkTrusted returns an error if a running member would reject a certificate of the new CA of a
+// rotation. Unreachable nodes cause no error, since expired certificates must remain renewable.
+func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
+	cas, err := f.readCAs()
+	if err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
+		return err
+	}
+	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return n.TrustedCAs == 1 && !usesCA(n, ca) })
+	if err != nil {
+		output.Warning(c, "cannot check whether the members have the new CA: %v", err)
+	}
+	if len(lacking) > 0 {
+		return fmt.Errorf("members that lack the new CA, and would reject this node: %s; first run `%s`, and its commands on those hosts",
+			strings.Join(lacking, ", "), suggest.Command("eider cluster invite %v", lacking))
+	}
+	if down := memberIDs(status, func(n *monitor.NodeStatus) bool { return n.Role == monitor.RoleUnreachable }); len(down) > 0 {
+		output.Warning(c, "unreachable members reject this node unless they have the new CA; when they are back, run `%s`",
+			suggest.Command("eider cluster invite %v", down))
+	}
+	return nil
+}
+
+// checkMembers returns an error unless all members use a certificate of ca. It also returns the other
+// members that trust further CAs.
+func (f *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthers []string, err error) {
+	status, outdated, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return !usesCA(n, ca) })
+	if err != nil {
+		return nil, fmt.Errorf("cannot check the certificates of the members: %w; start the node, or use --force", err)
+	}
+	if len(outdated) > 0 {
+		return nil, fmt.Errorf("members that do not respond with a certificate of the newest CA: %s; "+
+			"run `%s` on the host of rotate-ca, or disconnect them with --force",
+			strings.Join(outdated, ", "), suggest.Command("eider cluster invite %v", outdated))
+	}
+	return memberIDs(status, func(n *monitor.NodeStatus) bool { return n.TrustedCAs > 1 && n.ID != status.Asked }), nil
 }
 
 // retireOnHost is retire-ca for a host of `eider setup`, which has the files of only one node, and
@@ -141,6 +173,12 @@ func (f *Store) retireOnHost(c *cli.Context) error {
 	cas, err := f.readCAs()
 	if err != nil {
 		return err
+	}
+	if len(cas) == 1 { // the host has either finished the rotation, or missed it
+		output.Written(c, f.CAFile, "ca", "", "nothing to retire: %s has only the CA %q", f.CAFile, cas[0].Subject.CommonName)
+		output.Notice(c, "if that is the old CA, first run `%s` on the host of rotate-ca",
+			suggest.Command("eider cluster invite %v", nodefiles.NodeID(f.Config, cmdline.FileExists)))
+		return f.removeOldKey()
 	}
 	remaining, err := f.checkMembers(c, cas[0])
 	if err != nil && !c.Bool("force") {
