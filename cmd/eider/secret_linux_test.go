@@ -103,3 +103,20 @@ func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
 	check(t, n.Start(n.node))
 	n.must("eider cluster wait --leader --timeout 2m", "eider record add new.a.test A 192.0.2.1", "eider key export saved")
 }
+
+func TestKeysOfReplacedSecretReturnWithWarning(t *testing.T) {
+	t.Parallel()
+	n := startAdviceNode(t)
+	wantWarnings := func(want bool) {
+		t.Helper()
+		for _, line := range []string{"eider zone undelete a.test", `eider restore --dry-run "$PWD/old.backup"`} {
+			if out := n.must(line); strings.Contains(out, "stolen") != want {
+				t.Errorf("%s: want a warning: %t, got %s", line, want, out)
+			}
+		}
+	}
+	n.must("eider key add k", "eider zone create a.test dnssec=on", `eider backup "$PWD/old.backup"`, "eider zone delete --force a.test")
+	wantWarnings(false)
+	n.must("eider zone delete --force a.test", "eider key new-secret", "eider key switch-secret --timeout 2m", "eider key retire-secret")
+	wantWarnings(true)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Concerns reports whether a change can have warnings.
@@ -111,8 +112,11 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 		}
 	}
 	for i := range c.ops {
-		if op := &c.ops[i]; op.Kind == record.OpZoneDelete && op.Owner != record.Root {
+		switch op := &c.ops[i]; {
+		case op.Kind == record.OpZoneDelete && op.Owner != record.Root:
 			warnRemainingDelegation(ctx, s.View, op.Owner)
+		case op.Kind == record.OpZoneUndelete:
+			warnOldKeys(ctx, s.View, op.Owner)
 		}
 	}
 	for _, was := range c.notified {
@@ -174,5 +178,14 @@ func warnRemainingDelegation(ctx context.Context, view *store.View, apex record.
 		code("delegation_remains").in(parent.Apex).warnf(ctx,
 			"the parent zone %s still delegates %s; unless other servers have the zone, remove its NS records there",
 			parent.Apex, apex)
+	}
+}
+
+// warnOldKeys warns about an undeleted zone that may have missed the key rollovers after a theft.
+func warnOldKeys(ctx context.Context, view *store.View, apex record.Name) {
+	if view.ZoneSetting(apex, record.ZoneDNSSEC) != nil && access.SecretChoiceOf(view).IsSwitched {
+		code("old_keys").in(apex).warnf(ctx,
+			"%s returns with its old DNSSEC keys; if the secret was replaced because they were stolen, roll them: %s",
+			apex, suggest.Command("eider dnssec roll %v", apex))
 	}
 }

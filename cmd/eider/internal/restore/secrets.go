@@ -46,7 +46,21 @@ func (r *Restorer) checkSecrets(ctx context.Context) error {
 		r.out.Noticef("restore: warning: the cluster uses the secret %s, which was replaced before this backup; afterwards, run `%s`",
 			own.SecretID, suggest.Command("eider key switch-secret %v", saved.Current))
 	}
+	if !r.isTest && !slices.Equal(needed, []string{own.SecretID}) {
+		r.warnOfReplacedSecret(ctx, needed)
+	}
 	return nil
+}
+
+// warnOfReplacedSecret warns if the backup may predate a theft.
+func (r *Restorer) warnOfReplacedSecret(ctx context.Context, needed []string) {
+	found, _ := r.node.Secrets(ctx) // a warning must not stop a restore
+	for _, s := range found.Secrets {
+		if s.State != access.SecretCurrent && s.State != access.SecretNew && slices.Contains(needed, s.ID) {
+			r.out.Noticef("restore: warning: the cluster has replaced the secret %s of this backup; "+
+				"if it was stolen, replace the restored keys: see reference/secret.md#after-a-theft", s.ID)
+		}
+	}
 }
 
 // isOnlyReencrypted reports whether a TSIG key differs from the backup because the leader has encrypted
