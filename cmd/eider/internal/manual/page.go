@@ -3,6 +3,7 @@ package manual
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -155,5 +156,16 @@ func (p *page) html() string {
 	must(p.markdown.Renderer().Render(&b, p.source, p.tree))
 	return strings.NewReplacer(
 		"<pre>", `<pre tabindex="0">`, "<table>", `<div class="manual-table" tabindex="0"><table>`, "</table>", "</table></div>",
-	).Replace(b.String())
+	).Replace(markFlags(b.String()))
+}
+
+// markFlags wraps the flags in the running text of rendered HTML, since browsers would break lines after their hyphens.
+func markFlags(rendered string) string {
+	markupOrFlag := regexp.MustCompile(`(?s)<pre>.*?</pre>|<!--.*?-->|<[^>]*>|\B--?[a-zA-Z][\w-]*`)
+	return markupOrFlag.ReplaceAllStringFunc(rendered, func(match string) string {
+		if match[0] == '<' {
+			return match
+		}
+		return `<span class="manual-flag">` + match + "</span>"
+	})
 }
