@@ -15,6 +15,7 @@ import (
 )
 
 // Each secondary gets the unchanged texts for two zones. Only NOTIFY can bring it the change in time.
+// Knot DNS adds no signatures, although it signs its other zones.
 func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
@@ -32,7 +33,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	for i, name := range []string{"nsd", "knot", "bind"} {
 		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
 		if name == "knot" {
-			s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n", s.Dir)
+			s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    dnssec-signing: on\n", s.Dir)
 		}
 		for _, zone := range zones {
 			s.Config += Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]))
@@ -44,7 +45,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 			Run(t, c, "record", "set", zone, "TXT", text)
 			for _, s := range servers {
 				Must(t, eidertest.Until(fmt.Sprintf("%s serves %q in %s", s.Name, text, zone), func() bool {
-					m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT), s.Addr)
+					m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT).SetEdns0(1232, true), s.Addr)
 					return err == nil && len(m.Answer) == 1 && m.Answer[0].(*dns.TXT).Txt[0] == text
 				}))
 			}
