@@ -13,18 +13,18 @@ import (
 )
 
 // With the recipe of docs/secondaries.md for untrusted hosts, Knot DNS finds a zone in the catalog
-// and follows its changes.
+// and follows its changes. So does the second tier of docs/reference/clients.md.
 func TestManualUntrustedSecondary(t *testing.T) {
 	t.Parallel()
-	blocks := ManualBlocks(t, "edge:")
-	if len(blocks) != 2 {
-		t.Fatalf("docs/secondaries.md has %d blocks, want 2", len(blocks))
+	blocks, tier := ManualBlocks(t, "edge:"), ManualBlocks(t, "second tier:")
+	if len(blocks) != 2 || len(tier) != 2 {
+		t.Fatalf("the recipes have %d and %d blocks, want 2 each", len(blocks), len(tier))
 	}
 	c := StartSecondaryCluster(t)
 	Run(t, c, "zone", "create", "example.com")
-	ports, err := eidertest.FreePorts(1)
+	ports, err := eidertest.FreePorts(2)
 	Must(t, err)
-	addresses := []string{"198.51.100.7", fmt.Sprintf("127.0.0.1@%d", ports[0])}
+	addresses := []string{"198.51.100.7", fmt.Sprintf("127.0.0.1@%d", ports[0]), "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1])}
 	for i, n := range c.Nodes {
 		addresses = append(addresses, fmt.Sprintf("192.0.2.%d", i+1), strings.Replace(n.Query, ":", "@", 1))
 	}
@@ -33,15 +33,24 @@ func TestManualUntrustedSecondary(t *testing.T) {
 	for line := range strings.Lines(local.Replace(blocks[0])) {
 		key = Run(t, c, strings.Fields(line)[1:]...)
 	}
-	dir := t.TempDir()
-	config := strings.Replace(local.Replace(blocks[1]), "- id: edge\n", fmt.Sprintf("- id: edge\n    storage: %q\n", dir), 1)
-	knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Config: key + "\n" + config})
-
-	for _, name := range []string{"first.example.com.", "second.example.com."} {
+	start := func(port int, config, template string) *others.Server {
+		dir := t.TempDir()
+		config = strings.Replace(local.Replace(config), "- id: edge\n", fmt.Sprintf("- id: edge\n    storage: %q\n%s", dir, template), 1)
+		return others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: port, Config: config})
+	}
+	wantChange := func(knot *others.Server, name string) {
 		Run(t, c, "record", "add", name, "A", "192.0.2.10")
 		Must(t, eidertest.Until(name+" at the secondary", func() bool {
 			r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), knot.Addr)
 			return err == nil && len(r.Answer) == 1
 		}))
 	}
+	const tierKey = "key:\n  - id: edge2\n    algorithm: hmac-sha256\n    secret: c2Vjb25kIHRpZXI=\n"
+	first := start(ports[0], tierKey+tier[0]+key+"\n"+blocks[1], tier[1])
+	wantChange(first, "first.example.com.")
+
+	fromFirst := strings.NewReplacer("192.0.2.1, 192.0.2.2, 192.0.2.3", "198.51.100.7", "edge1", "edge2")
+	second := start(ports[1], tierKey+fromFirst.Replace(blocks[1]), "")
+	wantChange(second, "second.example.com.")
+	wantChange(second, "third.example.com.") // needs NOTIFY in both tiers
 }
