@@ -15,7 +15,8 @@ import (
 func Setup() *cli.Command {
 	return command.Local(command.Other, "setup", "set up this host as a node of a cluster", "[ID=ADDRESS]",
 		command.Help("With ID=ADDRESS it founds a cluster. With --join it uses the token that `eider cluster invite` has printed.\n"+
-			"It checks the host, writes its files, turns daily backups on, starts the service, and waits for the node.\n"+
+			"It checks the host, writes its files, starts the service, and waits for the node.\n"+
+			"It turns daily backups on, except with --files, where the configuration decides.\n"+
 			"Without arguments on a terminal, it proposes the name and address of the host.\n"+
 			"ADDRESS is HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], with an IPv6 address in brackets.\n"+
 			"You can repeat it after an interruption. It never overwrites data or a secret.",
