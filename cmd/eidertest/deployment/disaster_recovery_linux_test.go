@@ -104,4 +104,8 @@ func TestManualDisasterRecovery(t *testing.T) {
 		"eider record add last.example.org 60 A 192.0.2.98")
 	waitSecondaries("with two new hosts", "last.example.org")
 	h.waitVoters(3)
+
+	// A listed node is replaced at another address.
+	run("ssh 192.0.2.3 systemctl disable --now eider")
+	h.waitOutput("eider cluster invite ns3=192.0.2.4 2>&1", "still lists node ns3 at 192.0.2.3:4321")
 }

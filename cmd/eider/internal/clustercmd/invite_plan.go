@@ -137,7 +137,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	if role == invitation.Witness {
 		parse = config.ParseInitialWitness
 	}
-	switch listed, unlisted := p.issuer.Config.Node(id); {
+	listed, unlisted := p.issuer.Config.Node(id)
+	switch {
 	case hasAddress:
 		in.node, err = parse(arg)
 	case !member.In:
@@ -160,6 +161,10 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	}
 	if isRunning := member.In && status.Role != monitor.RoleUnreachable; isRunning && hasAddress && in.Address != member.Address {
 		return in, fmt.Errorf("node %s is running at %s; choose another ID, or stop it first", id, member.Address)
+	}
+	if unlisted == nil && hasAddress && listed.RaftLoc != in.Address {
+		output.Warning(p.c, "the configuration still lists node %s at %s; update its addresses under \"nodes\", "+
+			"or `eider cluster files` and later invitations use the old ones", id, listed.RaftLoc)
 	}
 	return in, nil
 }
