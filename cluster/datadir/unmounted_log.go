@@ -25,7 +25,8 @@ func (in *inspector) checkRaftDir(id Identity, idErr error) error {
 		return nil
 	}
 	return fmt.Errorf("raft_dir %s has no log, and the checkpoint may lack the last changes; this is the only node of its cluster, "+
-		"so mount the volume and start it again; if the log is lost for good, create the empty directory %s to continue without them",
+		"so mount the volume and start it again; if the log is permanently lost, "+
+		"create the empty directory %s to continue without them",
 		in.raftDir, filepath.Join(in.raftDir, raftlog.SegmentsDir))
 }
 

@@ -15,10 +15,8 @@ import (
 const (
 	// maxFormerServers is the maximum number of FormerServers reported.
 	maxFormerServers = 5
-	// After a search, the result is cached for formerMinInterval, or for formerCostFactor times the
-	// duration of the search if that is longer.
-	formerMinInterval = 5 * time.Second
-	formerCostFactor  = 300
+	// After a search, the result is cached for formerCostFactor times its duration.
+	formerCostFactor = 300
 )
 
 // FormerServer is a name server in the NS records of a zone whose node has left the cluster.
@@ -70,9 +68,9 @@ func (c *formerCache[T]) servers(
 	defer c.mu.Unlock()
 	if len(formerHosts) == 0 {
 		c.list, c.nextSearch = nil, time.Time{}
-	} else if now.After(c.nextSearch) {
+	} else if !now.Before(c.nextSearch) {
 		c.list = search(view, formerHosts)
-		c.nextSearch = now.Add(max(formerMinInterval, formerCostFactor*time.Since(now)))
+		c.nextSearch = now.Add(formerCostFactor * time.Since(now))
 	}
 	return c.list
 }

@@ -3,8 +3,11 @@ package monitor
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -51,4 +54,17 @@ func TestMovedServersIncludeTheMNAME(t *testing.T) {
 	if len(l) != 2 || !strings.Contains(l[1].Next, "add ns1.a.test. A 10.0.0.9`, then `eider record remove ns1.a.test. A 10.0.0.1") {
 		t.Errorf("%q", Texts(l))
 	}
+}
+
+func TestCorrectedServerIsNoLongerReported(t *testing.T) {
+	const zone = "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A "
+	before, after := storetest.View(t, zone+"10.0.0.1\n"), storetest.View(t, zone+"10.0.0.9\n")
+	synctest.Test(t, func(t *testing.T) {
+		var c formerCache[nodestatus.MovedServer]
+		moved := map[string]string{"10.0.0.1": "n1"}
+		was, is := c.servers(movedServers, before, moved, time.Now()), c.servers(movedServers, after, moved, time.Now())
+		if len(was) != 1 || len(is) != 0 {
+			t.Errorf("before: %v, after: %v", was, is)
+		}
+	})
 }

@@ -46,7 +46,8 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 					"if a node has missed a new CA, see members.md#give-a-member-new-files")
 		default:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error),
-				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there")
+				"check its host and the network; if the node hangs, run `sudo systemctl restart eider` there; "+
+					"if the host is permanently lost, see members.md#replace-a-node")
 		}
 	}
 	if len(notYetValid) > 0 {
@@ -93,7 +94,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 		})
 	default:
 		next := "bring the other nodes back, and the cluster continues; " +
-			"only if their disks are lost for good, run `eider cluster recover`, which can lose the last changes"
+			"only if their disks are permanently lost, run `eider cluster recover`, which can lose the last changes"
 		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable }) {
 			next = "all nodes are running, so solve their other problems; if most voters have lost their logs and stay joining, " +
 				"run `eider cluster recover`, which can lose the last changes"
