@@ -34,6 +34,8 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op memberR
 		return m.demote(ctx, r, op.ID)
 	case memberInvitation:
 		return m.updateTable(ctx, r, op.Invitation.applyTo)
+	case MemberMoved:
+		return m.addRestoredAddr(ctx, r, op.MemberOp)
 	case MemberUpgrade:
 		return m.finishUpgrade(ctx, r)
 	case MemberCleanup:

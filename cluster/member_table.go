@@ -151,6 +151,7 @@ type StoredMembers struct {
 	Cleanup  time.Duration // see MemberCleanup
 
 	PublicAddrs map[string][]netip.AddrPort // by ID; without loopback addresses
+	FormerAddrs map[netip.Addr]string       // the IDs of the nodes that had them
 }
 
 // MembersIn reads the table of members from the settings of a state. The result is zero if there is
@@ -160,7 +161,11 @@ func MembersIn(setting func(record.Setting) []byte) StoredMembers {
 	if err != nil {
 		return StoredMembers{}
 	}
-	return StoredMembers{t.Founding, slices.Sorted(maps.Keys(t.Nodes)), t.Cleanup, t.Public.Members}
+	former := map[netip.Addr]string{}
+	for _, f := range t.Public.Former {
+		former[f.Addr] = f.Node
+	}
+	return StoredMembers{t.Founding, slices.Sorted(maps.Keys(t.Nodes)), t.Cleanup, t.Public.Members, former}
 }
 
 // changeTable changes the table through the log. f may be called again with a newer table. If f

@@ -31,6 +31,7 @@ const (
 	MemberDemote             = clusterinfo.MemberDemote
 	MemberCleanup            = clusterinfo.MemberCleanup
 	MemberUpgrade            = clusterinfo.MemberUpgrade
+	MemberMoved              = clusterinfo.MemberMoved
 	memberList    MemberKind = "list" // return the members that the leader knows
 
 	memberInvitation MemberKind = "invitation" // record a step of the invitation of node ID

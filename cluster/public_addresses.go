@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 
@@ -44,4 +45,15 @@ func storesPublicAddrs(c record.Change) bool {
 		func(p record.Precondition, s record.Setting) bool {
 			return p.Kind == record.PreSettingIs && p.Type == s
 		})
+}
+
+// addRestoredAddr performs MemberMoved.
+func (m *memberManager) addRestoredAddr(ctx context.Context, r *raftInstance, op MemberOp) (uint64, error) {
+	if m.settings.level() < record.Level9 {
+		return 0, errors.New("the cluster stores no addresses until `eider cluster upgrade finish`")
+	}
+	return m.updateTable(ctx, r, func(t *memberTable) error {
+		t.Public = t.Public.WithRestored(op.ID, op.Addr)
+		return nil
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"time"
 
@@ -45,7 +46,7 @@ func (s *memberOps) Members(ctx context.Context) (MemberList, error) {
 }
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
-// upgrade, transfer, leave or recover. MemberQuery describes the parameters.
+// upgrade, moved, transfer, leave or recover. MemberQuery describes the parameters.
 func (s *memberOps) ActOnMembers(
 	ctx context.Context, caller operator.Caller, operation string, q url.Values,
 ) (result client.MemberResult, err error) {
@@ -76,6 +77,14 @@ func (s *memberOps) ActOnMembers(
 		result.Epoch, err = s.members.Recover(ctx, q.Get("anyway") == "1")
 	case "transfer":
 		err = s.members.TransferLeadership(ctx, id)
+	case "moved":
+		op := cluster.MemberOp{Kind: cluster.MemberMoved, ID: id}
+		if op.Addr, err = netip.ParseAddr(q.Get("address")); err != nil {
+			return result, &StatusError{
+				http.StatusBadRequest, fmt.Sprintf("address: invalid IP address %q", operator.Truncate(q.Get("address"))),
+			}
+		}
+		result.Index, err = s.members.ChangeMembers(ctx, op)
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
 		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
 		if text := q.Get("after"); text != "" {

@@ -30,6 +30,9 @@ func (c *Client) ChangeMembers(ctx context.Context, op MemberOp) (MemberResult, 
 	if op.Kind == clusterinfo.MemberCleanup {
 		q.Set("after", op.For.String())
 	}
+	if op.Addr.IsValid() {
+		q.Set("address", op.Addr.String())
+	}
 	return c.changeMembers(ctx, string(op.Kind), q)
 }
 

@@ -53,13 +53,17 @@ func (l *problemList) addMovedServers(servers []nodestatus.MovedServer, nodes []
 	for _, m := range servers {
 		old, _ := netip.ParseAddr(m.Address)
 		command := suggest.Command("eider record remove %v %v %v", m.Server, addressType(old), m.Address)
+		condition := ""
 		if addr := successorOf(old, m.Node, nodes); addr.IsValid() {
 			command = suggest.Command("eider record add %v %v %v", m.Server, addressType(addr), addr) + "`, then `" + command
+		} else if !slices.ContainsFunc(nodes, func(n NodeStatus) bool { return n.ID == m.Node }) { // a node of a backup
+			condition = "unless you add a node at that address, "
+			command = suggest.Command("eider record add %v %v NEW-ADDRESS", m.Server, addressType(old)) + "`, then `" + command
 		}
 		l.add(codeMovedNameServer, Problem{
 			Zone:  m.Zone,
 			Cause: fmt.Sprintf("the name server %s has the address %s, which node %s no longer has", m.Server, m.Address, m.Node),
-			Next:  fmt.Sprintf("run `%s`, and update the glue record in the parent zone", command),
+			Next:  condition + fmt.Sprintf("run `%s`, and update the glue record in the parent zone", command),
 		})
 	}
 }

@@ -104,9 +104,9 @@ func (d *Directory) Former(leftHosts map[string]string) (left, moved map[string]
 		}
 	}
 	for _, f := range stored.Former {
-		if _, isMember := members[f.Node]; !isMember {
+		if _, isMember := members[f.Node]; !isMember && !f.Restored {
 			left[f.Addr.String()] = f.Node
-		} else if d.find(f.Node, stored).ID != "" { // otherwise it may still answer there
+		} else if !isMember || d.find(f.Node, stored).ID != "" { // otherwise it may still answer there
 			moved[f.Addr.String()] = f.Node
 		}
 	}

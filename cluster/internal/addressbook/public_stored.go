@@ -21,8 +21,15 @@ type Stored struct {
 
 // FormerAddr is an address that was public, and is no longer.
 type FormerAddr struct {
-	Node string     `json:"node"`
-	Addr netip.Addr `json:"addr"`
+	Node     string     `json:"node"`
+	Addr     netip.Addr `json:"addr"`
+	Restored bool       `json:"restored,omitempty"` // from a backup, so Node may never have been a member
+}
+
+// WithRestored returns the record with the address that a node has in a backup, unless it is known.
+func (s Stored) WithRestored(node string, addr netip.Addr) Stored {
+	s.Former = append(slices.Clip(s.Former), FormerAddr{Node: node, Addr: addr.WithZone(""), Restored: true})
+	return s.with(s.Members)
 }
 
 // with returns the record for the current public addresses of all members.
@@ -43,7 +50,7 @@ func (s Stored) with(public map[string][]netip.AddrPort) (next Stored) {
 	candidates := slices.Clone(s.Former)
 	for _, id := range slices.Sorted(maps.Keys(s.Members)) {
 		for _, at := range s.Members[id] {
-			candidates = append(candidates, FormerAddr{id, at.Addr()})
+			candidates = append(candidates, FormerAddr{Node: id, Addr: at.Addr()})
 		}
 	}
 	for _, f := range candidates {

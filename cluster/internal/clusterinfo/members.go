@@ -1,6 +1,9 @@
 package clusterinfo
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // MemberOp is a request to change the members of the cluster.
 type MemberOp struct {
@@ -9,6 +12,7 @@ type MemberOp struct {
 	By   string        `json:"by,omitempty"`   // MemberJoin only: the node that ID replaces
 	Vote bool          `json:"vote,omitempty"` // MemberJoin only: whether the node may become a voter
 	For  time.Duration `json:"for,omitempty"`  // MemberCleanup only; 0: disabled
+	Addr netip.Addr    `json:"addr,omitzero"`  // MemberMoved only
 
 	// For the history; ChangeMembers takes them from WithMemberAuthor.
 	Author string `json:"author,omitempty"`
@@ -26,6 +30,7 @@ const (
 	MemberDemote  MemberKind = "demote"  // make node ID a non-voter
 	MemberCleanup MemberKind = "cleanup" // remove nodes that have been unreachable for the duration For
 	MemberUpgrade MemberKind = "upgrade" // finish the upgrade; nodes of the previous release can no longer join or return
+	MemberMoved   MemberKind = "moved"   // record that node ID of a restored backup had the public address Addr
 )
 
 // Members describes the members of the cluster, as far as a node knows them.

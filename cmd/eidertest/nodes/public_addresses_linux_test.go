@@ -132,6 +132,26 @@ func TestLongMovedNodeInNameServerRecords(t *testing.T) {
 	WaitOutput(t, "OK", outputAt(first, "cluster health"))
 }
 
+func TestLongRestoreAtNewAddressesReportsNameServers(t *testing.T) {
+	hosts := privateHosts(t, 2)
+	if hosts == nil {
+		return
+	}
+	for i, h := range hosts { // two clusters
+		configureAlone(t, h, privateFounders[i], wildcardDNS)
+		StartHosts(t, h)
+	}
+	lost, rebuilt, file := hosts[0], hosts[1], filepath.Join(t.TempDir(), "backup")
+	runAt(lost, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns other.a.test=10.0.0.9")
+	WaitOutput(t, "eider-data", func() string { return lost.Shell(`grep -rlF '"ns1":["10.0.0.1:53"]' eider-data/store.db || true`) })
+	lost.Eider("backup", file)
+	lost.Stop()
+	rebuilt.Eider("restore", file)
+	WaitOutput(t, "eider record add ns1.a.test. A NEW-ADDRESS", outputAt(rebuilt, "cluster health"))
+	runAt(rebuilt, "record set ns1.a.test A 10.0.0.2")
+	WaitOutput(t, "OK", outputAt(rebuilt, "cluster health"))
+}
+
 func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 	hosts := privateHosts(t, 3)
 	if hosts == nil {

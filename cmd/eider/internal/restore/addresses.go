@@ -4,16 +4,17 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster"
 )
 
-// warnOfFormerAddrs names the addresses that only the nodes of the backup had. A new cluster does not know
-// them, so its health does not report the records that still have them.
-func (r *Restorer) warnOfFormerAddrs(ctx context.Context) error {
+// restoreFormerAddrs warns of the addresses that only the nodes of the backup had. It passes them to the
+// cluster, so that its health reports the records that still have them.
+func (r *Restorer) restoreFormerAddrs(ctx context.Context) error {
 	saved := cluster.MembersIn(r.view.Setting)
-	if r.isSameCluster || len(saved.PublicAddrs) == 0 {
+	if len(saved.PublicAddrs) == 0 {
 		return nil
 	}
 	st, err := r.node.Cluster(ctx)
@@ -27,6 +28,33 @@ func (r *Restorer) warnOfFormerAddrs(ctx context.Context) error {
 	if former := formerAddrs(saved, current); former != "" {
 		r.out.Noticef("restore: warning: the nodes of the backup had addresses that this cluster lacks: %s; unless you add nodes there, "+
 			"update the address records of name servers and MNAMEs, the glue at the registrar, secondaries and clients", former)
+	}
+	if r.opts.DryRun { // a sandbox has no members
+		return nil
+	}
+	if err := r.storeFormerAddrs(ctx, saved, current); err != nil {
+		r.out.Noticef("restore: warning: `eider cluster health` may not report name servers at former addresses: %v", err)
+	}
+	return nil
+}
+
+func (r *Restorer) storeFormerAddrs(ctx context.Context, saved cluster.StoredMembers, current []netip.AddrPort) error {
+	var ops []cluster.MemberOp // the latest addresses come last, since the cluster keeps a limited number
+	for addr, id := range saved.FormerAddrs {
+		ops = append(ops, cluster.MemberOp{Kind: cluster.MemberMoved, ID: id, Addr: addr})
+	}
+	for _, id := range saved.IDs {
+		for _, at := range saved.PublicAddrs[id] {
+			ops = append(ops, cluster.MemberOp{Kind: cluster.MemberMoved, ID: id, Addr: at.Addr()})
+		}
+	}
+	for _, op := range ops {
+		if slices.ContainsFunc(current, func(at netip.AddrPort) bool { return at.Addr() == op.Addr }) {
+			continue
+		}
+		if _, err := r.node.ChangeMembers(ctx, op); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -57,7 +57,6 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{true, r.warnPendingChanges},
 		{!r.isTest, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
-		{whole && !r.isTest, r.warnOfFormerAddrs},
 		{true, r.findLeaseEnds},
 
 		// Restore everything that zones depend on.
@@ -88,6 +87,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{whole && !r.isTest, r.warnOfUnusableKeytabs},
 		{whole, r.restoreOverrides}, // again, since the leader removes those that no pool has used for a while
 		{whole, r.restoreCleanup},
+		{whole && !r.isTest, r.restoreFormerAddrs},
 		{exact, with(r.removeExtraZones, !early)},
 		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
 		// After the access rules, of which newer ones may name a token or user of the backup.
