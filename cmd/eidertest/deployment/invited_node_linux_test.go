@@ -28,3 +28,20 @@ func TestManualNewCAReachesInvitedNode(t *testing.T) {
 	h.run("cmp cluster-config.json shared.json", "ssh ns4 cat /etc/eider/cluster-config.json | cmp - own.json",
 		"ssh ns4 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem", "ssh ns4 systemctl restart eider", "eider cluster wait --all --timeout 60s")
 }
+
+func TestManualNewCAAfterMissedNode(t *testing.T) {
+	t.Parallel()
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	send := func(nodes string) string {
+		return "for node in " + nodes + "; do eider cluster files $node | ssh $node sudo eider setup --files -; done"
+	}
+	h.run("eider certificate rotate-ca", send("ns1 ns2 ns3"), "eider certificate operator admin --force",
+		"eider certificate node --all --force", send("ns1 ns2"))
+	WantTexts(t, h.run("eider certificate retire-ca 2>&1"), "previous step: ", "ns3; the new files")
+	h.run(send("ns1 ns2"))
+	h.waitOutput("eider zone list -n ns3", "cannot use the connection to node ns3")
+	h.run(send("ns3"), "eider cluster wait --all --timeout 60s")
+}

@@ -74,6 +74,8 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 		if err := s.checkTrusted(c, ca.Cert); err != nil {
 			return err
 		}
+	} else if warning := s.deliveryWarning(c, lacksCA); warning != "" {
+		output.Warning(c, "%s", warning)
 	}
 	return s.issueNodes(c, ca, nodes, validity, c.Bool("force"))
 }
@@ -153,8 +155,12 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if err != nil {
 		return err
 	}
+	warning := s.deliveryWarning(c, usesOtherCA) // while the context still trusts the old CA
 	if err := s.trustOnly(ca.Cert, c.Bool("force")); err != nil {
 		return err
+	}
+	if warning != "" {
+		output.Warning(c, "%s", warning)
 	}
 	output.Written(c, s.CAFile, "ca", "", "%s contains only the newest CA: copy it to every node, operator and program", s.CAFile)
 	s.nameRecipients(c)

@@ -56,8 +56,11 @@ func (f *Store) locateHostFiles() {
 	}
 }
 
-// members returns the status of the cluster from the node of this host, whatever the current context is.
+// members returns the status of the cluster. A host of `eider setup` uses its own node, whatever the current context is.
 func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
+	if !f.isSetupHost {
+		return f.remoteMembers(c)
+	}
 	dir := filepath.Dir(f.ConfigPath)
 	own, err := f.Config.Node(nodefiles.NodeID(f.Config, cmdline.FileExists))
 	if err != nil {
@@ -137,7 +140,7 @@ func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
 	if err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
 		return err
 	}
-	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return n.TrustedCAs == 1 && !usesCA(n, ca) })
+	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return lacksCA(n, ca) })
 	if err != nil {
 		output.Warning(c, "cannot check whether the members have the new CA: %v", err)
 	}

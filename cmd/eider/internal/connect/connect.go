@@ -17,6 +17,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -91,6 +92,14 @@ func ParseTarget(c *cli.Context) (*Target, error) {
 	}
 	t.open, err = t.credentials.clientFactory(c)
 	return t, err
+}
+
+// ContextCA returns the CA file of the context that has selected the nodes, or "".
+func (t *Target) ContextCA() string {
+	if t.context == nil {
+		return ""
+	}
+	return t.context.CA
 }
 
 // isRemoteCluster reports whether all addresses are the operator_loc of nodes of one cluster.
@@ -204,6 +213,9 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 		switch {
 		case n.ID != id:
 			continue
+		case n.Failure == cluster.FailureHandshake:
+			return "", fmt.Errorf("another member cannot use the connection to node %s: %s; "+
+				"if a node has missed a new CA, see members.md#give-a-member-new-files", id, n.Error)
 		case n.Role == monitor.RoleUnreachable:
 			return "", fmt.Errorf("node %s does not respond; omit -n to use another node", id)
 		case err != nil:
@@ -304,14 +316,15 @@ func rejection(p nodeAddress, err error, sent Credentials) error {
 	case errors.As(err, &validity):
 		return fmt.Errorf("%s (%s): %w", p.Addr, p.source, validity)
 	case errors.As(err, &foreign):
-		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w; if the CA was replaced, get the new ca.pem",
+		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w; "+
+			"if the CA was replaced, get the new ca.pem, or give the node its new files",
 			p.Addr, p.source, foreign)
 	case isRejected && sent.checkValidity() != nil:
 		return fmt.Errorf("%s (%s) rejects the client certificate: %w", p.Addr, p.source, sent.checkValidity())
 	case isTLSAlert(err):
 		return fmt.Errorf("%s (%s) rejects the client certificate: %s; "+
 			"to issue one: eider certificate operator NAME; to inspect it: eider certificate show FILE; "+
-			"if it is valid, check the clock of the node",
+			"if it is valid, check that the node has the newest ca.pem and the correct time",
 			p.Addr, p.source, DescribeDialError(err))
 	case errors.Is(err, io.EOF) && network == "tcp" && !sent.isRemote():
 		return fmt.Errorf("%s (%s) closes unencrypted connections; "+
