@@ -32,6 +32,9 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	var servers []*others.Server
 	for i, name := range []string{"nsd", "knot", "bind"} {
 		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
+		if name == "bind" {
+			s.Options = "dnssec-policy default;\n"
+		}
 		if name == "knot" {
 			s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    dnssec-signing: on\n", s.Dir)
 		}
