@@ -78,6 +78,11 @@ func (sa *serialAssigner) hasOwnSerials(apexKey []byte) bool {
 	return sa.zoneSettingValue(apexKey, record.ZonePrimarySerial) != nil
 }
 
+// equalsPrimarySerial reports whether a secondary zone with its own serials currently has that of its primary.
+func (sa *serialAssigner) equalsPrimarySerial(z *zoneState) bool {
+	return bytes.Equal(sa.zoneSettingValue(z.apexKey, record.ZonePrimarySerial), binary.BigEndian.AppendUint32(nil, z.serial))
+}
+
 // startOwnSerials makes the cluster assign the serials of a secondary zone, since it needs new ones
 // for new signatures. This remains so after signing has ended, since serials must not decrease.
 func (sa *serialAssigner) startOwnSerials(z *zoneState) {

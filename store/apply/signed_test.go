@@ -336,6 +336,39 @@ func TestSerialsOfSignedSecondary(t *testing.T) {
 	}
 }
 
+// Secondaries of the former primary may have the same serial with other signatures.
+func TestSignedSecondaryBecomesPrimaryWithNewSerial(t *testing.T) {
+	const apex = "example.org."
+	for _, tt := range []struct {
+		level    byte
+		isSigned bool
+		isAhead  bool
+		increase uint32
+	}{{record.Level9, true, false, 1}, {record.Level9, true, true, 0}, {record.Level9, false, false, 0}, {record.Level8, true, false, 0}} {
+		s := storetest.Open(t)
+		s.Must(levelled(tt.level))
+		s.LoadText(exampleZone)
+		serial := func() uint32 {
+			v := s.View()
+			defer v.Close()
+			z, _ := v.FindZone(name(apex))
+			return z.Serial
+		}
+		if tt.isSigned {
+			s.Must(zoneSet(apex, record.ZoneDNSSEC, "on"))
+		}
+		s.Must(zoneSet(apex, record.ZoneSecondary, "primaries"))
+		if tt.isAhead {
+			s.Must(record.Op{Kind: record.OpTouch, Owner: name(apex)})
+		}
+		want := serial() + tt.increase
+		s.Must(zoneSet(apex, record.ZoneSecondary))
+		if got := serial(); got != want {
+			t.Errorf("%+v: serial %d, want %d", tt, got, want)
+		}
+	}
+}
+
 // A signed zone with a POOL can be loaded into another cluster that does not have its keys. Its
 // signatures are dropped, since that cluster could not renew them when an address changes.
 func TestLoadOfSignedZoneWithPool(t *testing.T) {

@@ -154,6 +154,10 @@ func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
 	if value != nil && !was && so.level >= record.Level5 && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
 		return refuse(record.ReasonSecondaryLocal, z.apex)
 	}
+	if value == nil && so.level >= record.Level9 && so.clusterSigns(z.apexKey) && so.serials.equalsPrimarySerial(z) {
+		// Secondaries of a signing primary have this serial with its signatures, and would keep them until they expire.
+		z.pending |= raiseSerial
+	}
 	if value == nil || !was {
 		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
 	}
