@@ -96,6 +96,9 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		defer cancel()
 		c.Admin.Served(wait, done.Index)
 	}
+	if in.Set["query_acl.allow"] != "" && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
+		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
+	}
 	warnOfOverrides(ctx, describeConfig(stored, quickStatus(ctx, c)), keys)
 	return done, nil
 }

@@ -82,6 +82,7 @@ func TestRacedHTTPSListener(t *testing.T) {
 	WantTexts(t, Run(t, c, "changes", "--all"), "https.name")
 	WantTexts(t, Run(t, c, "web"), base+"/ui/")
 	WantTexts(t, Run(t, c, "user", "add", "alice", "--role", "read"), base+"/ui/")
+	MustFail(t, c, "use `eider zone sync", "zone", "replace", "zone.test", ZoneFile(c), SocketOption(node))
 	want("", map[string]int{"/": 200, "/ready": 200, "/metrics": 401, "/eider/v1/zones": 401})
 	want(token, map[string]int{"/metrics": 200, "/eider/v1/zones": 200, "/v1/status": 404, "/debug/pprof/heap": 404})
 
@@ -107,6 +108,14 @@ func TestRacedHTTPSListener(t *testing.T) {
 		MustFail(t, c, " "+reason+" ", "https", "enable", "dns."+reason+".test", "--agree-terms", "--directory", base, SocketOption(node))
 	}
 	WantTexts(t, Run(t, c, "https", "status"), "HTTPS is disabled")
+
+	MustFail(t, c, "cannot reach the CA",
+		"https", "enable", "dns.zone.test", "--port", port, "--agree-terms", "--directory", base, SocketOption(node))
+	if conn, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
+		conn.Close()
+		t.Error("the port is open without a certificate")
+	}
+	WantTexts(t, Run(t, c, "config", "set", "query_acl.allow=127.0.0.0/8"), "queries of the CA")
 
 	operator := signInByLink(t, c, node)
 	for _, r := range [][2]string{{"PUT", `{"name": "dns.zone.test", "cluster_ca": true, "port": ` + port + `}`}, {"DELETE", ""}} {

@@ -122,7 +122,9 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 		ordering.Go(func() { s.keepCertificate(ctx, manager(), conf) })
 	}
 	for *s.wanted.Load() == conf {
-		if hasListener {
+		// Clients try the next address of the name if the port is closed, but not after a failed handshake.
+		awaitsCertificate := hasListener && s.FileCertificate == nil && state.manager != nil && state.manager.Status().Certificate == nil
+		if hasListener && !awaitsCertificate {
 			failure := open.open(ctx, s, &conf)
 			if failure != "" && failure != state.listenError {
 				s.Log.Warn("failed to open the HTTPS port", slog.String("err", failure))
@@ -132,7 +134,7 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
 		s.active.Store(new(state))
 		var next <-chan time.Time
-		if state.listenError != "" {
+		if state.listenError != "" || awaitsCertificate {
 			next = time.After(listenRetry)
 		} else if conf.isEnabled() {
 			next = time.After(checkInterval)

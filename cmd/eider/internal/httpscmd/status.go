@@ -131,6 +131,8 @@ func (n *nodeStatus) state() string {
 		return text
 	case !n.Ready:
 		return "starting"
+	case n.NameLacksAddress:
+		return "the name has no address: run `eider https enable`"
 	case n.UsesFile:
 		return "ready, with http_cert_file"
 	case n.ClusterCA:
