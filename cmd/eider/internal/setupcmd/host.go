@@ -189,6 +189,10 @@ func (h *host) install(f *nodefiles.Files) error {
 		}
 		output.Notice(h.c, "the previous configuration is in %s.old", h.configPath())
 	}
+	if h.current != nil && h.current.Config.Backup.Dir != "" && next.Config.Backup.Dir == "" {
+		output.Warning(h.c, "the new configuration turns backups off; to keep them, copy \"backup\" from the previous one, "+
+			"and run `%s`", h.command("eider config reload"))
+	}
 	h.current = next
 	return f.Install(h.dir)
 }
