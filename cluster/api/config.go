@@ -96,7 +96,8 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		defer cancel()
 		c.Admin.Served(wait, done.Index)
 	}
-	if in.Set["query_acl.allow"] != "" && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
+	limitsQueries := in.Set["query_acl.allow"] != "" || in.Set["query_acl.deny"] != ""
+	if limitsQueries && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
 		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
 	}
 	warnOfOverrides(ctx, describeConfig(stored, quickStatus(ctx, c)), keys)

@@ -116,6 +116,7 @@ func TestRacedHTTPSListener(t *testing.T) {
 		t.Error("the port is open without a certificate")
 	}
 	WantTexts(t, Run(t, c, "config", "set", "query_acl.allow=127.0.0.0/8"), "queries of the CA")
+	WantTexts(t, Run(t, c, "config", "set", "query_acl.deny=192.0.2.0/24"), "queries of the CA")
 
 	operator := signInByLink(t, c, node)
 	for _, r := range [][2]string{{"PUT", `{"name": "dns.zone.test", "cluster_ca": true, "port": ` + port + `}`}, {"DELETE", ""}} {
