@@ -329,8 +329,9 @@ func overloadCluster(t *testing.T, maxConns int) {
 		t.Errorf("the node held %d connections, want at most %d", o.AtNode.Most, maxConns)
 	}
 	for _, n := range o.Nodes {
-		// Allow 192 MB for garbage and live data.
-		if n.MemoryMost > n.Memory+192 && !RaceEnabled || n.FilesMost > n.Files+maxConns+64 {
+		// Allow 192 MB for garbage and live data. An evicted connection keeps its descriptor until its worker runs.
+		evicted := min(maxConns, max(0, halfOpen-maxConns))
+		if n.MemoryMost > n.Memory+192 && !RaceEnabled || n.FilesMost > n.Files+maxConns+evicted+64 {
 			t.Errorf("node %s grew from %d to %d MB and from %d to %d descriptors", n.ID, n.Memory, n.MemoryMost, n.Files, n.FilesMost)
 		}
 	}
