@@ -201,7 +201,7 @@ const BackupType = "application/vnd.eider.backup"
 
 // MemberOpsSummary describes the operations of ActOnMembers.
 const MemberOpsSummary = "change the cluster membership: " +
-	"join, remove, promote, demote, cleanup, upgrade (finish it), moved, transfer, leave, recover"
+	"join, remove, promote, demote, cleanup, upgrade (finish it), transfer, leave, recover"
 
 // MemberParameters describes the parameters of ActOnMembers.
 var MemberParameters = []route.Parameter{
@@ -209,6 +209,6 @@ var MemberParameters = []route.Parameter{
 	{"replaces", "with join: node to remove once this node is a voter"},
 	{"vote", "with join: no, for a non-voter"},
 	{"after", "with cleanup: minimum time without contact, for example 24h"},
-	{"address", "with moved: IP address that the node had in a restored backup"},
+	{"address", "with the operation moved, which restore uses: IP address that the node had in the backup"},
 	{"anyway", "with recover: 1, to ignore warnings"},
 }
