@@ -150,7 +150,8 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 			Subject: "secondary " + address, Zone: textIf(len(secondary.First) > 0, example),
 			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
-			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log",
+			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log; "+
+				"if it is no longer in use, remove it from the setting notify",
 				suggest.Command("eider zone propagation %v", example)),
 		})
 	}
