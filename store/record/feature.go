@@ -45,6 +45,7 @@ var features = []struct {
 	{Level9, "automatic HTTPS (https enable)"},
 	{Level9, "reversing a replacement of a zone that exceeds its journal"},
 	{Level9, "replacing the secret (key switch-secret), also a lost one (key adopt-secret)"},
+	{Level10, "guards that refuse child zones and delegations that hide their records"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

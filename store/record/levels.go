@@ -33,8 +33,10 @@ const (
 	// a change that an undo reverses has a number. View records do not keep leases of a signed zone
 	// from ending, and its signing state may have 16 KiB.
 	Level9 = 9
+	// Level10 (1.2.0) refuses changes that hide a guarded record.
+	Level10 = 10
 
-	latestLevel = Level9
+	latestLevel = Level10
 )
 
 // Features of level 4.
@@ -145,4 +147,18 @@ const (
 	AdoptSecretLevel = Level9
 	// ReencryptLevel is the feature level that OpReencrypt requires.
 	ReencryptLevel = Level9
+)
+
+// Features of level 10.
+const (
+	// HiddenGuardLevel is the feature level from which guards refuse a child zone, delegation or DNAME
+	// that hides their record.
+	HiddenGuardLevel = Level10
+	// NarrowReadLevel is the feature level of access rules that let a token read only their names.
+	NarrowReadLevel = Level10
+	// CatalogFeedLevel is the feature level of access rules for the members of a catalog, and of
+	// catalogs that receive new zones or pass on their NOTIFY targets.
+	CatalogFeedLevel = Level10
+	// RekeyLevel is the feature level from which all nodes follow the state of a rekey.
+	RekeyLevel = Level10
 )

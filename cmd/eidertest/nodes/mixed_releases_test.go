@@ -52,6 +52,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{6, [3]string{"ff0ed9c0", "new", "ff0ed9c0"}},
 		{7, [3]string{"d73e73e3", "new", "d73e73e3"}},
 		{8, [3]string{"857f8e05", "new", "857f8e05"}},
+		{9, [3]string{"e057bd23", "new", "e057bd23"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
