@@ -217,7 +217,7 @@ func (f *FSM) Chain() record.Chain { return f.store.Current().Chain }
 
 // Setting returns a copy of the value of a setting, or nil. It is safe for concurrent use.
 func (f *FSM) Setting(id record.Setting) []byte {
-	v := f.store.View()
+	v := f.store.LatestView()
 	defer v.Close()
 	return bytes.Clone(v.Setting(id))
 }

@@ -13,24 +13,24 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 // admit adds a node with a new disk to the cluster. If the node's ID is known, the votes and
 // entries of its previous disk are lost: admit removes the node first, so that nothing depends on
-// them, and adds it again as a non-voter.
+// them, and adds it again as a non-voter. The caller holds m.mu.
 func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInfo) error {
-	if r.raft.State() != raft.Leader {
-		return fmt.Errorf("node %s is not the leader", m.id)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	id := raft.ServerID(peer.ID)
 	configuration, index := r.configuration()
 	server := findServer(configuration, peer.ID)
 	if err := m.checkAdmission(ctx, r, configuration, peer); err != nil {
+		if !errors.Is(err, errNotExpected) { // that is a request to join
+			m.state.refusals.addHost(peer.ID, peer.connection.Host, err)
+		}
 		return err
 	}
+	m.state.refusals.removeHost(peer.ID, peer.connection.Host)
 	switch known := m.identity.Get().Nodes[peer.ID]; {
 	case server != nil && known == peer.Incarnation && string(server.Address) == peer.Address:
 		return nil // already admitted, and the response was lost: keep its vote
@@ -45,7 +45,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	}
 	// The cluster port accepts the new disk from here on. This must follow the removal, or the
 	// empty disk would count as the old voter, and precede the addition, which starts replication.
-	if err := m.identity.Change(func(i *datadir.Identity) { i.Nodes[peer.ID] = peer.Incarnation }); err != nil {
+	if err := m.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, m.applied()) }); err != nil {
 		return err
 	}
 	added := r.raft.AddNonvoter(id, raft.ServerAddress(peer.Address), index, changeTimeout)
@@ -105,16 +105,48 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 		}
 		return err
 	}
-	// A wrong ID in a configuration file must not evict a running node, whatever address it claims.
-	known := local.Nodes[peer.ID]
-	if server != nil && known != (datadir.Token{}) {
+	if server == nil {
+		return nil
+	}
+	return m.checkSuccession(ctx, peer)
+}
+
+// successionLevel is the first feature level whose releases refuse a replaced host.
+const successionLevel = record.Level10
+
+// errReplaced starts the refusal of a host whose ID has moved to another one. Nodes recognize its text,
+// which must not change.
+var errReplaced = errors.New("another host has replaced this one")
+
+func replacedError(peer peerInfo, stored string) error {
+	return fmt.Errorf("%w as node %s, at %s; stop this node; to use its host instead, empty its data directory and run: %s",
+		errReplaced, peer.ID, stored, suggest.Command("eider cluster invite %v=%v", peer.ID, peer.Address))
+}
+
+// checkSuccession returns an error if a node must not take the place of the member with its ID. An ID
+// moves to another host only with its disk or with a new one, and never back.
+func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) error {
+	local, stored := m.identity.Get(), m.addresses.stored(peer.ID)
+	known, isKnown := local.Nodes[peer.ID]
+	var answer peerInfo
+	if isKnown {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		answer, err := m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo())
-		if err == nil && answer.ID == peer.ID && answer.Incarnation == known && answer.Process != peer.Process {
-			return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory",
-				peer.ID, server.Address)
-		}
+		answer, _ = m.peers.sendHello(ctx, m.addresses.Address(peer.ID), callHello, m.peers.localInfo()) // silence is no member
+	}
+	isReached := answer.ID == peer.ID && answer.Process == peer.Process
+	confirmedAt := local.ConfirmedAt[peer.ID]
+	hasMissedAdmission := confirmedAt > 0 && peer.AdmittedAt > confirmedAt // of a former leader
+	isSuperseded := peer.isMember() && isKnown && !hasMissedAdmission
+	hasOlderFiles := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
+	switch {
+	case isReached:
+		return nil
+	case known != peer.Incarnation && stored != "" && (isSuperseded || hasOlderFiles):
+		return replacedError(peer, stored)
+	case answer.ID == peer.ID && answer.Incarnation == known:
+		// A wrong ID in a configuration file must not evict a running node, whatever address it claims.
+		return fmt.Errorf("node %s is already running at %s; nodes must not share an ID or a copied data directory", peer.ID, stored)
 	}
 	return nil
 }
@@ -199,6 +231,12 @@ func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
 	if peer.Name != n.config.Cluster {
 		return nil, fmt.Errorf("this is cluster %q, not %q", n.config.Cluster, peer.Name)
 	}
+	if r.raft.State() != raft.Leader {
+		return nil, fmt.Errorf("node %s is not the leader", n.id)
+	}
+	// The response has the applied index, which must precede any later admission for this ID.
+	n.members.mu.Lock()
+	defer n.members.mu.Unlock()
 	if err := n.members.admit(ctx, r, peer); err != nil {
 		return nil, err
 	}

@@ -43,6 +43,10 @@ func (b *bootstrapper) removePermit() error {
 
 // waitingReason explains the state of an empty node that must not bootstrap.
 func (b *bootstrapper) waitingReason() string {
+	if b.state.refusals.failedHandshake() != "" {
+		return "this node has no data, and cannot join its cluster; " +
+			"if it has missed a new certificate or CA, see members.md#give-a-member-new-files"
+	}
 	reason := "this node has no data, and waits for the other members of its cluster"
 	if len(b.config.Join) > 0 {
 		reason += ", of which none is running at " + strings.Join(b.config.Join, ", ")
@@ -78,7 +82,7 @@ func (b *bootstrapper) tryConfigured(r *raftInstance, local peerInfo, answers ma
 		if foreign != "" {
 			reason += fmt.Sprintf("; node %s has a different list of nodes or cluster name in its configuration", foreign)
 		}
-		b.state.set(stateJoining, reason)
+		b.state.setJoining(reason)
 		return false, nil
 	}
 	if ready < voters && time.Since(start) < b.tuning.Gather {
@@ -108,7 +112,7 @@ func (b *bootstrapper) bootstrap(r *raftInstance, c raft.Configuration) error {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
 	b.log.Info("cluster bootstrapped", slog.String("cluster", b.config.Cluster), slog.Int("nodes", len(c.Servers)))
-	return b.identity.Change(func(i *datadir.Identity) { i.Admitted = true })
+	return b.identity.Change(func(i *datadir.Identity) { i.Admitted, i.CatchUpTo = true, 0 })
 }
 
 func newServer(id, address string, voter bool) raft.Server {
@@ -132,7 +136,7 @@ func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[st
 		var reason string
 		list, reason = b.chooseList(local, answers)
 		if list == nil {
-			b.state.set(stateJoining, reason)
+			b.state.setJoining(reason)
 			return false, nil
 		}
 		id := list.ClusterID()
@@ -170,7 +174,7 @@ func (b *bootstrapper) tryExpect(r *raftInstance, local peerInfo, answers map[st
 		b.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
 		return false, b.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(b.config) })
 	}
-	b.state.set(stateJoining,
+	b.state.setJoining(
 		fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
 	return false, nil
 }

@@ -43,6 +43,7 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 		if peer.ID != from.ID || peer.Incarnation != from.Incarnation || len(peer.Address) > maxAddress {
 			return nil, fmt.Errorf("%w: sender does not match the connection", errInvalidCall)
 		}
+		peer.connection = from
 		switch m {
 		case callHello:
 			return json.Marshal(n.onHello(ctx, peer, from.Host))

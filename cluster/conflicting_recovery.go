@@ -126,7 +126,9 @@ func (m *memberManager) findConflictingRecovery(ctx context.Context, r *raftInst
 	r.wg.Go(func() {
 		defer m.checkingConflict.Store(false)
 		members, _ := r.configuration()
-		for id, peer := range m.peers.queryAll(m.peers.localInfo(), peerTimeout) {
+		local := m.peers.localInfo()
+		for id, peer := range m.peers.queryAll(local, peerTimeout) {
+			m.former.observeHello(local, peer) // the nodes that seemed lost may have a leader
 			if findServer(members, id) != nil || ctx.Err() != nil {
 				continue
 			}

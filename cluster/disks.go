@@ -179,10 +179,11 @@ func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err
 			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	case err != nil:
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	case !facts.There || facts.ID == (datadir.Token{}) && facts.Last == 0:
+	case !facts.There || facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0:
 		return true, nil
 	case facts.ID != id.LogID:
-		return false, fmt.Errorf("the log %s does not match %s of this disk", path, datadir.IdentityFile)
+		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+
+			"if you move the log away instead, the disk still has its checkpoint", path, datadir.IdentityFile)
 	}
 	if err := facts.Short(dir, durable); err != nil {
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
@@ -199,7 +200,8 @@ func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint
 		return index, term, config, err
 	}
 	if first > checkpoint.Index+1 {
-		return index, term, config, errors.New(datadir.MissingEntries(checkpoint.Index, first))
+		return index, term, config, fmt.Errorf("%s; if you move the log away, the disk still has its checkpoint",
+			datadir.MissingEntries(checkpoint.Index, first))
 	}
 	for i := checkpoint.Index + 1; i <= last; i++ {
 		var e raft.Log

@@ -23,8 +23,8 @@ import (
 const strangerReportTime = 20 * time.Second
 
 // formerCluster finds the *former peers* of this node: members of another cluster with the same name
-// that count it as one of theirs. It has them if it lost its disk and bootstrapped again. It is safe
-// for concurrent use.
+// that count it as one of theirs, or have a common past with it. It has them if it lost its disk and
+// bootstrapped again, or after a recovery behind a partition. It is safe for concurrent use.
 type formerCluster struct {
 	node    *Node
 	changes userChanges
@@ -50,6 +50,29 @@ func hasOtherFounding(local, peer peerInfo) bool {
 	return isFounded && peer.Name == local.Name && peer.Founding != local.Founding
 }
 
+// isSeparate reports whether two members act as different clusters with the same name. servers are those
+// of the local one.
+func isSeparate(local, peer peerInfo, servers []raft.Server) bool {
+	switch {
+	case !local.isMember() || !peer.isMember() || peer.Name != local.Name:
+		return false
+	case peer.Cluster == local.Cluster && peer.Epoch != local.Epoch: // conflictResolver handles equal epochs
+		return true
+	case peer.Cluster == local.Cluster && local.Epoch > 0: // a node that has rejoined may still have the former founding
+		return peer.Recovery == local.Recovery && isOtherLeader(local, peer, servers)
+	}
+	return hasOtherFounding(local, peer) || peer.Cluster == local.Cluster && isOtherLeader(local, peer, servers)
+}
+
+// isOtherLeader reports whether both nodes lead different members, as after a disk was reverted to a time
+// at which its node was alone.
+func isOtherLeader(local, peer peerInfo, servers []raft.Server) bool {
+	return local.Leads && peer.Leads && !hasVoter(servers, peer.ID) && countVoters(servers) == 1
+}
+
+// countsCaller reports whether a response lists the caller as a member.
+func (p *peerInfo) countsCaller() bool { return p.YourAddress != "" || p.Expected }
+
 // observeHello remembers a node that calls if it may be a former peer.
 func (f *formerCluster) observeHello(local, peer peerInfo) {
 	switch {
@@ -58,7 +81,7 @@ func (f *formerCluster) observeHello(local, peer peerInfo) {
 	case !local.isMember() && peer.State == helloRunning && peer.Name == local.Name && f.node.config.NoBootstrap:
 		// A member without a quorum cannot admit this node, but shows that the cluster still has its data.
 		f.node.addresses.inviter.CompareAndSwap(nil, &datadir.FormerPeer{ID: peer.ID, Address: peer.Address})
-	case local.isMember() && hasOtherFounding(local, peer):
+	case isSeparate(local, peer, f.node.addresses.servers()):
 		f.addCandidate(peer.ID, peer.Address)
 	}
 }
@@ -109,7 +132,11 @@ func (f *formerCluster) run(r *raftInstance) {
 			continue
 		}
 		text := describeFormerPeers(ids...)
-		if leader.ID == "" || !n.IsLeader() || !n.Alone() { // this cluster may have been restored to replace the other one
+		// A cluster of several voters may have been restored to replace the other one, and a later epoch is
+		// the choice of an operator.
+		isOnlyVoter := n.IsLeader() && countVoters(r.servers()) == 1
+		isOutweighed := leader.countsCaller() && leader.Epoch >= n.identity.Get().Epoch && (leader.Voters > 1 || n.Alone())
+		if !isOnlyVoter || !isOutweighed {
 			f.changes.refusal.Store(nil)
 			f.setFinding(text)
 			continue
@@ -139,8 +166,7 @@ func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
 		return nil, leader
 	}
 	local := n.peers.localInfo()
-	// A recovery also changes the founding, but the operator has chosen its side.
-	if local.Founding == (datadir.Token{}) || local.Epoch > 0 {
+	if local.Founding == (datadir.Token{}) {
 		return nil, leader
 	}
 	request := local
@@ -148,7 +174,9 @@ func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
 	answers := n.peers.query(addresses, request, peerTimeout)
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
-		if isListed := peer.YourAddress != "" || peer.Expected; !isListed || !hasOtherFounding(local, peer) {
+		hasLeader, hasCommonPast := peer.Leader != "", peer.Cluster == local.Cluster && peer.Epoch != local.Epoch
+		isRival := peer.countsCaller() && (hasLeader || local.Epoch == 0) || hasCommonPast && hasLeader
+		if !isRival || !isSeparate(local, peer, n.addresses.servers()) {
 			continue
 		}
 		ids = append(ids, id)
@@ -162,8 +190,8 @@ func (f *formerCluster) findPeers() (ids []string, leader peerInfo) {
 }
 
 func describeFormerPeers(ids ...string) string {
-	return fmt.Sprintf("another cluster with the same name (node %s) counts this node as a member, "+
-		"since one of the two was founded after a loss of disks", strings.Join(ids, ", node "))
+	return fmt.Sprintf("another cluster with the same name (node %s) counts or counted this node as a member; "+
+		"one of the two was founded after a loss of disks, or recovered while the other was running", strings.Join(ids, ", node "))
 }
 
 func (f *formerCluster) setFinding(text string) {

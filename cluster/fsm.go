@@ -36,6 +36,8 @@ type fsm struct {
 	onCommit func(index, term uint64)
 	// onApplied is called after each batch and snapshot. It may be nil, and is set before Raft starts.
 	onApplied func()
+	// onProgress is called at the same times. It may be nil, and is set before the replay.
+	onProgress func()
 
 	// configIndex is the index of the latest configuration applied. Raft's
 	// GetConfiguration().Index() always returns 0 in version 1.7.3, which silently disables its
@@ -92,6 +94,9 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 func (m *fsm) notifyApplied() {
 	if m.onApplied != nil {
 		m.onApplied()
+	}
+	if m.onProgress != nil {
+		m.onProgress()
 	}
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -33,6 +36,7 @@ const (
 type joiner struct {
 	peerParts
 	bootstrapper *bootstrapper
+	catchUp      *catchUp
 }
 
 // waitForMembership returns nil when this node may run Raft: immediately if it is a member,
@@ -57,22 +61,26 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 		if j.addresses.stored(j.id) != j.self.RaftLoc { // this may be a copy, which must not vote
 			timeout = peerTimeout
 		}
-		return j.validator.checkDiskValid(j.peers.queryAll(j.peers.localInfo(), timeout))
+		return j.confirmMembership(j.peers.queryAll(j.peers.localInfo(), timeout))
 	}
-	j.state.set(stateJoining, "querying the other nodes")
+	if err := j.inspection.CheckDirectories(); err != nil {
+		return err
+	}
+	j.state.setJoining("querying the other nodes")
 	start := time.Now()
 	tick := time.NewTicker(joinInterval)
 	defer tick.Stop()
 	for {
-		if err := j.inspection.CheckDirectories(); err != nil {
-			return err
-		}
 		done, err := j.tryJoin(r, start)
 		if done || err != nil {
 			return err
 		}
 		select {
 		case <-tick.C:
+		case reason := <-j.state.haltRequests:
+			if errors.Is(reason, ErrRemoved) { // any other refers to the previous incarnation
+				return reason
+			}
 		case <-j.ctx.Done():
 			return ErrStopped
 		}
@@ -84,6 +92,14 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	local := j.peers.localInfo()
 	answers := j.peers.queryAll(local, peerTimeout)
+	if err := j.inspection.CheckDirectories(); err != nil { // after the queries, which may take seconds
+		return false, err
+	}
+	for _, peer := range answers {
+		if peer.reportsRemoval(local.Cluster, local.Epoch) {
+			return false, j.removedError(peer.ID)
+		}
+	}
 	for _, peer := range answers {
 		// A running cluster comes first: a bootstrap could create a second one.
 		if peer.State == helloRunning && peer.Name == local.Name {
@@ -92,18 +108,23 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 		}
 	}
 	j.state.foundMember.Store(nil)
+	if j.inspection.Held() != nil {
+		j.state.setJoining("it waits for a leader to readmit it; if most voters have permanently lost this file, " +
+			"stop them, move unusable files away, and run `eider cluster recover`")
+		return false, nil
+	}
 	if local.State != helloEmpty {
 		if j.addresses.isAlone() {
 			return true, j.resumeFromCheckpoint(r)
 		}
-		j.state.set(stateJoining, "this node has state but lost its log; it waits for a leader to readmit it; "+
+		j.state.setJoining("this node has state but lost its log; it waits for a leader to readmit it; " +
 			"if most voters have lost theirs, run `eider cluster recover`")
 		return false, nil
 	}
 	switch {
 	case j.bootstrapper.hasPermit():
 	case j.config.NoBootstrap:
-		j.state.set(stateJoining, j.bootstrapper.waitingReason())
+		j.state.setJoining(j.bootstrapper.waitingReason())
 		return false, nil
 	case j.config.Expect > 0:
 		return j.bootstrapper.tryExpect(r, local, answers)
@@ -114,10 +135,10 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 				"with --join or \"join\", this node only joins a running cluster",
 				id, local.Name, peer.State, peer.Name)
 		}
-		j.state.set(stateJoining, reason)
+		j.state.setJoining(reason)
 		return false, nil
 	case j.config.Voters() == 1 && len(j.identity.Get().Nodes) > 0:
-		j.state.set(stateJoining, "this node has lost its data, and waits for the leader of its cluster; "+
+		j.state.setJoining("this node has lost its data, and waits for the leader of its cluster; " +
 			"add \"join\" with the addresses of other members, or empty its data directory to found a new cluster")
 		return false, nil
 	}
@@ -162,7 +183,7 @@ func (j *joiner) resumeFromCheckpoint(r *raftInstance) error {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
 	j.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
-	return j.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster = true, id.Cluster })
+	return j.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster, i.CatchUpTo = true, id.Cluster, 0 })
 }
 
 // requestAdmission asks the leader, if there is one, to admit this node.
@@ -178,12 +199,12 @@ func (j *joiner) requestAdmission(answers map[string]peerInfo) (bool, error) {
 		}
 	}
 	if leaderAddress == "" {
-		j.state.set(stateJoining, "the other nodes are running but have no leader to admit this node; "+
+		j.state.setJoining("the other nodes are running but have no leader to admit this node; " +
 			"if most voters are permanently lost, run `eider cluster recover` on a remaining one")
 		return false, nil
 	}
 	if err := j.requestAdmissionFrom(leaderAddress); err != nil {
-		j.state.set(stateJoining, err.Error())
+		j.state.setJoining(err.Error())
 		return false, nil
 	}
 	return true, nil
@@ -196,8 +217,12 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 	defer cancel()
 	leader, err := j.peers.sendHello(ctx, leaderAddress, callAdmit, j.peers.localInfo())
 	if err != nil {
+		if port.IsRemote(err, errReplaced) {
+			j.state.replaced.Store(new(err.Error()))
+		}
 		return fmt.Errorf("not admitted yet: %w", err)
 	}
+	j.state.replaced.Store(nil)
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
 		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; "+
 			"move the data directory away to let this node join",
@@ -208,54 +233,91 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 	j.fsm.setHasVote(false)
 	return j.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
-		i.Nodes[leader.ID] = leader.Incarnation
-		i.NeedsAdmission, i.PreRecoveryPeers = false, nil
-		i.AdmittedAt = 0
-		for _, span := range leader.History.Applied {
-			i.AdmittedAt = span.Last
+		i.NeedsAdmission, i.PreRecoveryPeers, i.AdmittedAt, i.ConfirmedAt = false, nil, leader.applied(), nil
+		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)
+		if !j.catchUp.isDone() {
+			i.CatchUpTo = cmp.Or(i.AdmittedAt, unknownIndex)
 		}
 	})
 }
 
 // contactPeers is called when a member has not heard from a leader for some time: its address may
 // have changed, or other nodes reject its incarnation. It announces its address to every node.
-func (j *joiner) contactPeers() {
+func (j *joiner) contactPeers(r *raftInstance) {
 	answers := j.peers.queryAll(j.peers.localInfo(), peerTimeout)
-	if err := j.validator.checkDiskValid(answers); err != nil {
+	if err := j.confirmMembership(answers); err != nil {
 		j.state.requestHalt(err)
 		return
 	}
-	local := j.identity.Get()
-	for _, id := range slices.Sorted(maps.Keys(answers)) {
-		peer := answers[id]
-		if !peer.Leads || peer.Cluster != local.Cluster {
-			continue
+	for _, peer := range answers {
+		if isLaterIncarnation(r, peer) {
+			j.acceptDisk(peer, peer.AdmittedAt)
 		}
-		if peer.Known {
-			j.acceptLeaderDisk(peer)
-			continue
-		}
-		if err := j.requestAdmissionFrom(peer.Address); err != nil && !errors.Is(err, context.Canceled) {
-			j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
-		}
-		return
 	}
 }
 
-// acceptLeaderDisk accepts the new incarnation of a leader whose disk was replaced while this node
-// was down. The leader then sends the other incarnations. The leader must know this node's disk,
-// and both states must contain the same founding: if a majority of the nodes was wiped and
-// bootstrapped a new cluster, its founding differs, while a readmitted node has copied the state of
-// the cluster.
-func (j *joiner) acceptLeaderDisk(leader peerInfo) {
+// confirmMembership returns an error if Raft must not run on this disk, given the responses of the other
+// nodes. If a leader does not count this incarnation as a member, it asks to be readmitted.
+func (j *joiner) confirmMembership(answers map[string]peerInfo) error {
+	if err := j.validator.checkDiskValid(answers); err != nil {
+		return err
+	}
 	local := j.peers.localInfo()
-	sameFounding := leader.Founding != (datadir.Token{}) && leader.Founding == local.Founding
-	if !sameFounding || !leader.sharesHistory(local) || j.identity.Get().Nodes[leader.ID] == leader.Incarnation {
+	for _, id := range slices.Sorted(maps.Keys(answers)) {
+		switch leader := answers[id]; {
+		case !leader.Leads || leader.Cluster != local.Cluster:
+		case leader.Known:
+			j.state.replaced.Store(nil)
+			j.acceptDisk(leader, leader.applied())
+		case leader.Level < successionLevel && isComparable(local, leader) && j.isAnotherHost(leader.YourAddress):
+			j.state.replaced.Store(new(replacedError(local, leader.YourAddress).Error()))
+			return nil
+		default:
+			if err := j.requestAdmissionFrom(leader.Address); err != nil && !errors.Is(err, context.Canceled) {
+				j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
+			}
+			return nil
+		}
+	}
+	return nil
+}
+
+// isAnotherHost reports whether the stored address of this node is not its own.
+func (j *joiner) isAnotherHost(stored string) bool {
+	return stored != "" && stored != addressbook.Placeholder(j.id) && stored != j.self.RaftLoc
+}
+
+// isLaterIncarnation reports whether a peer may vote in place of the incarnation that this node knows,
+// although no leader has announced it.
+//
+// The peer has applied its admission, so it votes for no candidate that lacks that entry. Its admission
+// must follow the known incarnation, and every configuration of this node: otherwise the peer may have been
+// superseded in turn, and its vote would count for a successor that has acknowledged later entries.
+func isLaterIncarnation(r *raftInstance, peer peerInfo) bool {
+	confirmedAt := r.identity.Get().ConfirmedAt[peer.ID]
+	if confirmedAt == 0 || peer.AdmittedAt <= confirmedAt || peer.AdmittedAt < r.fsm.configIndex.Load() {
+		return false
+	}
+	for index := max(peer.AdmittedAt, r.applied()) + 1; index <= r.raft.LastIndex(); index++ {
+		var entry raft.Log
+		if r.logs.GetLog(index, &entry) != nil || entry.Type == raft.LogConfiguration {
+			return false
+		}
+	}
+	return true
+}
+
+// acceptDisk accepts the new incarnation of a node whose disk was replaced while this node was down.
+// Both states must contain the same founding: if a majority of the nodes was wiped and bootstrapped a new
+// cluster, its founding differs, while a readmitted node has copied the state of the cluster.
+func (j *joiner) acceptDisk(peer peerInfo, confirmedAt uint64) {
+	isKnown := j.identity.Get().Nodes[peer.ID] == peer.Incarnation
+	if isKnown || !isComparable(j.peers.localInfo(), peer) || j.peers.settings.isFenced(peer.Incarnation) {
 		return
 	}
-	if err := j.identity.Change(func(i *datadir.Identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {
-		j.log.Warn("failed to save the leader's new incarnation", slog.String("leader", leader.ID), slog.Any("err", err))
+	if err := j.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, confirmedAt) }); err != nil {
+		j.log.Warn("failed to save the new incarnation of a node", slog.String("peer", peer.ID), slog.Any("err", err))
 		return
 	}
-	j.log.Info("leader's disk was replaced", slog.String("leader", leader.ID))
+	j.log.Info("accepted the new disk of a node", slog.String("peer", peer.ID))
 }

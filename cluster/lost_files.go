@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -59,10 +60,14 @@ func (r *raftInstance) failLog(reason error) {
 }
 
 // disown stores a start mark that no log has, so that the next start discards the log, too. Its
-// files may be older copies, which lack votes.
+// files may be older copies, which lack votes. An absent log may return intact, unless the node continues
+// alone with a new one.
 func (l *logFiles) disown() error {
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return err
+	}
+	if _, err := os.Lstat(filepath.Join(l.raftDir, raftlog.File)); errors.Is(err, fs.ErrNotExist) && !l.addresses.isAlone() {
+		return nil
 	}
 	return l.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
 }
@@ -97,9 +102,12 @@ func (r *raftInstance) waitForDirectories() {
 	}
 }
 
-// discardLost moves the rest of a closed log to quarantine if it is damaged, incomplete or not
-// that of this node. The only node of a cluster first saves its state from memory.
+// discardLost gives up a closed log if it is damaged, incomplete or not that of this node. The only
+// node of a cluster first saves its state from memory.
 func (l *logFiles) discardLost() error {
+	if l.inspection.Held() != nil {
+		return nil
+	}
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return err
 	}
@@ -123,5 +131,5 @@ func (l *logFiles) discardLost() error {
 			return fmt.Errorf("%w, and its changes are only in memory: %w", reason, err)
 		}
 	}
-	return l.quarantine(datadir.QuarantineFor(reason), reason)
+	return l.giveUp(reason)
 }

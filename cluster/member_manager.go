@@ -127,7 +127,7 @@ func (m *memberManager) run(r *raftInstance) {
 			m.poll(r)
 		case m.isLeaderless(r):
 			m.resetPolls()
-			m.joiner.contactPeers()
+			m.joiner.contactPeers(r)
 		default:
 			m.resetPolls()
 		}
@@ -158,6 +158,7 @@ func (m *memberManager) poll(r *raftInstance) {
 	var update leaderUpdate
 	if len(servers) > 1 {
 		update = m.newLeaderUpdate(r)
+		_ = m.identity.ConfirmPeers(update.Nodes, update.Target) // diskErrors reports it
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, r.patience(pollTimeout))
 	defer cancel()

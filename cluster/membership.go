@@ -109,6 +109,9 @@ func (n *Node) Members(ctx context.Context) Members {
 	if peer := n.state.foundMember.Load(); peer != nil && list.Founding == "" && !n.identity.Get().Admitted {
 		list.Founding = peer.Founding.String()
 	}
+	if !n.identity.Get().Admitted {
+		list.Refusal = n.state.refusals.failedHandshake()
+	}
 	return list
 }
 

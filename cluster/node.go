@@ -23,6 +23,7 @@ type Node struct {
 	logFiles     *logFiles
 	proposer     *proposer
 	reader       *indexReader
+	catchUp      *catchUp
 	peers        *peerFinder
 	search       *memberSearch
 	duplicates   *duplicateFinder
@@ -76,14 +77,16 @@ func (n *Node) connectParts() {
 	n.state = &nodeState{
 		resources: res, name: stateStarting, leaderChanged: make(chan struct{}),
 		haltRequests: make(chan error, 1), restartRequired: make(chan struct{}),
+		refusals: refusals{log: n.log, hosts: map[string]refusedHost{}},
 	}
 	n.addresses = newAddressBook(res, n.state)
 	n.settings = &appliedSettings{resources: res}
 	n.links.requests, n.links.byPeer = make(chan struct{}, 1), map[string]linkState{}
 	n.disk = &diskMonitor{resources: res, state: n.state}
-	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog}
+	n.logFiles = &logFiles{resources: res, state: n.state, addresses: n.addresses, openLog: n.openLog, withoutLog: n.withoutLog}
 	n.proposer = &proposer{resources: res, settings: n.settings, state: n.state, progress: &n.progress}
 	n.reader = &indexReader{resources: res, state: n.state}
+	n.catchUp = &catchUp{resources: res, reader: n.reader, done: make(chan struct{})}
 	n.peers = &peerFinder{
 		resources: res, state: n.state, addresses: n.addresses, settings: n.settings,
 		guard: &n.guard, process: datadir.NewToken(),
@@ -105,7 +108,7 @@ func (n *Node) connectParts() {
 	parts := peerParts{
 		resources: res, state: n.state, addresses: n.addresses, peers: n.peers, conflicts: n.conflicts, validator: n.validator,
 	}
-	n.joiner = &joiner{peerParts: parts, bootstrapper: n.bootstrapper}
+	n.joiner = &joiner{peerParts: parts, bootstrapper: n.bootstrapper, catchUp: n.catchUp}
 	n.rejoiner = &rejoiner{peerParts: parts, logFiles: n.logFiles}
 }
 

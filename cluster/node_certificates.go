@@ -104,6 +104,22 @@ func (g *certificateRegistry) closeRevoked() {
 	}
 }
 
+// issuedAt returns the start of the validity of a member's recorded certificate, or the zero time.
+func (g *certificateRegistry) issuedAt(node string) time.Time {
+	if g == nil {
+		return time.Time{}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.refresh()
+	for _, c := range g.recorded {
+		if c.Node == node && c.InUse {
+			return c.NotBefore
+		}
+	}
+	return time.Time{}
+}
+
 // addStatus sets the fields of s about certificates.
 func (g *certificateRegistry) addStatus(s *Status) {
 	if g == nil {

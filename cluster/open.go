@@ -83,16 +83,16 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if err := n.inspection.CheckDirectories(); err != nil {
 		return nil, err
 	}
-	if n.identity, err = datadir.OpenIdentity(n.dir, n.raftDir, n.id, n.config); err != nil {
+	if n.identity, err = inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
 		return nil, err
 	}
-	n.identity.Protect(inspection.DataDir, n.log)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	r, err := n.prepare(&o)
 	if err != nil {
 		n.cancel()
 		return nil, err
 	}
+	n.catchUp.check()
 	n.names = cmp.Or[addressbook.Resolver](o.Names, addressbook.SystemResolver{})
 	n.port = port.New(port.Options{
 		Advertise: self.RaftLoc,
@@ -104,12 +104,13 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		Gate: &peerAdmission{
 			identity:  n.identity,
 			log:       n.log,
-			isFenced:  func(t datadir.Token) bool { table := n.settings.table(); return table != nil && table.table.fenced(t) },
+			isFenced:  n.settings.isFenced,
 			onConnect: n.requestMeasurement,
 			checkPeer: n.checkPeer,
 		},
 		Invitations: &n.invitations.server,
 		Locate:      n.addresses.Address, OnUnreachable: n.search.request,
+		OnRefusal: n.state.refusals.addHandshake, IsRemoved: n.isRemovedDisk,
 	})
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.CloseUntrusted)
@@ -166,7 +167,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	}
 	loaded := make(chan error, 1)
 	go func() { loaded <- o.Load(o) }()
-	r, err := n.openLog()
+	r, err := n.logFiles.openUnlessHeld()
 	if failed := <-loaded; failed != nil {
 		if err == nil {
 			err = r.close()
@@ -184,24 +185,27 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 			ErrForeign, n.dir, stateCluster, id.Cluster)
 		return nil, errors.Join(err, r.close())
 	}
-	logID, err := n.logFiles.adopt(r.logs, sm)
-	if err != nil {
-		return nil, errors.Join(err, r.close())
-	}
-	if r, err = n.logFiles.markStart(r); err != nil {
-		return nil, err
+	logID := n.identity.Get().LostLogID
+	if r.logs != nil {
+		if logID, err = n.logFiles.adopt(r.logs, sm); err != nil {
+			return nil, errors.Join(err, r.close())
+		}
+		if r, err = n.logFiles.markStart(r); err != nil {
+			return nil, err
+		}
 	}
 	hint, err := raftlog.OpenHint(n.dir, logID)
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
-	n.fsm = &fsm{sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted}
+	n.setStateMachine(sm, hint)
 	if sm, ok := sm.(interface{ Halted() error }); ok {
 		if err := sm.Halted(); err != nil {
 			n.state.setHalted(err)
 		}
 	}
 	n.fsm.loadConfigIndex()
+	n.catchUp.beginAfterLostStore()
 	r, err = n.logFiles.ensureUsable(r)
 	if r == nil {
 		return nil, errors.Join(err, n.fsm.hint.Close())
@@ -211,6 +215,13 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		// Acknowledged changes, which the next checkpoint then includes.
 		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend)
 		n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))
+		n.fsm.waiters.publish(sm.Applied())
+		if n.addresses.isAlone() { // no other node has more
+			n.catchUp.finish()
+		}
+		return r, nil
+	}
+	if r.logs == nil {
 		n.fsm.waiters.publish(sm.Applied())
 		return r, nil
 	}
@@ -224,4 +235,10 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	n.log.Info("state restored",
 		slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries), slog.Duration("took", time.Since(start)))
 	return r, nil
+}
+
+func (n *Node) setStateMachine(sm StateMachine, hint *raftlog.Hint) {
+	n.fsm = &fsm{
+		sm: sm, hint: hint, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted, onProgress: n.catchUp.check,
+	}
 }

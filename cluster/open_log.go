@@ -19,21 +19,56 @@ var errLogMismatch = errors.New("the log does not match the checkpoint")
 // log always means a new incarnation: with the old one, the node could vote twice in a term, or
 // elect a leader that lacks a committed entry.
 //
-// A method that takes and returns an instance may close it; the caller continues with the result.
+// A method that takes and returns an instance may close it; the caller continues with the result. While
+// the node holds its files (datadir.Inspection.Held), the instance has no log.
 type logFiles struct {
 	*resources
 	state     *nodeState
 	addresses *addressBook
-	openLog   func() (*raftInstance, error)
+
+	openLog    func() (*raftInstance, error)
+	withoutLog func() *raftInstance
+}
+
+func (l *logFiles) openUnlessHeld() (*raftInstance, error) {
+	if l.inspection.Held() != nil {
+		return l.withoutLog(), nil
+	}
+	return l.openLog()
+}
+
+// endHold replaces the held files by a new log and identity, after a leader has admitted the node. After an
+// error, it returns r, and must be repeated.
+func (l *logFiles) endHold(r *raftInstance) (*raftInstance, error) {
+	if r.logs != nil {
+		return r, nil
+	}
+	moved, err := l.inspection.LeaveBehind(l.log)
+	l.state.addQuarantined(moved...)
+	if err != nil {
+		return r, err
+	}
+	l.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", l.fsm.sm.Applied()))
+	next, err := l.openLog()
+	if err == nil {
+		next, err = l.beginLog(next)
+	}
+	if err != nil {
+		return r, err
+	}
+	return next, nil
 }
 
 // ensureUsable checks that Raft can run with the log and the checkpoint. If they do not match,
-// probably because the checkpoint is an older one, it moves the log to quarantine. Since the votes
+// probably because the checkpoint is an older one, it gives up the log. Since the votes
 // are lost with the log, the node must be readmitted with a new incarnation. In the meantime, it
 // answers from the checkpoint. The only node of a cluster keeps its files and gets an error with
 // instructions. If the returned instance is nil, the node cannot continue. Raft must not be
 // running.
 func (l *logFiles) ensureUsable(r *raftInstance) (*raftInstance, error) {
+	if r.logs == nil {
+		return r, nil
+	}
 	err := l.preflight(r.logs)
 	if err == nil || !errors.Is(err, errLogMismatch) {
 		return r, err
@@ -46,11 +81,11 @@ func (l *logFiles) ensureUsable(r *raftInstance) (*raftInstance, error) {
 	if closeErr := r.close(); closeErr != nil {
 		l.log.Warn("failed to close the log", slog.Any("err", closeErr))
 	}
-	if err := l.quarantine(datadir.QuarantineFor(err), err); err != nil {
+	if err := l.giveUp(err); err != nil {
 		return nil, err
 	}
-	if r, err = l.reopen(); err != nil {
-		return nil, err
+	if r, err = l.reopen(); err != nil || r.logs == nil {
+		return r, err
 	}
 	return r, l.preflight(r.logs)
 }
@@ -86,9 +121,9 @@ func (l *logFiles) reopen() (*raftInstance, error) {
 	if err := l.discardLost(); err != nil {
 		return nil, err
 	}
-	r, err := l.openLog()
-	if err != nil {
-		return nil, err
+	r, err := l.openUnlessHeld()
+	if err != nil || r.logs == nil {
+		return r, err
 	}
 	// Raft needs a writable log; otherwise it would fail again, possibly after a vote that it could
 	// not store.
@@ -99,7 +134,12 @@ func (l *logFiles) reopen() (*raftInstance, error) {
 		}
 		return r, nil
 	}
-	logID, err := l.adopt(r.logs, l.fsm.sm) // this node has a new incarnation
+	return l.beginLog(r)
+}
+
+// beginLog assigns an empty log to a new incarnation of this node.
+func (l *logFiles) beginLog(r *raftInstance) (*raftInstance, error) {
+	logID, err := l.adopt(r.logs, l.fsm.sm)
 	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
@@ -149,22 +189,22 @@ func (l *logFiles) adopt(logs *raftlog.Store, sm StateMachine) (datadir.Token, e
 		}
 		return logID, err
 	}
-	if hasID && id.LogID != (datadir.Token{}) {
+	last, err := logs.LastIndex()
+	if err != nil {
+		return logID, fmt.Errorf("read the log in %s: %w", l.raftDir, err)
+	}
+	if last > 0 || hasID && id.LogID != (datadir.Token{}) {
 		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin",
 			ErrForeign, l.raftDir, datadir.IdentityFile)
 	}
 	if !hasID {
-		last, err := logs.LastIndex()
-		if err != nil {
-			return logID, fmt.Errorf("read the log in %s: %w", l.raftDir, err)
-		}
-		if last > 0 {
-			return logID, fmt.Errorf("%w: the log in %s has no ID", ErrForeign, l.raftDir)
-		}
 		logID = datadir.NewToken()
 		if err := logs.SetID(logID); err != nil {
 			return logID, fmt.Errorf("store the ID of the log: %w", err)
 		}
+	}
+	if l.inspection.Held() != nil {
+		return logID, l.inspection.StoreIdentity(l.identity, logID)
 	}
 	// One write stores the new log ID and the new incarnation, so that no crash pairs an empty log
 	// with the old incarnation.
@@ -213,6 +253,17 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 		return fmt.Errorf("%w: the checkpoint ends at index %d, and entry %d is missing in the log", errLogMismatch, durable, missing)
 	}
 	return nil
+}
+
+// giveUp replaces the closed log of a node. If a leader must readmit the node, only a damaged log is
+// moved away before that.
+func (l *logFiles) giveUp(reason error) error {
+	if l.addresses.isAlone() || !l.identity.Get().Admitted {
+		return l.quarantine(datadir.QuarantineFor(reason), reason)
+	}
+	list, err := l.inspection.GiveUpLog(l.identity, reason, l.log)
+	l.state.addQuarantined(list...)
+	return err
 }
 
 // quarantine moves the log of this node to quarantine and adds it to the status.

@@ -33,6 +33,14 @@ func (n *Node) checkPeer(h *port.Hello) error {
 	return n.peers.checkFounding(h)
 }
 
+// isRemovedDisk reports whether this node is a member that knows of the removal of a peer's disk. A peer
+// with a later epoch has been recovered since, so the removal may not apply to it.
+func (n *Node) isRemovedDisk(peer *port.Hello) bool {
+	id := n.identity.Get()
+	isCompetent := id.Admitted && peer.Cluster == id.Cluster && datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch
+	return isCompetent && n.settings.isFenced(peer.Incarnation)
+}
+
 // checkFounding rejects a node of another cluster at the first contact, before its incarnation is stored.
 // Clusters with the same configuration have the same ID, and the handshake lacks their founding.
 func (f *peerFinder) checkFounding(h *port.Hello) error {

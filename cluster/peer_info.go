@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/cluster/internal/progress"
 	"github.com/eider-dns/eider/cluster/port"
 )
@@ -47,6 +49,9 @@ type peerInfo struct {
 	Chain         []byte                 `json:"chain,omitempty"`   // hash chain up to it
 	Founding      datadir.Token          `json:"founding,omitzero"` // of its cluster, if known
 
+	AdmittedAt uint64        `json:"admitted_at,omitempty"` // as in its identity, once it has applied that index
+	Former     datadir.Token `json:"former,omitzero"`       // the incarnation whose files it holds
+
 	History progress.History `json:"history,omitzero"`
 
 	IsDuplicate bool          `json:"duplicate,omitempty"` // it has stopped Raft, since another process has its incarnation
@@ -63,6 +68,22 @@ type peerInfo struct {
 
 	OriginalAt string            `json:"original_at,omitempty"` // stored address of the caller, if another process answers there
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
+
+	connection port.Hello // of a request
+}
+
+// applied returns the index that a member has applied, or 0 if it runs a release up to 1.0.0.
+func (p *peerInfo) applied() (index uint64) {
+	for _, span := range p.History.Applied {
+		index = span.Last
+	}
+	return index
+}
+
+// reportsRemoval reports whether a response proves that the caller's disk was removed from its cluster.
+// A recovery preserves the removals.
+func (p *peerInfo) reportsRemoval(cluster datadir.Token, epoch uint64) bool {
+	return p.Removed && p.isMember() && p.Cluster == cluster && p.Epoch >= epoch
 }
 
 // isMember reports whether the node has bootstrapped or joined a cluster and still has its log.
@@ -96,7 +117,10 @@ func (f *peerFinder) localInfo() peerInfo {
 		Address: f.self.RaftLoc, Voter: f.self.Voter, State: helloEmpty, Process: f.process,
 		Expect: f.config.Expect, BootstrapList: id.BootstrapList,
 		Level: FeatureLevel, Recovery: id.Recovery, YieldedTo: id.YieldedTo, Voters: countVoters(f.addresses.servers()),
-		History: f.guard.summary(), IsDuplicate: f.isDuplicate.Load(),
+		History: f.guard.summary(), IsDuplicate: f.isDuplicate.Load(), Former: id.FormerIncarnation,
+	}
+	if f.applied() >= id.AdmittedAt {
+		info.AdmittedAt = id.AdmittedAt
 	}
 	leader, _ := f.state.knownLeader()
 	info.Leader, info.LeaderAddress = leader.id, leader.address
@@ -229,6 +253,9 @@ func (f *peerFinder) sendHello(ctx context.Context, address string, m port.Metho
 		return peerInfo{}, err
 	}
 	answer, hello, err := f.calls.Join(ctx, address, m, request)
+	if errors.Is(err, clusterinfo.ErrOwnRemoved) {
+		f.state.requestHalt(f.removedError(hello.ID))
+	}
 	if err != nil {
 		return peerInfo{}, err
 	}
@@ -261,8 +288,9 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	}
 	n.former.observeHello(answer, peer)
 	if t := n.settings.table(); t != nil {
-		answer.Removed = t.table.fenced(peer.Incarnation)
 		_, answer.Expected = t.table.Nodes[peer.ID]
+		mayJoinAsNew := answer.Expected || n.members.autoJoin.Load()
+		answer.Removed = t.table.fenced(peer.Incarnation) || t.table.fenced(peer.Former) && !mayJoinAsNew
 	}
 	if s := findServer(raft.Configuration{Servers: n.addresses.servers()}, peer.ID); s != nil {
 		answer.YourAddress = string(s.Address)

@@ -78,7 +78,7 @@ func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 				"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
 				errSeparateCluster, v.dir, local.Cluster, id, peer.Cluster)
 		case peer.Cluster != local.Cluster || !peer.isMember():
-		case peer.Epoch >= local.Epoch && peer.Removed: // a recovery preserves the removals
+		case peer.reportsRemoval(local.Cluster, local.Epoch):
 			return v.removedError(id)
 		case peer.Epoch > local.Epoch:
 			return v.supersededError(id, peer.Epoch)
@@ -105,9 +105,9 @@ func (v *diskValidator) duplicateError(address string) error {
 }
 
 // removedError returns ErrRemoved as reported by another node.
-func (v *diskValidator) removedError(id string) error {
+func (res *resources) removedError(id string) error {
 	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, move its data directory %s away and run: %s",
-		ErrRemoved, id, v.dir, suggest.Command("eider cluster admit %v", v.id))
+		ErrRemoved, id, res.dir, suggest.Command("eider cluster admit %v", res.id))
 }
 
 // persistHalt saves the reason, so that it also applies after a restart.

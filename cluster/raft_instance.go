@@ -52,6 +52,7 @@ type raftDependencies struct {
 	search  *memberSearch
 	guard   *historyGuard
 	former  *formerCluster
+	catchUp *catchUp
 
 	measureRequests <-chan struct{}
 	agreedTime      func(context.Context) (time.Time, bool)
@@ -64,7 +65,7 @@ func (n *Node) raftDependencies() raftDependencies {
 		resources: &n.resources, state: n.state, addresses: n.addresses, settings: n.settings, logFiles: n.logFiles,
 		peers: n.peers, validator: n.validator, content: n.content, witnesses: &n.witnesses,
 		progress: &n.progress, links: &n.links, latencies: &n.latencies, roundTrips: &n.roundTrips,
-		members: n.members, search: n.search, guard: &n.guard, former: &n.former,
+		members: n.members, search: n.search, guard: &n.guard, former: &n.former, catchUp: n.catchUp,
 		measureRequests: n.measureRequests, agreedTime: n.agreedTime, patience: n.Patience, divergedAt: n.divergedAt,
 	}
 }
@@ -141,6 +142,7 @@ func (r *raftInstance) start() error {
 	r.wg.Go(func() { r.guard.run(r) })
 	r.wg.Go(func() { r.former.run(r) })
 	r.wg.Go(func() { r.search.run(r, r.members.recordAddresses) })
+	r.wg.Go(func() { r.catchUp.findIndex(r) })
 	r.wg.Go(r.runElectionTimer)
 	r.wg.Go(r.measureRoundTrips)
 	r.wg.Go(func() { r.members.run(r) })
@@ -264,6 +266,11 @@ func (r *raftInstance) writingTerm() uint64 {
 		return 0
 	}
 	return r.raft.CurrentTerm()
+}
+
+// withoutLog returns an instance that has no log, and is never started.
+func (n *Node) withoutLog() *raftInstance {
+	return &raftInstance{raftDependencies: n.raftDependencies(), ctx: n.ctx, cancel: func() {}}
 }
 
 // openLog opens the log and returns a new Raft instance, which start runs.

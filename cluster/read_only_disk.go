@@ -14,13 +14,13 @@ func (n *Node) prepareReadOnly(o *Options) (*raftInstance, error) {
 		return nil, err
 	}
 	n.snaps = o.Snapshots
-	n.fsm = &fsm{sm: o.StateMachine, hint: &raftlog.Hint{}, snaps: n.snaps, log: n.log, activity: n.activity, onHalt: n.state.setHalted}
+	n.setStateMachine(o.StateMachine, &raftlog.Hint{})
 	n.fsm.waiters.publish(o.StateMachine.Applied())
 	n.state.set(stateFailed, fmt.Sprintf("%s is on a read-only file system, so this node answers from its checkpoint, "+
 		"and neither votes nor accepts changes; check the disk, and mount it writable; "+
 		"if the problem remains, as in a container, restart the node", o.Found.ReadOnly))
 	n.retrying.Go(n.disk.restartWhenWritable)
-	return &raftInstance{raftDependencies: n.raftDependencies(), ctx: n.ctx, cancel: func() {}}, nil
+	return n.withoutLog(), nil
 }
 
 // restartWhenWritable requests a restart of the process once the disk is writable, since the files

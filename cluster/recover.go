@@ -48,16 +48,28 @@ func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) er
 	if err != nil {
 		return err
 	}
-	if lost && id.LogID != (datadir.Token{}) { // keep the ID: the lost votes belong to an epoch that ends
-		// It refers to the lost log.
-		if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return errors.Join(fmt.Errorf("remove the commit hint: %w", err), logs.Close())
-		}
-		if err := errors.Join(logs.SetID(id.LogID), logs.Mark(id.StartMark, id.StartMark)); err != nil {
-			return errors.Join(fmt.Errorf("create a log: %w", err), logs.Close())
+	if lost && id.LogID != (datadir.Token{}) {
+		if err := replaceLostLog(dir, logs, id.StartMark); err != nil {
+			return errors.Join(err, logs.Close())
 		}
 	}
 	return errors.Join(writeRecovery(logs, s, checkpoint), logs.Close())
+}
+
+// replaceLostLog prepares an empty log for a recovery. The incarnation stays, since the lost votes belong
+// to an epoch that ends. The log gets a new ID, since the lost one may return with a late mount.
+func replaceLostLog(dir string, logs *raftlog.Store, mark datadir.Token) error {
+	if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("remove the commit hint: %w", err)
+	}
+	var err error
+	if _, hasID := logs.ID(); !hasID { // otherwise an earlier attempt was interrupted
+		err = logs.SetID(datadir.NewToken())
+	}
+	if err := errors.Join(err, logs.Mark(mark, mark)); err != nil {
+		return fmt.Errorf("create a log: %w", err)
+	}
+	return nil
 }
 
 // preserveLogOwner records which files of a log exist. The returned function changes the owner of
@@ -120,7 +132,11 @@ func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint dat
 		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs,
 			formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
-		i.RecoveryPoint, i.LostFrom, i.AdmittedAt = &point, 0, 0
+		i.RecoveryPoint, i.LostFrom, i.AdmittedAt, i.ConfirmedAt = &point, 0, 0, nil
+		i.CatchUpTo = min(i.CatchUpTo, last+1) // no node has later entries
+		if logID, _ := logs.ID(); logID != i.LogID {
+			i.LogID, i.LostLogID = logID, i.LogID
+		}
 	})
 	if err != nil {
 		return err

@@ -108,6 +108,12 @@ func (j *rejoiner) run() *raftInstance {
 		}
 		select {
 		case <-tick.C:
+		case reason := <-j.state.haltRequests:
+			if errors.Is(reason, ErrRemoved) {
+				j.validator.persistHalt(reason)
+				<-j.ctx.Done()
+				return nil
+			}
 		case <-j.ctx.Done():
 			return nil
 		}
@@ -123,9 +129,8 @@ func (j *rejoiner) tryRejoin() *raftInstance {
 	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
 		switch {
 		case peer.Cluster != local.Cluster:
-		case peer.Epoch >= local.SupersededBy && peer.Removed:
-			j.validator.persistHalt(j.validator.removedError(peer.ID))
-			<-j.ctx.Done()
+		case peer.reportsRemoval(local.Cluster, local.SupersededBy):
+			j.state.requestHalt(j.removedError(peer.ID))
 			return nil
 		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
 			j.state.set(stateFailed,
@@ -196,7 +201,7 @@ func (j *rejoiner) discardState(leader peerInfo, text string) {
 		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
 		return
 	}
-	j.log.Error("restarting with an empty disk to rejoin the cluster; the log and checkpoint are moved to quarantine",
+	j.log.Error("restarting with an empty disk to rejoin the cluster; acknowledged changes that it lacks are moved to quarantine",
 		slog.String("leader", leader.ID), slog.String("err", text))
 	j.state.set(stateFailed, text)
 	close(j.state.restartRequired)

@@ -197,8 +197,8 @@ func testSingleNodeWithLostLogResumes(t *testing.T) {
 	}
 }
 
-// If the checkpoint is older than the start of the log, Raft would panic. Therefore, the log is
-// moved to quarantine, and the node is readmitted. (In segments, such a short log is a single file,
+// If the checkpoint is older than the start of the log, Raft would panic. Therefore, the node is
+// readmitted, and moves the log to quarantine. (In segments, such a short log is a single file,
 // which is restored completely.)
 func TestGapBetweenCheckpointAndLog(t *testing.T) { inVirtualTime(t, testGapBetweenCheckpointAndLog) }
 
@@ -218,6 +218,7 @@ func testGapBetweenCheckpointAndLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Restart(at)
+	propose(t, c.Node(at), 1)
 	s := c.Node(at).Status()
 	if len(s.Aside) != 1 || s.Aside[0].File != "raft.db" || !strings.Contains(s.Aside[0].Why, "does not match the checkpoint") {
 		t.Errorf("status %+v", s)

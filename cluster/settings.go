@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -104,6 +105,12 @@ func (a *appliedSettings) table() *appliedTable {
 		return read
 	}
 	return a.lastTable.Load()
+}
+
+// isFenced reports whether a disk was permanently removed from the cluster.
+func (a *appliedSettings) isFenced(incarnation datadir.Token) bool {
+	t := a.table()
+	return t != nil && t.table.fenced(incarnation)
 }
 
 // tableReadAttempts limits the attempts to read a table that is changing.

@@ -41,6 +41,20 @@ type nodeState struct {
 	leaderChanged chan struct{}   // closed and replaced whenever currentLeader changes
 
 	foundMember atomic.Pointer[peerInfo] // the running member that answered the last attempt to join, or nil
+	// replaced is the refusal of a leader that counts another host as this node, or nil.
+	replaced atomic.Pointer[string]
+	refusals refusals
+}
+
+// setJoining sets the reason why the node waits for its admission, and adds the causes that it knows.
+func (s *nodeState) setJoining(reason string) {
+	if text := s.refusals.failedHandshake(); text != "" {
+		reason += "; " + text
+	}
+	if held := s.inspection.Held(); held != nil {
+		reason = held.Error() + "; " + reason
+	}
+	s.set(stateJoining, reason)
 }
 
 // set sets the reason why Raft is not running, and logs it if it changed. Two empty strings

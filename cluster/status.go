@@ -89,6 +89,11 @@ type Status struct {
 
 	Duplicates []string `json:"duplicates,omitempty"` // describes processes with a copy of a member's data directory
 
+	RefusedHosts []string `json:"refused_hosts,omitempty"` // describes hosts of the cluster that it keeps refusing
+	IsReplaced   bool     `json:"replaced,omitempty"`      // the leader counts another host as this node
+	IsCatchingUp bool     `json:"catching_up,omitempty"`   // it is a member, but its state is not complete yet (CaughtUp)
+	HasMoved     bool     `json:"new_address,omitempty"`   // the cluster has not stored its address yet
+
 	Content ContentStatus `json:"content,omitzero"`
 
 	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
@@ -154,6 +159,10 @@ func (n *Node) Status() Status {
 	s.HoldsLostChanges = id.LostFrom != 0
 	n.certificates.addStatus(&s)
 	s.Duplicates = n.duplicates.describe()
+	s.RefusedHosts, s.IsCatchingUp = n.state.refusals.describeHosts(), n.catchUp.isActive()
+	if refusal := n.state.replaced.Load(); refusal != nil && l.id == "" {
+		s.IsReplaced, s.Reason = true, cmp.Or(s.Reason, *refusal)
+	}
 	s.Troubles = n.disk.diskErrors()
 	s.Upgrade = UpgradeOf(n.settings.value)
 	switch {
@@ -182,6 +191,7 @@ func (n *Node) Status() Status {
 	c := r.raft.GetConfiguration().Configuration()
 	s.Voters, s.Left = countVoters(c.Servers), n.settings.formerNodes(c.Servers)
 	s.SecondCluster, s.LacksJoin = n.former.report(), n.lacksJoin(c.Servers)
+	s.HasMoved = n.joiner.isAnotherHost(n.addresses.stored(n.id))
 	s.NonVoters = len(c.Servers) - s.Voters
 	s.Voter = hasVoter(c.Servers, n.id) && (state == raft.Leader || !n.fsm.isVoteless())
 	s.Queued, s.LogBytes, s.Degraded = r.batcher.QueuedChanges(), r.logs.Bytes.Load(), r.logs.Degraded()
@@ -244,7 +254,8 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 		n.setDiverged(update.Diverged[n.id])
 	}
 	n.progress.expect(update.leaderTarget)
-	_ = errors.Join(n.identity.UpdatePeers(update.Nodes), n.identity.PrunePeers(r.servers())) // diskErrors reports it
+	// diskErrors reports a failed write.
+	_ = errors.Join(n.identity.ConfirmPeers(update.Nodes, update.Target), n.identity.PrunePeers(r.servers()))
 }
 
 func (n *Node) currentReport() []byte {

@@ -16,7 +16,7 @@ const (
 func (n *Node) supervise(r *raftInstance) {
 	defer close(n.done)
 	// At the start of each iteration, Raft is not running, and one of three cases holds. Without
-	// failed, r has an open log and can start. With failed and an r, the disk is unusable. With
+	// failed, r can start once the node is admitted. With failed and an r, the disk is unusable. With
 	// failed and no r, the node has halted permanently, and its log is closed.
 	failed := n.Status().State == stateFailed // the preflight check failed, or the disk is read-only
 	pause := minRestartDelay
@@ -33,6 +33,9 @@ func (n *Node) supervise(r *raftInstance) {
 			failed = false
 		}
 		err := n.joiner.waitForMembership(r)
+		if err == nil {
+			r, err = n.logFiles.endHold(r)
+		}
 		if err == nil {
 			err = n.bootstrapper.removePermit()
 		}

@@ -108,11 +108,27 @@ type Store struct {
 	reclaimMu                          sync.Mutex // held while memory is reclaimed
 }
 
-// View returns the current state. It costs one atomic load and never blocks. Close it after use.
+// View returns the current state, or an empty one while that is withheld. It costs one atomic load and never
+// blocks. Close it after use.
 func (s *Store) View() *View { return s.views.Acquire() }
 
+// LatestView is like View, but also returns a withheld state. It is for the parts that replicate it.
+func (s *Store) LatestView() *View { return s.views.Latest() }
+
+// SetWithheld hides the state from View, or shows it again. A store that is filled from the log passes
+// through past states, which no client may see.
+func (s *Store) SetWithheld(isWithheld bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if isWithheld {
+		s.views.Withhold()
+	} else {
+		s.views.Release()
+	}
+}
+
 // state returns the data of the current view. The store must be loaded.
-func (s *Store) state() view.State { return view.StateOf(s.View()) }
+func (s *Store) state() view.State { return view.StateOf(s.LatestView()) }
 
 // Requests returns the total number of applied changes with an id, and the number of stored results
 // (MaxRequests). It matches the current view.
@@ -202,7 +218,7 @@ func (s *Store) Close() error {
 // Cluster returns the id of the cluster whose entries led to the current state. It is zero before
 // the first entry.
 func (s *Store) Cluster() (id [16]byte) {
-	v := s.View()
+	v := s.LatestView()
 	defer v.Close()
 	copy(id[:], v.Setting(record.SettingCluster))
 	return id

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/boltfile"
 )
@@ -27,190 +27,164 @@ type Finding struct {
 // they are read.
 var ErrInUse = errors.New("a node is running on it; stop it first, or use: eider cluster status")
 
-// Actions of the next start.
-const (
-	actionReplaceFile = "when other nodes exist, the next start moves it to quarantine and the node rejoins as a non-voter until " +
-		"it has caught up; in the meantime it answers from its checkpoint. The only node of a cluster does not start"
-	actionReplaceUnownedLog = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins. " +
-		"The only node of a cluster does not start"
-	actionReplaceLog = "when other nodes exist, the next start moves raft.db to quarantine and the node rejoins; " +
-		"in the meantime it answers from its checkpoint. The only node of a cluster answers queries but accepts no changes"
-)
-
 // CheckDisk verifies the files of this package in the data directory of a stopped node without
 // changing them. checkpoint is zero if there is no valid one. stateCluster is the cluster that the
 // state belongs to. An error means that nothing could be checked.
 //
 // raftDir is the directory of the log. If it is empty, CheckDisk uses the one in identity.json.
 func CheckDisk(dir, raftDir string, checkpoint Checkpoint, stateCluster [16]byte) ([]Finding, error) {
-	id, idErr := ReadIdentity(filepath.Join(dir, IdentityFile))
-	if raftDir == "" {
-		raftDir = id.LogDir(dir)
+	ofStore, findings, err := CheckDiskWith(dir, raftDir, StoreCheck{Checkpoint: checkpoint, Cluster: stateCluster})
+	if err == nil && !ofStore.OK {
+		findings = append(findings, ofStore)
 	}
-	facts, logErr := raftlog.ReadFacts(raftDir)
-	if errors.Is(logErr, boltfile.ErrLocked) {
-		return nil, ErrInUse
+	return findings, err
+}
+
+// StoreCheck is the result of verifying the store.
+type StoreCheck struct {
+	Checkpoint     Checkpoint
+	Cluster        [16]byte
+	Damage         error
+	MayLackChanges bool // it is not the last checkpoint of a clean stop
+}
+
+// CheckDiskWith is like CheckDisk, but also returns a finding about the store, which is OK unless the
+// next start refuses to use it.
+func CheckDiskWith(dir, raftDir string, store StoreCheck) (ofStore Finding, findings []Finding, err error) {
+	f := &diskFacts{
+		dir: dir, raftDir: cmp.Or(raftDir, LogDir(dir)),
+		storeDamage: store.Damage, storeCluster: store.Cluster, mayLackChanges: store.MayLackChanges,
 	}
-	if err := cmp.Or(ExplainReadError(idErr), ExplainReadError(logErr)); err != nil {
-		return nil, err
+	if err := f.readFiles(false, nil); errors.As(err, new(logInUseError)) {
+		return ofStore, nil, ErrInUse
+	} else if err != nil {
+		return ofStore, nil, err
 	}
-	findings := []Finding{checkIdentity(id, idErr, facts.There && logErr == nil, Token(stateCluster))}
-	log := checkLog(raftDir, id, idErr, facts, logErr, checkpoint)
-	if err := facts.Short(dir, checkpoint.Index); log.OK && err != nil {
-		log.OK, log.Says, log.Then = false, err.Error(), actionReplaceLog
+	// Without the configuration, a node counts as one with peers unless its files show otherwise.
+	members, _ := raftconfig.Decode(store.Checkpoint.Configuration) // an invalid one lists no node
+	f.isAlone = f.identity.isAlone(false)
+	f.isOnlyNode = len(members.Servers) == 1 && len(f.identity.Nodes) == 0 || len(members.Servers) == 0 && f.isAlone
+	log := f.describeLog(store.Checkpoint)
+	plan := planStart(f)
+	ofStore = plan.explain(Finding{File: StoreFile, OK: true}, plan.store, "the node refuses queries until it has its data again")
+	if store.Checkpoint.Applied < f.identity.CatchUpTo && ofStore.OK {
+		ofStore.Then = "the node has not caught up yet; it refuses queries until it has"
 	}
-	if SeparateLogDir(dir, raftDir) != "" {
-		log.File = filepath.Join(raftDir, raftlog.File)
+	rejoin := "the node answers from its checkpoint, and rejoins as a non-voter until it has caught up"
+	if f.isOnlyNode {
+		rejoin = "the node continues from its checkpoint"
 	}
-	findings = append(findings, log, checkHint(dir, id))
-	if _, err := os.Lstat(filepath.Join(raftDir, raftlog.SegmentsDir)); err == nil && logErr == nil && !facts.InSegments {
+	log = plan.explain(log, plan.log, rejoin)
+	if f.isOnlyNode && f.logGap != nil && plan.refusal == nil {
+		log.Then = "the only node of a cluster answers queries, but accepts no changes"
+	}
+	findings = []Finding{
+		plan.explain(f.describeIdentity(), plan.identity, rejoin), log,
+		plan.explain(f.describeHint(), plan.hint, "without a leader, the node answers from its checkpoint"),
+	}
+	if f.hasSegments && f.log.There && f.logDamage == nil && !f.log.InSegments {
 		findings = append(findings, Finding{
-			File: raftlog.SegmentsDir,
-			OK:   true,
-			Says: "segments that " + raftlog.File + " does not list",
-			Then: segmentsAction(facts),
+			File: raftlog.SegmentsDir, OK: true, Says: "segments that " + raftlog.File + " does not list",
+			Then: "the next start removes them: a migration of the log was interrupted",
 		})
 	}
 	findings = append(findings, checkQuarantine(dir)...)
-	if SeparateLogDir(dir, raftDir) != "" {
-		findings = append(findings, checkQuarantine(raftDir)...)
+	if SeparateLogDir(dir, f.raftDir) != "" {
+		findings = append(findings, checkQuarantine(f.raftDir)...)
 	}
-	return findings, nil
+	return ofStore, findings, nil
 }
 
-// segmentsAction returns what the next start does with segments that the log does not list.
-func segmentsAction(log raftlog.Facts) string {
-	if log.There {
-		return "the next start removes them: a migration of the log was interrupted"
+// explain replaces the description of a file if the verdict has a problem. effect describes the node
+// without this file.
+func (p *startPlan) explain(f Finding, v verdict, effect string) Finding {
+	if v.problem == nil {
+		return f
 	}
-	return "the next start moves them to quarantine"
-}
-
-// checkIdentity checks identity.json. hasLog reports whether there is a readable log, and
-// stateCluster is the cluster that the state belongs to.
-func checkIdentity(id Identity, err error, hasLog bool, stateCluster Token) Finding {
-	f := Finding{File: IdentityFile}
+	f.OK, f.Says = false, v.problem.Error()
+	isAbsent := errors.Is(v.problem, errLogMissing) || errors.Is(v.problem, errNoIdentity)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && !hasLog && stateCluster == (Token{}):
-		f.OK, f.Says, f.Then = true, "missing: the directory is empty", "the next start creates it and looks for the other nodes"
-	case errors.Is(err, fs.ErrNotExist):
-		f.Says, f.Then = "missing: the owner of the other files is unknown", actionReplaceUnownedLog
-	case err != nil:
-		f.Says, f.Then = err.Error(), actionReplaceFile
+	case p.refusal != nil:
+		f.Then = "the node does not start: " + p.refusal.Error()
+	case v.action == moveAfterAdmission:
+		f.Then = "is a volume late or swapped? The next start changes nothing until a leader admits the node; " + effect
+	case v.action == moveNow && !isAbsent:
+		f.Then = "the next start moves it to quarantine; " + effect
+	default:
+		f.Then = effect
+	}
+	return f
+}
+
+func (f *diskFacts) describeIdentity() Finding {
+	id := &f.identity
+	found := Finding{File: IdentityFile, OK: true}
+	found.Says = fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
+		id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
+	switch {
+	case f.identityErr != nil && f.storeCluster == (Token{}):
+		found.Says, found.Then = "missing: the directory is empty", "the next start creates it and looks for the other nodes"
+	case f.identityErr != nil:
+		found.OK, found.Says, found.Then = false, errNoIdentity.Error(), "the next start creates it, and answers from the checkpoint"
 	case id.Removed:
-		f.Says, f.Then = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name),
-			"Raft never starts on this disk again; with an empty directory, the node can join"
-	case id.Admitted && stateCluster != (Token{}) && stateCluster != id.Cluster:
-		f.Says, f.Then = fmt.Sprintf("it belongs to cluster %v, and the stored state to cluster %v", id.Cluster, stateCluster),
-			"when other nodes exist, the next start moves the store to quarantine and copies theirs"
-	default:
-		f.OK, f.Says = true, fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
-			id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
-		if !id.Admitted {
-			f.Then = "not a member of a cluster yet: the next start looks for the other nodes"
-		}
+		found.OK, found.Says = false, fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
+		found.Then = "Raft never starts on this disk again; with an empty directory, the node can join"
+	case !id.Admitted:
+		found.Then = "not a member of a cluster yet: the next start looks for the other nodes"
 	}
-	return f
+	return found
 }
 
-// checkLog checks the log against identity.json.
-func checkLog(dir string, id Identity, idErr error, facts raftlog.Facts, err error, checkpoint Checkpoint) Finding {
-	f := Finding{File: raftlog.File}
-	foreign := idErr == nil && facts.ID != (Token{}) && id.LogID != (Token{}) && facts.ID != id.LogID
-	switch {
-	case err != nil && !foreign:
-		f.Says, f.Then = err.Error(), actionReplaceFile
-	case !facts.There && (idErr != nil || id.LogID == (Token{})):
-		f.OK, f.Says, f.Then = true, "no log has been created yet", "the next start creates it"
-	case !facts.There:
-		f.Says, f.Then = "missing: its terms and votes are lost",
-			"the node rejoins as a non-voter until it has caught up; the only node of a cluster continues from its checkpoint"
-		if id.RaftDir != "" && !mayHaveNodeFiles(dir) {
-			f.Then += " after a clean stop, and otherwise does not start; is raft_dir mounted?"
-		}
-	case foreign && id.RaftDir != "" && facts.ID == id.LostLogID:
-		f.Says, f.Then = "it was missing earlier, and the node has continued without it", actionReplaceFile+" unless it stopped cleanly"
-	case facts.OneMeta:
-		f.Says, f.Then = lostMetaPage, actionReplaceFile
-	case idErr == nil && id.LogID != (Token{}) && facts.ID != id.LogID:
-		f.Says, f.Then = "it does not match this directory's "+IdentityFile, actionReplaceFile
-	case idErr == nil && !facts.Follows(id.StartMark):
-		f.Says, f.Then = "it and "+IdentityFile+" are from different times: one of them was restored from an older copy",
-			"when other nodes exist, the next start moves both to quarantine and the node rejoins"
-	default:
-		checkEntries(dir, facts, checkpoint, &f)
+// describeLog reads all entries of the log. It adds their damage or a gap to f.
+func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
+	found := Finding{File: raftlog.File, OK: true, Says: "no log has been created yet", Then: "the next start creates it"}
+	if SeparateLogDir(f.dir, f.raftDir) != "" {
+		found.File = filepath.Join(f.raftDir, raftlog.File)
 	}
-	return f
-}
-
-// checkEntries reads all entries and checks that they continue the checkpoint.
-func checkEntries(dir string, facts raftlog.Facts, checkpoint Checkpoint, f *Finding) {
-	log, err := raftlog.OpenReadOnly(dir)
+	if !f.log.There || f.logDamage != nil {
+		return found
+	}
+	log, err := raftlog.OpenReadOnly(f.raftDir)
 	if err != nil {
-		f.Says, f.Then = err.Error(), actionReplaceFile
-		return
+		f.logDamage = fmt.Errorf("%w: %w", boltfile.ErrDamaged, err)
+		return found
 	}
 	defer log.Close()
-	if facts.First > checkpoint.Index+1 {
-		f.Says, f.Then = MissingEntries(checkpoint.Index, facts.First), actionReplaceLog
-		return
-	}
-	missing, err := log.Gap(checkpoint.Index, checkpoint.Term)
+	f.logGap = f.findLogGap(checkpoint, log)
+	first, last, term := f.log.First, f.log.Last, f.log.Term
+	found.Then = ""
 	switch {
-	case err != nil:
-		f.Says, f.Then = err.Error(), actionReplaceLog
-		return
-	case missing != 0:
-		f.Says, f.Then = fmt.Sprintf("entry %d is missing", missing), actionReplaceLog
-		return
+	case last == 0:
+		found.Says = fmt.Sprintf("no entries, term %d", term)
+	case last < checkpoint.Index:
+		found.Says = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", first, last, term)
+		found.Then = "the next start removes them, since the checkpoint includes them"
+	default:
+		found.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint", first, last, term, last-checkpoint.Index)
 	}
-	for i := max(facts.First, 1); i <= min(checkpoint.Index, facts.Last); i++ {
+	if f.log.InSegments {
+		found.Says += ", in segments"
+	}
+	for i := max(first, 1); i <= min(checkpoint.Index, last); i++ {
 		var e raft.Log
 		err := log.GetLog(i, &e)
 		if err == nil {
 			err = raftlog.VerifyEntry(&e)
 		}
 		if err != nil {
-			f.Says, f.Then = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err),
-				"the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
-			return
+			found.OK, found.Says = false, fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err)
+			found.Then = "the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
+			break
 		}
 	}
-	f.OK = true
-	switch {
-	case facts.Last == 0:
-		f.Says = fmt.Sprintf("no entries, term %d", facts.Term)
-	case facts.Last < checkpoint.Index:
-		f.Says, f.Then = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", facts.First, facts.Last, facts.Term),
-			"the next start removes them, since the checkpoint includes them"
-	default:
-		f.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint",
-			facts.First, facts.Last, facts.Term, facts.Last-checkpoint.Index)
-	}
-	if facts.InSegments {
-		f.Says += ", in segments"
-	}
+	return found
 }
 
-// checkHint checks the commit hint.
-func checkHint(dir string, id Identity) Finding {
-	f := Finding{File: raftlog.HintFile}
-	const action = "the next start moves it to quarantine; without a leader, the node answers from its checkpoint"
-	b, err := os.ReadFile(filepath.Join(dir, raftlog.HintFile))
-	applied, log, valid := raftlog.ParseHint(b)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) || err == nil && len(b) == 0:
-		f.OK, f.Says = true, "missing"
-	case err != nil:
-		f.Says, f.Then = err.Error(), action
-	case !valid:
-		f.Says, f.Then = "wrong checksum", action
-	case id.LogID != (Token{}) && log != id.LogID:
-		f.Says, f.Then = "it belongs to another log", action
-	default:
-		f.OK, f.Says = true, fmt.Sprintf("applied up to index %d", applied)
+func (f *diskFacts) describeHint() Finding {
+	if f.hintLog == (Token{}) {
+		return Finding{File: raftlog.HintFile, OK: true, Says: "missing"}
 	}
-	return f
+	return Finding{File: raftlog.HintFile, OK: true, Says: fmt.Sprintf("applied up to index %d", f.hintIndex)}
 }
 
 // checkQuarantine lists quarantined files. They are not a problem of the current files.

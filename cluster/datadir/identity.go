@@ -49,12 +49,19 @@ type Identity struct {
 	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
 	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
 	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
+	// The incarnation in the file, while that is held and this one exists only in memory.
+	FormerIncarnation Token `json:"-"`
 	// ID before the node was renamed, until the table of members no longer contains it.
 	FormerID string `json:"former_id,omitempty"`
 	// The last log that was replaced by an empty one. It may return with a late mount.
 	LostLogID Token `json:"lost_log_id,omitzero"`
 	// Index that the leader had applied when it admitted this disk; 0 after a bootstrap or recovery.
 	AdmittedAt uint64 `json:"admitted_at,omitempty"`
+	// Index from which on the store is complete. Before, it holds a past state, and nothing is served.
+	CatchUpTo uint64 `json:"catch_up_to,omitempty"`
+	// For the entries of Nodes, an index at which a leader counted that incarnation as the member. It
+	// exceeds the AdmittedAt of every earlier incarnation, and is absent if no leader has confirmed it.
+	ConfirmedAt map[string]uint64 `json:"confirmed_at,omitempty"`
 	// First applied entry that a leader has lost; the node does not run Raft while it is set.
 	LostFrom uint64 `json:"lost_from,omitempty"`
 	// Random ID of the latest start; the log contains it as well, to detect that either was
@@ -62,6 +69,19 @@ type Identity struct {
 	StartMark Token `json:"boot"`
 	// Of this text with zeros in its place (identityChecksum); must be the last field.
 	Checksum string `json:"sum"`
+}
+
+// SetPeer stores the incarnation of another node with its ConfirmedAt, or 0.
+func (i *Identity) SetPeer(id string, incarnation Token, confirmedAt uint64) {
+	i.Nodes[id] = incarnation
+	delete(i.ConfirmedAt, id)
+	if confirmedAt == 0 {
+		return
+	}
+	if i.ConfirmedAt == nil {
+		i.ConfirmedAt = map[string]uint64{}
+	}
+	i.ConfirmedAt[id] = confirmedAt
 }
 
 // removedError returns the error of a start in dir after the node was removed from the cluster.
@@ -108,14 +128,19 @@ type IdentityStore struct {
 	id      Identity
 	lastErr error // error of the last write, whose changes were not made; callers must retry them
 
-	guard *pathGuard
-	log   *slog.Logger // nil without Protect
-	moved []Aside      // foreign files that Repair has yet to report; protected by writeMu
+	guard      *pathGuard
+	inspection *Inspection  // while it holds the files, changes stay in memory; may be nil
+	log        *slog.Logger // nil without Protect
+	moved      []Aside      // foreign files that Repair has yet to report; protected by writeMu
 }
 
 // NewIdentityStore returns a store for an identity that was read from the data directory dir.
 func NewIdentityStore(dir string, id Identity) *IdentityStore {
 	return &IdentityStore{Path: filepath.Join(dir, IdentityFile), id: id}
+}
+
+func newIdentity(id string, c *config.Config) Identity {
+	return Identity{ID: id, Incarnation: NewToken(), Name: c.Cluster, Cluster: ClusterToken(c), Nodes: map[string]Token{}}
 }
 
 // OpenIdentity reads the identity in dir. It creates one if the directory contains no log.
@@ -128,7 +153,7 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 			return nil, fmt.Errorf("%w: %s contains a log, but %s has no %s, so its owner is unknown; move %s away to let this node rejoin",
 				ErrForeign, raftDir, dir, IdentityFile, raftlog.File)
 		}
-		s.id = Identity{ID: id, Incarnation: NewToken(), Name: c.Cluster, Cluster: ClusterToken(c), Nodes: map[string]Token{}}
+		s.id = newIdentity(id, c)
 		return s, s.Change(func(*Identity) {})
 	}
 	if err != nil {
@@ -162,7 +187,7 @@ func (s *IdentityStore) Get() Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id := s.id
-	id.Nodes = maps.Clone(s.id.Nodes)
+	id.Nodes, id.ConfirmedAt = maps.Clone(s.id.Nodes), maps.Clone(s.id.ConfirmedAt)
 	return id
 }
 
@@ -170,6 +195,11 @@ func (s *IdentityStore) Get() Identity {
 func (s *IdentityStore) Change(f func(*Identity)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
+	return s.changeLocked(f)
+}
+
+// changeLocked is Change for a caller that holds writeMu.
+func (s *IdentityStore) changeLocked(f func(*Identity)) error {
 	id := s.Get()
 	f(&id)
 	err := s.write(&id)
@@ -210,29 +240,30 @@ func (s *IdentityStore) VerifyPeer(id string, incarnation Token) error {
 			id, incarnation, known)
 	}
 	if !ok && s.guard.Check() == nil { // otherwise Raft stores nothing, and the peer must be able to learn why
-		return s.Change(func(i *Identity) { i.Nodes[id] = incarnation })
+		return s.Change(func(i *Identity) { i.SetPeer(id, incarnation, 0) })
 	}
 	return nil
 }
 
-// UpdatePeers stores the incarnations received from the leader.
-func (s *IdentityStore) UpdatePeers(nodes map[string]Token) error {
+// UpdatePeers is ConfirmPeers without an index.
+func (s *IdentityStore) UpdatePeers(nodes map[string]Token) error { return s.ConfirmPeers(nodes, 0) }
+
+// ConfirmPeers stores the incarnations that a leader has announced after it had applied an index.
+func (s *IdentityStore) ConfirmPeers(nodes map[string]Token, index uint64) error {
+	var changed []string
 	s.mu.Lock()
-	changed := false
 	for id, t := range nodes {
-		if id != s.id.ID && s.id.Nodes[id] != t {
-			changed = true
+		if id != s.id.ID && (s.id.Nodes[id] != t || s.id.ConfirmedAt[id] == 0 && index > 0) {
+			changed = append(changed, id)
 		}
 	}
 	s.mu.Unlock()
-	if !changed || len(nodes) > config.MaxNodes {
+	if len(changed) == 0 || len(nodes) > config.MaxNodes {
 		return nil
 	}
 	return s.Change(func(i *Identity) {
-		for _, id := range slices.Sorted(maps.Keys(nodes)) {
-			if id != i.ID {
-				i.Nodes[id] = nodes[id]
-			}
+		for _, id := range changed {
+			i.SetPeer(id, nodes[id], index)
 		}
 	})
 }
@@ -247,9 +278,12 @@ func (s *IdentityStore) PrunePeers(servers []raft.Server) error {
 		return nil
 	}
 	return s.Change(func(i *Identity) {
-		maps.DeleteFunc(i.Nodes, func(id string, _ Token) bool {
-			return !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
-		})
+		for id := range i.Nodes {
+			if !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id }) {
+				delete(i.Nodes, id)
+				delete(i.ConfirmedAt, id)
+			}
+		}
 	})
 }
 

@@ -31,6 +31,9 @@ func (s *IdentityStore) Repair(log *slog.Logger) []Aside {
 
 // write writes the file. The caller holds writeMu.
 func (s *IdentityStore) write(id *Identity) error {
+	if s.inspection.Held() != nil {
+		return nil
+	}
 	if s.log != nil {
 		if _, err := s.quarantineForeign(s.log); err != nil {
 			return err
@@ -46,6 +49,8 @@ func (s *IdentityStore) quarantineForeign(log *slog.Logger) (isMissing bool, err
 		return false, err
 	}
 	switch {
+	case s.inspection.Held() != nil:
+		return false, nil
 	case errors.Is(damage, fs.ErrNotExist):
 		return true, nil
 	case s.WriteError() != nil, errors.As(damage, new(*fs.PathError)): // the content is unknown

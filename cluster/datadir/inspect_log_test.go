@@ -110,7 +110,7 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			found, err := Inspect(dir, "0", c, false, nil)
 			must(t, err)
 			var aside []string
-			for _, a := range found.Aside {
+			for _, a := range movedUntilAdmission(t, found) {
 				aside = append(aside, a.File)
 			}
 			if !slices.Equal(aside, tt.aside) {
@@ -154,8 +154,9 @@ func TestRaftDir(t *testing.T) {
 	other.Nodes[1].RaftDir = logDir
 	// Its own log is in the previous directory, and this directory contains that of another node.
 	found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil)
-	if err != nil || len(found.Aside) != 1 || found.Aside[0].File != raftlog.File || !strings.HasPrefix(found.Aside[0].To, logDir) {
-		t.Errorf("log of another node: %+v, %v", found, err)
+	must(t, err)
+	if moved := movedUntilAdmission(t, found); len(moved) != 1 || moved[0].File != raftlog.File || !strings.HasPrefix(moved[0].To, logDir) {
+		t.Errorf("log of another node: %+v", moved)
 	}
 	if _, err := os.Lstat(filepath.Join(logDir, raftlog.File)); err == nil {
 		t.Error("the log was not moved")
@@ -170,8 +171,9 @@ func TestDamageAfterCleanShutdown(t *testing.T) {
 	dir := stoppedNode(t, "0", c)
 	must(t, os.Remove(filepath.Join(dir, raftlog.File)))
 	found, err := Inspect(dir, "0", c, true, nil)
-	if err != nil || len(found.Aside) != 1 || found.Aside[0].File != raftlog.SegmentsDir {
-		t.Errorf("its segments: %+v, %v", found, err)
+	must(t, err)
+	if moved := movedUntilAdmission(t, found); len(moved) != 1 || moved[0].File != raftlog.SegmentsDir {
+		t.Errorf("its segments: %+v", moved)
 	}
 }
 

@@ -79,6 +79,17 @@ func testConfig(n int) *config.Config {
 	return c
 }
 
+// movedUntilAdmission returns the files that a start moves at once, or after a leader has admitted the node.
+func movedUntilAdmission(t *testing.T, found *Inspection) []Aside {
+	t.Helper()
+	if found.Held() == nil {
+		return found.Aside
+	}
+	later, err := found.LeaveBehind(slog.New(slog.DiscardHandler))
+	must(t, err)
+	return append(found.Aside, later...)
+}
+
 func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 	t.Parallel()
 	flip := func(name string, at int) func(t *testing.T, dir string) {
@@ -124,7 +135,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
 		}, []string{raftlog.File}, true},
 		{
-			"missing log, which is handled by cluster.Open",
+			"missing log",
 			func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, nil, true,
 		},
 		{"identity that is not valid JSON", flip(IdentityFile, 0), []string{IdentityFile, raftlog.File}, true},
@@ -159,7 +170,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			var aside []string
-			for _, a := range found.Aside {
+			for _, a := range movedUntilAdmission(t, found) {
 				aside = append(aside, a.File)
 				if _, err := os.Stat(a.To); err != nil || !strings.HasPrefix(a.To, filepath.Join(dir, QuarantineDir)) {
 					t.Errorf("%s is not at %s: %v", a.File, a.To, err)

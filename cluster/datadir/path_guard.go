@@ -86,7 +86,8 @@ func (g *pathGuard) Remove(name string) error {
 	return os.Remove(name)
 }
 
-// CheckDirectories is pathGuard.Check for the data directory and that of the log. i may be nil.
+// CheckDirectories is pathGuard.Check for the data directory and that of the log. It also returns an error
+// if a file has returned for which the node is waiting (Held). i may be nil.
 func (i *Inspection) CheckDirectories() error {
 	if i == nil {
 		return nil
@@ -94,5 +95,8 @@ func (i *Inspection) CheckDirectories() error {
 	if err := i.DataDir.Check(); err != nil {
 		return err
 	}
-	return i.raftDir.Check()
+	if err := i.raftDir.Check(); err != nil {
+		return err
+	}
+	return i.held.Load().checkReturned()
 }

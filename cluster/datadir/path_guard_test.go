@@ -80,10 +80,11 @@ func TestInspectLeavesIntactFilesBehind(t *testing.T) {
 		}
 		found, err := Inspect(dir, "0", c, false, nil)
 		must(t, err)
-		if len(found.Aside) == 0 {
+		moved := movedUntilAdmission(t, found)
+		if len(moved) == 0 {
 			t.Errorf("%+v: no file was moved", tt)
 		}
-		for _, a := range found.Aside {
+		for _, a := range moved {
 			if isKept := filepath.Base(filepath.Dir(a.To)) == LeftBehindDir; isKept != (tt.isForeign || a.File != tt.file) {
 				t.Errorf("%+v: moved to %s", tt, a.To)
 			}

@@ -57,10 +57,14 @@ type QuarantineFunc func(dir, name string, why error, log *slog.Logger) (Aside, 
 // QuarantineFor returns the function for a log that is moved away for a reason. Only a log that is
 // known to be damaged may be removed later.
 func QuarantineFor(reason error) QuarantineFunc {
-	if errors.Is(reason, boltfile.ErrDamaged) || errors.Is(reason, segments.ErrDamaged) || errors.Is(reason, raftlog.ErrEntryDamaged) {
+	if isLogDamage(reason) {
 		return Quarantine
 	}
 	return QuarantineLeftBehind
+}
+
+func isLogDamage(reason error) bool {
+	return errors.Is(reason, boltfile.ErrDamaged) || errors.Is(reason, segments.ErrDamaged) || errors.Is(reason, raftlog.ErrEntryDamaged)
 }
 
 func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {

@@ -61,6 +61,7 @@ var (
 	codeChangesLost        = declare("changes_lost", Critical)
 	codeNodeLeftBehind     = declare("node_left_behind", Critical)
 	codeDuplicateNode      = declare("duplicate_node", Critical)
+	codeHostRefused        = declare("host_refused", Warning)
 	codeListenerClosed     = declare("listener_unavailable", Warning)
 	codeSecondCluster      = declare("second_cluster", Critical)
 	codeJoinMissing        = declare("join_missing", Notice)

@@ -55,6 +55,9 @@ func (l *problemList) addDelays(n *NodeStatus) {
 	case n.Lag > maxLag:
 		l.addAtNode(codeNodeBehind, n, fmt.Sprintf("it has not applied the last %d log entries", n.Lag),
 			"`eider cluster status --watch` shows whether it catches up; if not, check the disk and the load of its host")
+	case n.IsCatchingUp:
+		l.addAtNode(codeNodeCatchingUp, n, "it is catching up, and refuses queries until its data is complete",
+			"`eider cluster status --watch` shows its progress")
 	case d.BehindSeconds >= maxBehindSeconds:
 		l.addAtNode(codeNodeCatchingUp, n, fmt.Sprintf("it is catching up, and lacks changes from at least %d s ago", d.BehindSeconds),
 			"`eider cluster status --watch` shows its progress")

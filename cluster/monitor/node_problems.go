@@ -42,6 +42,10 @@ func (l *problemList) addDisk(n *NodeStatus) {
 		if a.HadDiverged {
 			next = "test the memory of its host; if that is faultless, please report a bug and keep the file"
 		}
+		if a.Backup != "" {
+			next = fmt.Sprintf("it may have acknowledged changes that the cluster lacks; on its host, `%s` shows the differences",
+				suggest.Command("sudo eider restore --dry-run %v", a.Backup))
+		}
 		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why), next)
 	}
 }
@@ -59,6 +63,9 @@ func (l *problemList) addNode(n *NodeStatus) {
 	}
 	for _, cause := range n.Duplicates {
 		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, and move its data directory away")
+	}
+	for _, cause := range n.RefusedHosts {
+		l.addAtNode(codeHostRefused, n, cause, "that host may serve outdated data, so stop its node, unless the cause names a repair")
 	}
 	for _, cause := range n.ListenerErrors {
 		l.addAtNode(codeListenerClosed, n, cause,
@@ -112,6 +119,8 @@ func (l *problemList) addReplication(n *NodeStatus) {
 				"on the host of the leader, `sudo eider restore --dry-run lost.backup` shows the differences")
 	case n.LeftBehind > 0:
 		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
+	case n.IsReplaced:
+		l.addAtNode(codeReplicationStopped, n, n.Error, "on its host, run `sudo systemctl disable --now eider`")
 	case n.Role == "joining":
 		l.addAtNode(codeNodeJoining, n, n.Error,
 			"on the host of a member, `sudo eider cluster members` shows whether the node is expected")

@@ -103,6 +103,10 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			next = "other nodes are running, so do not recover the cluster; " +
 				"solve the other problems, then run `eider cluster wait --leader`"
 		}
+		if slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.HasMoved }) {
+			next = "if other nodes have new addresses, too, add these to \"join\" in the configuration of a running node, " +
+				"and restart it; otherwise " + next
+		}
 		cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
 			st.Asked, responding, voters, voters/2+1)
 		if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {

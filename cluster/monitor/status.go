@@ -61,7 +61,8 @@ func StatusOf(st cluster.Status) NodeStatus {
 	}
 	out.CertificateID, out.CertificateCA, out.ExpiringPeers = st.Certificate.ID, st.Certificate.CA, st.ExpiringPeers
 	out.HoldsLostChanges = st.HoldsLostChanges
-	out.Duplicates = st.Duplicates
+	out.Duplicates, out.RefusedHosts = st.Duplicates, st.RefusedHosts
+	out.IsReplaced, out.IsCatchingUp, out.HasMoved = st.IsReplaced, st.IsCatchingUp, st.HasMoved
 	out.SecondCluster, out.LacksJoin = st.SecondCluster, st.LacksJoin
 	if d, ok := st.Staleness(); ok {
 		out.Staleness = d.Seconds()

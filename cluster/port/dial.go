@@ -62,7 +62,9 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 	_, writeErr := conn.Write(p.newHello(s, nil).append(nil, false))
 	h, err := readHello(conn, true)
 	if secure, ok := conn.(*secureConn); ok && isTLSAlert(err) {
-		return h, p.options.Keys.ExplainRejection(secure.ConnectionState())
+		err = p.options.Keys.ExplainRejection(secure.ConnectionState())
+		p.reportRefusal(conn, "", err)
+		return h, err
 	}
 	if err := cmp.Or(writeErr, err); err != nil {
 		return h, err
@@ -74,6 +76,10 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 		return h, fmt.Errorf("node %q responds at this address", h.ID)
 	}
 	if h.Status == statusRevoked {
+		p.reportRefusal(conn, "", clusterinfo.ErrOwnRevoked)
+		if h.Incarnation == p.options.Gate.Self().Incarnation {
+			return h, clusterinfo.ErrOwnRemoved
+		}
 		return h, clusterinfo.ErrOwnRevoked
 	}
 	if h.Status != statusAccepted {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
 )
@@ -56,6 +57,8 @@ type Hello struct {
 	Reason      string   // set by the acceptor
 	Host        string   // source address of an incoming connection; not sent
 	Local       string   // destination host:port of an incoming connection; not sent
+
+	Issued time.Time // start of the validity of an incoming connection's certificate; not sent
 }
 
 func (h *Hello) append(dst []byte, isResponse bool) []byte {

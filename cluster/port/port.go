@@ -67,6 +67,11 @@ type Options struct {
 	Locate func(id string) string
 	// OnUnreachable is called when connecting to a member has failed. It may be nil.
 	OnUnreachable func(id string)
+	// OnRefusal is called when either side has refused a handshake because of a certificate. It may be nil.
+	OnRefusal func(Refusal)
+	// IsRemoved reports whether a peer with a revoked certificate must be told that its disk was
+	// removed from the cluster. It may be nil.
+	IsRemoved func(*Hello) bool
 }
 
 // Port is the TCP port for communication between nodes. It performs the handshake and passes each
@@ -259,6 +264,9 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		return
 	}
 	h.Host, h.Local = host, conn.LocalAddr().String()
+	if secure, ok := conn.(*secureConn); ok {
+		h.Issued = secure.ConnectionState().PeerCertificates[0].NotBefore
+	}
 	rejection := p.checkHello(&h)
 	_, err = conn.Write(p.newHello(h.Service, rejection).append(nil, true))
 	p.finishHandshake(host)

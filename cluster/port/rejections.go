@@ -47,6 +47,19 @@ func (p *Port) recordRejection(reason int, from net.Addr, err error) {
 		slog.String("from", from.String()), slog.String("reason", rejectionNames[reason]), slog.Any("err", err))
 }
 
+// Refusal is a handshake that either side has refused because of a certificate.
+type Refusal struct {
+	Host string
+	ID   string // that the peer claims, if this node has refused a revoked certificate of the cluster
+	Err  error
+}
+
+func (p *Port) reportRefusal(conn net.Conn, id string, err error) {
+	if p.options.OnRefusal != nil {
+		p.options.OnRefusal(Refusal{hostOf(conn.RemoteAddr()), id, err})
+	}
+}
+
 // tlsRejection returns the reason why a TLS handshake failed.
 func tlsRejection(err error) int {
 	if errors.As(err, new(*pki.RefusedError)) {

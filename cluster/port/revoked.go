@@ -19,10 +19,17 @@ func deferRevocation(conf *tls.Config) {
 	}
 }
 
-// reportRevocation responds to a revoked peer. It reveals only the ID, which the certificate has, too.
-func (p *Port) reportRevocation(conn *tls.Conn) {
-	if _, err := readHello(conn, false); err == nil { // unread data would reset the connection
-		response := Hello{Status: statusRevoked, ID: p.options.Gate.Self().ID}
-		_, _ = conn.Write(response.append(nil, true)) // the caller closes the connection
+// reportRevocation responds to a revoked peer. It reveals only the ID, which the certificate has, too. If
+// the peer's disk was removed, the response repeats the peer's incarnation.
+func (p *Port) reportRevocation(conn *tls.Conn, reason error) {
+	peer, err := readHello(conn, false)
+	if err != nil { // unread data would reset the connection
+		return
 	}
+	response := Hello{Status: statusRevoked, ID: p.options.Gate.Self().ID}
+	if p.options.IsRemoved != nil && p.options.IsRemoved(&peer) {
+		response.Incarnation = peer.Incarnation
+	}
+	_, _ = conn.Write(response.append(nil, true)) // the caller closes the connection
+	p.reportRefusal(conn, peer.ID, reason)
 }

@@ -41,6 +41,9 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 		conf.GetConfigForClient = p.options.Invitations.ConfigFor
 	}
 	conn, err := pki.Handshake(raw, conf, dialed)
+	if errors.As(err, new(*pki.RefusedError)) || isTLSAlert(err) {
+		p.reportRefusal(raw, "", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +53,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	peer, err := p.options.Keys.Peer(conn.ConnectionState(), pki.RoleNode, usage)
 	if err != nil {
 		if !dialed && errors.Is(err, clusterinfo.ErrRevoked) {
-			p.reportRevocation(conn)
+			p.reportRevocation(conn, err)
 		}
 		return nil, err
 	}

@@ -43,12 +43,44 @@ type Publisher struct {
 	Attach func(v *View) any
 
 	current atomic.Pointer[View]
+	// served equals current, except after Withhold.
+	served     atomic.Pointer[View]
+	isWithheld bool
 }
 
-// Acquire returns the current View. It costs one atomic load and never blocks.
-func (p *Publisher) Acquire() *View {
+// Acquire returns the current View, or an empty one after Withhold. It costs one atomic load and never
+// blocks.
+func (p *Publisher) Acquire() *View { return acquireFrom(&p.served) }
+
+// Latest is like Acquire, but ignores Withhold. Any goroutine may call it.
+func (p *Publisher) Latest() *View { return acquireFrom(&p.current) }
+
+// Withhold makes Acquire return an empty View until Release is called.
+func (p *Publisher) Withhold() {
+	empty := (&State{Root: tree.New().Root, Names: names.New().Freeze()}).newView()
+	p.attach(empty)
+	p.isWithheld = true
+	p.served.Store(empty)
+}
+
+// Release reverts Withhold.
+func (p *Publisher) Release() {
+	p.isWithheld = false
+	p.served.Store(p.current.Load())
+}
+
+// replace makes v the current View, and returns the previous one.
+func (p *Publisher) replace(v *View) *View {
+	old := p.current.Swap(v)
+	if !p.isWithheld {
+		p.served.Store(v)
+	}
+	return old
+}
+
+func acquireFrom(newest *atomic.Pointer[View]) *View {
 	for {
-		if v := p.current.Load(); v.acquire() {
+		if v := newest.Load(); v.acquire() {
 			return v
 		}
 	}
@@ -79,7 +111,7 @@ func (p *Publisher) PublishFile(index uint64, from *file.View) {
 		break
 	}
 	p.attach(v)
-	p.current.Store(v)
+	p.replace(v)
 }
 
 // Publish publishes a new state. replaced means that it does not derive from the current one. A
@@ -92,7 +124,7 @@ func (p *Publisher) Publish(s State, replaced bool) {
 	v := s.newView()
 	v.deletedZones, v.hasWeightedPools = countDeletedZones(v, before), v.names.AnyShares()
 	p.attach(v)
-	if old := p.current.Swap(v); old != nil {
+	if old := p.replace(v); old != nil {
 		old.Close()
 	}
 }
@@ -101,7 +133,7 @@ func (p *Publisher) Publish(s State, replaced bool) {
 func (p *Publisher) Republish(s State) {
 	v, old := s.newView(), p.current.Load()
 	v.deletedZones, v.attached, v.hasWeightedPools = old.deletedZones, old.attached, old.hasWeightedPools
-	p.current.Store(v)
+	p.replace(v)
 }
 
 func (p *Publisher) attach(v *View) {

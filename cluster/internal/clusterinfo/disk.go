@@ -10,6 +10,8 @@ type Aside struct {
 	At   time.Time `json:"at"`
 
 	HadDiverged bool `json:"had_diverged,omitempty"` // the file was intact, but the majority had other data
+	// Backup is the path of a backup of a store that may have changes that the cluster lacks.
+	Backup string `json:"backup,omitempty"`
 }
 
 // Disk describes the cluster state in one data directory.

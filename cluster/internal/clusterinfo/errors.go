@@ -1,6 +1,9 @@
 package clusterinfo
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // ErrBusy means that the queue is full. The change was not made.
 var ErrBusy = errors.New("too many changes are waiting")
@@ -17,4 +20,6 @@ var (
 	ErrRevoked = errors.New("revoked")
 	// ErrOwnRevoked is the rejection that this peer gets.
 	ErrOwnRevoked = errors.New("it rejects the certificate of this node, which is revoked")
+	// ErrOwnRemoved is the rejection that it gets if its disk was also removed from the cluster.
+	ErrOwnRemoved = fmt.Errorf("%w, and this node was removed", ErrOwnRevoked)
 )

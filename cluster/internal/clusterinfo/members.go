@@ -44,6 +44,9 @@ type Members struct {
 	Asking    []Asking      `json:"asking,omitempty"`
 	Fenced    int           `json:"fenced"`  // number of permanently removed disks
 	Cleanup   time.Duration `json:"cleanup"` // nanoseconds; 0: disabled
+
+	// Refusal describes, at a node that is not admitted, a failed handshake with a node that may be a member.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // Member describes one node.

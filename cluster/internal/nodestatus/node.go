@@ -68,6 +68,11 @@ type NodeStatus struct {
 	SecondCluster string `json:"second_cluster,omitempty"` // describes another cluster that counts it as a member
 	LacksJoin     bool   `json:"lacks_join,omitempty"`     // with an empty disk, it would found a second cluster
 
+	RefusedHosts []string `json:"refused_hosts,omitempty"` // describes hosts of the cluster that it keeps refusing
+	IsReplaced   bool     `json:"replaced,omitempty"`      // the leader counts another host as this node
+	IsCatchingUp bool     `json:"catching_up,omitempty"`   // it serves nothing until its data is complete
+	HasMoved     bool     `json:"new_address,omitempty"`   // the cluster has not stored its raft_loc yet
+
 	Delays  clusterinfo.Delays        `json:"delays,omitzero"`
 	Content clusterinfo.ContentStatus `json:"content,omitzero"` // zero: not compared since the start
 

@@ -13,15 +13,20 @@ func (s *simulation) ip(i int) netip.Addr { return netip.MustParseAddrPort(s.add
 func (s *simulation) changeAddresses() {
 	moved := s.stopSome(pick(s.random, 1, 2, hostCount))
 	for _, i := range moved {
-		s.newAddresses++
-		s.move(i, fmt.Sprintf("127.0.2.%d:4321", s.newAddresses))
+		s.move(i, s.newAddress())
 	}
 	s.startSome(moved)
+}
+
+func (s *simulation) newAddress() string {
+	s.newAddresses++
+	return fmt.Sprintf("127.0.2.%d:4321", s.newAddresses)
 }
 
 // swapAddresses gives each of two or all members the address of the next.
 func (s *simulation) swapAddresses() {
 	moved := s.stopSome(pick(s.random, 2, 2, hostCount))
+	s.switchOffStrays(moved...) // an ID without a stored address goes to the first host that asks
 	free := s.address(moved[len(moved)-1])
 	for _, i := range moved {
 		previous := s.address(i)

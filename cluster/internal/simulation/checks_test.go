@@ -29,6 +29,11 @@ func (s *simulation) wait(d time.Duration) {
 				s.observe(i, n)
 			}
 		}
+		for _, h := range s.strays {
+			if h.node != nil && h.node.HasLeader() {
+				s.t.Fatalf("a stray has taken the place of node %d", h.of)
+			}
+		}
 	}
 }
 
@@ -124,7 +129,7 @@ func (s *simulation) checkHealth() error {
 			return fmt.Errorf("node %d is in a second cluster", i)
 		case !maps.Equal(got, want) || status.Voter != s.hosts[i].isVoter:
 			return fmt.Errorf("node %d knows the members and votes %v, want %v", i, got, want)
-		case !ok || age > maxStaleness:
+		case !ok || age > maxStaleness || !isClosed(n.CaughtUp()):
 			return fmt.Errorf("node %d is stale", i)
 		}
 	}

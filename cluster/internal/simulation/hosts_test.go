@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -39,7 +41,7 @@ func (s *simulation) found() {
 	size, way, hasTLS := pick(s.random, 3, 3, 4, 5), pick(s.random, "list", "expect", "growth"), s.random.IntN(4) == 0
 	s.history.add("found a cluster of %d nodes by %s; TLS: %v", size, way, hasTLS)
 	s.cluster = clustertest.Start(s.t, clustertest.Options{
-		Nodes: hostCount, Late: hostCount, Network: s.network, Factory: openMachine, TLS: hasTLS, Timeouts: config.Default().Timeouts,
+		Nodes: hostCount, Late: hostCount, Network: s.network, Factory: s.openMachine, TLS: hasTLS, Timeouts: config.Default().Timeouts,
 		Tuning: cluster.Tuning{
 			SnapshotEntries: pick[uint64](s.random, 8, 64, 512), SnapshotBytes: 256 << 10, HeldBytes: 64 << 10, CacheBytes: 4 << 10,
 			Poll: cluster.DefaultPoll, Stable: cluster.DefaultStable, Gather: cluster.DefaultGather,
@@ -51,9 +53,13 @@ func (s *simulation) found() {
 	for i := range s.hosts {
 		h, node := &s.hosts[i], &s.cluster.Config.Nodes[i]
 		h.logStore, h.trailing = pick(s.random, config.LogWAL, config.LogBolt), pick(s.random, 16, 64, 4096)
-		node.Voter = i < 3 || s.random.IntN(2) == 0
+		node.Voter = i < 3 || size == 5 && i < 5 || s.random.IntN(2) == 0
 		node.Witness = node.Voter && i >= contacts && s.random.IntN(4) == 0
-		s.history.add("host %d: voter=%v witness=%v log=%s trailing=%d", i, node.Voter, node.Witness, h.logStore, h.trailing)
+		if s.random.IntN(3) > 0 {
+			node.RaftDir = s.cluster.Dir(i) + "-log"
+		}
+		s.history.add("host %d: voter=%v witness=%v log=%s trailing=%d volumes=%d",
+			i, node.Voter, node.Witness, h.logStore, h.trailing, len(s.volumes(i)))
 	}
 	founders := size
 	if way == "growth" {
@@ -83,37 +89,40 @@ func (s *simulation) install(i int) {
 }
 
 func (s *simulation) start(i int) {
-	h := &s.hosts[i]
-	h.isStopped = false
-	err := s.cluster.TryRestart(i, func(c *config.Config) {
-		c.Nodes[i].LogStore, c.Limits.TrailingEntries, c.Expect = h.logStore, h.trailing, h.expect
-		if h.listed > 0 {
-			c.Nodes = c.Nodes[:h.listed]
-		} else {
-			for _, peer := range c.Nodes[:max(contacts, h.expect)] {
-				c.Join = append(c.Join, peer.RaftLoc)
-			}
-			c.Nodes = c.Nodes[i : i+1]
-		}
-		s.discardStoreIfAsked(i, c)
-	})
-	if err != nil {
+	if err := s.tryStart(i); err != nil && (s.hosts[i].isMember || !errors.Is(err, cluster.ErrRemoved)) {
 		s.t.Fatalf("start node %d: %v", i, err)
 	}
 }
 
-// discardStoreIfAsked does what the program does before it opens the store.
-func (s *simulation) discardStoreIfAsked(i int, c *config.Config) {
-	dir, log := s.cluster.Dir(i), slog.New(slog.DiscardHandler)
-	if _, err := os.Stat(filepath.Join(dir, storeFile)); err != nil {
+func (s *simulation) tryStart(i int) error {
+	s.hosts[i].isStopped = false
+	return s.cluster.TryRestart(i, func(c *config.Config) {
+		s.configure(i, c)
+		s.discardStoreIfAsked(i)
+	})
+}
+
+// configure reduces the configuration of all hosts to that of host i.
+func (s *simulation) configure(i int, c *config.Config) {
+	h := &s.hosts[i]
+	c.Nodes[i].LogStore, c.Limits.TrailingEntries, c.Expect = h.logStore, h.trailing, h.expect
+	if h.listed > 0 {
+		c.Nodes = c.Nodes[:h.listed]
 		return
 	}
-	found, err := datadir.Inspect(dir, nodeID(i), c, false, log)
-	if err == nil && found.Discard != "" {
-		_, err = datadir.QuarantineLeftBehind(dir, storeFile, errors.New(found.Discard), log)
+	for _, peer := range c.Nodes[:max(contacts, h.expect)] {
+		c.Join = append(c.Join, peer.RaftLoc)
 	}
-	if err != nil {
-		s.t.Fatalf("inspect node %d: %v", i, err)
+	c.Nodes = c.Nodes[i : i+1]
+}
+
+// discardStoreIfAsked does what the program does before it opens the store.
+func (s *simulation) discardStoreIfAsked(i int) {
+	dir := s.cluster.Dir(i)
+	id, _ := datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile)) // the start judges it
+	if _, err := os.Stat(filepath.Join(dir, storeFile)); err == nil && id.DiscardReason != "" {
+		_, err = datadir.QuarantineLeftBehind(dir, storeFile, errors.New(id.DiscardReason), slog.New(slog.DiscardHandler))
+		s.must(err)
 	}
 }
 
@@ -141,10 +150,28 @@ const verifyEvery = time.Minute
 // machine is the state machine of a real node.
 type machine struct {
 	*checkpoint.FSM
-	store *store.Store
+	store       *store.Store
+	beforeApply func(applied uint64) // may be nil
 }
 
-func openMachine(dir string) (clustertest.Machine, error) {
+func (m machine) ApplyBatch(logs []*raft.Log) []any {
+	if m.beforeApply != nil {
+		m.beforeApply(m.Applied())
+	}
+	return m.FSM.ApplyBatch(logs)
+}
+
+// openMachine opens the state machine of a host, and checks each state that its node would serve.
+func (s *simulation) openMachine(dir string) (clustertest.Machine, error) {
+	i, _ := strconv.Atoi(filepath.Base(dir))
+	return openMachine(dir, func(applied uint64) {
+		if n := s.cluster.Node(i); n != nil && isClosed(n.CaughtUp()) && applied < s.minServed[i].Load() {
+			s.t.Errorf("node %d serves index %d, which was replaced before it lost its data", i, applied)
+		}
+	})
+}
+
+func openMachine(dir string, beforeApply func(applied uint64)) (clustertest.Machine, error) {
 	st, err := store.Open(filepath.Join(dir, storeFile), store.Options{NoSync: true})
 	if err != nil {
 		return clustertest.Machine{}, err
@@ -157,7 +184,7 @@ func openMachine(dir string) (clustertest.Machine, error) {
 		return clustertest.Machine{}, errors.Join(err, st.Close())
 	}
 	return clustertest.Machine{
-		StateMachine: machine{fsm, st},
+		StateMachine: machine{fsm, st, beforeApply},
 		Snapshots:    fsm.Snapshots(),
 		Digest: func() [32]byte {
 			v := st.View()

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -56,7 +57,10 @@ type simulation struct {
 	clients *clients
 	hosts   [hostCount]host
 
-	newAddresses int // number of addresses that changeAddresses has assigned
+	newAddresses int // number of addresses that newAddress has assigned
+	strays       []*stray
+	// minServed is, for each host, an index that was committed when its node last lost its store.
+	minServed [hostCount]atomic.Uint64
 
 	founding string            // random ID of the cluster
 	leaders  map[uint64]string // by term
@@ -73,6 +77,8 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	s.t, s.network, s.leaders = t, memnet.New(), map[uint64]string{}
 	s.found()
 	defer s.clients.stop()
+	allHosts := s.hostsWith(func(host) bool { return true })
+	defer s.switchOffStrays(allHosts...)
 	s.clients.start()
 	for i := 0; i < stepsPerSeed && !t.Failed(); i++ {
 		pick(s.random, steps...)(s)
@@ -80,10 +86,14 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	}
 	s.settle()
 	s.clients.stop()
+	s.switchOffStrays(allHosts...)
 	s.checkGoroutines()
 	s.cluster.WaitEqual()
 	for _, i := range s.members() {
 		s.clients.verify(i)
+	}
+	if s.random.IntN(3) == 0 {
+		s.recoverBehindPartition()
 	}
 	return time.Since(start)
 }

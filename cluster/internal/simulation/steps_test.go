@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"os"
 	"slices"
 	"time"
 
@@ -29,6 +30,14 @@ var steps = []func(*simulation){
 	(*simulation).changeMember,
 	(*simulation).changeAddresses,
 	(*simulation).swapAddresses,
+	(*simulation).powerFailureWithWrongVolumes,
+	(*simulation).lateVolume,
+	(*simulation).loseStore,
+	(*simulation).revertDisk,
+	(*simulation).readmitTwoWhileOneIsDown,
+	(*simulation).replaceHost,
+	(*simulation).cloneHost,
+	(*simulation).removeAndRevoke,
 }
 
 func (s *simulation) setLinks(from, to []int, l memnet.Link) {
@@ -61,7 +70,7 @@ func (s *simulation) partition() {
 }
 
 func (s *simulation) isolateLeader() {
-	leaders := slices.DeleteFunc(s.members(), func(i int) bool { return s.hosts[i].isStopped || !s.cluster.Node(i).IsLeader() })
+	leaders := slices.DeleteFunc(s.members(), func(i int) bool { return s.cluster.Node(i) == nil || !s.cluster.Node(i).IsLeader() })
 	s.history.add("isolate the leader %v", leaders)
 	s.separate(leaders, s.members())
 }
@@ -128,15 +137,32 @@ func (s *simulation) becomeFragile() {
 
 func (s *simulation) emptyDirectory() {
 	i := pick(s.random, 0, pick(s.random, s.members()...)) // the first node may have a special configuration
-	if s.hosts[i].isVoter && s.voters() < 3 {
-		return
+	if s.mayLoseDisk(i) {
+		s.becomeFragile()
+		s.emptyNode(i)
 	}
-	s.becomeFragile()
-	s.stop(i)
-	s.history.add("start node %d with an empty directory", i)
-	s.cluster.Wipe(i)
+}
+
+// emptyNode starts a node with an empty data directory. Its raft_dir may keep the old log.
+func (s *simulation) emptyNode(i int) {
+	s.switchOffStrays(i) // an ID without a stored address goes to the first host that asks
 	// Until a peer reaches it, a node that lists only itself cannot know that it has been a member.
-	s.clients.mayBeAlone[i].Store(s.hosts[i].listed == 1)
+	mayBeAlone := s.hosts[i].listed == 1
+	var applied uint64
+	if n := s.cluster.Node(i); n != nil && !mayBeAlone {
+		applied = n.Applied()
+	}
+	s.stop(i)
+	s.minServed[i].Store(applied)
+	emptied := s.volumes(i)
+	if !mayBeAlone && s.random.IntN(2) == 0 {
+		emptied = emptied[:1]
+	}
+	s.history.add("start node %d with %d empty directories", i, len(emptied))
+	for _, dir := range emptied {
+		s.must(os.RemoveAll(dir))
+	}
+	s.clients.mayBeAlone[i].Store(mayBeAlone)
 	s.start(i)
 }
 

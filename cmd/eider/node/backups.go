@@ -47,6 +47,9 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 	if fsm == nil {
 		return errors.New("this node is still starting and has no data to back up yet")
 	}
+	if !bw.proposer.isServing() {
+		return errCatchingUp
+	}
 	header := bw.header()
 	header.SecretIDs = bw.secret.NeededIDs() // first, since a later state may no longer need a secret of the checkpoint
 
@@ -242,7 +245,7 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 // create writes a backup and deletes the oldest ones, so that keep remain. The file appears after
 // it is complete.
 func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool {
-	if b.writer.store.Applied() == 0 {
+	if !b.writer.proposer.isServing() {
 		return false // no data yet
 	}
 	b.job.End() // a large store takes long to start

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ import (
 // whether the file is usable and what the next start would do. raftDir is the directory of the log;
 // if it is empty, the data directory determines it. Nothing is changed.
 func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
-	at, of, found, err := checkStore(dir)
+	stored, found, err := checkStore(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
@@ -33,10 +34,15 @@ func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 	if err := checkIsDataDir(dir, raftDir); err != nil {
 		return nil, err
 	}
-	rest, err := datadir.CheckDisk(dir, raftDir, at, of)
+	stored.MayLackChanges = !isFinalCheckpoint(dir)
+	verdict, rest, err := datadir.CheckDiskWith(dir, raftDir, stored)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
+	if !verdict.OK {
+		found = verdict
+	}
+	found.Then = cmp.Or(found.Then, verdict.Then)
 	return append(append([]datadir.Finding{found}, rest...), checkCleanStop(dir, raftDir)), nil
 }
 
@@ -74,7 +80,7 @@ func checkIsDataDir(dir, raftDir string) error {
 }
 
 // checkStore verifies the checkpoint.
-func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Finding, err error) {
+func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err error) {
 	f.File = storeFile
 	facts, err := store.Inspect(filepath.Join(dir, storeFile))
 	switch {
@@ -82,23 +88,22 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 		f.OK, f.Says, f.Then = true, "missing",
 			"the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
 	case errors.Is(err, store.ErrLocked):
-		return at, of, f, datadir.ErrInUse
+		return found, f, datadir.ErrInUse
 	case datadir.ExplainReadError(err) != nil:
-		return at, of, f, datadir.ExplainReadError(err)
+		return found, f, datadir.ExplainReadError(err)
 	case errors.Is(err, store.ErrFormat):
 		f.Says, f.Then = err.Error(), "the next start fails with this error; run a release that supports the format"
 	case err != nil:
-		f.Says = err.Error()
-		f.Then = "the next start moves it to quarantine and refuses queries until other nodes have restored the data. " +
-			"A single-node cluster does not start until you move the file away; " + datadir.RestoreAdvice
+		found.Damage = err
 	default:
 		f.OK = true
 		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
 			facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
-		at = datadir.Checkpoint{Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum}
-		of = facts.Cluster
+		found.Cluster, found.Checkpoint = facts.Cluster, datadir.Checkpoint{
+			Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum,
+		}
 	}
-	return at, of, f, nil
+	return found, f, nil
 }
 
 // checkCleanStop reports whether the node was stopped cleanly. If not, the files are not necessarily damaged.

@@ -61,6 +61,7 @@ func (d *dataFiles) recordCleanStop() {
 	own := &d.settings.Node
 	switch {
 	case d.isReadOnly() || d.inspection.DataDir.Check() != nil:
+	case d.inspection.Held() != nil: // the next start must read the identity and the log
 	case d.inspection.CheckDirectories() != nil: // raft_dir has another log, which the next start must verify
 		writeCleanStop(own.DataDir, own.DataDir)
 	default:

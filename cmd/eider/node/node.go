@@ -65,7 +65,7 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 	if !errors.Is(err, store.ErrDamaged) {
 		return nil, err
 	}
-	if err := n.files.quarantineStore(err); err != nil { // in a single-node cluster, the error explains how to recover
+	if _, err := n.files.judgeStore(err); err != nil { // in a single-node cluster, the error explains how to recover
 		return nil, err
 	}
 	again := newNode(&s)

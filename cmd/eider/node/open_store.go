@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -19,8 +20,10 @@ import (
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/boltfile"
 	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,16 +34,15 @@ type dataFiles struct {
 }
 
 // openFiles inspects the data directory, quarantines unusable files, and opens the store. If the
-// store is missing, it creates an empty one; queries are then refused until other nodes have
-// restored the data.
+// store is missing, it creates an empty one. An incomplete store is withheld (serveOnceCaughtUp).
 func (d *dataFiles) openFiles() (err error) {
 	dir := d.settings.Node.DataDir
 	stored := datadir.StoreFacts{MayLackChanges: !isFinalCheckpoint(dir)}
 	clean := takeCleanStop(dir, d.settings.Node.LogDir(dir))
 	before := d.inspection
 	stored.Membership = func() (datadir.Token, []byte) {
-		at, of, _, _ := checkStore(dir) // store.Open reports errors
-		return of, at.Configuration
+		found, _, _ := checkStore(dir) // store.Open reports errors
+		return found.Cluster, found.Checkpoint.Configuration
 	}
 	if d.inspection, err = datadir.InspectWith(dir, d.settings.Node.ID, d.settings.Config, clean, d.log, stored); err != nil {
 		return err
@@ -49,36 +51,76 @@ func (d *dataFiles) openFiles() (err error) {
 		d.inspection.Aside = append(before.Aside, d.inspection.Aside...)
 	}
 	path := filepath.Join(dir, storeFile)
-	if d.inspection.Discard != "" {
-		if err := d.discardStore(path); err != nil {
-			return err
-		}
-	}
-	if damage := d.findStoreDamage(path, clean); damage != nil {
-		if err := d.quarantineStore(damage); err != nil {
-			return err
-		}
+	if _, err := d.judgeStore(d.findStoreDamage(path, clean)); err != nil {
+		return err
 	}
 	d.store, err = store.Open(path, d.storeOptions())
-	if errors.Is(err, store.ErrDamaged) {
-		if err = d.quarantineStore(err); err == nil {
+	if err == nil || errors.Is(err, store.ErrDamaged) {
+		var isMoved bool
+		if isMoved, err = d.judgeStore(err); isMoved {
 			d.store, err = store.Open(path, d.storeOptions())
 		}
 	}
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)
 	}
-	storeCluster, nodeCluster := d.store.Cluster(), d.inspection.Cluster
-	isUnknown := storeCluster == ([16]byte{}) || nodeCluster == ([16]byte{})
-	if isUnknown || storeCluster == nodeCluster || d.isOnlyNode() {
-		return nil
+	if d.store.Applied() < max(d.inspection.CatchUpTo, 1) {
+		d.store.SetWithheld(true)
+	} else {
+		close(d.proposer.serving)
 	}
-	err = fmt.Errorf("the store belongs to cluster %.4x, but this node to cluster %.4x", storeCluster, nodeCluster)
-	if err := errors.Join(d.store.Close(), d.quarantineStore(err)); err != nil {
+	return nil
+}
+
+// judgeStore passes the damage of the store, or the cluster of the open store, to the decision of the
+// start. If the store cannot be used, judgeStore closes it, and moves it to quarantine or returns an error.
+func (d *dataFiles) judgeStore(damage error) (isMoved bool, err error) {
+	var cluster [16]byte
+	if d.store != nil && damage == nil {
+		if d.store.Applied() == 0 {
+			return false, nil
+		}
+		cluster = d.store.Cluster()
+	}
+	reason, refusal := d.inspection.JudgeStore(damage, cluster)
+	if reason == nil {
+		return false, nil
+	}
+	if d.store != nil {
+		refusal = errors.Join(refusal, d.store.Close())
+	}
+	dir := d.settings.Node.DataDir
+	if err := cmp.Or(refusal, d.inspection.CheckDirectories()); err != nil {
+		return false, err
+	}
+	if _, err := os.Lstat(filepath.Join(dir, storeFile)); errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	a, err := storeQuarantineFor(reason)(dir, storeFile, reason, d.log)
+	if err != nil {
+		return false, fmt.Errorf("%w; quarantine failed: %w", reason, err)
+	}
+	if d.inspection.Discard != "" {
+		a.Backup = d.backUpDiscarded(a)
+	}
+	d.inspection.Aside = append(d.inspection.Aside, a)
+	return true, nil
+}
+
+// backUpDiscarded writes a backup next to a discarded store, so that `eider restore` can read the
+// changes that only this node had. It returns its path, or "".
+func (d *dataFiles) backUpDiscarded(a datadir.Aside) string {
+	path, _ := filepath.Abs(filepath.Join(filepath.Dir(a.To), "discarded-"+a.At.Format(backupTime)+backupSuffix))
+	header := backup.Header{Cluster: d.settings.Config.Cluster, Node: d.settings.Node.ID, Version: d.settings.Version}
+	err := newfile.Replace(path, 0o600, func(w io.Writer) error {
+		_, err := backUpStoreFile(a.To, header, w)
 		return err
+	})
+	if err != nil {
+		d.log.Warn("failed to save the discarded store as a backup", slog.Any("err", err))
+		return ""
 	}
-	d.store, err = store.Open(path, d.storeOptions())
-	return err
+	return path
 }
 
 // findStoreDamage verifies the store before bbolt opens it. After a clean stop it checks only the
@@ -128,19 +170,6 @@ func storeQuarantineFor(reason error) datadir.QuarantineFunc {
 		return datadir.Quarantine
 	}
 	return datadir.QuarantineLeftBehind
-}
-
-// discardStore quarantines a checkpoint that does not match the history of the recovered cluster.
-func (d *dataFiles) discardStore(path string) error {
-	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	a, err := datadir.QuarantineLeftBehind(filepath.Dir(path), storeFile, errors.New(d.inspection.Discard), d.log)
-	if err != nil {
-		return fmt.Errorf("quarantine %s: %w", storeFile, err)
-	}
-	d.inspection.Aside = append(d.inspection.Aside, a)
-	return nil
 }
 
 // storeOptions attaches the access rules and client views to each state of the store, so that a
@@ -232,25 +261,3 @@ func (res *resources) isReadOnly() bool { return res.inspection.ReadOnly != "" }
 
 // isOnlyNode reports whether this was a single-node cluster at the start.
 func (res *resources) isOnlyNode() bool { return res.inspection.IsAlone }
-
-var errOnlyStore = errors.New("this is the only node of its cluster, so no other node can restore the data")
-
-// quarantineStore quarantines the store if other nodes can restore its content.
-func (d *dataFiles) quarantineStore(why error) error {
-	switch {
-	case errors.Is(why, errOnlyStore):
-		return why
-	case d.isOnlyNode():
-		return fmt.Errorf("%w; %w: move %s away to rebuild it from the log, if that is complete; %s",
-			why, errOnlyStore, storeFile, datadir.RestoreAdvice)
-	}
-	if err := d.inspection.CheckDirectories(); err != nil {
-		return err
-	}
-	a, err := storeQuarantineFor(why)(d.settings.Node.DataDir, storeFile, why, d.log)
-	if err != nil {
-		return fmt.Errorf("%w; quarantine failed: %w", why, err)
-	}
-	d.inspection.Aside = append(d.inspection.Aside, a)
-	return nil
-}

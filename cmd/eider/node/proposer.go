@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -19,13 +20,45 @@ import (
 type deferredProposer struct {
 	node       *cluster.Node // set before ready is closed
 	ready      chan struct{}
-	audit      *audit.Log // audit log of all calls; this field and the next ones are set before the first proposal
+	serving    chan struct{} // closed once the store is not withheld
+	audit      *audit.Log    // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
 	validator  *validation.Validator
 	commit     validation.ProposeFunc // writePath.commit
 }
 
-func newDeferredProposer() *deferredProposer { return &deferredProposer{ready: make(chan struct{})} }
+func newDeferredProposer() *deferredProposer {
+	return &deferredProposer{ready: make(chan struct{}), serving: make(chan struct{})}
+}
+
+// errCatchingUp is the error of requests that need a complete store.
+var errCatchingUp = errors.New("this node has no complete data yet; use another node, or wait until it has caught up")
+
+// servingTimeout limits the wait for the release of the store after the node has applied a current index.
+const servingTimeout = 10 * time.Second
+
+func (l *deferredProposer) isServing() bool {
+	select {
+	case <-l.serving:
+		return true
+	default:
+		return false
+	}
+}
+
+// waitServing waits until the applied entries are visible.
+func (l *deferredProposer) waitServing(ctx context.Context) error {
+	if l.isServing() {
+		return nil
+	}
+	select {
+	case <-l.serving:
+		return nil
+	case <-ctx.Done():
+	case <-time.After(servingTimeout):
+	}
+	return errCatchingUp
+}
 
 // set sets the node. It is called once.
 func (l *deferredProposer) set(n *cluster.Node) {
@@ -64,10 +97,23 @@ func (l *deferredProposer) wait(ctx context.Context) (*cluster.Node, error) {
 
 // Propose passes changes to the write path (write_path.go) once the node has started.
 func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if _, err := l.wait(ctx); err != nil {
+	n, err := l.wait(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return l.commit(ctx, changes)
+	if l.isServing() {
+		return l.commit(ctx, changes)
+	}
+	if n.Status().IsCatchingUp { // the checks of the write path need the data
+		if _, err := l.ReadIndex(ctx); err != nil {
+			return nil, fmt.Errorf("%w: %w", cluster.ErrNoLeader, errCatchingUp)
+		}
+	}
+	results, err := l.commit(ctx, changes)
+	if err == nil && len(changes) > 0 && n.Applied() > 0 && l.waitServing(ctx) != nil {
+		return nil, fmt.Errorf("%w: %w", cluster.ErrUnknown, errCatchingUp)
+	}
+	return results, err
 }
 
 // withClientAddress adds the address of a DNS client to the caller of ctx, for the audit log.
@@ -83,7 +129,11 @@ func (l *deferredProposer) ReadIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return n.ReadIndex(ctx)
+	index, err := n.ReadIndex(ctx)
+	if err == nil && l.waitServing(ctx) != nil {
+		return 0, fmt.Errorf("%w: %w", cluster.ErrUnconfirmed, errCatchingUp)
+	}
+	return index, err
 }
 
 // WaitApplied waits until this node has applied index.
@@ -92,7 +142,10 @@ func (l *deferredProposer) WaitApplied(ctx context.Context, index uint64) error 
 	if err != nil {
 		return err
 	}
-	return n.WaitApplied(ctx, index)
+	if err := n.WaitApplied(ctx, index); err != nil || index == 0 {
+		return err
+	}
+	return l.waitServing(ctx)
 }
 
 // Members lists the members of the cluster.

@@ -50,11 +50,20 @@ func BackUpReadOnlyDir(dir, version string, w io.Writer) (isComplete bool, err e
 	if err != nil {
 		return false, err
 	}
-	st, err := store.Open(filepath.Join(dir, storeFile), store.Options{ReadOnly: true})
-	if err != nil {
-		return false, err
+	header, err := backUpStoreFile(filepath.Join(dir, storeFile), backup.Header{Cluster: id.Name, Node: id.ID, Version: version}, w)
+	if err == nil && header.Index < id.CatchUpTo {
+		err = errCatchingUp
 	}
-	header := backup.Header{Cluster: id.Name, ClusterID: id.Cluster.String(), Node: id.ID, Version: version, Made: time.Now().UTC()}
+	return header.Index >= raftlog.CommittedBefore(dir, id.LogID), err
+}
+
+// backUpStoreFile writes a backup of a store that no node has opened, and returns the complete header.
+func backUpStoreFile(path string, header backup.Header, w io.Writer) (backup.Header, error) {
+	st, err := store.Open(path, store.Options{ReadOnly: true})
+	if err != nil {
+		return header, err
+	}
+	header.ClusterID, header.Made = datadir.Token(st.Cluster()).String(), time.Now().UTC()
 	header, err = backup.Write(st, header, w)
-	return header.Index >= raftlog.CommittedBefore(dir, id.LogID), errors.Join(err, st.Close())
+	return header, errors.Join(err, st.Close())
 }

@@ -17,6 +17,8 @@ func (sr *statusReporter) readiness() (but []string, err error) {
 		return nil, errors.New("not answering queries yet")
 	case sr.store.Applied() == 0:
 		return nil, errors.New("no data yet: this node has not received anything from the cluster")
+	case !sr.proposer.isServing():
+		return nil, errors.New("no complete data yet: this node is catching up")
 	}
 	st := sr.status()
 	stale := sr.activeConfig().node.Stale
@@ -24,7 +26,7 @@ func (sr *statusReporter) readiness() (but []string, err error) {
 	refuses := stale.Answer == config.StaleServfail && stale.Limit > 0 && since >= stale.Limit // otherwise it still answers for some zones
 	since = since.Round(time.Second)
 	switch {
-	case st.LeftBehind > 0:
+	case st.LeftBehind > 0, st.IsReplaced:
 		return nil, errors.New(st.Error)
 	case st.Stale && refuses:
 		return nil, fmt.Errorf("stale: not known to be up to date for %v, which exceeds stale_limit; queries return SERVFAIL", since)

@@ -72,7 +72,7 @@ func (w *stalenessMonitor) age() time.Duration {
 	} else if at := cluster.LastContact(w.settings.Node.DataDir); !at.IsZero() {
 		return max(time.Since(at), 0)
 	}
-	if w.store.Applied() > 0 {
+	if w.proposer.isServing() {
 		return time.Since(w.startTime) // the age of the data is unknown
 	}
 	return 0

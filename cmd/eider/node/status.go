@@ -35,6 +35,9 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	st.ID, st.Labels = sr.settings.Node.ID, sr.activeConfig().node.Labels
 	durable := sr.store.Durable()
 	st.Applied, st.Checkpointed = sr.store.Applied(), durable.Applied()
+	if !sr.proposer.isServing() {
+		st.Applied, st.Checkpointed = 0, 0
+	}
 	if since := sr.answeringSince.Load(); since != nil {
 		st.AnsweringSince, st.DynDNS = *since, sr.certs.certifiedURL(sr.settings.Node.DynDNSLoc)
 		st.QueryAddrs = addressTexts(sr.servers.dns.Addrs())

@@ -98,6 +98,19 @@ func (f *settingsFollower) refresh() {
 	}
 }
 
+// activateWith puts the settings of a withheld state into effect, and then calls release, so that no
+// client sees its data under other settings. Before start, that does so.
+func (f *settingsFollower) activateWith(state func() *store.View, release func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if old := f.active(); f.isRunning {
+		if next := old.at(state); next != old {
+			f.apply(next)
+		}
+	}
+	release()
+}
+
 // report returns the report of this node. A node that has answered with it follows all settings up to
 // its applied index, on which `eider config set` relies.
 func (f *settingsFollower) report() *config.SettingsReport {

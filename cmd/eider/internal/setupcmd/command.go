@@ -37,6 +37,7 @@ func Setup() *cli.Command {
 			option.StringFlag("secret", "existing secret_file `FILE`, which the keys in backups or in --from need; default: a new secret"),
 			option.BoolFlag("replace-config", "replace the configuration that this host has"),
 			option.BoolFlag("new-cluster", "let the empty node of this host found a new cluster, after all nodes have lost their data"),
+			option.BoolFlag("force", "with --new-cluster, found it although the handshake with a running node fails"),
 			option.TimeoutFlag(5 * time.Minute), option.JSONFlag(),
 		},
 		runSetup)
@@ -48,6 +49,9 @@ func runSetup(c *cli.Context) error {
 	}
 	if c.Uint("http-port") > 65535 {
 		return cmdline.Errorf(c, "--http-port: %d is not between 1 and 65535", c.Uint("http-port"))
+	}
+	if c.Bool("force") && !c.Bool("new-cluster") {
+		return cmdline.Errorf(c, "--force needs --new-cluster")
 	}
 	mode, run, excluded := "", found, []string{"from", "cluster", "secret"}
 	switch {
