@@ -166,6 +166,7 @@ func (s *simulation) readmitTwoWhileOneIsDown() {
 	}
 	s.stop(voters[3])
 	s.stop(voters[4])
+	s.wait(5 * time.Second) // a leader would announce the new disks
 	s.start(voters[0])
 	s.expect("three of five voters accept a change", func() bool { return s.clients.probe(s.cluster.Node(voters[1])) == nil })
 }

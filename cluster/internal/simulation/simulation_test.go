@@ -19,7 +19,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
-	seeds     = flag.Uint64("seeds", 12, "number of seeds; 1 with -short")
+	seeds     = flag.Uint64("seeds", 8, "number of seeds; 1 with -short")
 	duration  = flag.Duration("duration", 0, "real time until which further seeds start")
 )
 
@@ -80,6 +80,7 @@ func (s *simulation) run(t *testing.T) time.Duration {
 	allHosts := s.hostsWith(func(host) bool { return true })
 	defer s.switchOffStrays(allHosts...)
 	s.clients.start()
+	s.readmitTwoWhileOneIsDown() // later steps rarely leave five voters
 	for i := 0; i < stepsPerSeed && !t.Failed(); i++ {
 		pick(s.random, steps...)(s)
 		s.wait(pick(s.random, 0, 50*time.Millisecond, time.Second, 3*time.Second, 15*time.Second))

@@ -57,7 +57,7 @@ func TestCheckDataDir(t *testing.T) {
 		{"a flipped bit in the store", "store.db", flipBit, "damaged"},
 		{
 			"a truncated store", "store.db", func(p string) error { return os.Truncate(p, 8192) },
-			"the next start moves it to quarantine and refuses queries",
+			"the next start moves it to quarantine; the node refuses queries",
 		},
 		{"a truncated log", "raft.db", func(p string) error { return os.Truncate(p, 8192) }, "as a non-voter until it has caught up"},
 		{"no log", "raft.db", os.Remove, "its terms and votes are lost"},

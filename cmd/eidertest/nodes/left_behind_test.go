@@ -159,4 +159,11 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 		}))
 	}
 	WantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")
+
+	health, _ := c.Run("cluster", "health", SocketOption(c.Nodes[1]))
+	_, advice, _ := strings.Cut(health, "sudo eider restore --dry-run ")
+	backup, _, _ := strings.Cut(advice, "`")
+	if out, _ := c.Run("restore", "--dry-run", backup, SocketOption(c.Nodes[1])); !strings.Contains(out, "left0") {
+		t.Errorf("the advice does not show the discarded changes:\n%s\n%s", health, out)
+	}
 }

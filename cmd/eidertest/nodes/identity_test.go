@@ -1,0 +1,106 @@
+package nodes_test
+
+import (
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func waitHealth(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, want string) {
+	t.Helper()
+	WaitOutput(t, want, func() string {
+		out, _ := c.Run("cluster", "health", SocketOption(node))
+		return out
+	})
+}
+
+// The node restarts in the middle of catching up: its index is some changes ahead of its store.
+func TestIncompleteNodeServesNothing(t *testing.T) {
+	SkipIfShort(t)
+	t.Parallel()
+	c := StartCluster(t, 3, nil)
+	node, other := c.Nodes[2], c.Nodes[0]
+	_, err := node.Stop()
+	Must(t, err)
+	path := filepath.Join(node.DataDir, datadir.IdentityFile)
+	id, err := datadir.ReadIdentity(path)
+	Must(t, err)
+	var status struct{ Applied uint64 }
+	Must(t, other.Get("/v1/status", &status))
+	id.CatchUpTo = status.Applied + 100
+	Must(t, id.Write(path))
+	if out := RunEider(t, c, "verify", node.DataDir); !strings.Contains(out, "has not caught up yet") {
+		t.Errorf("verify does not mention it:\n%s", out)
+	}
+
+	Must(t, node.Start())
+	waitHealth(t, c, other, "node_catching_up: node 2")
+	if r, err := node.Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeRefused {
+		t.Errorf("the node responds with %v, %v", r, err)
+	}
+	if code, text := Readiness(node); code != http.StatusServiceUnavailable || !strings.Contains(text, "catching up") {
+		t.Errorf("readiness: %d %s", code, text)
+	}
+	if out, err := c.Run("backup", filepath.Join(t.TempDir(), "backup"), SocketOption(node)); err == nil {
+		t.Errorf("the node has written a backup: %s", out)
+	}
+	for range 50 {
+		WantLine(t, other, "ADD: new.zone.test A 192.0.2.1", "")
+		WantLine(t, other, "REMOVE: new.zone.test A", "")
+	}
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+}
+
+// The first node is new. Its leader is one of the last release.
+func TestEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
+	t.Parallel()
+	c := StartUpgradingCluster(t, record.Release(record.Level9))
+	node, other := c.Nodes[0], c.Nodes[1]
+	oldAddress, oldDisk := raftLocOf(t, node), filepath.Join(c.Dir, "old")
+	ports, err := eidertest.FreePorts(1)
+	Must(t, err)
+	restartAt := func(address string, changeDisk func()) {
+		_, err := node.Stop()
+		Must(t, err)
+		changeDisk()
+		Must(t, node.Own(map[string]any{"raft_loc": address}))
+		Must(t, node.Start())
+	}
+	swapDisks := func() {
+		Must(t, os.Rename(node.DataDir, oldDisk+".next"))
+		Must(t, os.Rename(oldDisk, node.DataDir))
+		Must(t, os.Rename(oldDisk+".next", oldDisk))
+	}
+	Must(t, os.Mkdir(oldDisk, 0o700))
+	newAddress := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(ports[0])).String()
+	restartAt(newAddress, swapDisks)
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	RunEider(t, c, "cluster", "wait", "--all", SocketOption(other))
+
+	restartAt(oldAddress, swapDisks)
+	waitHealth(t, c, node, "another host has replaced this one")
+	if code, text := Readiness(node); code != http.StatusServiceUnavailable {
+		t.Errorf("readiness of the replaced host: %d %s", code, text)
+	}
+	restartAt(newAddress, swapDisks)
+	RunEider(t, c, "cluster", "wait", "--all", SocketOption(other))
+}
+
+func raftLocOf(t *testing.T, node *eidertest.Node) string {
+	t.Helper()
+	var status struct {
+		Address string `json:"raft_addr"`
+	}
+	Must(t, node.Get("/v1/status", &status))
+	return status.Address
+}
