@@ -137,7 +137,8 @@ func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) erro
 	isReached := answer.ID == peer.ID && answer.Process == peer.Process
 	confirmedAt := local.ConfirmedAt[peer.ID]
 	hasMissedAdmission := confirmedAt > 0 && peer.AdmittedAt > confirmedAt // of a former leader
-	isSuperseded := peer.isMember() && isKnown && !hasMissedAdmission
+	holdsSupersededFiles := peer.Former != (datadir.Token{}) && peer.Former != known
+	isSuperseded := isKnown && (peer.isMember() && !hasMissedAdmission || holdsSupersededFiles)
 	hasOlderFiles := !peer.isMember() && peer.Address != stored && peer.connection.Issued.Before(m.certificates.issuedAt(peer.ID))
 	switch {
 	case isReached:

@@ -41,7 +41,9 @@ type formerCluster struct {
 func (f *formerCluster) invite(ctx context.Context, address string) {
 	local := f.node.peers.localInfo()
 	local.History = progress.History{}
-	_, _ = f.node.peers.sendHello(ctx, address, callHello, local) // the next poll repeats it
+	if peer, err := f.node.peers.sendHello(ctx, address, callHello, local); err == nil { // the next poll repeats it
+		f.observeHello(local, peer)
+	}
 }
 
 // hasOtherFounding reports whether a node is a member of another cluster with the same name.

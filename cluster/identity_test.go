@@ -237,6 +237,34 @@ func TestLogsThatVanishUnderRunningNodesMayReturn(t *testing.T) {
 	})
 }
 
+// The node has written to its log after it was copied, so the copy must not vote.
+func TestLogThatReturnsAsACopyIsNotUsed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		path, before := filepath.Join(c.Dir(2), raftlog.File), c.Node(2).Status().Incarnation
+		content, err := os.ReadFile(path)
+		c.Partition([]int{0, 1})
+		check(t, err, os.Remove(path))
+		waitNode(c, 2, "waits", func(s cluster.Status) bool { return s.State == "joining" })
+		c.Kill(2)
+		check(t, os.WriteFile(path, content, 0o600))
+		c.Restart(2)
+		if c.Node(2).Status().Incarnation == before {
+			t.Error("the node has resumed its incarnation")
+		}
+	})
+}
+
+func TestRecoveryFromAnOlderLog(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startWithRaftDirs(t, snapshotEveryEntry)
+		changeLog(t, c.Dir(0)+"-log", func(l *raftlog.Store) error { return l.Mark(datadir.NewToken(), datadir.NewToken()) })
+		check(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+	})
+}
+
 func TestRecoveryOutlivesALateLog(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startWithRaftDirs(t, snapshotEveryEntry)
@@ -372,8 +400,10 @@ func TestReplacedHostDoesNotEvictItsSuccessor(t *testing.T) {
 			oldFiles := c.Config.Nodes[2]
 			c.Move(2, hostAddress(10))
 			node := &c.Config.Nodes[2]
-			node.CertFile, node.KeyFile = node.CertFile+".new", node.KeyFile+".new"
-			c.Certify(c.CA(), 2, time.Hour)
+			if name == "with no disk" { // only the certificate is evidence
+				node.CertFile, node.KeyFile = node.CertFile+".new", node.KeyFile+".new"
+				c.Certify(c.CA(), 2, time.Hour)
+			}
 			old := replaceDisk(t, c, 2)
 			newFiles := *node
 
@@ -520,6 +550,12 @@ func TestRecoveryBehindPartitionIsReportedOnBothSides(t *testing.T) {
 				}
 			}
 			c.Heal()
+			if !removesOthers { // only the old side can connect
+				c.Cut(0, 1)
+				c.Cut(0, 2)
+				waitNode(c, 1, "reports the other side", func(s cluster.Status) bool { return s.SecondCluster != "" })
+				c.Heal()
+			}
 			for _, i := range []int{0, 1} {
 				waitNode(c, i, "reports the other side", func(s cluster.Status) bool { return s.SecondCluster != "" })
 			}

@@ -61,7 +61,14 @@ func (j *joiner) waitForMembership(r *raftInstance) error {
 		if j.addresses.stored(j.id) != j.self.RaftLoc { // this may be a copy, which must not vote
 			timeout = peerTimeout
 		}
-		return j.confirmMembership(j.peers.queryAll(j.peers.localInfo(), timeout))
+		local := j.peers.localInfo()
+		answers := j.peers.queryAll(local, timeout)
+		if err := j.validator.checkDiskValid(answers); err != nil {
+			return err
+		}
+		maps.DeleteFunc(answers, func(_ string, peer peerInfo) bool { return !isComparable(local, peer) })
+		j.followLeader(answers) // before a superseded disk can vote
+		return nil
 	}
 	if err := j.inspection.CheckDirectories(); err != nil {
 		return err
@@ -109,8 +116,7 @@ func (j *joiner) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	}
 	j.state.foundMember.Store(nil)
 	if j.inspection.Held() != nil {
-		j.state.setJoining("it waits for a leader to readmit it; if most voters have permanently lost this file, " +
-			"stop them, move unusable files away, and run `eider cluster recover`")
+		j.state.setJoining("until then, it keeps its files, and waits for a leader to readmit it")
 		return false, nil
 	}
 	if local.State != helloEmpty {
@@ -245,10 +251,11 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 // have changed, or other nodes reject its incarnation. It announces its address to every node.
 func (j *joiner) contactPeers(r *raftInstance) {
 	answers := j.peers.queryAll(j.peers.localInfo(), peerTimeout)
-	if err := j.confirmMembership(answers); err != nil {
+	if err := j.validator.checkDiskValid(answers); err != nil {
 		j.state.requestHalt(err)
 		return
 	}
+	j.followLeader(answers)
 	for _, peer := range answers {
 		if isLaterIncarnation(r, peer) {
 			j.acceptDisk(peer, peer.AdmittedAt)
@@ -256,12 +263,9 @@ func (j *joiner) contactPeers(r *raftInstance) {
 	}
 }
 
-// confirmMembership returns an error if Raft must not run on this disk, given the responses of the other
-// nodes. If a leader does not count this incarnation as a member, it asks to be readmitted.
-func (j *joiner) confirmMembership(answers map[string]peerInfo) error {
-	if err := j.validator.checkDiskValid(answers); err != nil {
-		return err
-	}
+// followLeader accepts the disk of a leader that counts this incarnation as a member, and otherwise asks
+// it for readmission.
+func (j *joiner) followLeader(answers map[string]peerInfo) {
 	local := j.peers.localInfo()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		switch leader := answers[id]; {
@@ -271,15 +275,14 @@ func (j *joiner) confirmMembership(answers map[string]peerInfo) error {
 			j.acceptDisk(leader, leader.applied())
 		case leader.Level < successionLevel && isComparable(local, leader) && j.isAnotherHost(leader.YourAddress):
 			j.state.replaced.Store(new(replacedError(local, leader.YourAddress).Error()))
-			return nil
+			return
 		default:
 			if err := j.requestAdmissionFrom(leader.Address); err != nil && !errors.Is(err, context.Canceled) {
 				j.log.Warn("leader rejected this node", slog.String("leader", id), slog.Any("err", err))
 			}
-			return nil
+			return
 		}
 	}
-	return nil
 }
 
 // isAnotherHost reports whether the stored address of this node is not its own.

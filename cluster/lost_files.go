@@ -47,7 +47,7 @@ func (r *raftInstance) watchFiles() {
 			r.waitForDirectories()
 			return
 		}
-		if r.logFiles.disown() == nil { // otherwise diskErrors reports it
+		if r.logFiles.disown(r.logs) == nil { // otherwise diskErrors reports it
 			r.failLog(lost)
 			return
 		}
@@ -60,13 +60,14 @@ func (r *raftInstance) failLog(reason error) {
 }
 
 // disown stores a start mark that no log has, so that the next start discards the log, too. Its
-// files may be older copies, which lack votes. An absent log may return intact, unless the node continues
-// alone with a new one.
-func (l *logFiles) disown() error {
+// files may be older copies, which lack votes. A log that was moved or unmounted has all writes and may
+// return, unless the node continues alone with a new one.
+func (l *logFiles) disown(logs *raftlog.Store) error {
 	if err := l.inspection.CheckDirectories(); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(filepath.Join(l.raftDir, raftlog.File)); errors.Is(err, fs.ErrNotExist) && !l.addresses.isAlone() {
+	_, err := os.Lstat(filepath.Join(l.raftDir, raftlog.File))
+	if errors.Is(err, fs.ErrNotExist) && logs.HasName() && !l.addresses.isAlone() {
 		return nil
 	}
 	return l.identity.Change(func(i *datadir.Identity) { i.StartMark = datadir.NewToken() })
@@ -96,7 +97,7 @@ func (r *raftInstance) waitForDirectories() {
 			r.state.set(stateFailed, err.Error())
 			continue
 		}
-		if r.logFiles.missingDirectory() == "" && (r.logs.CheckPaths() == nil || r.logFiles.disown() == nil) {
+		if r.logFiles.missingDirectory() == "" && (r.logs.CheckPaths() == nil || r.logFiles.disown(r.logs) == nil) {
 			return
 		}
 	}

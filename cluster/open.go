@@ -216,7 +216,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		entries := n.fsm.replay(r.logs, r.logs.WholeTo(n.durable()), raftMaxAppend)
 		n.log.Info("state restored up to a gap in the log", slog.Uint64("index", sm.Applied()), slog.Int("replayed", entries))
 		n.fsm.waiters.publish(sm.Applied())
-		if n.addresses.isAlone() { // no other node has more
+		if n.addresses.isAlone() && sm.Applied() > 0 { // no other node has more
 			n.catchUp.finish()
 		}
 		return r, nil

@@ -53,7 +53,10 @@ func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) er
 			return errors.Join(err, logs.Close())
 		}
 	}
-	return errors.Join(writeRecovery(logs, s, checkpoint), logs.Close())
+	if err = writeRecovery(logs, s, checkpoint); err == nil {
+		err = logs.Mark(id.StartMark, id.StartMark) // one of the files may be an older copy, which no longer matters
+	}
+	return errors.Join(err, logs.Close())
 }
 
 // replaceLostLog prepares an empty log for a recovery. The incarnation stays, since the lost votes belong

@@ -146,7 +146,7 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 	// A store that lists this node at another address may belong to another cluster with the same IDs.
 	isOwnStore := isListed && string(members.Servers[at].Address) == self.RaftLoc
 	agreesWithIdentity := isListed && f.identityErr == nil && f.storeCluster == f.identity.Cluster
-	if isOwnStore || agreesWithIdentity && f.hadLogHere {
+	if isOwnStore || isListed && f.mayJoinAny || agreesWithIdentity && f.hadLogHere {
 		f.presumedCluster = f.storeCluster
 	}
 	f.isOnlyNode = listsOneNode

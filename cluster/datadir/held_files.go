@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -31,11 +32,13 @@ func (i *Inspection) hold(plan startPlan) {
 		}
 	}
 	name, problem := raftlog.File, plan.log.problem
-	if plan.identity.problem != nil {
+	advice := "stop the node, move the file away if it exists, and run `eider cluster recover`"
+	if plan.identity.problem != nil && !errors.Is(problem, errOlderCopy) {
 		name, problem = IdentityFile, plan.identity.problem
+		advice = "move " + IdentityFile + " and " + raftlog.File + " away, and restart the node"
 	}
-	h.reason = fmt.Errorf("cannot use %s in %s (%w); if a volume is late or swapped, mount it and restart this node, "+
-		"which keeps its files until a leader has admitted it again", name, i.facts.dirOf(name), problem)
+	h.reason = fmt.Errorf("cannot use %s in %s (%w); if a volume is late or swapped, mount it and restart this node; "+
+		"only if most voters have permanently lost it, %s", name, i.facts.dirOf(name), problem, advice)
 	i.held.Store(h)
 }
 

@@ -154,7 +154,9 @@ func (s *simulation) readmitTwoWhileOneIsDown() {
 	if len(voters) != 5 {
 		return
 	}
-	s.random.Shuffle(4, func(a, b int) { voters[a+1], voters[b+1] = voters[b+1], voters[a+1] }) // node 0 may list only itself
+	// The others find the cluster through node 0, so it stops last.
+	slices.Reverse(voters)
+	s.random.Shuffle(4, func(a, b int) { voters[a], voters[b] = voters[b], voters[a] })
 	s.settle()
 	s.wait(3 * time.Second)
 	s.stop(voters[0])
