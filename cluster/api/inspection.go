@@ -117,13 +117,18 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 			return endpoint.FieldErrorf(http.StatusForbidden, "from", "%s cannot choose a client address; %s",
 				c.Caller.Who, c.AdminContacts())
 		}
-		if _, ok := view.ZoneOf(q.Name); !ok {
+		z, ok := view.ZoneOf(q.Name)
+		if !ok {
 			return endpoint.FieldErrorf(http.StatusNotFound, "name", "no zone contains %s", q.Name)
+		}
+		if err := c.CheckReadable(view, z.Apex, q.Name); err != nil {
+			return err
 		}
 	}
 	q.IsVisible = func(owner record.Name, t record.Type) bool {
 		z, ok := record.ZoneFor(endpoint.Unrestricted(view), owner, t)
-		return !c.IsRestricted() || ok && endpoint.IsZoneVisible(view, z.Apex) && !endpoint.HasClosedNames(view, z.Apex, owner, t)
+		isReadable := ok && endpoint.IsZoneVisible(view, z.Apex) && endpoint.IsRRsetReadable(view, z.Apex, owner, t)
+		return !c.IsRestricted() || isReadable && !endpoint.HasClosedNames(view, z.Apex, owner, t)
 	}
 	var out lookupResult
 	if out.LookupResult, err = c.Inspector.Lookup(c.R.Context(), q); err != nil {

@@ -22,7 +22,7 @@ func (s *Server) zoneLines(c *endpoint.Call, view operator.Reader, zones []recor
 		switch {
 		case !wantsStates || !withCounts:
 		case lines[i].RRsets == 0: // the node is starting
-		case endpoint.IsLimited(view, z.Apex):
+		case endpoint.IsPartial(view, z.Apex):
 			lines[i].Records = countRecords(view, z)
 		default:
 			lines[i].Records = s.recordCounts.get(endpoint.Unrestricted(view), z)

@@ -190,6 +190,9 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	if r.Shared {
 		flags = append(flags, "--shared")
 	}
+	if r.Narrow {
+		flags = append(flags, "--narrow")
+	}
 	if r.ReplacePTR {
 		flags = append(flags, "--replace-ptr")
 	}

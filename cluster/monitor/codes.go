@@ -105,6 +105,7 @@ var (
 	codeHTTPSOrderFailed  = declare("https_order_failed", Critical)
 	codeHTTPSNameUnusable = declare("https_name_unusable", Warning)
 	codeHTTPSNotListening = declare("https_not_listening", Warning)
+	codeHTTPListenerFull  = declare("http_listener_full", Notice)
 
 	codePoolDown          = declare("pool_down", Critical)
 	codePoolLastGroup     = declare("pool_last_group", Warning)

@@ -141,6 +141,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/internal/addressbook": {},
 	"cluster/internal/comparison":  {},
+	"cluster/internal/fairshare":   {"nameserver/ratelimit"},
 	"cluster/internal/parameters":  {"cluster/route"},
 	"cluster/internal/progress":    {},
 	"cluster/internal/raftconfig":  {"github.com/hashicorp/raft"},
@@ -155,7 +156,9 @@ var allowedImports = map[string][]string{
 	"cluster/internal/invitation": {},
 	"cluster/invitation":          {"cluster/internal/invitation"},
 
-	"cluster/accounts": {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
+	"cluster/accounts": {
+		"cluster/internal/fairshare", "cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record",
+	},
 	"cluster/admin": {
 		"cluster/internal/invitation",
 		"cluster/internal/timeline",
@@ -168,7 +171,7 @@ var allowedImports = map[string][]string{
 		"store/draft", "store/record", "zonefile",
 	},
 	"cluster/admin/metrics": {
-		"golang.org/x/net",
+		"cluster/internal/fairshare",
 		"checkpoint", "cluster", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver",
 		"cluster/tokens", "nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary",
@@ -186,6 +189,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
+		"cluster/internal/fairshare",
 		"cluster", "cluster/internal/nodecerts", "cluster/pki", "store/slots",
 		"cluster/clusterconfig", "cluster/config",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
@@ -206,11 +210,13 @@ var allowedImports = map[string][]string{
 		"cluster/internal/timeline",
 	},
 	"cluster/api/powerdns": {
+		"cluster/internal/fairshare",
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",
 		"nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile",
 		"zonefile/wire",
 	},
 	"cluster/api/signin": {
+		"cluster/internal/fairshare",
 		"cluster/accounts", "cluster/api/endpoint", "cluster/audit", "cluster/client", "cluster/oidc", "cluster/operator", "cluster/route",
 		"cluster/tokens", "cluster/zoneconfig", "nameserver/access", "store/record", "github.com/boombuler/barcode",
 	},
@@ -322,7 +328,7 @@ var allowedImports = map[string][]string{
 	"cluster/takeover/servers": {
 		"cluster/takeover/bind", "cluster/takeover/knot", "cluster/takeover/nsd", "cluster/takeover/plan", "cluster/takeover/powerdns",
 	},
-	"cluster/tokens": {"store/record", "store/slots", "github.com/pquerna/otp"},
+	"cluster/tokens": {"cluster/internal/fairshare", "store/record", "store/slots", "github.com/pquerna/otp"},
 	"cluster/zoneconfig": {
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
 		"nameserver/validation", "store", "store/record", "store/slots", "store/zonemd", "zonefile", "nameserver/reverse",
@@ -448,7 +454,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/https": {
 		"cluster/admin/metrics", "cluster/api/endpoint", "cluster/client", "cluster/clusterconfig", "cluster/config", "cluster/monitor",
 		"cluster/operator", "cmd/eider/internal/acmecert", "nameserver/access", "store/draft", "store/record", "store/slots", "store/view",
-		"zonefile",
+		"cluster/history", "zonefile",
 	},
 	"cmd/eider/internal/statediff": {
 		"cluster", "cluster/audit", "cluster/history", "cluster/operator", "cluster/zoneconfig", "nameserver/access",

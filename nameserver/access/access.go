@@ -281,6 +281,8 @@ type Rule struct {
 	// ReplacePTR lets a machine replace the PTR records of the address from which it connects,
 	// regardless of their owner.
 	ReplacePTR bool
+	// Narrow lets a token read only the name of the rule instead of the zone (Snapshot.NarrowNames).
+	Narrow bool
 }
 
 // MaxRuleList is the maximum number of prefixes of a rule, and also of types.
@@ -334,7 +336,7 @@ func (r *Rule) Check() error {
 	case r.Token == AnyToken && r.Match != MatchSelf:
 		return fmt.Errorf("--token '*' lets each token update only the name that it has itself; add --name self")
 	}
-	if err := cmp.Or(r.checkKerberos(), inMember("owner", r.checkName())); err != nil {
+	if err := cmp.Or(r.checkKerberos(), r.checkNarrow(), inMember("owner", r.checkName())); err != nil {
 		return err
 	}
 	for _, t := range r.Types {

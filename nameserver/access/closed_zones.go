@@ -22,9 +22,9 @@ func (s *Snapshot) isClosedTo(client Client, zone record.Name) bool {
 	}
 	op := Transfer
 	if client.Token != "" || client.Person != "" {
-		op = Update // every rule lets its token or user read the zone
+		op = Update // a rule lets its token or user read the zone, unless it is narrow
 	}
-	return !s.Allows(client, op, zone, "", 0) || s.Writer(client, zone).Limited
+	return !s.Allows(client, op, zone, "", 0) || s.Writer(client, zone).Limited || s.NarrowNames(client, zone) != nil
 }
 
 // HasZonesClosedTo reports whether there is a closed zone that a client may not read.
@@ -76,7 +76,7 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 func (s *Snapshot) principalMayRead(of *Rule, zone record.Name) bool {
 	client := Client{Token: of.Token, Person: of.Person, Groups: []string{of.Group}}
 	hasRule := s.anyRule(&client, zone, func(r *Rule) bool {
-		return r.OverHTTP() && r.matchesPrincipal(client) && r.appliesTo(client, zone)
+		return r.OverHTTP() && !r.Narrow && r.matchesPrincipal(client) && r.appliesTo(client, zone)
 	})
 	return hasRule && !s.Writer(client, zone).Limited
 }

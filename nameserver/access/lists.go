@@ -31,6 +31,8 @@ func ruleLevel(value []byte) uint16 {
 	switch err := json.Unmarshal(value, &r); {
 	case err != nil:
 		return 0
+	case r.Narrow:
+		return record.NarrowReadLevel
 	case r.UsesKerberos():
 		return record.KerberosLevel
 	case len(r.Zones) > 0, r.isTokenSelf():

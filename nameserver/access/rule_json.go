@@ -35,6 +35,8 @@ type ruleJSON struct {
 	Principal  string `json:"principal,omitempty"` // these need record.KerberosLevel
 	Realm      string `json:"realm,omitempty"`
 	ReplacePTR bool   `json:"replace_ptr,omitempty"`
+
+	Narrow bool `json:"narrow,omitempty"` // needs record.NarrowReadLevel
 }
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
@@ -57,7 +59,7 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 		Allow:    r.Allow.Names(),
 		Owner:    r.OwnerText(),
 	}
-	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
+	j.Shared, j.Expires, j.Narrow = r.Shared, uint32(r.Expires/time.Second), r.Narrow
 	j.Principal, j.Realm, j.ReplacePTR = string(r.Principal), r.Realm, r.ReplacePTR
 	for _, zone := range r.Zones {
 		j.Zones = append(j.Zones, zone.String())
@@ -95,7 +97,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		View:     j.View,
 		Own:      j.Own,
 	}
-	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
+	r.Shared, r.Expires, r.Narrow = j.Shared, time.Duration(j.Expires)*time.Second, j.Narrow
 	r.Principal, r.Realm, r.ReplacePTR = Principal(j.Principal).Canonical(), j.Realm, j.ReplacePTR
 	if j.Zone != "" && len(j.Zones) > 0 {
 		return errors.New("a rule has either zone or zones; list all its zones in zones")

@@ -24,11 +24,14 @@ func IsLimited(view operator.Reader, apex record.Name) bool {
 	return restricted && v.writerIn(apex).Limited
 }
 
-// CheckUnlimited returns an error if the caller is limited to its own records of a zone. action
+// CheckUnlimited returns an error if the view has only a part of a zone (IsPartial). action
 // names a request that needs all records.
 func (c *Call) CheckUnlimited(view operator.Reader, apex record.Name, action string) error {
 	if IsLimited(view, apex) {
 		return Errorf(http.StatusForbidden, "cannot %s: %s is limited to its own records in %s", action, c.Caller.Who, apex)
+	}
+	if isNarrow(view, apex) {
+		return Errorf(http.StatusForbidden, "cannot %s: %s may read only its own names in %s", action, c.Caller.Who, apex)
 	}
 	return nil
 }
@@ -60,14 +63,18 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 	return AtName(v, name).RRsets(zone, name)
 }
 
+// apexOf returns the apex of a zone, or "" if it does not exist.
+func (v *restrictedView) apexOf(zone uint32) record.Name {
+	for soa := range v.all.RRsets(zone, "") {
+		return soa.Owner
+	}
+	return ""
+}
+
 // RRsets iterates over the visible RRsets of a zone.
 func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
-	var apex record.Name
-	for soa := range v.all.RRsets(zone, "") {
-		apex = soa.Owner
-		break
-	}
-	sets := v.all.RRsets(zone, from)
+	apex := v.apexOf(zone)
+	sets := v.readableRRsets(zone, apex, from)
 	if apex == "" || !v.writerIn(apex).Limited {
 		return WithoutClosedNames(v, apex, sets)
 	}
@@ -111,6 +118,9 @@ func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t re
 // limited caller sees its own disabled records, and the comments if all records of the RRset are its
 // own.
 func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, comments record.Note) record.Note {
+	if !comments.Empty() && !isNameReadable(v, apex, name) {
+		return record.Note{}
+	}
 	w := v.writerIn(apex)
 	if !w.Limited || comments.Empty() {
 		return comments
@@ -140,7 +150,8 @@ func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.No
 
 func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
 	return func(yield func(store.NotedSet) bool) {
-		for set := range v.all.Notes(apex, from) {
+		read := func(from record.Name) iter.Seq[store.NotedSet] { return v.all.Notes(apex, from) }
+		for set := range atNames(v.narrowNames(apex), from, read, func(set store.NotedSet) record.Name { return set.Owner }) {
 			if v.isPastEnd(set.Owner) {
 				return
 			}
@@ -154,14 +165,19 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 
 // ClaimsOf returns the owners and leases of the visible records of an RRset.
 func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	return v.visibleOwnerships(v.writerIn(apex), t, v.all.ClaimsOf(apex, name, t))
+	ownerships := v.all.ClaimsOf(apex, name, t)
+	if len(ownerships) > 0 && !isNameReadable(v, apex, name) {
+		return nil
+	}
+	return v.visibleOwnerships(v.writerIn(apex), t, ownerships)
 }
 
 // Claims iterates over the owners and leases of the visible records of a zone.
 func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSet] {
 	return func(yield func(store.ClaimedSet) bool) {
 		w := v.writerIn(apex)
-		for set := range v.all.Claims(apex, from) {
+		read := func(from record.Name) iter.Seq[store.ClaimedSet] { return v.all.Claims(apex, from) }
+		for set := range atNames(v.narrowNames(apex), from, read, func(set store.ClaimedSet) record.Name { return set.Name }) {
 			set.Claims = v.visibleOwnerships(w, set.Type, set.Claims)
 			if len(set.Claims) > 0 && !yield(set) {
 				return
@@ -175,8 +191,13 @@ func (v *restrictedView) visibleOwnerships(w record.Writer, t record.Type, list 
 }
 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the
-// change, as in the journal. Limited callers see only their own changes.
+// change, as in the journal. Limited callers see only their own changes, and narrow ones none.
 func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
+	return isOwnerVisible(view, apex, owner) && !isNarrow(view, apex)
+}
+
+// isOwnerVisible is IsChangeVisible without narrow rules.
+func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return true
@@ -190,7 +211,12 @@ func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerI
 func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Backend.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
-	if IsLimited(view, z.Apex) {
+	if isNarrow(view, z.Apex) {
+		line.By, line.RRsets = "", 0
+		for range view.RRsets(z.ID, "") {
+			line.RRsets++
+		}
+	} else if IsLimited(view, z.Apex) {
 		line.By, line.RRsets = "", 2 // SOA and NS
 		for range operator.Claims(view, z.Apex, "") {
 			line.RRsets++

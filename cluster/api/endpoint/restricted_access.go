@@ -89,7 +89,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
 		for k := range v.all.Kept() {
 			k.By = VisibilityOf(v).Text(k.By)
-			if v.isVisible(k.Apex) && !yield(k) {
+			if v.isVisible(k.Apex) && !isNarrow(v, k.Apex) && !yield(k) {
 				return
 			}
 		}
@@ -97,7 +97,7 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 }
 
 func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
-	if !v.isVisible(apex) {
+	if !v.isVisible(apex) || isNarrow(v, apex) {
 		return nil
 	}
 	versions := v.all.KeptOf(apex)
@@ -129,16 +129,17 @@ func IsZoneVisible(view operator.Reader, apex record.Name) bool {
 	return !restricted || v.isVisible(apex)
 }
 
-// visibleEntries returns the history entries that the view may reveal.
+// visibleEntries returns the entries of the caller's change that the view may reveal.
 func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
 	if _, restricted := view.(*restrictedView); !restricted {
 		return entries
 	}
 	entries = slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
 		apex, err := record.ParseName(e.Zone)
-		return err != nil || !IsChangeVisible(view, apex, e.OwnerID)
+		return err != nil || !isOwnerVisible(view, apex, e.OwnerID)
 	})
 	for i := range entries {
+		hideOtherNames(view, &entries[i])
 		HideOthersAttributes(view, &entries[i])
 		VisibilityOf(view).Entry(&entries[i])
 		HideClosedNames(view, &entries[i], false)
@@ -197,6 +198,11 @@ func (c *Call) checkPermission(change *record.Change) error {
 		}
 		err := c.checkRRsets(rules, rrsetsToAuthorize(Unrestricted(view), op))
 		if err != nil && !c.isConflict(view.(*restrictedView), op) {
+			return err
+		}
+	}
+	for i := range change.Pre {
+		if err := c.checkConditionReadable(view, &change.Pre[i]); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 var _ store.Reader = (*restrictedView)(nil)
 
 // These methods are not filtered. Handlers pass only zones that they have found in the view, and
-// call CheckUnlimited before they reveal records from Get or from the history.
+// call CheckUnlimited before they reveal records from the history.
 
 func (v *restrictedView) Index() uint64                            { return v.all.Index() }
 func (v *restrictedView) Resident() bool                           { return v.all.Resident() }
@@ -27,10 +27,6 @@ func (v *restrictedView) History(apex record.Name) iter.Seq[store.Diff] { return
 
 func (v *restrictedView) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 	return v.all.ZoneSetting(apex, n)
-}
-
-func (v *restrictedView) Get(zone uint32, key []byte, t record.Type) record.Set {
-	return v.all.Get(zone, key, t)
 }
 
 func (v *restrictedView) Journal(apex record.Name, from uint32) (iter.Seq[store.Diff], bool) {

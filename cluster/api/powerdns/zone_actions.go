@@ -74,7 +74,7 @@ func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 		out = jsonStringWriter{out}
 	}
 	sets := state.RRsets(z.ID, "")
-	if viewName := pathViewName(c); viewName != "" && !endpoint.IsLimited(state, z.Apex) {
+	if viewName := pathViewName(c); viewName != "" && !endpoint.IsPartial(state, z.Apex) {
 		sets = endpoint.WithoutClosedNames(state, z.Apex, servedRRsets(endpoint.Unrestricted(state), z, viewName))
 	}
 	if err == nil {

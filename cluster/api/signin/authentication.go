@@ -37,7 +37,7 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 	if !target.Allows(caller.Role) {
 		reason := fmt.Sprintf("%s has the role %s, but this requires the role %s", caller.Who, caller.Role, target.Role)
 		if caller.Role == tokens.Rules {
-			reason += "; " + env.AdminContacts()
+			reason += "; " + (&endpoint.Call{Env: env, Caller: caller}).AdminContacts()
 		}
 		return caller, endpoint.Errorf(http.StatusForbidden, "%s", reason)
 	}

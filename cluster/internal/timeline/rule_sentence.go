@@ -77,6 +77,9 @@ func rulePermissions(r *access.Rule) string {
 	if r.Own {
 		text += " (own records only)"
 	}
+	if r.Narrow {
+		text += " (reads no other names)"
+	}
 	return text
 }
 

@@ -80,6 +80,15 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
 	}
+	for _, id := range a.wideRules {
+		if _, err := a.sandbox.RemoveRule(ctx, id); err != nil {
+			return err
+		}
+	}
+	if a.kind == kindToken && !a.rules[0].Narrow {
+		a.warnings = append(a.warnings, fmt.Sprintf("the token can read the whole zone %v, since the upgrade is not finished; "+
+			"after `eider cluster upgrade finish`, replace its rule by one with --narrow", a.rules[0].Zone))
+	}
 	for i, rule := range a.rules {
 		if rule.ID != 0 {
 			continue

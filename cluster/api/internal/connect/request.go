@@ -31,6 +31,7 @@ type request struct {
 	credential string
 	key        record.Name // the credential, if it is a key
 	life       string
+	wideRules  []int // IDs of the rules that narrow ones replace; set by matchRules
 }
 
 func invalid(field, format string, a ...any) error {

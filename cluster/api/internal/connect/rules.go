@@ -16,7 +16,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 	rule.Key = r.key
 	switch r.kind {
 	case kindToken:
-		rule.Token = r.credential
+		rule.Token, rule.Narrow = r.credential, operator.FeatureLevel(view) >= record.NarrowReadLevel
 	case kindUser:
 		rule.Person = r.credential
 	}
@@ -104,11 +104,18 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 // matchRules gives the wanted rules that exist their IDs, and returns their number. A credential with
 // other rules is refused, since its text would pass on more than the request asks for.
 func (r *request) matchRules(view operator.Reader, wanted []access.Rule) (existing int, err error) {
+	r.wideRules = nil
 	for _, stored := range access.RulesIn(view) {
 		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.Person != wanted[0].Person {
 			continue
 		}
+		isWide := wanted[0].Narrow && !stored.Narrow
+		stored.Narrow = stored.Narrow || isWide
 		i := slices.IndexFunc(wanted, func(w access.Rule) bool { return audit.RuleText(&w) == audit.RuleText(&stored) })
+		if i >= 0 && isWide { // an earlier release has written it for a token that was removed
+			r.wideRules = append(r.wideRules, stored.ID)
+			continue
+		}
 		if i < 0 {
 			return 0, invalid("credential",
 				"rule %d gives the %s %s other permissions; "+

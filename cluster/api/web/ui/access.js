@@ -23,7 +23,7 @@ import { formatDate, t, formatTime } from './text.js';
  * @typedef {{name: string, algorithm: string}} Key
  * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
  * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean, hidden?: boolean, view?: string,
- * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, expires?: number}} Rule
+ * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
 

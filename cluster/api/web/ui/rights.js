@@ -66,7 +66,13 @@ export function describeRule(r) {
     ]
       .filter(Boolean)
       .join(' ') +
-    [r.own && t.ownRecordsOnly, r.shared && t.sharedNames, r.replace_ptr && t.replacesPTR, r.expires && t.ruleLease(r.expires)]
+    [
+      r.own && t.ownRecordsOnly,
+      r.shared && t.sharedNames,
+      r.narrow && t.readsNoOtherNames,
+      r.replace_ptr && t.replacesPTR,
+      r.expires && t.ruleLease(r.expires),
+    ]
       .map((text) => (text ? `, ${text}` : ''))
       .join('')
   );

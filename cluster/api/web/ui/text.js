@@ -823,6 +823,7 @@ export const t = {
   chooseSubject: 'Choose…',
   principal: 'principal',
   realm: 'realm',
+  readsNoOtherNames: 'reading no other names',
   replacesPTR: 'replacing the PTR records of its address',
   anyToken: 'any token named like a host',
   searchAccess: 'Search names and zones',

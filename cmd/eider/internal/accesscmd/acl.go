@@ -136,7 +136,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Prefixes = append(r.Prefixes, p)
 	}
 	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
-	r.Shared = c.Bool("shared")
+	r.Shared, r.Narrow = c.Bool("shared"), c.Bool("narrow")
 	if c.IsSet("expires") {
 		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
 			return r, fmt.Errorf("--%w", err)

@@ -143,6 +143,7 @@ func ACL() *cli.Command {
 				option.StringFlag("view", "with transfer only: transfer the zone as clients of `VIEW` see it"),
 				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
 				option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
+				option.BoolFlag("narrow", "with --token and a single --name: let the token read only that name"),
 				option.BoolFlag("replace-ptr",
 					"with --own and self: let a machine replace the PTR records of the address that it connects from"),
 				option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),

@@ -1,0 +1,151 @@
+package endpoint
+
+import (
+	"bytes"
+	"iter"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A token with narrow rules (access.Rule.Narrow) sees only their names, the SOA and the NS records of
+// the apex, and no history.
+
+// narrowNames returns the only names of a zone that the caller may read, or nil if there is no such limit.
+func (v *restrictedView) narrowNames(apex record.Name) []record.Name {
+	return v.rules.NarrowNames(v.identity, apex)
+}
+
+func isNarrow(view operator.Reader, apex record.Name) bool {
+	v, restricted := view.(*restrictedView)
+	return restricted && v.narrowNames(apex) != nil
+}
+
+// IsPartial reports whether a view has only the caller's own records of a zone, or only some names.
+func IsPartial(view operator.Reader, apex record.Name) bool {
+	return IsLimited(view, apex) || isNarrow(view, apex)
+}
+
+// isNameReadable reports whether narrow rules let the caller read a name of a visible zone.
+func isNameReadable(view operator.Reader, apex, name record.Name) bool {
+	return !isNarrow(view, apex) || slices.ContainsFunc(view.(*restrictedView).narrowNames(apex), name.Equal)
+}
+
+// IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. They hide
+// NSEC records, which name their neighbors.
+func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
+	return isZoneData(apex, name, t) || isNameReadable(view, apex, name) && (t != record.TypeNSEC || !isNarrow(view, apex))
+}
+
+// CheckReadable returns an error if narrow rules hide a name.
+func (c *Call) CheckReadable(view operator.Reader, apex, name record.Name) error {
+	if !isNameReadable(view, apex, name) {
+		return Errorf(http.StatusForbidden, "no access rule allows %s to read %s", c.Caller.Who, name)
+	}
+	return nil
+}
+
+// checkConditionReadable refuses a precondition whose outcome would reveal the records of another name.
+func (c *Call) checkConditionReadable(view operator.Reader, pre *record.Precondition) error {
+	switch pre.Kind {
+	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs, record.PreNamesUnchanged,
+		record.PreSettingIs, record.PreZoneSettingIs:
+		return nil
+	}
+	if isZoneData(pre.Zone, pre.Owner, pre.Type) {
+		return nil
+	}
+	return c.CheckReadable(view, pre.Zone, pre.Owner)
+}
+
+// atNames returns the items of some names from a position on, in order. read iterates over the zone
+// from a name on. With nil names, it returns all items.
+func atNames[T any](names []record.Name, from record.Name, read func(record.Name) iter.Seq[T], nameOf func(T) record.Name) iter.Seq[T] {
+	if names == nil {
+		return read(from)
+	}
+	compare := func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) }
+	names = slices.CompactFunc(slices.SortedFunc(slices.Values(names), compare), record.Name.Equal)
+	return func(yield func(T) bool) {
+		for _, name := range names {
+			if from != "" && compare(name, from) < 0 {
+				continue
+			}
+			for item := range read(name) {
+				if !nameOf(item).Equal(name) {
+					break
+				}
+				if !yield(item) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// readableRRsets iterates over the RRsets of a zone that narrow rules do not hide.
+func (v *restrictedView) readableRRsets(zone uint32, apex, from record.Name) iter.Seq[record.RRset] {
+	names := v.narrowNames(apex)
+	if names == nil {
+		return v.all.RRsets(zone, from)
+	}
+	read := func(name record.Name) iter.Seq[record.RRset] {
+		if name.Equal(apex) {
+			name = from // without a name, the SOA comes first
+		}
+		return v.all.RRsets(zone, name)
+	}
+	return func(yield func(record.RRset) bool) {
+		for set := range atNames(append(names, apex), from, read, func(set record.RRset) record.Name { return set.Owner }) {
+			if IsRRsetReadable(v, apex, set.Owner, set.Type) && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// Get is filtered only by narrow rules. Handlers call CheckUnlimited before they reveal its records.
+func (v *restrictedView) Get(zone uint32, key []byte, t record.Type) record.Set {
+	set := v.all.Get(zone, key, t)
+	if set == nil || v.identity.Token == "" {
+		return set
+	}
+	name, _ := record.NameFromKey(key)
+	if !IsRRsetReadable(v, v.apexOf(zone), name, t) {
+		return nil
+	}
+	return set
+}
+
+// hideOtherNames removes the records that narrow rules hide from a change of the caller.
+func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
+	apex, _ := record.ParseName(e.Zone) // was formatted from a name
+	if !isNarrow(view, apex) {
+		return
+	}
+	isHidden := func(owner, typeName string) bool {
+		name, err := record.ParseName(owner)
+		t, _ := record.ParseType(typeName)
+		return err != nil || !IsRRsetReadable(view, apex, name, t)
+	}
+	e.Warnings = nil // they name the records that refer to a changed one
+	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Owner, l.Type) })
+	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Owner, l.Type) })
+}
+
+// AdminContacts is Env.AdminContacts for the caller. A token with only narrow rules learns no names.
+func (c *Call) AdminContacts() string {
+	if c.Admin == nil || c.Caller.Token == "" {
+		return c.Env.AdminContacts()
+	}
+	if view := c.Backend.Here(); view != nil {
+		defer view.Close()
+		if !c.Rules(view).IsNarrow(c.Caller.Token) {
+			return c.Env.AdminContacts()
+		}
+	}
+	return new(Env).AdminContacts()
+}
