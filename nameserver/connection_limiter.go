@@ -10,13 +10,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
-// Connections from one prefix of this length count as one client: an IPv4 address, or the network
-// of an IPv6 subscriber.
-const (
-	clientBits4 = 32
-	clientBits6 = 56
-)
-
 // clientConn is a connection over TCP, TLS, QUIC or HTTPS. The limiter owns the second group of
 // fields.
 type clientConn struct {
@@ -100,7 +93,7 @@ func (l *connLimiter) admit(c *clientConn) bool {
 		c.from = peerOf(c.RemoteAddr())
 	}
 	if c.from.IsValid() {
-		c.prefix, c.group = clientRange(c.from.Addr()), ratelimit.ClientPrefix(c.from.Addr())
+		c.prefix, c.group = ratelimit.ClientNetwork(c.from.Addr()), ratelimit.ClientPrefix(c.from.Addr())
 	}
 	c.limiter = l
 	l.mu.Lock()
@@ -141,16 +134,6 @@ func peerOf(a net.Addr) netip.AddrPort {
 		return netip.AddrPortFrom(at.AddrPort().Addr().Unmap().WithZone(""), at.AddrPort().Port())
 	}
 	return netip.AddrPort{}
-}
-
-// clientRange returns the prefix that counts as one client.
-func clientRange(addr netip.Addr) netip.Prefix {
-	bits := clientBits6
-	if addr.Is4() {
-		bits = clientBits4
-	}
-	p, _ := addr.Prefix(bits)
-	return p
 }
 
 // hasFairShare reports whether the group of a connection holds at least an average share of all

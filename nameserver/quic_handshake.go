@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
 // quicRetryThreshold is the number of concurrent handshakes from which clients must validate their
@@ -60,7 +62,7 @@ func (l *handshakeLimiter) begin(ctx context.Context, info *quic.ClientInfo) (co
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if info.AddrVerified {
-		h.client = clientRange(peerOf(info.RemoteAddr).Addr())
+		h.client = ratelimit.ClientNetwork(peerOf(info.RemoteAddr).Addr())
 		if l.validated >= l.maxValidated || l.clients[h.client] >= l.maxPerClient {
 			l.failed++
 			return nil, errManyHandshakes

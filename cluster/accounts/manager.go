@@ -45,6 +45,9 @@ type Manager struct {
 	sessionList *tokens.SessionList
 	webURL      atomic.Pointer[string]
 	refused     atomic.Uint64
+
+	failedSignIns atomic.Uint64
+	failureLog    access.LogLimiter
 }
 
 // NewManager returns a Manager. Its updates of the session list in the background end with ctx.

@@ -45,6 +45,7 @@ func (m *Manager) SetFactor(
 	}
 	user, recoveryCodes, err := m.users.SetFactor(ctx, caller.Person, in.Password, in.Secret, in.Code)
 	if err != nil {
+		m.reportFailure(ctx, caller.Person, err)
 		return nil, session, err
 	}
 	newSession, _ := userSession(user, nil)
@@ -59,6 +60,7 @@ func (m *Manager) DisableFactor(ctx context.Context, caller operator.Caller, in 
 	}
 	newSession, err := userSession(m.users.DisableFactor(ctx, caller.Person, in.Password, in.Code))
 	if err != nil {
+		m.reportFailure(ctx, caller.Person, err)
 		return session, err
 	}
 	return m.startSession(newSession, caller.From)

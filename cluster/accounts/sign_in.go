@@ -58,6 +58,7 @@ func (m *Manager) SignIn(ctx context.Context, in SignIn, from string) (SignedIn,
 	session, err := m.verifySignIn(ctx, in)
 	if err != nil {
 		m.CountRefusal()
+		m.reportFailure(ctx, in.Name, err)
 		return SignedIn{}, err
 	}
 	session.Until = time.Time{} // a link has a shorter lifetime

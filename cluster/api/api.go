@@ -7,12 +7,10 @@
 package api
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
@@ -24,10 +22,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// maxActive is the number of requests that are handled at the same time. Up to maxWaiting others
-// wait.
-const maxActive, maxWaiting = 64, 1024
-
 // Options configures a Server.
 type Options = endpoint.Options
 
@@ -37,8 +31,8 @@ type Server struct {
 	env          *endpoint.Env
 	routes       []*endpoint.Route
 	mux          *http.ServeMux
-	activeSlots  chan struct{}
-	waitingSlots chan struct{}
+	forOperators capacity
+	forOthers    capacity
 	importSlot   chan struct{} // one zone file at a time
 	events       eventHub
 	limiter      rateLimiter
@@ -71,7 +65,7 @@ func Routes() []*route.Route {
 func New(o Options) *Server {
 	s := &Server{
 		Options: o, mux: http.NewServeMux(),
-		activeSlots: make(chan struct{}, maxActive), waitingSlots: make(chan struct{}, maxWaiting), importSlot: make(chan struct{}, 1),
+		forOperators: newCapacity(), forOthers: newCapacity(), importSlot: make(chan struct{}, 1),
 	}
 	s.env = endpoint.NewEnv(&s.Options)
 	s.events.backend = o.Door
@@ -161,6 +155,7 @@ func (s *Server) routeNotFound(w http.ResponseWriter, r *http.Request) {
 // responses.
 func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
+		req = s.withLimits(w, req)
 		caller, err := signin.Authorize(s.env, req, &r.Route)
 		caller.Reason = operator.UserReason(req.Header.Get(client.ReasonHeader))
 		if err == nil {
@@ -169,44 +164,16 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 		if err == nil {
 			err = r.Check(s.env, req)
 		}
+		release := func() {}
+		if err == nil && r.Role != route.NoAuth { // unauthenticated requests use no slot
+			release, err = s.admit(req, caller)
+		}
 		if err == nil {
-			release := func() {}
-			if r.Role != route.NoAuth { // unauthenticated requests use no slot
-				if r.Method != http.MethodGet {
-					err = s.limiter.wait(req.Context(), caller.Who)
-				}
-				if err == nil {
-					release, err = s.acquireSlot(req.Context())
-				}
-			}
-			if err == nil {
-				release = sync.OnceFunc(release)
-				defer release()
-				err = r.Serve(s.env, w, req, caller, release)
-			}
+			defer release()
+			err = r.Serve(s.env, w, req, caller, release)
 		}
 		if err != nil {
 			endpoint.WriteError(w, err)
 		}
-	}
-}
-
-// acquireSlot waits until fewer than maxActive requests are active.
-func (s *Server) acquireSlot(ctx context.Context) (release func(), err error) {
-	select {
-	case s.waitingSlots <- struct{}{}:
-	default:
-		return nil, endpoint.Errorf(http.StatusTooManyRequests, "%d requests are waiting already", maxWaiting)
-	}
-	defer func() { <-s.waitingSlots }()
-	timeout := time.NewTimer(endpoint.WriteLeaderWait)
-	defer timeout.Stop()
-	select {
-	case s.activeSlots <- struct{}{}:
-		return func() { <-s.activeSlots }, nil
-	case <-timeout.C:
-		return nil, endpoint.Errorf(http.StatusTooManyRequests, "%d requests are being handled", maxActive)
-	case <-ctx.Done():
-		return nil, ctx.Err()
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -62,14 +63,10 @@ func (s *Server) serveDynDNS(w http.ResponseWriter, received *http.Request) {
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
-	var proxies []netip.Prefix
-	if s.Proxies != nil {
-		proxies = s.Proxies()
-	}
-	from, errFrom := dynDNSClient(received, proxies)
+	from, errFrom := forwardedClient(received, s.proxies())
 
 	// Options of the other routes, such as force or Idempotency-Key, must not reach the change.
-	req := received.Clone(received.Context())
+	req := received.Clone(fairshare.WithOrigin(received.Context(), s.originOf(received)))
 	req.RemoteAddr, req.URL.RawQuery, req.Header = from.String(), "", http.Header{}
 
 	var replies []string
@@ -155,7 +152,7 @@ func (s *Server) catchUp(ctx context.Context) error {
 
 // updateHosts makes one change for each host name, and returns the replies.
 func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller operator.Caller, update *dynDNSRequest) ([]string, error) {
-	release, err := s.acquireSlot(req.Context())
+	release, err := acquireSlot(req.Context(), s.capacityFor(caller).requests, caller)
 	if err != nil {
 		return nil, err
 	}

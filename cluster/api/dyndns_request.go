@@ -146,10 +146,10 @@ func (r *dynDNSRequest) addressText() string {
 	return strings.Join(texts, ",")
 }
 
-// dynDNSClient returns the client of a request. Each of the trusted proxies appends its own client to
-// X-Forwarded-For, so the last entry that is not one of them counts. If the client is unknown, the
-// result is the closest known sender, with an error.
-func dynDNSClient(r *http.Request, proxies []netip.Prefix) (netip.AddrPort, error) {
+// forwardedClient returns the client of a request. Each of the trusted proxies appends its own client to
+// X-Forwarded-For, so the last entry that is not one of them counts; it has the port 0. If the client
+// is unknown, the result is the closest known sender, with an error for DynDNS2.
+func forwardedClient(r *http.Request, proxies []netip.Prefix) (netip.AddrPort, error) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return from, dynDNSErrorf(replyBadAgent, "the connection has no IP address; send myip")

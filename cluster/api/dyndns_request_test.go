@@ -29,7 +29,7 @@ func TestDynDNSClient(t *testing.T) {
 	} {
 		r := httptest.NewRequest(http.MethodGet, dynDNSPath, nil)
 		r.RemoteAddr, r.Header["X-Forwarded-For"] = tt.sender, tt.headers
-		if got, err := dynDNSClient(r, proxies); got.Addr().String() != tt.want || (err == nil) != tt.isKnown {
+		if got, err := forwardedClient(r, proxies); got.Addr().String() != tt.want || (err == nil) != tt.isKnown {
 			t.Errorf("%s: got %v, %v", tt.rule, got, err)
 		}
 	}

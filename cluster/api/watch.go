@@ -12,14 +12,13 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 const (
-	// maxWatchers is the maximum number of clients that receive events.
-	maxWatchers = 16
 	// maxQueuedBatches is the number of event batches that a client may lag behind. Slower clients
 	// are disconnected. They can reconnect and continue after their last event.
 	maxQueuedBatches = 64
@@ -57,9 +56,6 @@ type eventHub struct {
 func (hub *eventHub) subscribe() (events chan []event, err error) {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
-	if len(hub.subscribers) == maxWatchers {
-		return nil, endpoint.Errorf(http.StatusTooManyRequests, "there are %d clients already", maxWatchers)
-	}
 	view, err := hub.backend.Now()
 	if err != nil {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
@@ -224,6 +220,11 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 			return endpoint.Invalidf("Last-Event-ID: invalid log index %.40q", text)
 		}
 	}
+	release, err := acquireSlot(c.R.Context(), s.capacityFor(c.Caller).watchers, c.Caller)
+	if err != nil {
+		return err
+	}
+	defer release()
 	events, err := s.events.subscribe()
 	if err != nil {
 		return err
@@ -241,6 +242,7 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 	}
 	view.Close()
 	c.ReleaseSlot() // the request only waits from now on
+	fairshare.SetBusy(c.R.Context(), true)
 	h := c.W.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no") // disables buffering in proxies

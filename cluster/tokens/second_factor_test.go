@@ -60,7 +60,7 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 	k, s, now := newTestStore()
 	k.Secret = testSealer{}
 	p = NewUserStore(k)
-	p.attempts.rounds, p.attempts.hashTime = 10, 0
+	p.attempts.rounds = 10
 	_, invite, _, err := p.Add(t.Context(), "alice", Admin)
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func TestSecondFactor(t *testing.T) {
 func TestWrongCodesCauseLockout(t *testing.T) {
 	p, _, now, code, _ := newUserWithFactor(t)
 	other := NewUserStore(p.store) // another node
-	other.attempts.rounds, other.attempts.hashTime = 10, 0
+	other.attempts.rounds = 10
 	for i := range freeFailures {
 		node := []*UserStore{p, other}[i%2]
 		if _, err := node.SignIn(t.Context(), "alice", longEnough, "12345x"); !errors.Is(err, ErrWrongCode) {
@@ -199,7 +199,7 @@ func TestCodeWorksOnce(t *testing.T) {
 	for range cap(results) {
 		all.Go(func() {
 			node := NewUserStore(p.store)
-			node.attempts.rounds, node.attempts.hashTime = 10, 0
+			node.attempts.rounds = 10
 			_, err := node.SignIn(context.Background(), "alice", longEnough, sharedCode)
 			results <- err
 		})

@@ -279,7 +279,7 @@ func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, pass
 	if !ok {
 		return out, errInvalidInvitation
 	}
-	created, err := s.attempts.hashPassword(ctx, password)
+	created, err := s.attempts.hashPassword(ctx, matches.name, password)
 	if err != nil {
 		return out, err
 	}
@@ -306,7 +306,7 @@ func (s *UserStore) ChangePasswordWithCode(ctx context.Context, name, old, passw
 	if err != nil {
 		return out, err
 	}
-	created, err := s.attempts.hashPassword(ctx, password)
+	created, err := s.attempts.hashPassword(ctx, name, password)
 	if err != nil {
 		return out, err
 	}

@@ -10,7 +10,7 @@ import (
 func TestUserPasswords(t *testing.T) {
 	k, s, now := newTestStore()
 	p := NewUserStore(k)
-	p.attempts.rounds, p.attempts.hashTime = 10, 0
+	p.attempts.rounds = 10
 	ctx := t.Context()
 	const good = "correct horse battery"
 	signsIn := func(rule, text string, want bool) {
@@ -70,7 +70,7 @@ func TestUserPasswords(t *testing.T) {
 func TestWrongPasswordsAreLimited(t *testing.T) {
 	k, _, now := newTestStore()
 	p := NewUserStore(k)
-	p.attempts.rounds, p.attempts.hashTime = 10, 0
+	p.attempts.rounds = 10
 	_, invite, _, err := p.Add(t.Context(), "alice", Read)
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,13 @@ func ClientPrefix(a netip.Addr) uint64 {
 	return binary.BigEndian.Uint64(b[:8]) &^ 0xff
 }
 
+// ClientNetwork returns the prefix whose connections and requests count as those of one client: an
+// IPv4 address, or the /56 of an IPv6 subscriber.
+func ClientNetwork(a netip.Addr) netip.Prefix {
+	p, _ := a.Prefix(min(a.BitLen(), 56))
+	return p
+}
+
 // PrefixOf is the inverse of ClientPrefix.
 func PrefixOf(p uint64) netip.Prefix {
 	if p>>56 == 0xff {

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -13,10 +14,11 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -29,8 +31,10 @@ const (
 	maxHeader     = 16 << 10
 	// maxScrapes is the maximum number of concurrent scrapes; more get 503.
 	maxScrapes = 4
-	// maxConns is the maximum number of connections; more wait in the kernel.
-	maxConns = 256
+	// maxConns is the maximum number of connections. A further one evicts one that is not busy.
+	maxConns = 1024
+	// fullPeriod is the time for which a listener reports that it has turned a client away.
+	fullPeriod = 5 * time.Minute
 )
 
 // Ready returns an error if the node cannot answer queries, otherwise warnings about its state.
@@ -38,15 +42,17 @@ type Ready func() (but []string, err error)
 
 // Listener serves /metrics, /health and /ready.
 type Listener struct {
-	http *http.Server
-	addr net.Addr
-	done chan struct{}
+	http   *http.Server
+	socket *nameserver.LimitedListener
+	done   chan struct{}
 }
 
 // Guard configures TLS and access control.
 type Guard struct {
 	TLS   *tls.Config
 	Allow func(*http.Request) error // returns an error if the client may not read metrics; nil: every client may
+
+	MaxPerClient int // connections from one IPv4 address or IPv6 /56; 0: no limit, as a proxy needs
 }
 
 // Listen opens addr, a host:port, and serves it until Close. Without a guard it responds to every
@@ -76,7 +82,11 @@ func ListenFor(addr string, handler http.Handler, guard *Guard, panicLog *slog.L
 
 // Serve is like ListenFor, for an open socket.
 func Serve(l net.Listener, handler http.Handler, guard *Guard, panicLog *slog.Logger) *Listener {
-	listener := &Listener{addr: l.Addr(), done: make(chan struct{})}
+	perClient := maxConns
+	if guard != nil && guard.MaxPerClient > 0 {
+		perClient = guard.MaxPerClient
+	}
+	listener := &Listener{socket: nameserver.LimitListener(l, maxConns, perClient), done: make(chan struct{})}
 	listener.http = &http.Server{
 		Handler:           httppanic.Recover(panicLog, handler),
 		ReadHeaderTimeout: headerTimeout,
@@ -84,14 +94,28 @@ func Serve(l net.Listener, handler http.Handler, guard *Guard, panicLog *slog.Lo
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
-		ErrorLog:          log.New(io.Discard, "", 0),
+		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return fairshare.WithConn(ctx, limitedConn(c)) },
+		ConnState: func(c net.Conn, state http.ConnState) {
+			if state == http.StateActive || state == http.StateIdle { // only a handler makes it busy, for one request
+				limitedConn(c).SetBusy(false)
+			}
+		},
+		ErrorLog: log.New(io.Discard, "", 0),
 	}
 	go func() {
 		defer close(listener.done)
 		// Returns only after Close.
-		_ = listener.http.Serve(guard.listener(netutil.LimitListener(l, maxConns)))
+		_ = listener.http.Serve(guard.listener(listener.socket))
 	}()
 	return listener
+}
+
+// limitedConn returns the connection of a nameserver.LimitedListener, which may be below TLS.
+func limitedConn(c net.Conn) fairshare.Conn {
+	if secured, ok := c.(*tls.Conn); ok {
+		c = secured.NetConn()
+	}
+	return c.(fairshare.Conn)
 }
 
 // routeByPath passes requests at or below a path to its handler, and others to next.
@@ -139,7 +163,10 @@ func (g *Guard) Wrap(next http.Handler) http.Handler {
 }
 
 // Addr returns the listening address.
-func (l *Listener) Addr() net.Addr { return l.addr }
+func (l *Listener) Addr() net.Addr { return l.socket.Addr() }
+
+// WasFull reports whether the listener has refused or evicted a connection in the last minutes.
+func (l *Listener) WasFull() bool { return l.socket.WasFull(fullPeriod) }
 
 // Close closes the listener and all connections.
 func (l *Listener) Close() error {

@@ -72,6 +72,7 @@ type PortStats struct {
 	Strangers     map[string]uint64 // refused connections by reason
 	FailedReloads uint64            // of certificate files
 	Operators     uint64            // requests to operator_loc without valid credentials
+	FailedSignIns uint64            // at the web interface
 }
 
 // collector reads the Sources for each scrape.
@@ -171,6 +172,7 @@ var (
 		"that of the cluster port (node) and its CA (ca), of DNS over TLS, QUIC and HTTPS (query), of http_loc (http), "+
 		"and the one from ACME (https).",
 		"of")
+	signInsDesc   = desc("sign_in_failures_total", "Failed sign-ins at the web interface, including those that a limit has refused.")
 	operatorsDesc = desc("operator_refused_total", "Connections and requests to operator_loc without valid credentials.")
 	reloadsDesc   = desc("tls_reload_failures_total", "Failed reloads of changed certificate files.")
 	problemsDesc  = desc("problems", "Problems of the whole cluster that this node sees, as listed by cluster health.", "code", "severity")
@@ -184,7 +186,7 @@ var (
 		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
 		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
 		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc, problemsDesc,
-		syncTimeDesc, commitTimeDesc,
+		syncTimeDesc, commitTimeDesc, signInsDesc,
 	}
 	raftRoles = []string{"leader", "follower", "candidate", "starting"}
 )
@@ -287,6 +289,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 				metrics.counter(refusedConnsDesc, float64(n), reason)
 			}
 			metrics.counter(operatorsDesc, float64(st.Operators))
+			metrics.counter(signInsDesc, float64(st.FailedSignIns))
 			metrics.counter(reloadsDesc, float64(st.FailedReloads))
 		}
 	}

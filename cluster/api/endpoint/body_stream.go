@@ -5,24 +5,21 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 )
 
-// BodyStream reads the body of a request. Each read times out after bodyTimeout.
+// BodyStream reads the body of a request.
 type BodyStream struct {
-	c       *Call
-	control *http.ResponseController
-	source  io.Reader
-	Err     error // the error of the last read, except io.EOF
+	c      *Call
+	source io.Reader
+	Err    error // the error of the last read, except io.EOF
 }
 
 // NewBodyStream returns a reader for the body, limited to the length that the route allows.
 func (c *Call) NewBodyStream() *BodyStream {
-	return &BodyStream{c: c, control: http.NewResponseController(c.W), source: http.MaxBytesReader(c.W, c.R.Body, c.bodyLimit)}
+	return &BodyStream{c: c, source: http.MaxBytesReader(c.W, c.R.Body, c.bodyLimit)}
 }
 
 func (b *BodyStream) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(time.Now().Add(bodyTimeout)) // test recorders do not support it
 	n, err := b.source.Read(p)
 	b.c.bodyHash.Write(p[:n])
 	if err != nil && !errors.Is(err, io.EOF) {

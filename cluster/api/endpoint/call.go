@@ -32,9 +32,7 @@ const (
 	// WriteLeaderWait is the time to wait for a leader before a change. It is longer than an election,
 	// and short enough for clients that time out after 5 s.
 	WriteLeaderWait = 4500 * time.Millisecond
-	// bodyTimeout is the timeout for receiving a body, and sendTimeout for sending a part of a
-	// response.
-	bodyTimeout = 30 * time.Second
+	// sendTimeout is the timeout for sending a part of a response.
 	sendTimeout = 30 * time.Second
 )
 
@@ -107,7 +105,6 @@ func (c *Call) ExtendWriteDeadline() {
 // since its clients send some. The Eider API rejects them: a misspelled member may be a condition,
 // or limit an access rule.
 func (c *Call) ReadJSON(v any) error {
-	_ = http.NewResponseController(c.W).SetReadDeadline(time.Now().Add(bodyTimeout))
 	dec := json.NewDecoder(route.NewJSONReader(io.TeeReader(http.MaxBytesReader(c.W, c.R.Body, c.bodyLimit), c.bodyHash)))
 	if isEiderAPI(c.R) {
 		dec.DisallowUnknownFields()

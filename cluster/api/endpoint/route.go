@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -135,7 +134,6 @@ func (r *Route) checkNoBody(w http.ResponseWriter, req *http.Request) error {
 	if r.In != nil || req.ContentLength == 0 || !isEiderAPI(req) {
 		return nil
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // fails with a test recorder
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxEmptyBody))
 	if text := strings.Join(strings.Fields(string(body)), ""); err == nil && (text == "" || text == "{}" || text == "null") {
 		return nil

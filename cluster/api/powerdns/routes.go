@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -22,12 +23,12 @@ const (
 // server contains the state of the routes that have any.
 type server struct {
 	started    time.Time
-	searchSlot chan struct{} // one search at a time
+	searchSlot *fairshare.Pool // one search at a time
 }
 
 // Routes returns the routes of the PowerDNS API for one server.
 func Routes() []*endpoint.Route {
-	s := &server{started: time.Now(), searchSlot: make(chan struct{}, 1)}
+	s := &server{started: time.Now(), searchSlot: fairshare.NewPool(1, maxWaitingSearches)}
 	const get, post, put, patch, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete
 	const open, read, admin = route.NoAuth, tokens.Read, tokens.Admin
 	includeRRsets := endpoint.Parameter{"rrsets", "true or false: include the RRsets"}

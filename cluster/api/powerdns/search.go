@@ -1,11 +1,13 @@
 package powerdns
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -23,8 +25,9 @@ type searchResult struct {
 }
 
 const (
-	searchTimeout    = 2 * time.Second // limits the time, since a search scans all data
-	maxSearchResults = 10_000          // maximum number of results
+	searchTimeout      = 2 * time.Second // limits the time, since a search scans all data
+	maxSearchResults   = 10_000          // maximum number of results
+	maxWaitingSearches = 256
 )
 
 func (s *server) getSearch(c *endpoint.Call) error {
@@ -48,16 +51,13 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	timeout := time.NewTimer(searchTimeout)
-	defer timeout.Stop()
-	select {
-	case s.searchSlot <- struct{}{}:
-		defer func() { <-s.searchSlot }()
-	case <-timeout.C:
+	waiting, cancel := context.WithTimeout(c.R.Context(), searchTimeout)
+	defer cancel()
+	release, err := s.searchSlot.Acquire(waiting, fairshare.Client{Credential: c.Caller.Who})
+	if err != nil {
 		return endpoint.Errorf(http.StatusTooManyRequests, "another search is running; a node runs one search at a time")
-	case <-c.R.Context().Done():
-		return c.R.Context().Err()
 	}
+	defer release()
 	state, err := c.OpenView()
 	if err != nil {
 		return err

@@ -140,6 +140,9 @@ func getSession(c *endpoint.Call) error {
 		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
 		registerSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
+		if c.Admin != nil && c.Admin.KnownBrowser(browserCookie(c).Value, session.Person) == "" {
+			rememberBrowser(c, session)
+		}
 	}
 	return writeSession(c, session)
 }
@@ -152,7 +155,7 @@ func postSession(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	session, err := c.Backend.SignIn(c.R.Context(), in, c.R.RemoteAddr)
+	session, err := c.Backend.SignIn(passwordContext(c, in.Name), in, c.R.RemoteAddr)
 	if err != nil {
 		return signInError(err)
 	}
@@ -165,6 +168,7 @@ func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie := sessionCookie(c.Env, c.R)
 	cookie.Value, cookie.Expires = session.Text, session.Until
 	http.SetCookie(c.W, cookie)
+	rememberBrowser(c, session)
 	registerSession(c, session)
 }
 

@@ -140,7 +140,7 @@ func (sr *statusReporter) connectionStats() (metrics.PortStats, bool) {
 	if c == nil {
 		return metrics.PortStats{}, false
 	}
-	st := metrics.PortStats{Strangers: c.Strangers(), Operators: sr.servers.admin.Refused()}
+	st := metrics.PortStats{Strangers: c.Strangers(), Operators: sr.servers.admin.Refused(), FailedSignIns: sr.servers.admin.FailedSignIns()}
 	if sr.certs.keys != nil {
 		st.FailedReloads = sr.certs.keys.FailedReloads()
 	}

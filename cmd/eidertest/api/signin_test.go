@@ -20,8 +20,12 @@ type browser struct {
 
 func (b *browser) do(node *eidertest.Node, method, path, body string, headers ...string) (int, string) {
 	b.Helper()
+	var cookies []string
 	for name, value := range b.cookies {
-		headers = append(headers, "Cookie", name+"="+value)
+		cookies = append(cookies, name+"="+value)
+	}
+	if cookies != nil {
+		headers = append(headers, "Cookie", strings.Join(cookies, "; "))
 	}
 	status, text, header := APIClient{T: b.T, Node: node}.Do(method, path, body, headers...)
 	for _, c := range (&http.Response{Header: header}).Cookies() {

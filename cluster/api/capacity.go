@@ -1,0 +1,146 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/internal/fairshare"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// The sizes of the pools. One credential or network gets half of each.
+const (
+	maxActive   = 128 // requests whose body has arrived
+	maxUploads  = 64  // requests with a longer body than bodyStep
+	maxWatchers = 32  // event streams
+	maxWaiting  = 1024
+)
+
+// A client must send each bodyStep bytes of a body within bodyTimeout.
+const (
+	bodyStep    = 32 << 10
+	bodyTimeout = 30 * time.Second
+)
+
+// capacity has the pools for one class of callers.
+type capacity struct{ requests, uploads, watchers *fairshare.Pool }
+
+func newCapacity() capacity {
+	return capacity{fairshare.NewPool(maxActive, maxWaiting), fairshare.NewPool(maxUploads, maxWaiting), fairshare.NewPool(maxWatchers, 0)}
+}
+
+// capacityFor returns the pools of a caller. No token or user can take those of the admin socket and
+// the operators.
+func (s *Server) capacityFor(caller operator.Caller) *capacity {
+	if caller.CheckSettingsPermission() == nil {
+		return &s.forOperators
+	}
+	return &s.forOthers
+}
+
+// admit waits until the request of an authenticated caller may run. A short body arrives before that,
+// so that it occupies no slot while it stalls.
+func (s *Server) admit(req *http.Request, caller operator.Caller) (release func(), err error) {
+	pools := s.capacityFor(caller)
+	pool := pools.requests
+	if req.ContentLength != 0 {
+		start, err := io.ReadAll(io.LimitReader(req.Body, bodyStep))
+		if err != nil {
+			return nil, endpoint.Errorf(http.StatusBadRequest, "incomplete body: %v", err)
+		}
+		if len(start) == bodyStep {
+			pool = pools.uploads
+		}
+		req.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), req.Body))
+	}
+	if req.Method != http.MethodGet {
+		if err := s.limiter.wait(req.Context(), caller.Who); err != nil {
+			return nil, err
+		}
+	}
+	return acquireSlot(req.Context(), pool, caller)
+}
+
+// acquireSlot waits for a slot, and protects the connection of the request while it has one. That of an
+// administrator stays protected, since long waits release their slots.
+func acquireSlot(ctx context.Context, pool *fairshare.Pool, caller operator.Caller) (release func(), err error) {
+	limited, cancel := context.WithTimeout(ctx, endpoint.WriteLeaderWait)
+	defer cancel()
+	free, err := pool.Acquire(limited, fairshare.Client{Credential: caller.Who, Network: fairshare.OriginOf(ctx).Network()})
+	switch {
+	case ctx.Err() != nil && err != nil:
+		return nil, ctx.Err()
+	case err != nil:
+		return nil, endpoint.Errorf(http.StatusTooManyRequests,
+			"this node is handling too many such requests, or too many of this credential or network; try again later")
+	}
+	fairshare.SetBusy(ctx, true)
+	return func() {
+		free()
+		fairshare.SetBusy(ctx, caller.Role == tokens.Admin)
+	}, nil
+}
+
+// pacedBody fails if the client sends less than bodyStep bytes within bodyTimeout. Only the time that
+// the node waits for it counts.
+type pacedBody struct {
+	io.ReadCloser
+	control  *http.ResponseController
+	received int // bytes of the current step
+	waited   time.Duration
+	hasEnded bool // net/http then watches the connection, and a deadline would cancel the request
+}
+
+func (b *pacedBody) Read(p []byte) (int, error) {
+	if b.hasEnded {
+		return 0, io.EOF
+	}
+	start := time.Now()
+	_ = b.control.SetReadDeadline(start.Add(bodyTimeout - b.waited)) // test recorders do not support it
+	n, err := b.ReadCloser.Read(p)
+	b.received, b.waited, b.hasEnded = b.received+n, b.waited+time.Since(start), errors.Is(err, io.EOF)
+	if b.received >= bodyStep {
+		b.received, b.waited = 0, 0
+	}
+	return n, err
+}
+
+// withLimits returns a request whose context has its origin, and whose body must make progress.
+func (s *Server) withLimits(w http.ResponseWriter, r *http.Request) *http.Request {
+	r = r.WithContext(fairshare.WithOrigin(r.Context(), s.originOf(r)))
+	r.Body = &pacedBody{ReadCloser: r.Body, control: http.NewResponseController(w), hasEnded: r.ContentLength == 0}
+	return r
+}
+
+// originOf returns the client of a request. Only the proxies of proxy_from can name one: others may
+// pass on the header of their client.
+func (s *Server) originOf(r *http.Request) fairshare.Origin {
+	proxies := s.proxies()
+	from, err := forwardedClient(r, proxies)
+	origin := fairshare.Origin{Addr: from.Addr()}
+	switch isForwarded := from.Port() == 0; {
+	case slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from.Addr()) }):
+		origin.IsProxy = true
+	case isForwarded:
+	case s.Plaintext && r.TLS == nil:
+		origin.IsProxy = true
+	case from.Addr().IsLoopback():
+		origin.IsProxy = err != nil || s.External != nil && s.External() != ""
+	}
+	return origin
+}
+
+func (s *Server) proxies() []netip.Prefix {
+	if s.Proxies == nil {
+		return nil
+	}
+	return s.Proxies()
+}

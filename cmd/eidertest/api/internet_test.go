@@ -1,0 +1,109 @@
+package api_test
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestWrongPasswordsDoNotLockOutAKnownBrowser(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	n, known := c.Nodes[0], signInNewUser(t, c, "alice", "admin")
+	delete(known.cookies, "eider-browser") // as in a session of an earlier release
+	known.do(n, "GET", "/eider/v1/session", "")
+	known.do(n, "DELETE", "/eider/v1/session", "")
+	signIn := func(b *browser, password string) int {
+		status, _ := b.do(n, "POST", "/eider/v1/session", `{"name":"alice","password":"`+password+`"}`)
+		return status
+	}
+	stranger, failures := &browser{t, map[string]string{}}, 1
+	for ; signIn(stranger, "wrong") == http.StatusUnauthorized; failures++ {
+		if failures > 20 { // on a busy host, a minute can end in between
+			t.Fatal("wrong passwords are not limited")
+		}
+	}
+	if status := signIn(known, goodPassword); status != http.StatusOK || failures < 6 {
+		t.Errorf("the known browser gets %d after %d failures", status, failures)
+	}
+	WaitOutput(t, `level=INFO msg="sign-in failed" node=0 client=127.0.0.1 reason=password user=alice`, n.Log)
+	if got := MetricValue(t, n, "eider_sign_in_failures_total"); got != failures {
+		t.Errorf("%d failures, want %d", got, failures)
+	}
+}
+
+// The token of a router requests every route. No response has another name, or that of an administrator.
+func TestRouterReadsOnlyItsName(t *testing.T) {
+	t.Parallel()
+	conf := refusingResolver(t)
+	conf["secret_file"], conf["external_url"] = "secret.key", "https://dns.zone.test"
+	c := StartCluster(t, 1, conf)
+	n := c.Nodes[0]
+	Run(t, c, "key", "init-secret")
+	signInNewUser(t, c, secretWord, "admin")
+	RunLines(t, c, "view set in 10.0.0.0/8", "zone delete zone.test --reason "+secretWord, "zone undelete zone.test",
+		"record add home.zone.test A 192.0.2.7", "record add "+secretWord+".home.zone.test CNAME home.zone.test.",
+		"record add zone.test TXT "+secretWord, "record add mx.zone.test@in TXT "+secretWord,
+		"record add mx.zone.test TXT "+secretWord+" --owner "+secretWord+" --reason "+secretWord,
+		"record add "+secretWord+".zone.test MX 1 home.zone.test.", "record add sub."+secretWord+".zone.test NS home.zone.test.",
+		"record add alias."+secretWord+".zone.test ALIAS home.zone.test.", "zone set zone.test dnssec=on",
+		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query",
+		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA",
+		"token remove old")
+	out := Run(t, c, "connect", "router", "home.zone.test", "--credential", "old")
+	router := APIClient{T: t, Node: n, Token: regexp.MustCompile(`eider_[\w-]+`).FindString(out)}
+	if rules := Run(t, c, "acl", "list"); strings.Count(rules, "--token old") != 1 || !strings.Contains(rules, "--narrow") {
+		t.Errorf("the rule of the removed token was not replaced:\n%s", rules)
+	}
+	const replace = `{"ops":[{"do":"replace","name":"home.zone.test.","type":"A","records":["192.0.2.8"]}]`
+	const remove = `{"ops":[{"do":"delete","name":"home.zone.test.","type":"A"}]}`
+	const condition = `,"expect":[{"name":"mx.zone.test.","type":"A","records":[]}]}`
+	const zone = "/api/v1/servers/localhost/zones/zone.test."
+	steps := []APIStep{
+		{"its name", "GET", "/eider/v1/zones/zone.test/rrsets", "", 200, "192.0.2.7"},
+		{"its name in a view", "GET", zone + ".in", "", 200, "192.0.2.7"},
+		{"a preview", "POST", "/eider/v1/changes?dry_run=1", remove, 200, "192.0.2.7"},
+		{"an earlier address", "POST", "/eider/v1/changes", replace + "}", 200, "192.0.2.8"},
+		{"a condition", "POST", "/eider/v1/changes", replace + condition, 403, "read"},
+		{"a lookup", "GET", "/eider/v1/lookup?name=mx.zone.test.&type=TXT", "", 403, "read"},
+		{"a denial", "GET", "/eider/v1/lookup?name=home.zone.test.&type=TXT&dnssec=1", "", 200, ""},
+		{"an export of a view", "GET", zone + ".in/export", "", 200, "192.0.2.8"},
+		{"a removal", "POST", "/eider/v1/changes", remove, 200, ""},
+		{"PowerDNS", "PATCH", zone, `{"rrsets":[{"changetype":"REPLACE","name":"home.zone.test.","type":"A","ttl":60,` +
+			`"records":[{"content":"192.0.2.9"}]}]}`, 204, ""},
+	}
+	query := map[string]string{
+		"/api/v1/servers/{server}/search-data": "?q=*", "/eider/v1/zones/{zone}/diff": "?from=1", "/eider/v1/zones": "?states=1",
+		"/eider/v1/changes": "?diff=1&all=1", "/eider/v1/zones/{zone}/history": "?diff=1&all=1", "/eider/v1/rrsets": "?q=e",
+	}
+	routes := APIContractOf(t, n).Paths
+	fill := strings.NewReplacer("{zone}", "zone.test", "{server}", "localhost", "{", "", "}", "")
+	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
+		for method := range routes[pattern] {
+			method = strings.ToUpper(method)
+			if pattern != "/eider/v1/watch" && (method == "GET" || query[pattern] == "") {
+				steps = append(steps, APIStep{Method: method, Path: fill.Replace(pattern) + query[pattern]})
+			}
+		}
+	}
+	for _, s := range steps {
+		status, text, header := router.Do(s.Method, s.Path, s.Body)
+		text += strings.Join(slices.Concat(slices.Collect(maps.Values(header))...), " ")
+		if status != cmp.Or(s.Status, status) || !strings.Contains(text, s.Want) || strings.Contains(text, secretWord) {
+			t.Errorf("%s %s: %d %s", s.Method, s.Path, status, text)
+		}
+	}
+	WaitData(t, n, "home.zone.test.", dns.TypeA, "192.0.2.9")
+
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "old", "--allow", "update", "--name", "other.zone.test")
+	_, text, _ := router.Do("GET", zone, "")
+	WantTexts(t, text, secretWord)
+}
