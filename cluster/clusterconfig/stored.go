@@ -116,6 +116,10 @@ func normalize(key, text string) (string, error) {
 func Restore(current, saved slots.Reader, exact bool) (record.Change, error) {
 	values, restored := Read(current), Read(saved)
 	isHTTPS := func(key string) bool { return strings.HasPrefix(key, HTTPSPrefix) }
+	const serve = HTTPSPrefix + "serve"
+	if !exact && restored[serve] == "" && values[serve] != "" { // what remains of a disabled listener does not replace an open one
+		maps.DeleteFunc(restored, func(key, _ string) bool { return isHTTPS(key) })
+	}
 	hasHTTPS := slices.ContainsFunc(slices.Collect(maps.Keys(restored)), isHTTPS) // these only make sense together
 	maps.DeleteFunc(values, func(key, _ string) bool { return exact || hasHTTPS && isHTTPS(key) })
 	maps.Copy(values, restored)

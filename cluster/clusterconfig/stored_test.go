@@ -53,6 +53,15 @@ func TestValuesHaveTheChecksOfTheFile(t *testing.T) {
 	}
 }
 
+func TestBackupWithDisabledHTTPSKeepsAnOpenListener(t *testing.T) {
+	current, saved := state{}, state{}
+	current.apply(Change(current, map[string]string{"https.serve": "web", "https.allow": "10.0.0.0/8"}, nil))
+	saved.apply(Change(saved, map[string]string{"https.allow": "::/0"}, nil))
+	if change, err := Restore(current, saved, false); err != nil || len(change.Ops) > 0 || len(Read(current)) != 2 {
+		t.Errorf("%+v, %v", change, err)
+	}
+}
+
 func TestLongestListIsStoredAndRestored(t *testing.T) {
 	var prefixes []string
 	for i := range config.MaxPrefixes {

@@ -19,6 +19,10 @@ func (l *problemList) addHTTPS(n *NodeStatus, now time.Time) {
 		l.addAtNode(codeHTTPSNotListening, n, "it cannot serve HTTPS: "+st.ListenError,
 			"remove the cause on its host, or choose another port with `eider https enable --port 8443`")
 	}
+	if st.FullListeners != "" {
+		l.addAtNode(codeHTTPListenerFull, n, "it has closed HTTP connections at "+st.FullListeners+" to make room for others",
+			"if these are not your clients, admit only yours with `eider https enable --allow PREFIXES` or a firewall")
+	}
 	if st.NameLacksAddress && n.Role == "leader" { // all nodes have the same records
 		l.add(codeHTTPSNameUnusable, Problem{
 			Cause: "the HTTPS name " + st.Name + " has no address", Next: "add one, or run `eider https enable` for those of the nodes",
@@ -34,7 +38,7 @@ func (l *problemList) addHTTPS(n *NodeStatus, now time.Time) {
 	case !now.Before(st.Expires):
 		c, cause = codeHTTPSOrderFailed, "its public certificate expired "+formatTime(st.Expires)
 	default:
-		cause = "it has not renewed its public certificate, which expires " + formatTime(st.Expires)
+		cause = "it cannot renew its public certificate, which expires " + formatTime(st.Expires)
 		if st.Expires.Sub(now) < st.Expires.Sub(st.Issued)/20 {
 			c = codeHTTPSOrderFailed
 		}

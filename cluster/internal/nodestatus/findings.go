@@ -136,6 +136,10 @@ type HTTPSStatus struct {
 	NameLacksAddress    bool `json:"name_lacks_address,omitempty"`
 	FileLacksName       bool `json:"file_lacks_name,omitempty"`       // http_cert_file is not valid for Name
 	DNSLacksCertificate bool `json:"dns_lacks_certificate,omitempty"` // encrypted DNS has no files, and HTTPS is disabled
+
+	// FullListeners are the addresses of the HTTP listeners, also of http_loc and dyndns_loc, that have
+	// refused or evicted connections in the last minutes, separated by commas.
+	FullListeners string `json:"full_listeners,omitempty"`
 }
 
 // IncompatibleRRset is an RRset because of which secondaries may refuse the whole zone. Some are refused only

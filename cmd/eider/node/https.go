@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/https"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
@@ -28,7 +29,7 @@ func (n *Node) newHTTPS() *https.Service {
 		IsClosed:    func(zone record.Name) bool { return n.currentAccess().IsClosed(zone) },
 		QueryACL:    func() config.QueryACL { return n.activeConfig().config.QueryACL },
 		CatchUp:     func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
-		PublicAddrs: n.publicAddrsByMember,
+		PublicAddrs: n.publicAddrsByMember, OtherListeners: n.http.list, ReachableNodes: n.httpsOfReachableNodes,
 	}
 	if n.certs.keys != nil {
 		o.NodeCertificate = n.certs.keys.AdminServer().GetCertificate
@@ -94,6 +95,17 @@ func (n *Node) publicAddrsByMember() map[string][]netip.AddrPort {
 		}
 	}
 	return byID
+}
+
+// httpsOfReachableNodes implements https.Options.ReachableNodes.
+func (n *Node) httpsOfReachableNodes(ctx context.Context) (all []monitor.HTTPSStatus) {
+	nodes := n.admin.Cluster(ctx).Nodes
+	for i := range nodes {
+		if !nodes[i].Witness && nodes[i].Role != monitor.RoleUnreachable {
+			all = append(all, nodes[i].HTTPS)
+		}
+	}
+	return all
 }
 
 // httpsWebURL returns the URL of `eider https` for links, unless the file has external_url for http_loc.

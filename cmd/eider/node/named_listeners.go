@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/admin/metrics"
@@ -72,6 +73,12 @@ func (h *httpListeners) bind(names *hostnames.Resolver, key, address string, lis
 		}
 		return err
 	}})
+}
+
+func (h *httpListeners) list() []*metrics.Listener {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.open)
 }
 
 func (h *httpListeners) close() (err error) {

@@ -6,6 +6,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -42,8 +43,10 @@ type CA struct {
 	UserAgent string
 }
 
-// accountID returns the values that need a new account if they change.
-func (ca CA) accountID() [3]string { return [3]string{ca.Directory, ca.Email, ca.EABID} }
+// fingerprint identifies the options that a contact with the CA verifies.
+func (ca CA) fingerprint() string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", []string{ca.Directory, ca.Roots, ca.Email, ca.EABID})))
+}
 
 // Issuers returns the names of the CA in CAA records, or nil if they are unknown.
 func (ca CA) Issuers(ctx context.Context) []string { return connect(ca).issuers(ctx) }
@@ -51,8 +54,8 @@ func (ca CA) Issuers(ctx context.Context) []string { return connect(ca).issuers(
 // authority is the connection to a CA, for one order.
 type authority interface {
 	issuers(ctx context.Context) []string
-	// account returns the account of key. If there is none, it replaces key, calls save, and registers.
-	account(ctx context.Context, key *accountKey, save func() error) (acme.Account, error)
+	// account returns the account of one of the keys. If there is none, it adds a key, calls save, and registers.
+	account(ctx context.Context, keys *accountKeys, save func() error) (acme.Account, error)
 	issue(ctx context.Context, account acme.Account, names []string, replaces *x509.Certificate, s *solver) (issued, error)
 	window(ctx context.Context, leaf *x509.Certificate) window
 	retryAfter() time.Duration
@@ -81,6 +84,9 @@ func (c *client) issuers(ctx context.Context) []string {
 	if c.ca.Directory == DefaultDirectory {
 		return []string{"letsencrypt.org"}
 	}
+	if c.fetchDirectory(ctx, c.acme) != nil {
+		return nil
+	}
 	if dir, err := c.acme.GetDirectory(ctx); err == nil && dir.Meta != nil {
 		return dir.Meta.CAAIdentities
 	}
@@ -105,41 +111,6 @@ func newCSR(key *ecdsa.PrivateKey, names []string) (*x509.CertificateRequest, er
 		return nil, err
 	}
 	return x509.ParseCertificateRequest(der)
-}
-
-func (c *client) account(ctx context.Context, stored *accountKey, save func() error) (acme.Account, error) {
-	parsed, _ := x509.ParsePKCS8PrivateKey(stored.Key) // a damaged key is replaced
-	if key, ok := parsed.(*ecdsa.PrivateKey); ok && stored.For == c.ca.accountID() {
-		account, err := c.acme.GetAccount(ctx, acme.Account{PrivateKey: key})
-		problem, _ := errors.AsType[acme.Problem](err)
-		// A deactivation is final (RFC 8555, section 7.3.6). With a binding, the operator gives a new one.
-		isDeactivated := c.ca.EABID == "" && (problem.Type == acme.ProblemTypeUnauthorized || account.Status == acme.StatusDeactivated)
-		if problem.Type != acme.ProblemTypeAccountDoesNotExist && !isDeactivated {
-			return account, err
-		}
-	}
-	key, der, err := newKey()
-	if err != nil {
-		return acme.Account{}, err
-	}
-	account := acme.Account{PrivateKey: key, TermsOfServiceAgreed: true}
-	if c.ca.Email != "" {
-		account.Contact = []string{"mailto:" + c.ca.Email}
-	}
-	if c.ca.EABID != "" {
-		macKey, err := c.ca.EABKey()
-		if err == nil {
-			err = account.SetExternalAccountBinding(ctx, c.acme, acme.EAB{KeyID: c.ca.EABID, MACKey: macKey})
-		}
-		if err != nil {
-			return account, fmt.Errorf("external account binding: %w", err)
-		}
-	}
-	*stored = accountKey{For: c.ca.accountID(), Key: der}
-	if err := save(); err != nil {
-		return account, err
-	}
-	return c.acme.NewAccount(ctx, account)
 }
 
 func (c *client) issue(ctx context.Context, account acme.Account, names []string, replaces *x509.Certificate, s *solver) (issued, error) {
@@ -171,6 +142,9 @@ func (c *client) issue(ctx context.Context, account acme.Account, names []string
 func (c *client) window(ctx context.Context, leaf *x509.Certificate) window {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	if c.fetchDirectory(ctx, c.acme) != nil {
+		return window{}
+	}
 	info, _ := c.acme.GetRenewalInfo(ctx, leaf) // without it, the previous plan stays
 	return windowOf(&info)
 }

@@ -44,7 +44,9 @@ type Zone interface {
 type Status struct {
 	Revision    uint64
 	Certificate *tls.Certificate // nil: there is none
-	IsRequested bool             // Certificate has the names and the CA of the request
+	Previous    *tls.Certificate // for the name before the last change of name; may be nil
+	IsRequested bool             // Certificate has the names and the CA of the request, whose options have worked
+	Issuers     []string         // names of the CA in CAA records, if IsRequested
 	Step        string           // of a running order
 	Error       string           // why the due order has not succeeded
 	NextOrder   time.Time
@@ -60,6 +62,7 @@ type Manager struct {
 	state    state
 	isSaved  bool
 	pair     *tls.Certificate
+	previous *tls.Certificate
 	request  Request
 	localErr string // takes precedence over the error of the pause
 	status   atomic.Pointer[Status]
@@ -72,6 +75,9 @@ func Open(file string, now func() time.Time, log *slog.Logger) *Manager {
 	if m.state, m.pair, err = readState(file); err != nil {
 		log.Warn("failed to read the public certificate, ordering a new one", slog.Any("err", err))
 	}
+	if pair, err := tls.X509KeyPair([]byte(m.state.PreviousPEM), []byte(m.state.PreviousPEM)); err == nil {
+		m.previous = &pair
+	}
 	m.publish("")
 	return m
 }
@@ -80,7 +86,10 @@ func Open(file string, now func() time.Time, log *slog.Logger) *Manager {
 func (m *Manager) Status() *Status { return m.status.Load() }
 
 func (m *Manager) publish(step string) {
-	st := &Status{Revision: m.request.Revision, Certificate: m.pair, IsRequested: m.isRequested(), Step: step, Error: m.localErr}
+	st := &Status{Revision: m.request.Revision, Certificate: m.pair, Previous: m.previous, Step: step, Error: m.localErr}
+	if m.isRequested() && m.isVerified() {
+		st.IsRequested, st.Issuers = true, m.state.Issuers
+	}
 	if st.Error == "" && step == "" {
 		st.Error = m.state.Pause.Error
 	}
@@ -95,6 +104,10 @@ func (m *Manager) isRequested() bool {
 	isMissing := func(name string) bool { return m.pair.Leaf.VerifyHostname(name) != nil }
 	return m.pair != nil && m.state.Directory == m.request.CA.Directory && !slices.ContainsFunc(m.request.Names, isMissing)
 }
+
+// isVerified reports whether the options for the CA have worked. New ones are tried at once, and not
+// only at the next renewal.
+func (m *Manager) isVerified() bool { return m.state.Verified == m.request.CA.fingerprint() }
 
 // Run orders and renews the certificate until ctx ends.
 func (m *Manager) Run(ctx context.Context, r Request, zone Zone) {
@@ -136,7 +149,7 @@ func (m *Manager) setLocalError(err error) {
 // to the pause instead of err.
 func (m *Manager) advance(ctx context.Context, zone Zone, isClear *bool) (wait time.Duration, err error) {
 	now, renewal, pause := m.now(), &m.state.Renewal, &m.state.Pause
-	if m.isRequested() && now.Before(renewal.At) {
+	if m.isRequested() && m.isVerified() && now.Before(renewal.At) {
 		if pause.Attempts > 0 { // not after each order: a certificate that is due at once must not cause a loop
 			pause.reset()
 			m.isSaved = false
@@ -179,7 +192,6 @@ func (m *Manager) order(ctx context.Context, ca authority, zone Zone) {
 	switch {
 	case err == nil:
 		pause.Error = ""
-		m.log.Info("obtained a public certificate", slog.Any("names", m.request.Names), slog.Time("expires", m.pair.Leaf.NotAfter))
 	case ctx.Err() != nil:
 		pause.Error = interrupted
 	default:
@@ -191,9 +203,13 @@ func (m *Manager) order(ctx context.Context, ca authority, zone Zone) {
 
 func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 	m.publish("contacting the CA")
-	account, err := ca.account(ctx, &m.state.Account, m.save)
+	account, err := ca.account(ctx, &m.state.accountKeys, m.save)
 	if err != nil {
 		return err
+	}
+	m.state.Verified, m.state.Issuers = m.request.CA.fingerprint(), ca.issuers(ctx)
+	if m.isRequested() && m.now().Before(m.state.Renewal.At) {
+		return nil
 	}
 	var replaces *x509.Certificate
 	if m.isRequested() && m.state.OrderedBy == account.Location && m.now().Before(m.pair.Leaf.NotAfter) {
@@ -215,9 +231,13 @@ func (m *Manager) obtain(ctx context.Context, ca authority, s *solver) error {
 	if err != nil {
 		return fmt.Errorf("the CA has sent an unusable certificate: %w", err)
 	}
+	if m.pair != nil && m.pair.Leaf.VerifyHostname(m.request.Names[0]) != nil {
+		m.previous, m.state.PreviousPEM = m.pair, m.state.PEM
+	}
 	m.pair, m.state.PEM, m.state.Renewal = &pair, string(issued.pem), renewal{}
 	m.state.Directory, m.state.OrderedBy = m.request.CA.Directory, account.Location
 	m.planRenewal(issued.window)
+	m.log.Info("obtained a public certificate", slog.Any("names", m.request.Names), slog.Time("expires", m.pair.Leaf.NotAfter))
 	return nil
 }
 

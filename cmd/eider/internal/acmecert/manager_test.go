@@ -1,6 +1,7 @@
 package acmecert
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
@@ -33,12 +34,13 @@ type world struct {
 	log     strings.Builder
 	offset  time.Duration // of the agreed time
 
+	accountErr         error
 	orderErr, checkErr error
 	crashes            bool
 	requested          time.Duration
 	suggest            func(*x509.Certificate) window
 
-	orders, replaced, records, checks int
+	orders, replaced, records, checks, logins int
 }
 
 func (w *world) Check(context.Context, func() []string) error { return w.checkErr }
@@ -48,8 +50,9 @@ func (w *world) Clear(context.Context) error                  { w.records = 0; r
 func (w *world) issuers(context.Context) []string             { return nil }
 func (w *world) retryAfter() time.Duration                    { return w.requested }
 
-func (w *world) account(context.Context, *accountKey, func() error) (acme.Account, error) {
-	return acme.Account{Location: "account"}, nil
+func (w *world) account(context.Context, *accountKeys, func() error) (acme.Account, error) {
+	w.logins++
+	return acme.Account{Location: "account"}, w.accountErr
 }
 
 func (w *world) window(_ context.Context, leaf *x509.Certificate) window {
@@ -156,6 +159,22 @@ func TestOrderSchedule(t *testing.T) {
 			w.checkErr = nil
 			return st.Error == "no quorum" && w.run(t, time.Second, 1).IsRequested
 		},
+		"new options are tried at once, without an order": func(t *testing.T, w *world) bool {
+			w.run(t, time.Second, 1)
+			w.request.Revision, w.request.CA.Roots, w.accountErr = 2, "other", refusal
+			wrong := w.run(t, time.Second, 1)
+			w.request.Revision, w.request.CA.Roots, w.accountErr = 3, "right", nil
+			right := w.run(t, time.Hour, 1)
+			w.request.Revision = 4
+			w.run(t, time.Hour, 1)
+			return !wrong.IsRequested && wrong.Error != "" && wrong.Certificate != nil && right.IsRequested && w.logins == 3
+		},
+		"the certificate of the previous name outlasts a restart": func(t *testing.T, w *world) bool {
+			w.run(t, time.Second, 1)
+			w.request.Names = []string{"other.test"}
+			w.run(t, time.Second, 2)
+			return w.run(t, time.Second, 2).Previous.Leaf.VerifyHostname("dns.test") == nil
+		},
 		"no order without a record on disk": func(t *testing.T, w *world) bool {
 			w.file = filepath.Join(w.file, "missing")
 			return strings.Contains(w.run(t, time.Minute, 0).Error, "cannot write")
@@ -191,17 +210,20 @@ func TestRateLimitOfTheCAIsRecorded(t *testing.T) {
 	defer server.Close()
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	ca := connect(CA{Directory: server.URL, Roots: string(roots)})
-	_, err := ca.account(t.Context(), &accountKey{}, func() error { return nil })
+	_, err := ca.account(t.Context(), &accountKeys{}, func() error { return nil })
 	if err == nil || describe(err) != "the CA reports rateLimited: too many" || ca.retryAfter() != 2*time.Hour {
 		t.Errorf("error %v, pause %v", err, ca.retryAfter())
 	}
 }
 
 func TestOnlyALostAccountIsReplaced(t *testing.T) {
-	refusals := make(chan string, 1)
+	refusals, paths := make(chan string, 2), make(chan string, 9)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Replay-Nonce", "nonce")
-		w.Header().Set("Location", "account")
+		w.Header().Set("Location", "https://"+r.Host+"/account")
+		if r.Method == http.MethodPost {
+			paths <- r.URL.Path
+		}
 		if r.Method == http.MethodPost && len(refusals) > 0 {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusForbidden)
@@ -209,19 +231,61 @@ func TestOnlyALostAccountIsReplaced(t *testing.T) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"status": "valid", "newNonce": %[1]q, "newAccount": %[1]q, "newOrder": %[1]q}`, "https://"+r.Host)
+		fmt.Fprintf(w, `{"status": "valid", "newNonce": %[1]q, "newAccount": %[1]q, "newOrder": %[1]q}`, "https://"+r.Host+"/new")
 	}))
 	defer server.Close()
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	ca := CA{Directory: server.URL + "/accounts", Roots: string(roots)} // the library caches directories by URL
-	for refusal, want := range map[string]bool{"accountDoesNotExist": true, "unauthorized": true, "rateLimited": false} {
+	for _, tt := range []struct{ refusals, email, eabID, want string }{
+		{"accountDoesNotExist", "", "", "replaced, 0 others, /new /new"},
+		{"unauthorized", "", "", "replaced, 0 others, /new /new"},
+		{"rateLimited", "", "", "failed, kept, 0 others, /new"},
+		{"unauthorized unauthorized", "", "", "failed, kept, 0 others, /new /new"},
+		{"unauthorized", "", "mistyped", "failed, kept, 0 others, /new"},
+		{"", "", "new", "replaced, 1 others, /new"},
+		{"", "new@example.org", "", "kept, 0 others, /new /account"},
+	} {
+		ca := CA{Directory: server.URL + "/accounts", Roots: string(roots), Email: tt.email, EABID: tt.eabID} // the library caches by URL
+		ca.EABKey = func() (string, error) { return "a2V5", nil }
 		_, der, _ := newKey()
-		refusals <- refusal
-		isReplaced := false
-		_, err := connect(ca).account(t.Context(), &accountKey{ca.accountID(), der}, func() error { isReplaced = true; return nil })
-		if isReplaced != want || (err == nil) != want {
-			t.Fatalf("%s: replaced: %t, %v", refusal, isReplaced, err)
+		keys := accountKeys{Account: accountKey{[3]string{ca.Directory}, der}}
+		for refusal := range strings.FieldsSeq(tt.refusals) {
+			refusals <- refusal
 		}
+		_, err := connect(ca).account(t.Context(), &keys, func() error { return nil })
+		got := "replaced"
+		if bytes.Equal(keys.Account.Key, der) {
+			got = "kept"
+		}
+		if err != nil {
+			got = "failed, " + got
+		}
+		got += fmt.Sprintf(", %d others,", len(keys.Others))
+		for len(paths) > 0 {
+			got += " " + <-paths
+		}
+		if got != tt.want {
+			t.Errorf("%+v: %s (%v)", tt, got, err)
+		}
+	}
+}
+
+func TestSilentCADoesNotBlockAnother(t *testing.T) {
+	asked := make(chan struct{})
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/silent" {
+			close(asked)
+			<-r.Context().Done()
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"newNonce": "a", "newOrder": "b", "meta": {"caaIdentities": ["ca.test"]}}`)
+	}))
+	t.Cleanup(server.Close)
+	roots := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	ended := make(chan []string, 1)
+	go func() { ended <- CA{Directory: server.URL + "/silent", Roots: roots}.Issuers(t.Context()) }()
+	<-asked
+	if got := (CA{Directory: server.URL + "/working", Roots: roots}).Issuers(t.Context()); len(got) != 1 || len(ended) > 0 {
+		t.Errorf("issuers %v; after the first request has timed out: %t", got, len(ended) > 0)
 	}
 }
 

@@ -14,17 +14,16 @@ import (
 
 // state is the content of the file. With a single file, no crash separates a certificate from its key.
 type state struct {
-	Account   accountKey `json:"account"`
-	PEM       string     `json:"pem"`        // the private key, and the chain
-	Directory string     `json:"directory"`  // of the CA that has issued it
-	OrderedBy string     `json:"ordered_by"` // URL of the account that may name it as a predecessor
-	Renewal   renewal    `json:"renewal"`
-	Pause     pause      `json:"pause"`
-}
+	accountKeys
+	PEM       string  `json:"pem"`        // the private key, and the chain
+	Directory string  `json:"directory"`  // of the CA that has issued it
+	OrderedBy string  `json:"ordered_by"` // URL of the account that may name it as a predecessor
+	Renewal   renewal `json:"renewal"`
+	Pause     pause   `json:"pause"`
 
-type accountKey struct {
-	For [3]string `json:"for"` // see CA.accountID
-	Key []byte    `json:"key"` // PKCS #8
+	Verified    string   `json:"verified,omitempty"`     // fingerprint of the last options with which the account has worked
+	Issuers     []string `json:"issuers,omitempty"`      // names of that CA in CAA records
+	PreviousPEM string   `json:"previous_pem,omitempty"` // like PEM, for the name before the last change of name
 }
 
 // readState returns the usable parts of a file, also together with an error.

@@ -1,15 +1,21 @@
 package acmecert
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strconv"
 	"time"
+
+	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/eider-dns/eider/nameserver/secondary"
 )
@@ -41,6 +47,10 @@ func CheckURL(text string) error {
 type transport struct {
 	next      http.RoundTripper
 	requested time.Duration
+
+	directoryURL  string // empty until fetchDirectory has succeeded
+	directory     http.Response
+	directoryBody []byte
 }
 
 func newTransport(roots string) *transport {
@@ -58,10 +68,38 @@ func isOverload(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
 }
 
+// fetchDirectory gets the directory before the library does, which then reads it from memory. The
+// library holds a global lock during that request, so a CA that hangs would block all others.
+func (t *transport) fetchDirectory(ctx context.Context, c *acme.Client) error {
+	if t.directoryURL != "" {
+		return nil
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Directory, http.NoBody)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("User-Agent", cmp.Or(c.UserAgent, "eider"))
+	resp, err := c.HTTPClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if t.directoryBody, err = io.ReadAll(resp.Body); err != nil {
+		return fmt.Errorf("cannot read the directory at %s: %w", c.Directory, err)
+	}
+	t.directoryURL, t.directory = req.URL.String(), *resp
+	return nil
+}
+
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := CheckURL(req.URL.String()); err != nil {
 		return nil, err
+	}
+	if req.Method == http.MethodGet && req.URL.String() == t.directoryURL {
+		resp := t.directory
+		resp.Request, resp.Body = req, io.NopCloser(bytes.NewReader(t.directoryBody))
+		return &resp, nil
 	}
 	resp, err := t.next.RoundTrip(req)
 	if err != nil {

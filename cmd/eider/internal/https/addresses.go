@@ -6,6 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
@@ -70,6 +73,52 @@ func (at addressRecords) changeTo(wanted []netip.Addr) (c record.Change) {
 	return c
 }
 
+// namesExcept returns the names of a list without one.
+func namesExcept(list, name string) []string {
+	return slices.DeleteFunc(splitList(list), func(other string) bool { return other == name })
+}
+
+// removeAddresses returns the change that removes the owned addresses of names.
+func removeAddresses(v view.Reader, names []string) (c record.Change) {
+	for _, name := range names {
+		c.Ops = append(c.Ops, addressesAt(v, name).changeTo(nil).Ops...)
+	}
+	c.Ops = slices.DeleteFunc(c.Ops, func(op record.Op) bool { return op.Kind.Marker() })
+	if len(c.Ops) > 0 {
+		c.SetWriter(record.Writer{ID: addressOwner})
+	}
+	return c
+}
+
+// finishRename removes the addresses of the previous names once the nodes serve the new one.
+func (s *Service) finishRename(ctx context.Context, conf *settings) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	isPending := func(st monitor.HTTPSStatus) bool { return !st.Ready || st.Revision != conf.revisionNumber() }
+	if isPending(s.Status()) || slices.ContainsFunc(s.ReachableNodes(ctx), isPending) {
+		return
+	}
+	v := s.View()
+	stored := clusterconfig.Read(v)
+	removal := removeAddresses(v, namesExcept(stored[previousKey], conf.name)) // an earlier release can return to a previous name
+	forget, err := clusterconfig.Change(v, nil, []string{previousKey})
+	v.Close()
+	if err != nil || len(forget.Ops) == 0 || settingsOf(stored) != *conf {
+		return
+	}
+	forget.Reason = "the nodes have certificates for " + conf.name
+	if len(removal.Ops) > 0 {
+		removal.Reason, removal.Pre = forget.Reason, forget.Pre
+		if res, err := s.propose(ctx, removal); err != nil {
+			s.Log.Warn("failed to update the addresses of the HTTPS name", slog.String("name", stored[previousKey]), slog.Any("err", err))
+			if res.Cause != record.CauseGuard { // the operator wants those
+				return
+			}
+		}
+	}
+	_, _ = s.propose(ctx, forget) // the next call repeats it
+}
+
 func (s *Service) publicAddresses() (all []netip.Addr) {
 	for _, list := range s.PublicAddrs() {
 		for _, at := range list {
@@ -84,6 +133,12 @@ func (s *Service) publicAddresses() (all []netip.Addr) {
 func (s *Service) lacksAddress(name string) bool {
 	v := s.View()
 	defer v.Close()
+	if parsed, err := record.ParseName(name); name != "" && err == nil {
+		if _, ok := v.ZoneOf(parsed); !ok { // other servers may have it, unless its zone was here
+			_, wasDeleted := history.DeletedAncestor(v, parsed)
+			return wasDeleted
+		}
+	}
 	at := addressesAt(v, name)
 	return at.isManaged && len(at.owned) == 0
 }

@@ -5,19 +5,24 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -125,6 +130,86 @@ func TestAddressesFollowMembersUntilAnOperatorAddsOne(t *testing.T) {
 	}
 }
 
+// newPlanner returns a service on a store, and a function that applies a request to it.
+func newPlanner(t *testing.T) (*Service, *storetest.Store, func(*client.HTTPSRequest) error) {
+	st := storetest.Open(t)
+	st.LoadText(zoneText)
+	s := New(Options{
+		Now: time.Now, Log: slog.Default(), View: func() view.Reader { return st.View() },
+		IsClosed: func(record.Name) bool { return false }, QueryACL: func() config.QueryACL { return config.QueryACL{} },
+		PublicAddrs: func() map[string][]netip.AddrPort {
+			return map[string][]netip.AddrPort{"a": {netip.MustParseAddrPort("192.0.2.1:53")}}
+		},
+		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return st.Apply(c...), nil },
+	}, nil)
+	return s, st, func(in *client.HTTPSRequest) error {
+		plan, err := s.Plan(t.Context(), st.View(), in)
+		if err == nil {
+			plan.Change.SetWriter(record.Writer{ID: addressOwner})
+			_, err = s.propose(t.Context(), plan.Change)
+			st.Apply(plan.Cleanup)
+		}
+		return err
+	}
+}
+
+func TestPreviousNameLastsUntilAllNodesAreReady(t *testing.T) {
+	s, st, apply := newPlanner(t)
+	want := func(when string, names ...string) {
+		t.Helper()
+		for _, name := range []string{"a", "b", "c"} {
+			if s.lacksAddress(name+".z.test") == slices.Contains(names, name) {
+				t.Errorf("%s: want addresses at %v, got\n%s", when, names, storetest.Dump(st.View(), "z.test."))
+			}
+		}
+	}
+	rename := func(name string) {
+		if err := apply(&client.HTTPSRequest{Name: name + ".z.test", AgreeTerms: true, Directory: "https://localhost/a"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rename("a")
+	rename("b")
+	rename("c")
+	conf := settingsOf(clusterconfig.Read(st.View()))
+	s.FileCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		return &tls.Certificate{Leaf: new(x509.Certificate)}, nil
+	}
+	s.active.Store(&activeState{settings: conf, isListening: true})
+	other := monitor.HTTPSStatus{Revision: conf.revisionNumber()}
+	s.ReachableNodes = func(context.Context) []monitor.HTTPSStatus { return []monitor.HTTPSStatus{other} }
+	s.finishRename(t.Context(), &conf)
+	want("another node has no certificate", "a", "b", "c")
+	other.Ready = true
+	s.finishRename(t.Context(), &conf)
+	want("all nodes are ready", "c")
+	if left := clusterconfig.Read(st.View())[previousKey]; left != "" {
+		t.Errorf("previous names: %s", left)
+	}
+	rename("a")
+	apply(nil)
+	want("disabled")
+}
+
+func TestAllowWorksInAnyStateAndSurvivesDisable(t *testing.T) {
+	s, st, apply := newPlanner(t)
+	enable := &client.HTTPSRequest{Name: "dns.z.test", AgreeTerms: true, Directory: "https://localhost/a"}
+	apply(enable)
+	s.IsClosed = func(record.Name) bool { return true }
+	state := activeState{settings: settingsOf(clusterconfig.Read(st.View()))}
+	state.manager = acmecert.Open(filepath.Join(t.TempDir(), StateFile), time.Now, slog.Default())
+	s.inspectNames(&state)
+	s.active.Store(&state)
+	if got := s.Status(); got.Ready || !strings.Contains(got.OrderError, "closed the zone") || apply(enable) == nil {
+		t.Errorf("in a closed zone: %+v", got)
+	}
+	err := errors.Join(apply(&client.HTTPSRequest{Allow: []string{"10.0.0.0/8"}}), apply(nil))
+	s.IsClosed = func(record.Name) bool { return false }
+	if err = errors.Join(err, apply(enable)); err != nil || settingsOf(clusterconfig.Read(st.View())).allow != "10.0.0.0/8" {
+		t.Errorf("%v, %v", err, clusterconfig.Read(st.View()))
+	}
+}
+
 func TestStatusShowsAnUnusableName(t *testing.T) {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	leaf := &x509.Certificate{DNSNames: []string{"old.z.test"}, NotAfter: time.Now().Add(time.Hour)}
@@ -144,23 +229,16 @@ func TestStatusShowsAnUnusableName(t *testing.T) {
 		if got := s.Status(); (got.URL != "") != isUsable || got.Expires.IsZero() == isUsable || s.lacksAddress(name) == isUsable {
 			t.Errorf("%s: %+v, lacks an address: %t", name, got, s.lacksAddress(name))
 		}
+		renamed := *s.active.Load()
+		renamed.previous = []string{"typo.z.test", "old.z.test"}
+		other := New(s.Options, nil)
+		other.active.Store(&renamed)
+		if got := other.Status(); !strings.HasPrefix(got.URL, "https://old.z.test") {
+			t.Errorf("%s, while the previous name has addresses: %+v", name, got)
+		}
 		s.FileCertificate = s.Certificate
 		if got := s.Status(); got.FileLacksName == isUsable {
 			t.Errorf("%s with a file: %+v", name, got)
 		}
-	}
-}
-
-func TestOneClientCannotUseAllConnections(t *testing.T) {
-	f, addr := clientFilter{open: map[netip.Prefix]int{}}, netip.MustParseAddr("2001:db8::1")
-	var release func()
-	for range maxConnsPerClient {
-		release, _ = f.admit(addr)
-	}
-	_, beyondLimit := f.admit(addr.Next())
-	_, other := f.admit(netip.MustParseAddr("2001:db8:1::1"))
-	release()
-	if _, again := f.admit(addr); beyondLimit || !other || !again {
-		t.Errorf("admitted beyond the limit: %t, another client: %t, after a close: %t", beyondLimit, other, again)
 	}
 }

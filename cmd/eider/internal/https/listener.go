@@ -6,12 +6,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 )
 
-// maxConnsPerClient keeps one address, or one /64, from using all connections of a listener.
+// maxConnsPerClient keeps one address, or one /56, from using all connections of a listener.
 const maxConnsPerClient = 64
 
 // listeners are the open ports for one version of the settings, by address.
@@ -23,7 +22,7 @@ func (l listeners) open(ctx context.Context, s *Service, conf *settings) (failur
 	if conf.serve == serveDynDNS {
 		handler = s.DynDNS
 	}
-	guard := &metrics.Guard{TLS: &tls.Config{
+	guard := &metrics.Guard{MaxPerClient: maxConnsPerClient, TLS: &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: s.listenerCertificate,
 	}}
 	addrs := s.ListenAddrs(ctx)
@@ -43,8 +42,7 @@ func (l listeners) open(ctx context.Context, s *Service, conf *settings) (failur
 			failure = err.Error()
 			continue
 		}
-		filter := &clientFilter{Listener: socket, allowed: conf.allowed(), open: map[netip.Prefix]int{}}
-		l[addr] = metrics.Serve(filter, handler, guard, s.Log)
+		l[addr] = metrics.Serve(&clientFilter{socket, conf.allowed()}, handler, guard, s.Log)
 	}
 	return failure
 }
@@ -60,9 +58,6 @@ func (l listeners) close() {
 type clientFilter struct {
 	net.Listener
 	allowed []netip.Prefix // nil: all clients
-
-	mu   sync.Mutex
-	open map[netip.Prefix]int
 }
 
 // Accept implements net.Listener.
@@ -72,42 +67,10 @@ func (f *clientFilter) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if release, ok := f.admit(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()); ok {
-			return &countedConn{Conn: conn, release: release}, nil
+		addr := conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
+		if f.allowed == nil || slices.ContainsFunc(f.allowed, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+			return conn, nil
 		}
 		conn.Close()
 	}
-}
-
-func (f *clientFilter) admit(addr netip.Addr) (release func(), ok bool) {
-	addr = addr.Unmap().WithZone("")
-	if f.allowed != nil && !slices.ContainsFunc(f.allowed, func(p netip.Prefix) bool { return p.Contains(addr) }) {
-		return nil, false
-	}
-	client, _ := addr.Prefix(min(addr.BitLen(), 64))
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.open[client] == maxConnsPerClient {
-		return nil, false
-	}
-	f.open[client]++
-	return sync.OnceFunc(func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.open[client]--
-		if f.open[client] == 0 {
-			delete(f.open, client)
-		}
-	}), true
-}
-
-type countedConn struct {
-	net.Conn
-	release func()
-}
-
-// Close implements net.Conn.
-func (c *countedConn) Close() error {
-	c.release()
-	return c.Conn.Close()
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,7 +27,8 @@ const issuersTimeout = time.Second
 // Plan implements endpoint.Options.PlanHTTPS.
 func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HTTPSRequest) (plan endpoint.HTTPSPlan, err error) {
 	v, stored := operator.Complete(state), clusterconfig.Read(state)
-	old, next := settingsOf(stored), settings{}
+	old := settingsOf(stored)
+	next := settings{allow: old.allow} // the next enable must not open the port to all clients
 	if in != nil {
 		if next, err = old.with(in); err != nil {
 			return plan, err
@@ -49,20 +51,35 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 			return plan, err
 		}
 	}
+	previous := namesExcept(stored[previousKey]+","+old.name, next.name)
+	if len(previous) > 0 && old.directory != "" && next.directory != "" {
+		set[previousKey] = strings.Join(previous, ",")
+	} else {
+		plan.Cleanup = removeAddresses(v, previous)
+		if stored[previousKey] != "" {
+			unset = append(unset, previousKey)
+		}
+	}
 	slices.Sort(unset)
 	if plan.Change, err = clusterconfig.Change(v, set, unset); err != nil {
 		return plan, err
 	}
-	if old.name != next.name {
-		plan.Cleanup = addressesAt(v, old.name).changeTo(nil)
-	}
 	if in == nil {
 		return plan, nil
 	}
+	plan.Result.Revision, plan.Result.Name = next.revisionNumber(), next.name
+	unchanged := old
+	unchanged.revision, unchanged.allow = next.revision, next.allow
+	onlyAllow := len(in.Allow) > 0 && next == unchanged // no state of the zone or the CA may keep the port open
+	if onlyAllow && in.Name == "" {
+		return plan, nil
+	}
 	if err := s.checkCertificates(ctx, v, &next); err != nil {
+		if onlyAllow && next.allow != old.allow {
+			plan.Result.Warning, err = err.Error(), nil
+		}
 		return plan, err
 	}
-	plan.Result.Revision, plan.Result.Name = next.revisionNumber(), next.name
 	s.planAddresses(v, &plan)
 	if next.directory != "" {
 		plan.Result.Warning = withACLWarning(plan.Result.Warning, s.QueryACL())

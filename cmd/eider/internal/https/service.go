@@ -5,14 +5,19 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/admin/metrics"
+	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -42,8 +47,9 @@ type Options struct {
 	FileCertificate CertificateFunc // http_cert_file; may be nil
 	IsNeededForDNS  bool            // a listener for encrypted DNS has no certificate file
 
-	Web, DynDNS http.Handler // may be set until Start
-	ListenAddrs func(context.Context) []netip.Addr
+	Web, DynDNS    http.Handler // may be set until Start
+	ListenAddrs    func(context.Context) []netip.Addr
+	OtherListeners func() []*metrics.Listener // those of http_loc and dyndns_loc, for the status; may be nil
 
 	View        func() view.Reader
 	IsClosed    func(zone record.Name) bool
@@ -52,6 +58,8 @@ type Options struct {
 	PublicAddrs func() map[string][]netip.AddrPort // by member
 	CatchUp     func(context.Context) error        // waits until this node has all acknowledged changes
 	Propose     func(context.Context, []record.Change) ([]record.Result, error)
+	// ReachableNodes returns the state of each full node that responds.
+	ReachableNodes func(context.Context) []monitor.HTTPSStatus
 	// WaitServed waits for nodes and secondaries, and returns those that lack a change.
 	WaitServed func(ctx context.Context, index uint64, zones []record.ZoneSerial) []string
 }
@@ -69,9 +77,12 @@ type Service struct {
 type activeState struct {
 	settings
 	manager      *acmecert.Manager // nil if this node orders nothing
+	listeners    []*metrics.Listener
 	isListening  bool
 	listenError  string
 	lacksAddress bool
+	nameError    string   // why the CA could not validate the names now
+	previous     []string // see previousKey
 }
 
 // New returns a Service.
@@ -130,11 +141,15 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 				s.Log.Warn("failed to open the HTTPS port", slog.String("err", failure))
 			}
 			state.listenError, state.isListening = failure, len(open) > 0
+			state.listeners = slices.Collect(maps.Values(open))
 		}
 		state.lacksAddress = hasListener && s.lacksAddress(conf.name)
+		if conf.isEnabled() {
+			s.inspectNames(&state)
+		}
 		s.active.Store(new(state))
 		var next <-chan time.Time
-		if state.listenError != "" || awaitsCertificate {
+		if state.listenError != "" || awaitsCertificate || len(state.previous) > 0 {
 			next = time.After(listenRetry)
 		} else if conf.isEnabled() {
 			next = time.After(checkInterval)
@@ -147,7 +162,29 @@ func (s *Service) run(ctx context.Context, conf settings, manager func() *acmece
 			if s.IsLeader() {
 				s.followMembers(ctx, conf.name)
 			}
+			if s.IsLeader() && len(state.previous) > 0 {
+				s.finishRename(ctx, &conf)
+			}
 		}
+	}
+}
+
+// inspectNames notes the previous names, and whether a renewal could succeed, long before it is due.
+func (s *Service) inspectNames(state *activeState) {
+	v := s.View()
+	defer v.Close()
+	state.previous, state.nameError = splitList(clusterconfig.Read(v)[previousKey]), ""
+	if state.manager == nil {
+		return
+	}
+	issuers := func() []string {
+		if order := state.manager.Status(); order.Revision == state.revisionNumber() {
+			return order.Issuers
+		}
+		return nil
+	}
+	if err := checkNames(v, s.IsClosed, []string{state.name, nodeName(s.ID, state.name)}, issuers); err != nil {
+		state.nameError = err.Error()
 	}
 }
 

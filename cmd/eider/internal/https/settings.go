@@ -28,15 +28,17 @@ const (
 	defaultPort = "443"
 	// eabKeyName is the key of the setting, and the additional data of its encryption.
 	eabKeyName = clusterconfig.HTTPSPrefix + "eab_key" + clusterconfig.SealedSuffix
+	// previousKey has the earlier names that keep their addresses until the nodes have new certificates.
+	previousKey = clusterconfig.HTTPSPrefix + "previous_names"
 )
 
-// settings are the stored values, except for the encrypted key. The zero value means disabled.
+// settings are the stored values, except for the encrypted key and the previous names.
 type settings struct {
 	revision  string // differs after each `eider https enable`
 	name      string // may be empty with the cluster's CA
 	port      string
 	allow     string // prefixes, separated by commas; empty: all clients
-	serve     string
+	serve     string // empty: disabled; then only allow can be set
 	directory string // empty: the cluster's CA
 	roots     string
 	email     string
@@ -58,6 +60,10 @@ func settingsOf(values map[string]string) (s settings) {
 	return s
 }
 
+func splitList(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
+}
+
 func (s *settings) isEnabled() bool { return s.serve != "" }
 
 func (s *settings) revisionNumber() uint64 {
@@ -71,7 +77,7 @@ func (s *settings) ca() acmecert.CA {
 
 // allowed returns the prefixes of the clients, or nil for all. An invalid prefix matches no client.
 func (s *settings) allowed() (prefixes []netip.Prefix) {
-	for text := range strings.FieldsFuncSeq(s.allow, func(r rune) bool { return r == ',' }) {
+	for _, text := range splitList(s.allow) {
 		p, _ := netip.ParsePrefix(text)
 		prefixes = append(prefixes, p)
 	}

@@ -17,8 +17,15 @@ var errNoCertificate = errors.New("this node has no certificate; see `eider http
 func (s *Service) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	switch state := s.active.Load(); {
 	case state.manager != nil:
-		if pair := state.manager.Status().Certificate; pair != nil {
-			return pair, nil
+		order := state.manager.Status()
+		isFor := func(pair *tls.Certificate) bool {
+			return pair != nil && hello != nil && pair.Leaf.VerifyHostname(hello.ServerName) == nil
+		}
+		if isFor(order.Previous) && !isFor(order.Certificate) { // other nodes may still lack a certificate for the new name
+			return order.Previous, nil
+		}
+		if order.Certificate != nil {
+			return order.Certificate, nil
 		}
 	case state.isEnabled() && state.directory == "" && s.NodeCertificate != nil:
 		return s.NodeCertificate(hello)
@@ -44,16 +51,18 @@ func (s *Service) WebURL() string {
 // Status returns the state of this node. It never waits.
 func (s *Service) Status() (st monitor.HTTPSStatus) {
 	state := s.active.Load()
+	full := s.fullListeners(state)
 	if !state.isEnabled() {
+		st.FullListeners = full
 		st.DNSLacksCertificate = s.IsNeededForDNS && !s.wanted.Load().isEnabled()
 		return st
 	}
 	st = monitor.HTTPSStatus{
 		Revision: state.revisionNumber(), Name: state.name, Serve: state.serve, Port: state.port, Allow: state.allow,
 		Directory: state.directory, ClusterCA: state.directory == "", ListenError: state.listenError,
-		UsesFile: s.FileCertificate != nil && state.serve != serveNone, NameLacksAddress: state.lacksAddress,
+		UsesFile: s.FileCertificate != nil && state.serve != serveNone, NameLacksAddress: state.lacksAddress, FullListeners: full,
 	}
-	isRequested := true
+	isRequested, name := true, state.name
 	if state.manager != nil {
 		order := state.manager.Status()
 		isRequested = order.IsRequested && order.Revision == st.Revision
@@ -63,7 +72,16 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 		if strings.Contains(st.OrderError, "DNS") { // the CA could not look up the challenge or CAA records
 			st.OrderError = withACLWarning(st.OrderError, s.QueryACL())
 		}
-		if order.Certificate != nil && order.Certificate.Leaf.VerifyHostname(state.name) == nil {
+		if state.nameError != "" {
+			isRequested, st.OrderError = false, state.nameError
+		}
+		isCertified := func(name string) bool {
+			return order.Certificate != nil && order.Certificate.Leaf.VerifyHostname(name) == nil
+		}
+		if i := slices.IndexFunc(state.previous, isCertified); i >= 0 && !isCertified(name) && !st.UsesFile {
+			name = state.previous[i]
+		}
+		if isCertified(name) {
 			st.Issued, st.Expires = order.Certificate.Leaf.NotBefore, order.Certificate.Leaf.NotAfter
 			isRequested = isRequested && s.Now().Before(st.Expires)
 		}
@@ -75,17 +93,33 @@ func (s *Service) Status() (st monitor.HTTPSStatus) {
 		}
 		return st
 	}
-	if state.name != "" && pair.Leaf.VerifyHostname(state.name) != nil {
-		if state.manager != nil && !st.UsesFile { // it is for the previous name, which has lost its addresses
+	if name != "" && pair.Leaf.VerifyHostname(name) != nil {
+		if state.manager != nil && !st.UsesFile { // it is for an earlier name, which has lost its addresses
 			return st
 		}
 		st.FileLacksName = st.UsesFile
 	}
 	st.Ready = isRequested && st.ListenError == "" && (state.isListening || state.serve == serveNone)
-	if host := certifiedHost(pair.Leaf, state.name); host != "" && state.isListening && s.Now().Before(pair.Leaf.NotAfter) {
+	if host := certifiedHost(pair.Leaf, name); host != "" && state.isListening && s.Now().Before(pair.Leaf.NotAfter) {
 		st.URL = "https://" + strings.TrimSuffix(net.JoinHostPort(host, state.port), ":"+defaultPort)
 	}
 	return st
+}
+
+// fullListeners returns the addresses of the HTTP listeners that have turned clients away.
+func (s *Service) fullListeners(state *activeState) string {
+	all := state.listeners
+	if s.OtherListeners != nil {
+		all = slices.Concat(all, s.OtherListeners())
+	}
+	var full []string
+	for _, l := range all {
+		if l.WasFull() {
+			full = append(full, l.Addr().String())
+		}
+	}
+	slices.Sort(full)
+	return strings.Join(full, ",")
 }
 
 // certifiedHost returns name if a certificate is valid for it, and otherwise prefers a host that it is

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strings"
 	"time"
 
@@ -50,7 +51,8 @@ func HTTPS() *cli.Command {
 			command.Help("`eider cluster health` also reports failures.", "eider https status"),
 			option.RequestFlags(), cmdline.NoArgs, status),
 		command.Client(command.ChangesAccess, "disable", "close the HTTPS port, and stop renewals", "",
-			command.Help("It also removes the addresses that `eider https enable` has added.", "eider https disable"),
+			command.Help("It also removes the addresses that `eider https enable` has added, and forgets all options except --allow.",
+				"eider https disable"),
 			option.ConnectionFlags(option.TimeoutFlag(disableTimeout), option.JSONFlag()), cmdline.NoArgs, disable))
 }
 
@@ -112,7 +114,13 @@ func enable(ctx context.Context, c *cli.Context, node *client.Client, in client.
 	if len(done.Addresses) > 0 {
 		output.Notice(c, "%s has the addresses of the nodes: %s", done.Name, strings.Join(done.Addresses, ", "))
 	}
-	nodes, err := await(ctx, c, node, func(n *nodeStatus) (bool, string) { return n.outcome(done.Revision) })
+	onlyAllow := len(in.Allow) > 0 && reflect.DeepEqual(in, client.HTTPSRequest{Allow: in.Allow})
+	nodes, err := await(ctx, c, node, func(n *nodeStatus) (bool, string) {
+		if onlyAllow && n.Revision >= done.Revision { // it is in effect, whatever the state of the certificate
+			return true, ""
+		}
+		return n.outcome(done.Revision)
+	})
 	if err != nil {
 		return fmt.Errorf("%w; the settings are stored, and the nodes keep trying: see `eider https status`", err)
 	}
