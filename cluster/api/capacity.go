@@ -116,7 +116,9 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 // withLimits returns a request whose context has its origin, and whose body must make progress.
 func (s *Server) withLimits(w http.ResponseWriter, r *http.Request) *http.Request {
 	r = r.WithContext(fairshare.WithOrigin(r.Context(), s.originOf(r)))
-	r.Body = &pacedBody{ReadCloser: r.Body, control: http.NewResponseController(w), hasEnded: r.ContentLength == 0}
+	if r.Body != nil && r.Body != http.NoBody {
+		r.Body = &pacedBody{ReadCloser: r.Body, control: http.NewResponseController(w)}
+	}
 	return r
 }
 
