@@ -447,6 +447,25 @@ func TestMissedReadmissionsDoNotPreventAnElection(t *testing.T) {
 	})
 }
 
+// The node is admitted, but receives nothing until the leader has a new disk.
+func TestEmptyMemberAcceptsTheNewDiskOfALeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
+		c.Lead(0)
+		c.Kill(3)
+		c.Wipe(3)
+		c.Cut(0, 3)
+		c.Restart(3)
+		waitNode(c, 3, "is admitted", func(s cluster.Status) bool { return s.State == "follower" })
+		c.Kill(3)
+		c.Heal()
+		replaceDisk(t, c, 0)
+		c.Lead(0)
+		c.Restart(3)
+		propose(t, c.Node(3), 1)
+	})
+}
+
 // Nodes 0 and 2 have committed a change that node 1 lacks. The old disk of node 2 lacks it, too, and would
 // elect node 1.
 func TestOldIncarnationAndLaggingVoterElectNoLeader(t *testing.T) {

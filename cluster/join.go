@@ -240,6 +240,7 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 	return j.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
 		i.NeedsAdmission, i.PreRecoveryPeers, i.AdmittedAt, i.ConfirmedAt = false, nil, leader.applied(), nil
+		i.Founding = leader.Founding
 		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)
 		if !j.catchUp.isDone() {
 			i.CatchUpTo = cmp.Or(i.AdmittedAt, unknownIndex)
@@ -314,8 +315,11 @@ func isLaterIncarnation(r *raftInstance, peer peerInfo) bool {
 // Both states must contain the same founding: if a majority of the nodes was wiped and bootstrapped a new
 // cluster, its founding differs, while a readmitted node has copied the state of the cluster.
 func (j *joiner) acceptDisk(peer peerInfo, confirmedAt uint64) {
-	isKnown := j.identity.Get().Nodes[peer.ID] == peer.Incarnation
-	if isKnown || !isComparable(j.peers.localInfo(), peer) || j.peers.settings.isFenced(peer.Incarnation) {
+	id, local := j.identity.Get(), j.peers.localInfo()
+	if id.Founding == peer.Founding { // the store may be empty, or from before a recovery
+		local.Founding = id.Founding
+	}
+	if id.Nodes[peer.ID] == peer.Incarnation || !isComparable(local, peer) || j.peers.settings.isFenced(peer.Incarnation) {
 		return
 	}
 	if err := j.identity.Change(func(i *datadir.Identity) { i.SetPeer(peer.ID, peer.Incarnation, confirmedAt) }); err != nil {

@@ -57,6 +57,8 @@ type Identity struct {
 	LostLogID Token `json:"lost_log_id,omitzero"`
 	// Index that the leader had applied when it admitted this disk; 0 after a bootstrap or recovery.
 	AdmittedAt uint64 `json:"admitted_at,omitempty"`
+	// Founding of the leader that admitted this disk. The store has it only once it has caught up.
+	Founding Token `json:"founding,omitzero"`
 	// Index from which on the store is complete. Before, it holds a past state, and nothing is served.
 	CatchUpTo uint64 `json:"catch_up_to,omitempty"`
 	// For the entries of Nodes, an index at which a leader counted that incarnation as the member. It
