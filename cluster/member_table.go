@@ -57,6 +57,8 @@ type memberTable struct {
 	Left map[string]string `json:"left,omitempty"`
 	// Public is written from feature level 9 on. It is only replaced as a whole.
 	Public addressbook.Stored `json:"public,omitzero"`
+	// Rekey is written from record.RekeyLevel on. It is only replaced as a whole.
+	Rekey *Rekey `json:"rekey,omitempty"`
 }
 
 // maxLeft is the maximum number of entries in Left.

@@ -92,6 +92,7 @@ var (
 	codeCertificateExpiring  = declare("certificate_expiring", Warning)
 	codeCertificateNotLoaded = declare("certificate_not_loaded", Warning)
 	codeCANotRetired         = declare("ca_not_retired", Warning)
+	codeRekeyUnfinished      = declare("rekey_unfinished", Warning)
 	codeOperatorExpiring     = declare("operator_certificate_expiring", Warning)
 	codeTokenExpiring        = declare("token_expiring", Warning)
 	codeTokenExpired         = declare("token_expired", Warning)

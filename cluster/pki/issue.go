@@ -236,6 +236,7 @@ func readFile(path string) ([]byte, error) {
 // Permissions of new files.
 const (
 	secretMode fs.FileMode = 0o600
+	groupMode  fs.FileMode = 0o640
 	publicMode fs.FileMode = 0o644
 )
 
@@ -283,8 +284,12 @@ func writeKey(path string, key crypto.Signer, overwrite bool) error {
 }
 
 // writeFile writes a file atomically. Secret files are never readable by other users. The file gets
-// the owner of the previous one, or of its directory, since nodes may not run as root.
+// the owner of the previous one, or of its directory, since nodes may not run as root. It also keeps
+// the mode with which a node reads it through its group.
 func writeFile(path string, data []byte, mode fs.FileMode) error {
+	if previous, err := os.Lstat(path); err == nil && previous.Mode() == groupMode {
+		mode = groupMode
+	}
 	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}

@@ -58,6 +58,8 @@ type Keeper struct {
 	operators seenOperators
 	checkNode atomic.Pointer[func(string, *x509.Certificate) error] // see CheckNodes
 
+	allowsTransitional atomic.Pointer[func(string) bool]
+
 	mu          sync.Mutex // serializes reloads and guards the fields below
 	versions    [3]fileVersion
 	lastError   string    // last logged error
@@ -71,6 +73,8 @@ type certificates struct {
 	roots  *x509.CertPool
 	cas    []*x509.Certificate
 	issuer *x509.Certificate // the CA of a node's certificate
+
+	transitional []*x509.Certificate // not in roots and cas
 }
 
 // fileVersion is the hash of a file, or zero if it cannot be read. A renewed certificate usually has
@@ -199,15 +203,9 @@ func (k *Keeper) PrepareSwitch(cert, key string) (activate func(), err error) {
 }
 
 func (s *certificates) equal(other *certificates) bool {
-	if !s.pair.Leaf.Equal(other.pair.Leaf) || len(s.cas) != len(other.cas) {
-		return false
-	}
-	for i := range s.cas {
-		if !s.cas[i].Equal(other.cas[i]) {
-			return false
-		}
-	}
-	return slices.EqualFunc(s.pair.Certificate, other.pair.Certificate, bytes.Equal)
+	return slices.EqualFunc(s.cas, other.cas, (*x509.Certificate).Equal) &&
+		slices.EqualFunc(s.transitional, other.transitional, (*x509.Certificate).Equal) &&
+		slices.EqualFunc(s.pair.Certificate, other.pair.Certificate, bytes.Equal)
 }
 
 func (k *Keeper) fileVersions() (out [3]fileVersion) {
@@ -239,6 +237,7 @@ func (k *Keeper) load() (*certificates, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
 	}
+	s = s.withTransitional(func(ca *x509.Certificate) bool { return chain[len(chain)-1].CheckSignatureFrom(ca) == nil })
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		name, err := s.verify(chain, usage, clampToValidity(chain[0], k.o.Now()))
 		if expired(err) {
@@ -282,12 +281,12 @@ func withHint(err error, hint string) error {
 }
 
 func loadCAs(path string) (*certificates, error) {
-	certs, err := ReadCertificates(path)
+	bundle, err := ReadBundle(path)
 	if err != nil {
 		return nil, err
 	}
-	s := &certificates{roots: x509.NewCertPool(), cas: certs}
-	for _, c := range certs {
+	s := &certificates{roots: x509.NewCertPool(), cas: bundle.CAs, transitional: bundle.Transitional}
+	for _, c := range bundle.CAs {
 		if !c.IsCA {
 			return nil, fmt.Errorf("%s: the certificate of %q is not a CA certificate", path, c.Subject)
 		}
@@ -356,13 +355,13 @@ func (s *certificates) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage,
 func (k *Keeper) Certificate() *x509.Certificate { return k.state.Load().pair.Leaf }
 
 // CACount returns the number of trusted CAs, which is two during a rotation.
-func (k *Keeper) CACount() int { return len(k.state.Load().cas) }
+func (k *Keeper) CACount() int { return len(k.trusted().cas) }
 
 // TrustsOldCA reports whether several of the trusted CAs are from NewCA. Other CAs do not count,
 // since a company may use several permanently.
 func (k *Keeper) TrustsOldCA() bool {
 	count := 0
-	for _, ca := range k.state.Load().cas {
+	for _, ca := range k.trusted().cas {
 		if strings.HasPrefix(ca.Subject.CommonName, caNamePrefix) {
 			count++
 		}

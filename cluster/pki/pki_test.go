@@ -2,6 +2,7 @@ package pki
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
 	"net"
@@ -331,5 +332,37 @@ func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
 	k.poll()
 	if expires, _ := k.Expiry(); expires.Before(time.Now()) {
 		t.Errorf("the expired certificate is still in use: %s", k.LoadError())
+	}
+}
+
+func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
+	f := newTestFiles(t)
+	old, next := f.ca(), f.ca()
+	f.must(os.WriteFile(f.files.CA, Bundle{[]*x509.Certificate{next.Cert}, []*x509.Certificate{old.Cert}, "3fa1"}.Encode(), 0o600))
+	if b, err := ReadBundle(f.files.CA); err != nil || len(b.CAs) != 1 || len(b.Transitional) != 1 || b.NextSecret != "3fa1" {
+		t.Fatalf("%+v, %v", b, err)
+	}
+	peer, _, err := old.Issue(Name{"eider", RoleOperator, "thief"}, nil, time.Now(), time.Hour)
+	f.must(err)
+	for _, tt := range []struct {
+		rule      string
+		issuer    *CA
+		allowed   *CA
+		isTrusted bool
+	}{
+		{"not by default", next, nil, false},
+		{"on request", next, old, true},
+		{"not on the request for another CA", next, next, false},
+		{"as the issuer of the node", old, next, true},
+	} {
+		f.issue(tt.issuer, self, time.Hour)
+		k, err := f.open()
+		f.must(err)
+		if tt.allowed != nil {
+			k.AllowTransitional(func(id string) bool { return id == CAID(tt.allowed.Cert) })
+		}
+		if k.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{peer}}, RoleOperator) != tt.isTrusted {
+			t.Errorf("%s: want %v", tt.rule, tt.isTrusted)
+		}
 	}
 }

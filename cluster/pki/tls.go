@@ -76,7 +76,7 @@ func (k *Keeper) AdminServer() *tls.Config {
 
 // Peer returns the name of the peer, verified with the current roots.
 func (k *Keeper) Peer(cs tls.ConnectionState, role Role, usage x509.ExtKeyUsage) (Name, error) {
-	name, err := k.state.Load().verify(cs.PeerCertificates, usage, k.o.Now())
+	name, err := k.trusted().verify(cs.PeerCertificates, usage, k.o.Now())
 	name, err = k.checkPeer(cs, name, role, err)
 	if err == nil && role == RoleOperator {
 		k.operators.add(name.ID, cs.PeerCertificates[0], k.o.Now())
@@ -90,7 +90,7 @@ func (k *Keeper) Trusts(cs tls.ConnectionState, role Role) bool {
 	if len(cs.PeerCertificates) == 0 {
 		return false
 	}
-	name, err := k.state.Load().verify(cs.PeerCertificates, x509.ExtKeyUsageAny, clampToValidity(cs.PeerCertificates[0], k.o.Now()))
+	name, err := k.trusted().verify(cs.PeerCertificates, x509.ExtKeyUsageAny, clampToValidity(cs.PeerCertificates[0], k.o.Now()))
 	_, err = k.checkPeer(cs, name, role, err)
 	return err == nil
 }

@@ -384,11 +384,13 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/zonecmd", "cmd/eider/internal/setupcmd",
 	),
 	"cmd/eider/internal/accesscmd": commandImports(
+		"cmd/eider/internal/nodefiles",
 		"cluster/accounts", "cluster/audit", "cluster/config", "cluster/datadir", "cluster/tokens", "cluster/zoneconfig",
 		"cmd/eider/internal/advice", "nameserver/access", "nameserver/gss", "nameserver/tsig",
 	),
 	"cmd/eider/internal/apicmd": commandImports("cluster/admin", "cluster/api", "cluster/tokens"),
 	"cmd/eider/internal/backupcmd": commandImports(
+		"cmd/eider/internal/nodefiles",
 		"cluster/clusterconfig",
 		"cluster/config", "cluster/datadir", "cluster/zoneload", "cmd/eider/internal/restore", "cmd/eider/internal/statediff",
 		"cmd/eider/node", "nameserver/access", "store/backup", "store/newfile",
@@ -399,7 +401,8 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/checkcmd": commandImports("cluster/checks", "cluster/datadir", "cmd/eider/node"),
 	"cmd/eider/internal/clustercmd": commandImports(
 		"cluster", "cluster/config", "cluster/datadir", "cluster/monitor", "cluster/pki", "cmd/eider/internal/certcmd", "cmd/eider/node",
-		"nameserver/access", "store/newfile", "cluster/invitation", "cmd/eider/internal/nodefiles",
+		"nameserver/access", "store/newfile", "cluster/invitation", "cmd/eider/internal/nodefiles", "cluster/history",
+		"cmd/eider/internal/accesscmd", "cmd/eider/internal/backupcmd", "cmd/eider/internal/historycmd",
 	),
 	"cmd/eider/internal/nodefiles": {"cluster/config", "cluster/pki", "nameserver/access", "store/newfile"},
 	"cmd/eider/internal/setupcmd": commandImports(

@@ -47,6 +47,7 @@ var features = []struct {
 	{Level9, "replacing the secret (key switch-secret), also a lost one (key adopt-secret)"},
 	{Level10, "guards that refuse child zones and delegations that hide their records"},
 	{Level10, "access rules with --narrow, which `eider connect router` writes"},
+	{Level10, "replacing the CA and the secret together (cluster rekey)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one
