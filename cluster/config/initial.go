@@ -64,6 +64,9 @@ func parseInitial(text string, witness bool) (Node, error) {
 	if host == "" {
 		return invalid("has no host")
 	}
+	if _, err := netip.ParseAddr(host); err != nil && strings.Trim(host, "0123456789.") == "" {
+		return invalid("has an invalid IP address")
+	}
 	n := Node{ID: id, Voter: true, Witness: witness}
 	raft, query := strconv.Itoa(initialRaftPort), strconv.Itoa(initialQueryPort)
 	list := strings.Split(ports, ":")

@@ -15,6 +15,7 @@ func TestInitialNode(t *testing.T) {
 		{"IPv6", "ns1=[2001:db8::1]:5000:5353", "[2001:db8::1]:5000", "[2001:db8::1]:5353", ""},
 		{"IPv6 without ports", "ns1=[2001:db8::1]", "[2001:db8::1]:4321", "[2001:db8::1]:53", ""},
 		{"IPv6 without brackets", "ns1=2001:db8::1", "", "", "brackets"},
+		{"an address with a final dot", "ns1=192.0.2.1.", "", "", "invalid IP address"},
 		{"no id", "192.0.2.1", "", "", "has no ="},
 		{"a bad id", "n s=192.0.2.1", "", "", "invalid node ID"},
 		{"no host", "ns1=:4321", "", "", "has no host"},
