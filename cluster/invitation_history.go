@@ -22,10 +22,11 @@ type invitationEvent struct {
 	From  string           `json:"from,omitempty"`
 }
 
-// invitationStep is the argument of memberInvitation.
+// invitationStep is the argument of memberInvitation: an Event, or the state of a Rekey.
 type invitationStep struct {
-	Event   invitationEvent `json:"event"`
+	Event   invitationEvent `json:"event,omitzero"`
 	NoCAKey bool            `json:"no_ca_key"`
+	Rekey   *Rekey          `json:"rekey,omitempty"`
 }
 
 // record adds a step to the history. Only the invitation of a new node fails without a quorum: members
@@ -44,7 +45,7 @@ func (in *invitations) record(ctx context.Context, t invitation.Terms, state inv
 		return fmt.Errorf("a new node needs a quorum, and node %s knows no leader; bring the other voters back or, "+
 			"if most are permanently lost, first run `eider cluster recover`", n.id)
 	}
-	step := invitationStep{invitationEvent{datadir.NewToken(), t.ID, t.RoleText(), state, from}, t.NoCAKey}
+	step := invitationStep{Event: invitationEvent{datadir.NewToken(), t.ID, t.RoleText(), state, from}, NoCAKey: t.NoCAKey}
 	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: t.ID}, step})
 	if err != nil && isOptional {
 		n.log.Warn("failed to add an invitation to the history", slog.String("peer", t.ID), slog.Any("err", err))
@@ -63,6 +64,9 @@ func (in *invitations) awaitLeader(ctx context.Context) bool {
 }
 
 func (s invitationStep) applyTo(t *memberTable) error {
+	if s.Rekey != nil {
+		return t.setRekey(*s.Rekey)
+	}
 	t.Invitation = s.Event
 	if member, ok := t.Nodes[s.Event.ID]; ok && s.Event.State == invitation.Used {
 		member.NoCAKey = s.NoCAKey

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/internal/invitation"
+	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/port"
 )
@@ -31,22 +33,29 @@ type invitations struct {
 }
 
 // Invite opens an invitation at this node, and cancels earlier ones for the same ID. The cluster
-// admits the node when a host uses it, provided that verifyAuthor then returns nil.
-func (n *Node) Invite(ctx context.Context, o invitation.Offer, verifyAuthor func() error) (invitation.Receipt, error) {
+// admits the node when a host uses it, provided that verify then returns nil.
+func (n *Node) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
 	in := &n.invitations
-	if err := in.check(ctx, &o); err != nil {
+	members := n.Members(ctx)
+	cert, err := in.check(&o, members.Nodes)
+	if err != nil {
 		return invitation.Receipt{}, err
 	}
+	o.Cluster = invitation.Cluster{ID: members.ClusterID, Epoch: members.Epoch, Founding: members.Founding}
+	checkCurrent := in.watchTrust(cert, o.CAs)
 	terms := o.Terms // the callback must not retain the files
 	if err := in.record(ctx, terms, invitation.Open, ""); err != nil {
+		return invitation.Receipt{}, err
+	}
+	if err := n.certificates.invited.add(ctx, nodecerts.Describe(o.ID, cert)); err != nil {
 		return invitation.Receipt{}, err
 	}
 	in.askAll(ctx, o.ID)
 	author, reason := memberAuthor(ctx)
 	var isAdmitted atomic.Bool // a repetition must not undo a removal
 	key, err := in.server.Add(o, func(ctx context.Context, from string) error {
-		if err := verifyAuthor(); err != nil {
-			return fmt.Errorf("the author of the invitation has lost access: %w", err)
+		if err := cmp.Or(verify(), checkCurrent()); err != nil {
+			return fmt.Errorf("%w; get a new token with `eider cluster invite`", err)
 		}
 		if isAdmitted.Load() {
 			return nil
@@ -73,27 +82,48 @@ func (n *Node) CancelInvitation(ctx context.Context, id string) (invitation.List
 	return list, n.invitations.record(ctx, list.Invitations[0].Terms, invitation.Canceled, "")
 }
 
-// check returns an error if the invited node could not join.
-func (in *invitations) check(ctx context.Context, o *invitation.Offer) error {
+// check returns the certificate of the invited node, or an error if it could not join.
+func (in *invitations) check(o *invitation.Offer, members []Member) (*x509.Certificate, error) {
 	if in.keys == nil {
-		return errors.New("invitations require \"tls\" on the cluster port; without it, use `eider cluster admit`")
+		return nil, errors.New("invitations require \"tls\" on the cluster port; without it, use `eider cluster admit`")
 	}
 	if err := errors.Join(o.Check(), config.CheckID(o.ID)); err != nil {
-		return err
+		return nil, err
 	}
-	if err := checkTerms(o.Terms, in.node.Members(ctx).Nodes); err != nil {
-		return err
+	if err := checkTerms(o.Terms, members); err != nil {
+		return nil, err
 	}
-	cert, err := x509.ParseCertificate(o.Certificate)
-	if err != nil {
-		return fmt.Errorf("the certificate of the invited node: %w", err)
-	}
-	// Invitations bring a new CA to the members, so they need not trust it yet.
-	if o.Role != invitation.Member && !in.keys.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}, pki.RoleNode) {
-		return fmt.Errorf("node %s does not trust the CA that signs the invitation; run the command with the files of its cluster, "+
+	switch cert, err := x509.ParseCertificate(o.Certificate); {
+	case err != nil:
+		return nil, fmt.Errorf("the certificate of the invited node: %w", err)
+	case o.Role == invitation.Member: // invitations bring a new CA to the members, so they need not trust it yet
+		return cert, nil
+	case in.node.Rekey().TrustsOldCAs():
+		return nil, errors.New("a new node cannot join during a rekey; first run `eider cluster rekey finish`")
+	case !in.trusts(cert):
+		return nil, fmt.Errorf("node %s does not trust the CA that signs the invitation; run the command with the files of its cluster, "+
 			"or give the members the new CA first", in.node.id)
+	default:
+		return cert, nil
 	}
-	return nil
+}
+
+func (in *invitations) trusts(cert *x509.Certificate) bool {
+	return in.keys.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}, pki.RoleNode)
+}
+
+// watchTrust returns a function that returns an error once this node has ended its trust in the
+// certificate of an invitation, or in one of the CAs in its files.
+func (in *invitations) watchTrust(cert *x509.Certificate, cas []string) func() error {
+	wasTrusted, before := in.trusts(cert), in.keys.TrustedCAs()
+	return func() error {
+		now := in.keys.TrustedCAs()
+		isRetired := func(id string) bool { return slices.Contains(before, id) && !slices.Contains(now, id) }
+		if wasTrusted && !in.trusts(cert) || slices.ContainsFunc(cas, isRetired) {
+			return errors.New("since the invitation, its certificate was revoked, or one of its CAs was retired")
+		}
+		return nil
+	}
 }
 
 // checkTerms returns an error if an invitation conflicts with the members.

@@ -32,7 +32,11 @@ type certificateRegistry struct {
 	agreedTime func(context.Context) (time.Time, bool)
 	warnings   port.LogLimiter
 
-	closedAt []byte // version of the list at the last closeRevoked; only the state machine uses it
+	invited invitedCertificates
+
+	// The version of the list and the rekey at the last closeRevoked; only the state machine uses them.
+	closedAt    []byte
+	closedRekey *Rekey
 
 	mu         sync.Mutex
 	own        nodecerts.NodeCertificate
@@ -57,6 +61,9 @@ func (n *Node) startCertificateRegistry(keys *pki.Keeper) {
 	describeOwn()
 	keys.CheckNodes(g.check)
 	n.certificates, n.fsm.onApplied = g, g.closeRevoked
+	keys.AllowTransitional(n.allowsTransitional)
+	g.invited.node = n
+	g.invited.resume()
 }
 
 // Setting implements slots.Reader.
@@ -96,10 +103,11 @@ func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
 	return nil
 }
 
-// closeRevoked checks the open connections again if the list has changed.
+// closeRevoked checks the open connections again if the list or the rekey has changed.
 func (g *certificateRegistry) closeRevoked() {
-	if version := g.Setting(record.SettingNodeCertificates); !bytes.Equal(version, g.closedAt) {
-		g.closedAt = version
+	version, rekey := g.Setting(record.SettingNodeCertificates), g.settings.rekey()
+	if !bytes.Equal(version, g.closedAt) || rekey != g.closedRekey {
+		g.closedAt, g.closedRekey = version, rekey
 		g.port.CloseUntrusted()
 	}
 }

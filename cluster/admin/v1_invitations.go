@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/internal/invitation"
@@ -10,34 +12,56 @@ import (
 
 // inviter is a Membership that supports invitations.
 type inviter interface {
-	Invite(ctx context.Context, o invitation.Offer, verifyAuthor func() error) (invitation.Receipt, error)
+	Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error)
 	Invitations(ctx context.Context) (invitation.List, error)
 	CancelInvitation(ctx context.Context, id string) (invitation.List, error)
+	SetRekey(ctx context.Context, r cluster.Rekey) error
 }
 
-func withInviter(next func(context.Context, inviter, *request) (any, error)) handler {
+func withInviter(next func(*Server, context.Context, inviter, *request) (any, error)) handler {
 	return withTimeout(func(s *Server, r *request) (any, error) {
 		node, ok := s.members.(inviter)
 		if !ok {
 			return nil, errNoMembers
 		}
-		result, err := next(cluster.WithMemberAuthor(r.Context(), r.caller().Who, r.caller().Reason), node, r)
+		result, err := next(s, cluster.WithMemberAuthor(r.Context(), r.caller().Who, r.caller().Reason), node, r)
 		return result, changeError(http.StatusConflict, err)
 	})
 }
 
-func postInvitation(ctx context.Context, node inviter, r *request) (any, error) {
+func (s *Server) postInvitation(ctx context.Context, node inviter, r *request) (any, error) {
 	var offer invitation.Offer
 	if err := r.decode(&offer); err != nil {
 		return nil, withStatus(http.StatusBadRequest, err)
 	}
-	return node.Invite(ctx, offer, r.caller().Verify)
+	caller, secrets, before := r.caller(), offer.Secrets, s.accessOps.access.Secret.Choice().Current
+	return node.Invite(ctx, offer, func() error {
+		if err := caller.Verify(); err != nil {
+			return fmt.Errorf("the author of the invitation has lost access: %w", err)
+		}
+		if current := s.accessOps.access.Secret.Choice().Current; current != before && !slices.Contains(secrets, current) {
+			return fmt.Errorf("since the invitation, the cluster has switched to the secret %s, which its files lack", current)
+		}
+		return nil
+	})
 }
 
-func getInvitations(ctx context.Context, node inviter, _ *request) (any, error) {
+// postRekey is only for the host itself: until a rekey is finished, a thief can obtain any other credential.
+func (s *Server) postRekey(ctx context.Context, node inviter, r *request) (any, error) {
+	if _, isRemote := r.Context().Value(connKey{}).(*adminConn); isRemote {
+		return nil, &StatusError{http.StatusForbidden, "a rekey needs the admin socket; run `eider cluster rekey` on the host of a voter"}
+	}
+	var next cluster.Rekey
+	if err := r.decode(&next); err != nil {
+		return nil, withStatus(http.StatusBadRequest, err)
+	}
+	return struct{}{}, node.SetRekey(ctx, next)
+}
+
+func (s *Server) getInvitations(ctx context.Context, node inviter, _ *request) (any, error) {
 	return node.Invitations(ctx)
 }
 
-func postCancelInvitation(ctx context.Context, node inviter, r *request) (any, error) {
+func (s *Server) postCancelInvitation(ctx context.Context, node inviter, r *request) (any, error) {
 	return node.CancelInvitation(ctx, r.query.Get("id"))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/cluster/invitation"
 )
 
@@ -21,6 +22,15 @@ func (c *Client) Invitations(ctx context.Context) (invitation.List, error) {
 // CancelInvitation cancels the invitations for a node, and returns them.
 func (c *Client) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
 	return explainOldInviter(v1CancelInvitation.call(ctx, c, url.Values{"id": {id}}, NoBody{}))
+}
+
+// Rekey is the state of `eider cluster rekey`.
+type Rekey = clusterinfo.Rekey
+
+// SetRekey records a step of `eider cluster rekey`. It works only on the admin socket.
+func (c *Client) SetRekey(ctx context.Context, r Rekey) error {
+	_, err := v1SetRekey.call(ctx, c, nil, r)
+	return err
 }
 
 func explainOldInviter[T any](result T, err error) (T, error) {

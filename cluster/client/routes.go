@@ -152,6 +152,8 @@ var (
 		query{timeoutParam}).withMaxBody(invitation.MaxSize)
 	v1CancelInvitation = postJSON[NoBody, invitation.List]("/v1/invitations/end", "cancel the invitations for a node",
 		query{{"id", "ID of the invited node"}, timeoutParam})
+	v1SetRekey = postJSON[Rekey, struct{}]("/v1/rekey", "record a step of `eider cluster rekey`; only on the admin socket",
+		query{timeoutParam}).since(record.RekeyLevel, "cluster rekey")
 
 	v1DNSSEC      = getJSON[[]signer.Status]("/v1/dnssec", readRole, "signing status of signed zones", query{zoneParam})
 	v1CheckDNSSEC = getJSON[signer.Report]("/v1/dnssec/check", readRole, "verify a signed zone as it is served", query{zoneParam})

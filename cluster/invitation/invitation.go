@@ -24,6 +24,8 @@ type (
 	Client = invitation.Client
 	// Preview is the part of an invitation that a host can read without claiming it.
 	Preview = invitation.Preview
+	// Cluster identifies the cluster of a Preview.
+	Cluster = invitation.Cluster
 )
 
 // The roles.

@@ -52,6 +52,7 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	l.addSilentPorts(st.Nodes)
 	l.addStalledFollowers(st.Nodes)
 	l.addSecretMismatches(st)
+	l.addRekey(st)
 	for i := range st.Nodes {
 		l.addNode(&st.Nodes[i])
 		l.addZones(&st.Nodes[i])

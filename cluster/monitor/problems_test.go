@@ -229,6 +229,16 @@ func TestProblemsNameTheCause(t *testing.T) {
 		},
 		{"one node that trusts an old CA is reported", func(_, b, _ *NodeStatus) { b.TrustsOldCA = true }, "ca_not_retired", "retire-ca"},
 		{"several CAs of a company are not reported", func(_, b, _ *NodeStatus) { b.TrustedCAs = 2 }, "", ""},
+		{
+			"a rekey replaces the problems of its steps, and names the hosts that lack its files",
+			func(a, b, c *NodeStatus) {
+				rekey := &cluster.Rekey{Host: a.ID, CA: "new"}
+				a.Rekey, b.Rekey, c.Rekey = rekey, rekey, rekey
+				b.CertificateCA, b.TrustsOldCA, b.NewSecrets = "new", true, []string{"3fa1"}
+			},
+			"rekey_unfinished", "commands on c (",
+		},
+		{"a finished rekey is not reported", func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }, "", ""},
 		{"a new secret is reported", func(_, b, _ *NodeStatus) { b.NewSecrets = []string{"3fa1"} }, "secret_not_switched", "3fa1"},
 		{
 			"critical problems come first",

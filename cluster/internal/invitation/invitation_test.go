@@ -126,3 +126,22 @@ func TestShortenedTokensAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestClustersDifferOnlyInKnownValues(t *testing.T) {
+	own := Cluster{"a", 1, "f"}
+	for rule, tt := range map[string]struct {
+		other   Cluster
+		differs bool
+	}{
+		"the same":                        {own, false},
+		"an older release reports none":   {Cluster{}, false},
+		"an unknown founding":             {Cluster{"a", 1, ""}, false},
+		"a recovery draws a new founding": {Cluster{"a", 2, "g"}, false},
+		"another founding":                {Cluster{"a", 1, "g"}, true},
+		"another ID, in any epoch":        {Cluster{"b", 2, "f"}, true},
+	} {
+		if own.Differs(tt.other) != tt.differs || tt.other.Differs(own) != tt.differs {
+			t.Errorf("%s: want %v", rule, tt.differs)
+		}
+	}
+}

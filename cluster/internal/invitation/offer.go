@@ -44,6 +44,25 @@ type Offer struct {
 	Certificate []byte        `json:"certificate"` // of the invited node, in DER
 	ClientKey   []byte        `json:"client_key"`  // public key of the token
 	Files       []byte        `json:"files"`       // encrypted
+
+	// The IDs of the CAs and secrets in Files, by which the node notices that these are outdated.
+	CAs     []string `json:"cas,omitempty"`
+	Secrets []string `json:"secrets,omitempty"`
+
+	Cluster Cluster `json:"-"` // set by the node
+}
+
+// Cluster identifies a cluster. Empty values are unknown.
+type Cluster struct {
+	ID       string `json:"id,omitempty"`
+	Epoch    uint64 `json:"epoch,omitempty"`
+	Founding string `json:"founding,omitempty"` // each recovery draws a new one
+}
+
+// Differs reports whether other is known to be another cluster.
+func (c Cluster) Differs(other Cluster) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	return differ(c.ID, other.ID) || c.Epoch == other.Epoch && differ(c.Founding, other.Founding)
 }
 
 // Receipt identifies the node that has accepted an Offer.

@@ -40,6 +40,8 @@ type Preview struct {
 	Terms
 	Config []byte    `json:"config"`
 	Clock  time.Time `json:"clock"` // of the inviting node
+
+	Cluster Cluster `json:"cluster,omitzero"`
 }
 
 // pinnedConfig returns the TLS configuration of either end. Certificates only carry the keys, so

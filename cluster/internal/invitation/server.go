@@ -174,7 +174,7 @@ func (s *Server) Serve(conn *tls.Conn) {
 func (s *Server) answer(client ed25519.PublicKey, req request, from string) (response, error) {
 	e, err := s.advance(client, req, from)
 	if err != nil || req.Step != stepFetch {
-		return response{Preview: Preview{e.offer.Terms, e.offer.Config, time.Now()}}, err
+		return response{Preview: Preview{e.offer.Terms, e.offer.Config, time.Now(), e.offer.Cluster}}, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), admitTimeout)
 	defer cancel()

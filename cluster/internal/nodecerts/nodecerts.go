@@ -101,6 +101,17 @@ func Record(view slots.Reader, seen []NodeCertificate, members Members, now time
 	return e.Change()
 }
 
+// Add returns the change that adds the unknown ones among certificates that no node uses yet.
+func Add(view slots.Reader, certs []NodeCertificate) (record.Change, error) {
+	e := newEditor(view, time.Time{}) // the local clock must not expire a revocation
+	for _, c := range certs {
+		if _, isKnown := e.find(c.ID); !isKnown {
+			e.put(c)
+		}
+	}
+	return e.Change()
+}
+
 // editor changes the list, which it decodes once.
 type editor struct {
 	*slots.Edit

@@ -98,6 +98,8 @@ type NodeStatus struct {
 	CADue          time.Time            `json:"ca_due,omitzero"`
 	ExpiringPeers  map[string]time.Time `json:"expiring_peers,omitempty"` // see cluster.Status
 
+	Rekey *clusterinfo.Rekey `json:"rekey,omitempty"` // the latest one, or nil
+
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // of the cluster port; zero: not encrypted
 	CAExpires          time.Time `json:"ca_expires,omitzero"`
 	QueryCertExpires   time.Time `json:"query_certificate_expires,omitzero"` // of DNS over TLS, QUIC and HTTPS; zero: none

@@ -2,18 +2,21 @@ package node
 
 import (
 	"context"
+	"path/filepath"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 )
 
 // Invite opens an invitation.
-func (l *deferredProposer) Invite(ctx context.Context, o invitation.Offer, verifyAuthor func() error) (invitation.Receipt, error) {
+func (l *deferredProposer) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
 	n, err := l.wait(ctx)
 	if err != nil {
 		return invitation.Receipt{}, err
 	}
-	receipt, err := n.Invite(ctx, o, verifyAuthor)
+	receipt, err := n.Invite(ctx, o, verify)
 	l.audit.LogAction(ctx, "member invite "+operator.Truncate(o.ID)+" as "+operator.Truncate(o.RoleText()), n.Applied(), err)
 	return receipt, err
 }
@@ -38,4 +41,40 @@ func (l *deferredProposer) CancelInvitation(ctx context.Context, id string) (inv
 		l.audit.LogAction(ctx, "member cancel invitation "+id, n.Applied(), err)
 	}
 	return list, err
+}
+
+// SetRekey records a step of a rekey.
+func (l *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error {
+	n, err := l.wait(ctx)
+	if err != nil {
+		return err
+	}
+	step := "start"
+	if r.Finished {
+		step = "finish"
+	} else if r.TrustEnded {
+		step = "end the trust in old CAs"
+	}
+	err = n.SetRekey(ctx, r)
+	l.audit.LogAction(ctx, "rekey to CA "+operator.Truncate(r.CA)+": "+step, n.Applied(), err)
+	return err
+}
+
+// FoundingIn returns the founding in the checkpoint of a stopped node, or "" if it is unknown.
+func FoundingIn(dir string) string {
+	path := filepath.Join(dir, storeFile)
+	if _, err := store.Verify(path); err != nil { // Open may exit on a damaged file
+		return ""
+	}
+	st, err := store.Open(path, store.Options{ReadOnly: true})
+	if err != nil {
+		return ""
+	}
+	defer st.Close()
+	view := st.View()
+	defer view.Close()
+	if members := cluster.MembersIn(view.Setting); len(members.IDs) > 0 {
+		return members.Founding.String()
+	}
+	return ""
 }

@@ -24,6 +24,7 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: sr.settings.Node.RaftLoc}
 	if c := sr.proposer.get(); c != nil {
 		st = monitor.StatusOf(c.Status())
+		st.Rekey = c.Rekey()
 	}
 	st.Clock, st.Witness = time.Now(), sr.settings.Node.Witness
 	st.OperatorAddr = sr.settings.Node.OperatorLoc
