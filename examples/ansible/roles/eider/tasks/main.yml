@@ -36,9 +36,9 @@
   ansible.builtin.copy:
     src: "{{ item }}"
     dest: /etc/eider/secret.key
-    owner: eider
+    owner: root
     group: eider
-    mode: preserve
+    mode: "0640"
     backup: true
   with_fileglob: "{{ eider_files }}/nodes/{{ inventory_hostname }}/secret.key"
   diff: false
@@ -53,14 +53,23 @@
   changed_when: false
   when: eider_runs.rc == 0
 
+- name: Let the service read its certificates, and only root change them
+  ansible.builtin.file:
+    path: /etc/eider/tls
+    state: directory
+    follow: false
+    owner: root
+    group: eider
+    mode: "0750"
+
 - name: Copy the configuration and certificates
   ansible.builtin.copy:
     src: "{{ eider_files }}/nodes/{{ inventory_hostname }}/"
     dest: /etc/eider/
-    owner: eider
+    owner: root
     group: eider
-    mode: preserve
-    directory_mode: "0700"
+    mode: "0640"
+    directory_mode: "0750"
 
 # The next tasks depend on the state of the host, so that they also finish the work of a run that failed.
 - name: Finish an upgrade that rejected the previous configuration
